@@ -348,8 +348,7 @@ fn outcome(result: &Liars) -> String {
 }
 
 fn tolerated(engine: &EngineKind, nodes: u32) -> u32 {
-    let trusts_all = engine.has_members && engine.name != "bft";
-    if trusts_all {
+    if !engine.tolerates_lies {
         // Two majorities share one member, or two of an even number.
         u32::from(nodes.is_multiple_of(2))
     } else {

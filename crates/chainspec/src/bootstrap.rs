@@ -97,10 +97,15 @@ impl BootstrapSeal {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct BondFile {
+    /// The HASH160 in hex of the key that can unbond it.
     owner: String,
+    /// The HASH160 in hex of the key that seals for it, as `synod-validator key new` prints it.
     delegate: String,
+    /// The start of the delegate's hash chain, as the same command prints it.
     anchor: String,
+    /// Its satoshis, at most the subsidy of its block.
     amount_sat: u64,
+    /// What voters call the candidate, under `dpos`: up to 19 lower-case letters, digits, dots and dashes.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     name: String,
 }

@@ -18,31 +18,47 @@ const VERSION: i64 = 1;
 #[derive(Serialize, Deserialize, Default)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SpecFile {
+    /// The version of the format: 1.
     #[serde(default = "first_version")]
     version: i64,
+    /// What people call the network: 1 to 64 letters, digits, dots, dashes and underscores.
     name: String,
+    /// Who adds blocks: `pow`, `pos`, `dpos`, `bft`, `raft` or `paxos`; the table of this name is in force.
     pub(crate) engine: String,
+    /// The blocks after which the coins of a block can be spent.
     coinbase_maturity: u32,
+    /// The new coins of each block.
     subsidy: SubsidyFile,
+    /// The heights from which rules hold.
     activation: ActivationFile,
+    /// Proof of work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) pow: Option<PowFile>,
+    /// Proof of stake.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) pos: Option<PosFile>,
+    /// Delegated proof of stake.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) dpos: Option<DposFile>,
+    /// Known members that vote.
     #[serde(skip_serializing_if = "Option::is_none")]
     bft: Option<MembersFile>,
+    /// Known members with an elected leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     raft: Option<MembersFile>,
+    /// The same by Paxos.
     #[serde(skip_serializing_if = "Option::is_none")]
     paxos: Option<MembersFile>,
+    /// The first blocks, which give a new network coins at once; every spec but regtest has them.
     #[serde(skip_serializing_if = "Option::is_none")]
     bootstrap: Option<BootstrapFile>,
+    /// What nodes take for granted; no part of the chain id.
     #[serde(default, skip_serializing_if = "TrustFile::is_empty")]
     trust: TrustFile,
+    /// Nodes to connect to, each `http://HOST:PORT`; no part of the chain id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     peers: Vec<String>,
+    /// The keys of the only nodes that may connect, as `synod-node member` prints them; no part of the chain id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     members: Vec<String>,
 }
@@ -65,27 +81,38 @@ fn first_version() -> i64 {
 #[derive(Serialize, Deserialize, Default)]
 #[serde(deny_unknown_fields)]
 struct SubsidyFile {
+    /// The satoshis of the first blocks; all subsidies together are 21 million coins at most.
     initial_sat: u64,
+    /// The blocks after which the subsidy is halved.
     halving_interval: u32,
 }
 
 #[derive(Serialize, Deserialize, Default)]
 #[serde(deny_unknown_fields)]
 struct ActivationFile {
+    /// The height in the coinbase (BIP34); at most 1 where blocks are sealed.
     bip34: u32,
+    /// Strict DER signatures (BIP66).
     dersig: u32,
+    /// `OP_CHECKLOCKTIMEVERIFY` (BIP65).
     cltv: u32,
+    /// Relative lock times (BIP68, BIP112, BIP113); at most 1 where there is stake.
     csv: u32,
+    /// Witnesses (BIP141, BIP147); at most 1 where blocks are sealed.
     segwit: u32,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct BootstrapFile {
+    /// The moment before the first block, in Unix seconds.
     time: u32,
+    /// How many, 10,000 at most; where the target follows the miners, one less than a multiple of `pow.interval`.
     blocks: u32,
+    /// The X-only key in hex that seals them; under every engine but `pow`.
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<String>,
+    /// The first validators: block n pays the n-th bond.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     bonds: Vec<BondFile>,
 }
@@ -93,8 +120,10 @@ struct BootstrapFile {
 #[derive(Serialize, Deserialize, Default)]
 #[serde(deny_unknown_fields)]
 struct TrustFile {
+    /// Blocks that must be on the active chain.
     #[serde(default)]
     checkpoints: Vec<CheckpointFile>,
+    /// Sets of coins that a new node may start from, as `synod-node snapshot write` prints them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     snapshots: Vec<SnapshotFile>,
 }
@@ -108,18 +137,22 @@ impl TrustFile {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CheckpointFile {
+    /// The height of the block.
     height: u32,
+    /// Its hash.
     hash: BlockHash,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct SnapshotFile {
+    /// The height of the block.
     height: u32,
+    /// Its hash.
     hash: BlockHash,
-    /// Written like a block's hash: 32 bytes, reversed.
+    /// The MuHash3072 of the coins, written like a block's hash: 32 bytes, reversed.
     muhash: BlockHash,
-    /// Written the same way.
+    /// The SHA-256 of the engine's state at the block, written the same way; none under `pow`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     engine_state: Option<BlockHash>,
 }

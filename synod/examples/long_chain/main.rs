@@ -9,7 +9,7 @@
 //! many transactions, on the longest chain of each engine. Linux only, since processor time and memory come from `/proc`.
 
 mod chain;
-mod place;
+mod directory;
 mod protection;
 mod running;
 mod wallets;
@@ -23,7 +23,7 @@ use clap::Parser;
 use clap::builder::PossibleValuesParser;
 use synod_chainspec::EngineKind;
 
-use place::Place;
+use directory::NetworkDirectory;
 use running::Running;
 use wallets::{MATURITY, Wallet};
 
@@ -90,7 +90,7 @@ async fn measure(arguments: Arguments) -> Result<()> {
     println!("{}", Row::HEAD);
     let mut commands = Vec::new();
     for engine in &arguments.engine {
-        let place = Place::new(engine)?;
+        let directory = NetworkDirectory::new(engine)?;
         for blocks in &arguments.blocks {
             let counts = if *blocks == longest {
                 &arguments.wallets[..]
@@ -99,7 +99,7 @@ async fn measure(arguments: Arguments) -> Result<()> {
             };
             let wallets = Wallet::create_all(counts)?;
             let payouts = wallets.iter().flat_map(|it| it.scripts.clone()).collect();
-            place
+            directory
                 .fill(*blocks, payouts)
                 .await
                 .with_context(|| format!("{engine}, {blocks} blocks"))?;
@@ -108,8 +108,8 @@ async fn measure(arguments: Arguments) -> Result<()> {
                 "pow" => &["--block-time", "5s"],
                 _ => &[],
             };
-            let first_start = first_start(&place, options)?;
-            let network = Running::start(place.data(), options)?;
+            let first_start = first_start(&directory, options)?;
+            let network = Running::start(directory.data(), options)?;
             let row = Row::measure(&network, &arguments).await?;
             println!("{}", row.line(engine, *blocks, first_start));
             for wallet in &wallets {
@@ -126,13 +126,13 @@ async fn measure(arguments: Arguments) -> Result<()> {
 
 /// Lets explorer and faucet read the chain for the first time. `synod up` gives up after a minute; what was read by then
 /// stays, and the next start goes on from there.
-fn first_start(place: &Place, options: &[&str]) -> Result<Duration> {
+fn first_start(directory: &NetworkDirectory, options: &[&str]) -> Result<Duration> {
     const PATIENCE: Duration = Duration::from_secs(60);
     const STARTS: u32 = 20;
     let started = Instant::now();
     for start in 1.. {
         let attempt = Instant::now();
-        match Running::start(place.data(), options) {
+        match Running::start(directory.data(), options) {
             Ok(network) => {
                 network.stop()?;
                 break;

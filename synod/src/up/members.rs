@@ -30,7 +30,7 @@ pub(super) fn new_spec(
     time: u32,
     seed: &[u8; 32],
 ) -> Result<ChainSpec> {
-    let default = if engine.name == "bft" {
+    let default = if engine.tolerates_lies {
         DEFAULT_BFT_MEMBERS
     } else {
         DEFAULT_NODES

@@ -26,7 +26,7 @@ use synod_wallet_core::{
 };
 
 pub use self::{
-    contracts::KeptSpend,
+    contracts::StoredSpend,
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
 };

@@ -16,6 +16,7 @@ pub(super) const KIND: EngineKind = EngineKind {
     has_checkpoint_votes: false,
     epoch_setting: "seats",
     has_members: false,
+    tolerates_lies: true,
 };
 
 /// The most seats of a round.
@@ -46,16 +47,27 @@ pub struct Dpos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DposFile {
+    /// The seconds of a slot, 1 to 86,400.
     slot_s: u32,
+    /// The delegates of a round, and its slots, 1 to 101.
     seats: u32,
+    /// The least bond of a validator, in satoshis.
     min_bond_sat: u64,
+    /// The least output that counts as a vote, 1 to `min_bond_sat`.
     min_vote_sat: u64,
+    /// How many of a delegate's last slots are looked at, 1 to 1,024.
     jail_window_slots: u32,
+    /// How many of them it has to miss to be jailed.
     jail_misses: u32,
+    /// The rounds that a jailed delegate stays out.
     jail_rounds: u32,
+    /// The blocks after which unbonded stake can be withdrawn, 1 to 10,000,000.
     unbonding_blocks: u32,
+    /// How much of a guilty bond is lost, 1 to 100.
     slash_percent: u32,
+    /// Who reports evidence gets the penalty divided by this; at least 2.
     reporter_divisor: u32,
+    /// The greatest fee of a transaction that moves bonds, less than `min_bond_sat`.
     fee_cap_sat: u64,
 }
 

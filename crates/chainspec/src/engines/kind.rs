@@ -29,6 +29,8 @@ pub struct EngineKind {
     pub epoch_setting: &'static str,
     /// Members that the chain spec lists decide on each block, which is final then.
     pub has_members: bool,
+    /// Those who add blocks may lie, as long as they are few; else one that lies can break the chain.
+    pub tolerates_lies: bool,
 }
 
 impl EngineKind {

@@ -16,18 +16,20 @@ pub(super) const BFT: EngineKind = EngineKind {
     has_checkpoint_votes: false,
     epoch_setting: "",
     has_members: true,
+    tolerates_lies: true,
 };
 
 pub(super) const RAFT: EngineKind = EngineKind {
     name: "raft",
     summary: "Known members follow an elected leader; final at once, with up to half of them down",
+    tolerates_lies: false,
     ..BFT
 };
 
 pub(super) const PAXOS: EngineKind = EngineKind {
     name: "paxos",
     summary: "As raft, by Paxos: a leader's ballot has to be accepted by more than half of the members",
-    ..BFT
+    ..RAFT
 };
 
 /// The most members that can decide together.
@@ -51,7 +53,9 @@ pub struct KnownMembers {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct MembersFile {
+    /// The keys that decide at first, as `synod-node member` prints them: 1 to 128, under `paxos` at least 2.
     members: Vec<String>,
+    /// The seconds after which an idle network makes an empty block, 1 to 86,400.
     block_time_s: u32,
 }
 

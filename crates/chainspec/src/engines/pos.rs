@@ -16,6 +16,7 @@ pub(super) const KIND: EngineKind = EngineKind {
     has_checkpoint_votes: true,
     epoch_setting: "epoch_slots",
     has_members: false,
+    tolerates_lies: true,
 };
 
 /// The most slots of an epoch.
@@ -46,15 +47,25 @@ pub struct Pos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PosFile {
+    /// The seconds of a slot, 1 to 86,400.
     slot_s: u32,
+    /// The slots of an epoch, 2 to 65,536; a block is final after two epochs at best.
     epoch_slots: u32,
+    /// The most validators of an epoch, 1 to 128: those with the greatest bonds.
     max_validators: u32,
+    /// The least bond of a validator, in satoshis.
     min_bond_sat: u64,
+    /// The epochs after which a bond counts for sealing, 1 to 10,000.
     min_age_epochs: u32,
+    /// The epochs past which a bond's age does not grow; at most twice `min_age_epochs`.
     max_age_epochs: u32,
+    /// The blocks after which unbonded stake can be withdrawn, 1 to 10,000,000.
     unbonding_blocks: u32,
+    /// How much of a guilty bond is lost, 1 to 100.
     slash_percent: u32,
+    /// Who reports evidence gets the penalty divided by this; at least 2.
     reporter_divisor: u32,
+    /// The greatest fee of a transaction that moves bonds, less than `min_bond_sat`.
     fee_cap_sat: u64,
 }
 

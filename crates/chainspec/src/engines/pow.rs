@@ -16,6 +16,7 @@ pub(super) const KIND: EngineKind = EngineKind {
     has_checkpoint_votes: false,
     epoch_setting: "",
     has_members: false,
+    tolerates_lies: true,
 };
 
 /// Settings of proof of work.
@@ -40,11 +41,17 @@ pub struct Pow {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PowFile {
+    /// The easiest target, as the eight hex digits of `bits`.
     limit: String,
+    /// Whether the target follows the miners; else it is `limit` at every height.
     retarget: bool,
+    /// The blocks between two changes of the target, at least 2.
     interval: u32,
+    /// The seconds that should lie between two blocks.
     spacing_s: u32,
+    /// Whether the first block of a period may be at most 600 s older than its parent (BIP94).
     timewarp_rule: bool,
+    /// The target of the first block after the bootstrap; `limit` by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     start_bits: Option<String>,
 }

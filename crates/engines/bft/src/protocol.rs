@@ -10,7 +10,9 @@ use malachitebft_core_types::{
     NilOrVal, PolkaCertificate, Round, SignedMessage, Validity, VoteType,
 };
 use synod_engine::{Millis, Record};
-use synod_engine_members::{Context, FaultModel, MemberSet, Protocol, Standing, choose_signatures};
+use synod_engine_members::{
+    Context, FaultModel, Leadership, MemberSet, Protocol, choose_signatures,
+};
 use synod_primitives::{Block, BlockHash, Height};
 use synod_seal::{Certificate, SealKey, Signature};
 
@@ -498,10 +500,10 @@ impl Protocol for Tendermint {
         all.into_iter().flatten().min()
     }
 
-    fn standing(&self) -> Standing {
+    fn leadership(&self) -> Leadership {
         let driver = self.driver.as_ref();
         let proposer = driver.and_then(Driver::proposer_address);
-        Standing {
+        Leadership {
             term: self.round().into(),
             leader: proposer.map(|it| it.0),
         }

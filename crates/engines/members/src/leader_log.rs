@@ -14,7 +14,7 @@ use synod_seal::{SealKey, SealedHeader};
 
 use crate::context::Context;
 use crate::member_set::{FaultModel, MemberSet};
-use crate::protocol::{Protocol, Standing};
+use crate::protocol::{Leadership, Protocol};
 
 /// The record of the log.
 const LOG_RECORD: RecordKey = RecordKey(1);
@@ -78,7 +78,7 @@ pub trait ReplicatedLog: Sized + Send + Sync {
     fn is_ready(&self) -> bool;
 
     /// Says how far the log is.
-    fn standing(&self) -> Standing;
+    fn leadership(&self) -> Leadership;
 }
 
 /// Runs a part of the log; `None` when it panics.
@@ -239,7 +239,7 @@ impl<L: ReplicatedLog> LeaderLog<L> {
         if !is_certified && context.now < self.last_since.plus(CERTIFICATE_MS) {
             return;
         }
-        if context.build_block(log.standing().term, 0) {
+        if context.build_block(log.leadership().term, 0) {
             self.building_since = Some(context.now);
         }
     }
@@ -348,9 +348,9 @@ impl<L: ReplicatedLog> Protocol for LeaderLog<L> {
         self.next_wake
     }
 
-    fn standing(&self) -> Standing {
+    fn leadership(&self) -> Leadership {
         let log = self.log.as_ref();
-        log.map_or_else(Standing::default, |(_, log)| log.standing())
+        log.map_or_else(Leadership::default, |(_, log)| log.leadership())
     }
 
     fn has_lost_memory(&self) -> bool {

@@ -36,5 +36,5 @@ pub use engine::KnownMembers;
 pub use leader_log::{LeaderLog, LogProgress, ReplicatedLog};
 pub use member_set::{FaultModel, MemberSet};
 pub use message::{Message, SignedMessage};
-pub use protocol::{Protocol, Standing};
+pub use protocol::{Leadership, Protocol};
 pub use settings::Settings;

@@ -18,7 +18,7 @@ pub(crate) fn members<P: Protocol>(
 ) -> MemberOverview {
     let set = chain.members();
     let own = link.signer.as_ref().map(MemberSigner::key);
-    let standing = protocol.standing();
+    let leadership = protocol.leadership();
     let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
     let patience = chain.settings().block_time_ms.saturating_add(SILENT_MS);
     let members = set.keys().iter().map(|key| {
@@ -27,7 +27,7 @@ pub(crate) fn members<P: Protocol>(
         let is_heard = is_self || last_heard.is_some_and(|at| now <= at.plus(patience));
         MemberSummary {
             key: *key,
-            role: if standing.leader == Some(*key) && is_heard {
+            role: if leadership.leader == Some(*key) && is_heard {
                 MemberRole::Leader
             } else if is_heard {
                 MemberRole::Follower
@@ -42,8 +42,8 @@ pub(crate) fn members<P: Protocol>(
     });
     MemberOverview {
         at: chain.tip(),
-        term: standing.term,
-        leader: standing.leader,
+        term: leadership.term,
+        leader: leadership.leader,
         quorum: count(set.quorum()),
         tolerated: count(set.tolerated()),
         tolerates_lies: set.faults() == FaultModel::Byzantine,

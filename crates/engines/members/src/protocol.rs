@@ -8,9 +8,9 @@ use synod_seal::SealKey;
 use crate::context::Context;
 use crate::member_set::{FaultModel, MemberSet};
 
-/// How far a protocol is, for people.
+/// Who leads, and since which term; for people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Standing {
+pub struct Leadership {
     /// The term, ballot or round.
     pub term: u64,
     /// Who proposes the next block, if it is known.
@@ -57,7 +57,7 @@ pub trait Protocol: Default + Send + Sync {
     fn next_wake(&self) -> Option<Millis>;
 
     /// Says how far the protocol is.
-    fn standing(&self) -> Standing;
+    fn leadership(&self) -> Leadership;
 
     /// Says how often a member has contradicted itself.
     fn contradictions(&self, _member: &SealKey) -> u32 {

@@ -8,7 +8,7 @@ use omnipaxos::messages::Message;
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::util::{LogEntry, NodeId};
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
-use synod_engine_members::{LogProgress, MemberSet, ReplicatedLog, Standing};
+use synod_engine_members::{Leadership, LogProgress, MemberSet, ReplicatedLog};
 use synod_seal::SealKey;
 
 use crate::storage::{BlockEntry, LastBlock, LogStorage, Saved};
@@ -155,8 +155,8 @@ impl ReplicatedLog for PaxosLog {
             && self.node.get_accepted_idx() == self.returned
     }
 
-    fn standing(&self) -> Standing {
-        Standing {
+    fn leadership(&self) -> Leadership {
+        Leadership {
             term: self.node.get_promise().n.into(),
             leader: self
                 .node

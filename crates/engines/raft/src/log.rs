@@ -9,7 +9,7 @@ use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Message, Snapshot};
 use raft::storage::MemStorage;
 use raft::{Config, RawNode, StateRole, Storage as _};
-use synod_engine_members::{LogProgress, MemberSet, ReplicatedLog, Standing};
+use synod_engine_members::{Leadership, LogProgress, MemberSet, ReplicatedLog};
 use synod_primitives::{Reader, tagged_hash};
 use synod_seal::SealKey;
 
@@ -295,8 +295,8 @@ impl ReplicatedLog for RaftLog {
                 .is_ok_and(|term| term == raft.term)
     }
 
-    fn standing(&self) -> Standing {
-        Standing {
+    fn leadership(&self) -> Leadership {
+        Leadership {
             term: self.node.raft.term,
             leader: self.key(self.node.raft.leader_id),
         }

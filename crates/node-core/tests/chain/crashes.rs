@@ -144,7 +144,7 @@ fn replayed(blocks: &[Block]) -> [u8; 32] {
 }
 
 /// Opens what is stored; gives the tip and the digest of the coins.
-fn standing(storage: MemoryStorage) -> (BlockHash, [u8; 32]) {
+fn coins_at_tip(storage: MemoryStorage) -> (BlockHash, [u8; 32]) {
     let disk = Fragile::lasting(storage);
     let mut node = start(&disk);
     node.flush().expect("storage works");
@@ -183,7 +183,7 @@ fn a_reorganisation_of_1200_blocks_that_is_cut_off_anywhere_leaves_one_chain_wit
     let before = disk.remains();
     let of = |blocks: &[Block]| (blocks.last().expect("blocks").hash(), replayed(blocks));
     let (old, new) = (of(&lost), of(&winning));
-    assert_eq!(standing(before.clone()), old);
+    assert_eq!(coins_at_tip(before.clone()), old);
 
     let raws: Vec<Bytes> = winning[COMMON as usize..]
         .iter()
@@ -192,7 +192,7 @@ fn a_reorganisation_of_1200_blocks_that_is_cut_off_anywhere_leaves_one_chain_wit
     let whole = Fragile::lasting(before.clone());
     run(&whole, &raws).expect("storage works");
     let after = whole.remains();
-    assert_eq!(standing(after.clone()), new);
+    assert_eq!(coins_at_tip(after.clone()), new);
     let commits = after.commits() - before.commits();
     assert!(commits >= 4, "{commits} commits");
 
@@ -200,14 +200,14 @@ fn a_reorganisation_of_1200_blocks_that_is_cut_off_anywhere_leaves_one_chain_wit
     for commit in 0..commits {
         let fragile = Fragile::on(before.clone(), commit);
         assert!(run(&fragile, &raws).is_err(), "commit {commit} is reached");
-        let found = standing(fragile.remains());
+        let found = coins_at_tip(fragile.remains());
         assert!(found == old || found == new, "commit {commit}: {found:?}");
         seen.push(found == new);
         if commit == 1 {
             // What was cut off goes on from where it stands.
             let again = Fragile::lasting(fragile.remains());
             run(&again, &raws).expect("storage works");
-            assert_eq!(standing(again.remains()), new);
+            assert_eq!(coins_at_tip(again.remains()), new);
         }
     }
     // The change comes once and stays: with the last commit, or with the start after the one that

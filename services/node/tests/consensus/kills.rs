@@ -34,13 +34,13 @@ pub(crate) fn extend_spending(mut chain: Vec<Block>, more: u32, branch: u8) -> V
 
 /// What a node has to say of its coins on a chain, from the chain's blocks alone.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Standing {
+pub(crate) struct CoinsAtTip {
     tip: HashHex,
     coins: u64,
     muhash: HashHex,
 }
 
-impl Standing {
+impl CoinsAtTip {
     pub(crate) fn of(chain: &[Block]) -> Self {
         let mut coins: BTreeMap<OutPoint, Coin> = BTreeMap::new();
         for (height, block) in (0u32..).zip(chain).skip(1) {
@@ -113,7 +113,7 @@ async fn a_process_killed_in_a_reorganisation_of_1200_blocks_leaves_one_chain_wi
     let common = chain(COMMON, 1);
     let lost = extend_spending(common.clone(), LOST, 1);
     let winning = extend_spending(common, LOST + 1, 2);
-    let (old, new) = (Standing::of(&lost), Standing::of(&winning));
+    let (old, new) = (CoinsAtTip::of(&lost), CoinsAtTip::of(&winning));
     let before = folder.path().join("before");
     let (last, side) = winning[COMMON as usize + 1..].split_last().expect("blocks");
     import(&before, &[&lost, side]);
@@ -122,11 +122,11 @@ async fn a_process_killed_in_a_reorganisation_of_1200_blocks_leaves_one_chain_wi
     let whole = folder.path().join("whole");
     copy(&before, &whole);
     let node = NodeProcess::start(&whole, &[]);
-    assert_eq!(Standing::of_node(&node).await, old);
+    assert_eq!(CoinsAtTip::of_node(&node).await, old);
     let start = Instant::now();
     assert_eq!(node.post(last).await, Ok("active"));
     let duration = start.elapsed();
-    assert_eq!(Standing::of_node(&node).await, new);
+    assert_eq!(CoinsAtTip::of_node(&node).await, new);
     drop(node);
 
     let mut stayed = 0;
@@ -142,7 +142,7 @@ async fn a_process_killed_in_a_reorganisation_of_1200_blocks_leaves_one_chain_wi
         node.kill();
         let is_acknowledged = posting.await.expect("no panic").is_ok();
         let node = NodeProcess::start(&data, &[]);
-        let found = Standing::of_node(&node).await;
+        let found = CoinsAtTip::of_node(&node).await;
         assert!(found == old || found == new, "{found:?}");
         assert!(
             !is_acknowledged || found == new,
@@ -151,7 +151,7 @@ async fn a_process_killed_in_a_reorganisation_of_1200_blocks_leaves_one_chain_wi
         stayed += u32::from(found == old);
         let again = node.post(last).await.expect("a valid block");
         assert!(["active", "duplicate"].contains(&again));
-        assert_eq!(Standing::of_node(&node).await, new);
+        assert_eq!(CoinsAtTip::of_node(&node).await, new);
         drop(node);
         std::fs::remove_dir_all(&data).expect("removed");
     }

@@ -9,7 +9,7 @@ use synod_primitives::Block;
 use tokio::time::{Instant, sleep};
 
 use crate::blocks::chain;
-use crate::kills::{Standing, extend_spending, import};
+use crate::kills::{CoinsAtTip, extend_spending, import};
 use crate::process::{NodeProcess, command};
 
 /// Blocks before the first coin is mature.
@@ -53,8 +53,8 @@ async fn one_life(data: &Path, peer: &str, kill: u64, shim: Option<&FaultyDisk>)
 async fn standing_of(data: &Path, chain: &[Block]) -> u32 {
     let node = NodeProcess::start(data, &[]);
     let height = node.client.chain().await.expect("the chain").height;
-    let expected = Standing::of(&chain[..=height as usize]);
-    assert_eq!(Standing::of_node(&node).await, expected, "{height}");
+    let expected = CoinsAtTip::of(&chain[..=height as usize]);
+    assert_eq!(CoinsAtTip::of_node(&node).await, expected, "{height}");
     height
 }
 
@@ -78,11 +78,11 @@ async fn a_node_killed_while_it_takes_blocks_of_a_peer_stands_at_one_of_them_wit
     }
     let data = folder.path().join(format!("killed-{lives}"));
     let node = NodeProcess::start(&data, &["--peer", &source.url]);
-    let whole = Standing::of(&chain);
+    let whole = CoinsAtTip::of(&chain);
     while node.client.chain().await.expect("the chain").height < COMMON + PAID {
         sleep(Duration::from_millis(20)).await;
     }
-    assert_eq!(Standing::of_node(&node).await, whole);
+    assert_eq!(CoinsAtTip::of_node(&node).await, whole);
     println!("{KILLS} kills, after which the node stood at {heights:?}");
 }
 
@@ -135,8 +135,8 @@ async fn a_disk_that_fills_up_amid_the_blocks_of_a_peer_delays_them_and_loses_no
         let state = node.client.state().await.expect("an answer");
         let stored = state.height;
         assert!(stored >= height, "{height} is shown, {stored} is there");
-        let expected = Standing::of(&chain[..=stored as usize]);
-        assert_eq!(Standing::told(&state), expected, "{stored}");
+        let expected = CoinsAtTip::of(&chain[..=stored as usize]);
+        assert_eq!(CoinsAtTip::told(&state), expected, "{stored}");
         heights.push(height);
         disk.mend().expect("there is room");
         if fill == FILLS || height == COMMON + PAID {
@@ -160,8 +160,8 @@ async fn a_disk_that_fills_up_amid_the_blocks_of_a_peer_delays_them_and_loses_no
         assert!(Instant::now() < end, "it catches up");
         sleep(Duration::from_millis(20)).await;
     }
-    let whole = Standing::of(&chain);
-    assert_eq!(Standing::of_node(&node).await, whole);
+    let whole = CoinsAtTip::of(&chain);
+    assert_eq!(CoinsAtTip::of_node(&node).await, whole);
     node.kill();
     assert_eq!(standing_of(&data, &chain).await, COMMON + PAID);
     println!("the disk was full at {heights:?}");

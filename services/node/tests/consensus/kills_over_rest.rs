@@ -13,7 +13,7 @@ use synod_primitives::Block;
 use tokio::time::{Instant, sleep};
 
 use crate::blocks::{chain, spend};
-use crate::kills::{Standing, extend_spending};
+use crate::kills::{CoinsAtTip, extend_spending};
 use crate::process::{NodeProcess, command};
 
 /// Blocks that all branches have.
@@ -166,7 +166,10 @@ async fn nothing_acknowledged_over_rest_is_lost_however_often_the_node_is_killed
     let rest = script.blocks[posted..].to_vec();
     let count = rest.len();
     assert_eq!(post_blocks(node.client.clone(), rest).await, count);
-    assert_eq!(Standing::of_node(&node).await, Standing::of(&script.chain));
+    assert_eq!(
+        CoinsAtTip::of_node(&node).await,
+        CoinsAtTip::of(&script.chain)
+    );
     drop(node);
     let verified = std::process::Command::new(env!("CARGO_BIN_EXE_synod-node"))
         .args(["--log", "error", "verify", "--network", "regtest", "--data"])

@@ -4,8 +4,8 @@
 //! plays no part; one test has it at a time.
 
 mod away;
+mod evidence;
 mod kit;
 mod network;
-mod offences;
 mod routes;
 mod sealing;

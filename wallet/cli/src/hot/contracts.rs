@@ -1,7 +1,7 @@
 //! Requests to take coins out of contracts, each answered with one transaction however often it comes.
 
 use super::{HotError, HotWallet, now_unix};
-use crate::store::KeptSpend;
+use crate::store::StoredSpend;
 
 impl HotWallet {
     /// Returns the transaction that a request got before.
@@ -12,7 +12,7 @@ impl HotWallet {
         &self,
         request_id: &str,
         request: &str,
-    ) -> Result<Option<KeptSpend>, HotError> {
+    ) -> Result<Option<StoredSpend>, HotError> {
         match self.store.find_spend(request_id).await? {
             Some(kept) if kept.request != request => Err(HotError::RequestMismatch),
             kept => Ok(kept),
@@ -27,8 +27,8 @@ impl HotWallet {
     pub async fn keep_spend(
         &self,
         request_id: &str,
-        spend: KeptSpend,
-    ) -> Result<(KeptSpend, bool), HotError> {
+        spend: StoredSpend,
+    ) -> Result<(StoredSpend, bool), HotError> {
         loop {
             if self
                 .store

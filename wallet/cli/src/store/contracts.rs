@@ -16,7 +16,7 @@ const TABLE: &str = "contract_spends";
 
 /// A transaction that takes coins out of a contract, as it was before anybody signed it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeptSpend {
+pub struct StoredSpend {
     /// What was asked for, as text that is compared when the id comes again.
     pub request: String,
     /// The name of the branch.
@@ -35,7 +35,7 @@ impl Store {
     pub async fn insert_spend(
         &self,
         request_id: &str,
-        spend: &KeptSpend,
+        spend: &StoredSpend,
         now: u64,
     ) -> Result<bool, StoreError> {
         let mut psbt = spend.psbt.clone();
@@ -62,7 +62,7 @@ impl Store {
     ///
     /// # Errors
     /// When the row is broken or SQLite fails.
-    pub async fn find_spend(&self, request_id: &str) -> Result<Option<KeptSpend>, StoreError> {
+    pub async fn find_spend(&self, request_id: &str) -> Result<Option<StoredSpend>, StoreError> {
         let query =
             "SELECT request, branch, psbt, coins_left FROM contract_spends WHERE request_id = ?";
         let row = sqlx::query(query).bind(request_id);
@@ -70,7 +70,7 @@ impl Store {
             return Ok(None);
         };
         let psbt = decode(row.try_get("psbt")?);
-        Ok(Some(KeptSpend {
+        Ok(Some(StoredSpend {
             request: row.try_get("request")?,
             branch: row.try_get("branch")?,
             psbt: psbt.map_err(|_| StoreError::Broken {

@@ -14,7 +14,7 @@ use crate::{
     contract::{self, ContractParty, ContractSpender, UnsignedSpend},
     explorer::Explorer,
     service::{AppState, OpenWallet, WalletsError, bodies::fee_rate_or_estimate, error::of_hot},
-    store::KeptSpend,
+    store::StoredSpend,
 };
 
 /// What is asked for.
@@ -97,7 +97,7 @@ impl SpendRequest {
             Some(kept) => (kept, false),
             None => {
                 let (branch, unsigned) = self.build(party, (wallet, explorer)).await?;
-                let spend = KeptSpend {
+                let spend = StoredSpend {
                     request,
                     branch: branch.name().to_owned(),
                     psbt: unsigned.psbt,

@@ -21,11 +21,11 @@ const NODES: u16 = 3;
 const BATCH: usize = 1000;
 
 /// A data directory of `synod up`, gone with this value.
-pub(crate) struct Place {
+pub(crate) struct NetworkDirectory {
     folder: TempDir,
 }
 
-impl Place {
+impl NetworkDirectory {
     /// Lets `synod up` make a network, with its keys.
     pub(crate) fn new(engine: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
