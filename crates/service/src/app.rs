@@ -11,6 +11,7 @@ use crate::documented::DocumentedStatuses;
 use crate::health::{self, Health};
 use crate::per_address::RequestRates;
 use crate::stack::{Gate, Stack};
+use crate::telemetry::Telemetry;
 use crate::{AccessPolicy, Limits, Metrics, RouteClass, metrics};
 
 /// Builds the router of a service.
@@ -129,6 +130,7 @@ impl App {
         let stack = Stack {
             access: Arc::new(self.access),
             metrics: self.metrics,
+            telemetry: Telemetry::from_environment(&document.info.title),
             documented: cfg!(debug_assertions).then(|| DocumentedStatuses::new(document)),
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,

@@ -2,8 +2,8 @@
 //!
 //! * [`serve`] runs a router over HTTP/1.1 with limits on connections, headers, bodies and
 //!   writes, and stops in two steps ([`Shutdown`]).
-//! * [`App`] wraps a service's routes: request ids, Host and Origin checks, CORS, overload
-//!   refusals, time limits, problem documents for every error, health, metrics, OpenAPI.
+//! * [`App`] wraps a service's routes: request ids, traces, Host and Origin checks, CORS,
+//!   overload refusals, time limits, problem documents for every error, health, metrics, OpenAPI.
 //! * [`problems!`] defines what handlers refuse and what OpenAPI documents say of it, in one place;
 //!   debug builds check that documents list every status that is answered.
 //! * [`extract`] reads paths, queries and bodies and refuses with problem documents.
@@ -43,6 +43,7 @@ mod slots;
 mod stack;
 mod status_line;
 mod stream;
+mod telemetry;
 mod trailing_slash;
 
 pub use access::AccessPolicy;

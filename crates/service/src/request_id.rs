@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use axum::http::{HeaderMap, HeaderValue};
 
 /// The header that carries the id in both directions.
-pub(crate) const HEADER: &str = "x-request-id";
+pub(crate) const HEADER: &str = synod_api::client::REQUEST_ID_HEADER;
 /// The longest id that is taken over from a client.
 const MAX_LENGTH: usize = 64;
 

@@ -12,6 +12,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router, middleware};
 use futures_util::{FutureExt, StreamExt};
+use synod_api::client::RequestContext;
 use synod_api::problem::code;
 use tokio::sync::Semaphore;
 use tracing::Instrument;
@@ -21,6 +22,7 @@ use crate::error::{ProblemMark, problem_body};
 use crate::per_address::{AddressSlot, AddressSlots, RequestRates};
 use crate::request_id::{self, RequestId};
 use crate::slots::Slots;
+use crate::telemetry::{RequestSpan, Telemetry};
 use crate::{AccessPolicy, ApiError, Limits, Metrics, RouteClass};
 
 /// The most bytes of a request body on a route, in the request's extensions.
@@ -43,6 +45,7 @@ pub fn body_limit(max_bytes: usize) -> Extension<BodyLimit> {
 pub(crate) struct Stack {
     pub(crate) access: Arc<AccessPolicy>,
     pub(crate) metrics: Metrics,
+    pub(crate) telemetry: Option<Telemetry>,
     /// What answers are checked against, in debug builds.
     pub(crate) documented: Option<DocumentedStatuses>,
     pub(crate) body_timeout: Duration,
@@ -86,8 +89,14 @@ async fn handle_request(State(stack): State<Stack>, mut request: Request, next: 
         .get::<MatchedPath>()
         .map_or_else(|| "unmatched".to_owned(), |it| it.as_str().to_owned());
     let span = tracing::info_span!("request", id = id.as_str(), %method, path);
-    let answer = answer(&stack, request, next).instrument(span.clone());
-    let mut response = answer.await;
+    let telemetry = stack.telemetry.as_ref();
+    let traced = telemetry.map(|it| it.begin((&method, &route), request.headers(), &id));
+    let context = RequestContext {
+        id: id.as_str().to_owned(),
+        trace_parent: traced.as_ref().map(RequestSpan::as_parent),
+    };
+    let answer = context.scope(answer(&stack, request, next));
+    let mut response = answer.instrument(span.clone()).await;
     if let Some(documented) = &stack.documented {
         response = documented.check(&method, &route, response);
     }
@@ -100,13 +109,11 @@ async fn handle_request(State(stack): State<Stack>, mut request: Request, next: 
     stack
         .metrics
         .observe_request(&method, &route, status, elapsed);
-    span.in_scope(|| {
-        tracing::debug!(
-            status = status.as_u16(),
-            ms = elapsed.as_millis(),
-            "answered"
-        );
-    });
+    if let Some(traced) = traced {
+        traced.end(status);
+    }
+    let (status, ms) = (status.as_u16(), elapsed.as_millis());
+    span.in_scope(|| tracing::debug!(status, ms, "answered"));
     response
 }
 

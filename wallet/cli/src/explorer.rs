@@ -4,10 +4,10 @@
 //! by address. The client blocks; each call runs on the runtime's blocking pool with a timeout on every
 //! request. Retries (on 429, 500 and 503, reads only) are the client's own.
 
+mod api_root;
 mod contract;
 pub(crate) mod here;
 mod news;
-mod place;
 pub(crate) mod unspent;
 
 use std::time::Duration;
@@ -16,13 +16,14 @@ use bdk_esplora::{
     EsploraExt,
     esplora_client::{self, BlockingClient, Builder, TxStatus},
 };
+use synod_api::client::RequestContext;
 use synod_api::stake::StakeStatus;
 use synod_wallet_core::{
     bdk_wallet::{
         KeychainKind, Update,
         chain::spk_client::{FullScanRequest, SyncRequest},
     },
-    bitcoin::{FeeRate, ScriptBuf, Transaction, Txid},
+    bitcoin::{FeeRate, ScriptBuf, Transaction, Txid, consensus::encode::serialize_hex},
     stake::StakeTerms,
     text::displayable,
     wallet::TransactionCost,
@@ -87,7 +88,7 @@ impl ExplorerError {
 /// A connection to one explorer.
 #[derive(Debug, Clone)]
 pub struct Explorer {
-    place: place::Place,
+    root: api_root::ApiRoot,
     timeout: Duration,
     routes: news::Routes,
 }
@@ -107,7 +108,7 @@ impl Explorer {
             builder.max_retries(MAX_RETRIES).build_blocking()
         };
         Ok(Self {
-            place: place::Place::new(url, client),
+            root: api_root::ApiRoot::new(url, client),
             timeout,
             routes: news::Routes::default(),
         })
@@ -155,7 +156,7 @@ impl Explorer {
     /// [`ExplorerError::Rejected`] with the network's words when it is refused.
     pub async fn broadcast(&self, transaction: &Transaction) -> Result<(), ExplorerError> {
         let transaction = transaction.clone();
-        self.call(move |client| client.broadcast(&transaction))
+        self.call(move |client| post_transaction(client, &transaction))
             .await
     }
 
@@ -281,13 +282,41 @@ impl Explorer {
         &self,
         work: impl FnOnce(&BlockingClient) -> Result<T, esplora_client::Error> + Send + 'static,
     ) -> Result<T, ExplorerError> {
-        let place = self.place.clone();
-        let done = tokio::task::spawn_blocking(move || work(&place.client())).await;
-        match done {
+        let root = self.root.clone();
+        let context = RequestContext::current();
+        let done = tokio::task::spawn_blocking(move || {
+            let mut client = root.client();
+            for (name, value) in context.into_iter().flat_map(RequestContext::into_headers) {
+                client.headers.insert(name.to_owned(), value);
+            }
+            work(&client)
+        });
+        match done.await {
             Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(error)) => Err(explain(self.place.url(), error)),
+            Ok(Err(error)) => Err(explain(self.root.url(), error)),
             Err(error) => Err(ExplorerError::Invalid(error.to_string())),
         }
+    }
+}
+
+/// Posts a transaction as the client's own `broadcast` does, but with the client's headers, which that leaves out.
+fn post_transaction(
+    client: &BlockingClient,
+    transaction: &Transaction,
+) -> Result<(), esplora_client::Error> {
+    let mut request = minreq::post(format!("{}/tx", client.url()))
+        .with_headers(&client.headers)
+        .with_body(serialize_hex(transaction));
+    if let Some(seconds) = client.timeout {
+        request = request.with_timeout(seconds);
+    }
+    let answer = request.send()?;
+    match u16::try_from(answer.status_code).map_err(esplora_client::Error::StatusCode)? {
+        200 => Ok(()),
+        status => Err(esplora_client::Error::HttpResponse {
+            status,
+            message: answer.as_str().unwrap_or_default().to_owned(),
+        }),
     }
 }
 

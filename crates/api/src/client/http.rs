@@ -8,7 +8,7 @@ use reqwest::{Method, RequestBuilder, Response, Url};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::ClientError;
+use super::{ClientError, RequestContext};
 use crate::problem::{self, Problem};
 
 /// The most bytes of a problem document that are read.
@@ -115,6 +115,11 @@ impl Http {
             .timeout(self.options.timeout);
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token.clone());
+        }
+        if let Some(context) = RequestContext::current() {
+            for (name, value) in context.into_headers() {
+                request = request.header(name, value);
+            }
         }
         request
     }

@@ -4,6 +4,7 @@
 //! proxy of the environment is not used, each request has a time limit, and an answer is read
 //! no further than its limit, whatever length it claims.
 
+mod context;
 mod control;
 mod error;
 mod events;
@@ -21,6 +22,7 @@ const SLOW_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(120);
 /// What a long poll may take beyond its own limit.
 const LONG_POLL_GRACE: std::time::Duration = std::time::Duration::from_secs(15);
 
+pub use context::{REQUEST_ID_HEADER, RequestContext, TRACE_PARENT_HEADER};
 pub use control::ControlClient;
 pub use error::ClientError;
 pub use events::EventStream;

@@ -9,6 +9,7 @@ use std::{
 
 use bdk_esplora::esplora_client;
 use serde::{Serialize, de::DeserializeOwned};
+use synod_api::client::RequestContext;
 use synod_api::{
     HashHex,
     node::BlockRef,
@@ -99,20 +100,22 @@ impl Explorer {
         if has_news.get() == Some(&false) {
             return Ok(None);
         }
-        let place = self.place.clone();
+        let root = self.root.clone();
         let timeout = self.timeout.as_secs().max(1);
+        let context = RequestContext::current();
         let asked = tokio::task::spawn_blocking(move || {
-            let address = format!("{}{path}", place.client().url());
+            let address = format!("{}{path}", root.client().url());
             let request = match body {
                 Some(body) => minreq::post(address).with_json(&body)?,
                 None => minreq::get(address),
             };
-            read_limited(request.with_timeout(timeout))
+            let headers = context.into_iter().flat_map(RequestContext::into_headers);
+            read_limited(request.with_headers(headers).with_timeout(timeout))
         });
         let (status, answer) = asked
             .await
             .map_err(|error| ExplorerError::Invalid(error.to_string()))?
-            .map_err(|error| explain(self.place.url(), error.into()))?;
+            .map_err(|error| explain(self.root.url(), error.into()))?;
         if answer.len() as u64 > MAX_ANSWER_BYTES {
             let message = format!("it has more than {MAX_ANSWER_BYTES} bytes");
             return Err(ExplorerError::Invalid(message));
@@ -126,7 +129,7 @@ impl Explorer {
                 status: u16::try_from(status).unwrap_or_default(),
                 message: String::from_utf8(answer).unwrap_or_default(),
             };
-            return Err(explain(self.place.url(), error));
+            return Err(explain(self.root.url(), error));
         }
         let _ = has_news.set(true);
         let read = serde_json::from_slice(&answer);

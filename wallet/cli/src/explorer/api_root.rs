@@ -6,7 +6,7 @@ use bdk_esplora::esplora_client::{BlockingClient, Error};
 
 /// The API of an explorer.
 #[derive(Debug, Clone)]
-pub(super) struct Place {
+pub(super) struct ApiRoot {
     given: BlockingClient,
     /// Where it may be instead: an address that has a path is taken as it is.
     below: Option<BlockingClient>,
@@ -14,7 +14,7 @@ pub(super) struct Place {
     found: Arc<OnceLock<BlockingClient>>,
 }
 
-impl Place {
+impl ApiRoot {
     pub(super) fn new(url: &str, client: impl Fn(&str) -> BlockingClient) -> Self {
         let has_path = url.trim_start_matches("http://").contains('/');
         Self {
