@@ -104,6 +104,7 @@ impl PaymentArgs {
                 from: self.funding.from.clone(),
                 unconfirmed: self.funding.unconfirmed,
                 fee_from_amount: self.funding.fee_from_amount,
+                is_repeatable: false,
             },
             request_id,
             overrides: self.allow.overrides(),

@@ -82,6 +82,7 @@ pub(crate) fn funding(
         from: outpoints(from)?,
         unconfirmed,
         fee_from_amount,
+        is_repeatable: false,
     })
 }
 

@@ -206,6 +206,11 @@ impl Wallets {
             hot,
             birthday: opening.birthday,
             holding: opening.holding,
+            // Keys without a keystore follow from the seed of a network, which should give the same blocks each time.
+            is_repeatable: opening
+                .unlocked
+                .as_ref()
+                .is_some_and(|it| it.keystore.is_none()),
             unlocked: std::sync::Mutex::new(opening.unlocked),
             synced: Mutex::new(None),
             watch: OnceLock::new(),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bdk_wallet::bitcoin::{Amount, FeeRate, Psbt, Txid};
 
 use super::{
-    BuildError, Wallet,
+    BuildError, Funding, Wallet,
     funding::{fee_of, output},
     view::Coin,
 };
@@ -141,7 +141,8 @@ impl Wallet {
             available += coins[count - 1].output.value;
             needed = fee + least;
             if available >= needed {
-                return self.build_with_exact_fee(&coins[..count], Vec::new(), fee);
+                let funding = Funding::default();
+                return self.build_with_exact_fee(&coins[..count], Vec::new(), fee, &funding);
             }
         }
         Err(BuildError::InsufficientFunds {

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use bdk_wallet::{
     IsDust as _, KeychainKind,
     bitcoin::{
-        Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, TxIn, TxOut, absolute::LockTime,
+        Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, TxIn, TxOut,
+        absolute::LockTime,
+        key::rand::{self, SeedableRng as _, rngs::StdRng},
         transaction::Version,
     },
 };
@@ -28,6 +30,20 @@ pub struct Funding {
     pub unconfirmed: bool,
     /// Whether the recipients get less by the fee: each the same share, the first also what cannot be shared.
     pub fee_from_amount: bool,
+    /// Whether the same coins and recipients always give the same transaction, as networks for tests want it. Else
+    /// chance has a part in the choice of coins, the order of outputs and the lock time, which hides what is change.
+    pub is_repeatable: bool,
+}
+
+impl Funding {
+    /// Returns the lock time of a payment, and the random numbers for its builder.
+    pub(super) fn chance(&self, tip: u32) -> (LockTime, StdRng) {
+        if self.is_repeatable {
+            let lock = LockTime::from_height(tip).unwrap_or(LockTime::ZERO);
+            return (lock, StdRng::from_seed([0; 32]));
+        }
+        (tip_lock(tip), StdRng::from_seed(rand::random()))
+    }
 }
 
 impl Wallet {
@@ -113,7 +129,7 @@ impl Wallet {
         // Change that is too small to be one goes towards the fee.
         let towards = if has_change { Amount::ZERO } else { change };
         take_shares(&mut outputs, fee.checked_sub(towards).unwrap_or_default())?;
-        self.build_with_exact_fee(chosen, outputs, fee)
+        self.build_with_exact_fee(chosen, outputs, fee, &payment.funding)
     }
 
     /// Builds a transaction whose coins, payments and fee are settled; what is left is change.
@@ -122,7 +138,9 @@ impl Wallet {
         coins: &[&Coin],
         payments: Vec<TxOut>,
         fee: Amount,
+        funding: &Funding,
     ) -> Result<Psbt, BuildError> {
+        let (lock, mut dice) = funding.chance(self.height());
         let mut wallet_to_build = self.builder_wallet(coins, None)?;
         let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
         let mut builder = wallet_to_build.wallet.build_tx();
@@ -131,12 +149,14 @@ impl Wallet {
             .map_err(|error| BuildError::Other(error.to_string()))?
             .manually_selected_only()
             .fee_absolute(fee)
-            .nlocktime(tip_lock(self.height()))
+            .nlocktime(lock)
             .drain_to(wallet_to_build.change);
         for payment in payments {
             builder.add_recipient(payment.script_pubkey, payment.value);
         }
-        builder.finish().map_err(create_error)
+        builder
+            .finish_with_aux_rand(&mut dice)
+            .map_err(create_error)
     }
 
     /// Returns the size of a signed transaction that spends so many coins of this wallet, in virtual bytes.

@@ -26,6 +26,8 @@ pub struct OpenWallet {
     pub(super) hot: HotWallet,
     pub(super) birthday: u32,
     pub(super) holding: WalletKind,
+    /// Whether its payments leave nothing to chance.
+    pub(super) is_repeatable: bool,
     pub(super) unlocked: std::sync::Mutex<Option<UnlockedKeys>>,
     pub(super) synced: Mutex<Option<LastSync>>,
     /// Since somebody first listened.
@@ -74,7 +76,12 @@ impl OpenWallet {
         request: &PayRequest,
     ) -> Result<Paid, WalletsError> {
         let keys = self.keys()?;
-        let paid = self.hot.pay(keys.as_ref(), Some(explorer), request).await?;
+        let mut request = request.clone();
+        request.funding.is_repeatable = self.is_repeatable;
+        let paid = self
+            .hot
+            .pay(keys.as_ref(), Some(explorer), &request)
+            .await?;
         Ok(self.announce_payment(paid).await)
     }
 
