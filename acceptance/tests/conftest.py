@@ -1,6 +1,11 @@
+import os
+
 import pytest
 
-from network import Network
+from network import Network, program
+
+# Where the Python client finds the programs.
+os.environ.setdefault("SYNOD_BIN", os.path.dirname(program("synod")))
 
 
 @pytest.fixture(scope="module")

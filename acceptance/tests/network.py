@@ -11,6 +11,8 @@ import time
 import urllib.error
 import urllib.request
 
+import synod_client
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # Only what fails takes so long; a busy machine may need minutes for what is done in a second.
 PATIENCE_S = 300
@@ -128,6 +130,11 @@ class Services:
     def __init__(self, endpoints):
         self.endpoints = endpoints
 
+    @property
+    def control(self):
+        """The Python client of clients/python, as users' tests have it."""
+        return synod_client.Network(self.endpoints)
+
     def node(self, index=0):
         return self.endpoints["nodes"][index]["url"]
 
@@ -144,9 +151,7 @@ class Services:
         return self.endpoints["explorer"]["esplora_root"]
 
     def faucet(self, address, amount_sat):
-        answer = post(f"{self.pages}/faucet", {"address": address, "amount": amount_sat})
-        assert answer.status == 200, answer.text
-        return answer.json["txid"]
+        return self.control.faucet(address, amount_sat)
 
     def mine(self, blocks=1, payout=SOMEBODY):
         """Mines on the first node; where the difficulty is real that takes a while."""

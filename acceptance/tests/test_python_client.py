@@ -2,18 +2,12 @@
 
 import dataclasses
 import json
-import os
 import urllib.error
 
 import pytest
 import synod_client
 
-from network import ROOT, SOMEBODY, get, program
-
-
-@pytest.fixture(autouse=True)
-def programs(monkeypatch):
-    monkeypatch.setenv("SYNOD_BIN", os.path.dirname(program("synod")))
+from network import ROOT, SOMEBODY, get
 
 
 def test_a_payment_lives_through_a_reorganisation_a_partition_and_a_revert(synod_network):
@@ -45,6 +39,9 @@ def test_a_payment_lives_through_a_reorganisation_a_partition_and_a_revert(synod
     assert network.wait().height == saved.height
     assert network.wait(txid=txid, confirmations=0).confirmations == 0
     network.delete_snapshot("unpaid")
+    assert network.add_node().name == "node-4"
+    load = network.load(tps=10, seconds=0.2)
+    assert (load.wanted, load.refused) == (2, {})
 
 
 def test_time_and_refusals_are_as_on_the_command_line(synod_network):

@@ -71,14 +71,18 @@ fn print_json(outcome: &Result<Answer, Failure>) -> io::Result<()> {
         Ok(answer) => (Some(answer), None),
         Err(failure) => (failure.answer(), Some(failure.to_json())),
     };
-    let document = json!({
+    writeln!(io::stdout(), "{}", document(answer, error.as_ref()))
+}
+
+/// Returns what `--json` prints.
+pub(crate) fn document(answer: Option<&Answer>, error: Option<&Value>) -> Value {
+    json!({
         "schema_version": SCHEMA_VERSION,
         "ok": error.is_none(),
         "data": answer.map(|it| &it.data),
         "warnings": answer.map_or(&[][..], |it| &it.warnings),
         "error": error,
-    });
-    writeln!(io::stdout(), "{document}")
+    })
 }
 
 fn print_text(outcome: &Result<Answer, Failure>) -> io::Result<()> {

@@ -7,10 +7,10 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 
 use crate::answer::{self, Answer};
 use crate::control::{
-    down, faucet, logs, members, mine, net, node, reorg, snapshot, status, time, wait,
+    down, faucet, load, logs, members, mine, net, node, reorg, snapshot, status, time, wait,
 };
 use crate::failure::{Exit, Failure};
-use crate::{attack, compare, doctor, health, manuals, scenario, simulate, up};
+use crate::{attack, compare, doctor, health, manuals, scenario, simulate, top, up};
 
 /// Private Bitcoin-format networks on one machine: nodes, miner, explorer and wallets.
 #[derive(Parser)]
@@ -23,30 +23,34 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Bring up a network and keep it running until Ctrl-C.
-    Up(up::UpArgs),
+    Up(Box<up::UpArgs>),
     /// Stop a network.
     Down(down::DownArgs),
     /// Show the services of a running network.
     Status(status::StatusArgs),
+    /// Watch nodes, tips, mempools, miners and validators on one page of the terminal.
+    Top(top::TopArgs),
     /// Show what a network in the background has logged.
     Logs(logs::LogsArgs),
     /// Mine blocks now.
     Mine(mine::MineArgs),
     /// Replace the last blocks by a competing branch, as other miners would (engine pow).
     Reorg(reorg::ReorgArgs),
-    /// Stop, freeze and start single nodes.
+    /// Add, stop, freeze and start single nodes.
     #[command(subcommand)]
     Node(node::NodeCommand),
     /// Cut the network into sides that do not reach each other, or join them.
     #[command(subcommand)]
     Net(net::NetCommand),
-    /// Save a moment of the whole network, and go back to it (engine pow).
+    /// Save a moment of the whole network, and go back to it (engines pow and pos).
     #[command(subcommand)]
     Snapshot(snapshot::SnapshotCommand),
     /// Show who decides on the blocks of a network (bft, raft, paxos), or change it.
     Members(members::MembersArgs),
     /// Send coins of a running network to an address.
     Faucet(faucet::FaucetArgs),
+    /// Send payments to the nodes at a steady rate.
+    Load(load::LoadArgs),
     /// Wait until the whole network is as far as asked for.
     Wait(wait::WaitArgs),
     /// Show or change the time of a network.
@@ -81,7 +85,7 @@ pub fn command() -> clap::Command {
 pub fn run() -> ExitCode {
     let words: Vec<OsString> = std::env::args_os().collect();
     let as_json = words.iter().any(|word| word == "--json");
-    let command = match Cli::try_parse_from(words) {
+    let command = match Cli::try_parse_from(&words) {
         Ok(cli) => cli.command,
         Err(error) if as_json && error.use_stderr() => {
             let message = error.to_string();
@@ -92,19 +96,21 @@ pub fn run() -> ExitCode {
         // Prints help, the version, or what is wrong.
         Err(error) => error.exit(),
     };
-    answer::print(&execute(command), as_json)
+    answer::print(&execute(command, &words), as_json)
 }
 
 #[tokio::main]
-async fn execute(command: Command) -> Result<Answer, Failure> {
+async fn execute(command: Command, words: &[OsString]) -> Result<Answer, Failure> {
     match command {
-        Command::Up(args) => up::run(args).await?,
+        Command::Up(args) => up::run(up::with_file(*args, words)?).await?,
         Command::Health(args) => health::run(&args).await?,
         Command::Manuals(args) => manuals::run(&args)?,
         Command::Doctor(args) => return doctor::run(&args).await,
         Command::Scenario(command) => return scenario::run(&command).await,
         Command::Down(args) => return down::run(&args).await,
         Command::Status(args) => return status::run(&args).await,
+        Command::Top(args) => return top::run(&args).await,
+        Command::Load(args) => return load::run(&args).await,
         Command::Logs(args) => return logs::run(&args).await,
         Command::Mine(args) => return mine::run(&args).await,
         Command::Reorg(args) => return reorg::run(&args).await,

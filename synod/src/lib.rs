@@ -21,4 +21,6 @@ mod process;
 pub mod rest;
 pub mod scenario;
 pub mod simulate;
+mod text_file;
+pub mod top;
 pub mod up;

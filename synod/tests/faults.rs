@@ -196,23 +196,3 @@ async fn a_snapshot_brings_back_chain_mempool_index_and_wallets() {
     }
     network.stop();
 }
-
-#[test]
-fn validators_get_no_snapshots_and_no_partitions() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let here = folder.path();
-    let arguments = ["--nodes=2", "--engine=dpos", "--validators=1"];
-    let network = Network::start(&here.join(".synod"), &arguments);
-    for line in [
-        "snapshot save one",
-        "net partition node-1",
-        "net delay node-1 1s",
-    ] {
-        let (code, text) = refused(here, line);
-        assert!(
-            code == REFUSED && text.contains("--preset regtest"),
-            "{line}: {text}"
-        );
-    }
-    network.stop();
-}

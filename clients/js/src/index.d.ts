@@ -58,6 +58,20 @@ export interface NetworkSnapshot {
   best_block_hash: string;
 }
 
+/** What became of the payments of a load. */
+export interface LoadReport {
+  wanted: number;
+  accepted: number;
+  /** How many were not accepted, by the code of the reason. */
+  refused: Record<string, number>;
+  seconds: number;
+  per_second: number;
+  p50_ms: number;
+  p99_ms: number;
+  blocks: number;
+  unconfirmed: number;
+}
+
 /** The network did not do what it was asked for. */
 export class ControlError extends Error {
   readonly status: number;
@@ -72,6 +86,8 @@ export interface Endpoints {
   chain_id: string;
   nodes: { name: string; url: string; token: string }[];
   miner?: { url: string; token: string };
+  other_miners?: { name: string; url: string; token: string }[];
+  validators: { name: string; url: string; token: string }[];
   explorer: { url: string; api: string; esplora_root: string };
   wallet: { url: string; token: string };
   control: { url: string; token: string };
@@ -108,12 +124,16 @@ export class Network {
   }): Promise<Reached>;
   /** Replaces the last blocks by a branch with more work. */
   reorg(wanted: { depth: number; drop?: string[]; keepMempool?: boolean }): Promise<ReplacedBlocks>;
+  /** Sends payments at a steady rate, and returns at the end. */
+  load(wanted: { tps: number; durationMs: number }): Promise<LoadReport>;
   /** The time of all nodes. */
   time(): Promise<NetworkTime>;
   /** Stops the clock at a moment, in Unix seconds; null lets it run again. */
   setTime(unix: number | null): Promise<NetworkTime>;
   /** The nodes, and what they do. */
   nodes(): Promise<NetworkNode[]>;
+  /** Starts one more node, and returns it when it has the chain. */
+  addNode(): Promise<NetworkNode>;
   /** Stops, freezes or starts a node. */
   setNode(name: string, state: NodeState, options?: { atOnce?: boolean }): Promise<NetworkNode[]>;
   /** Lets what a node sends and gets arrive late, or loses some of it; what is left out stays as it is. */

@@ -121,6 +121,11 @@ export class Network {
     return this.#control.request('POST', 'reorg', { depth, drop, keep_mempool: keepMempool });
   }
 
+  /** Sends payments at a steady rate, and returns at the end. */
+  async load({ tps, durationMs }) {
+    return this.#control.request('POST', 'load', { tps, duration_ms: durationMs });
+  }
+
   /** The time of all nodes. */
   async time() {
     return this.#control.request('GET', 'time');
@@ -134,6 +139,11 @@ export class Network {
   /** The nodes, and what they do. */
   async nodes() {
     return (await this.#control.request('GET', 'nodes')).nodes;
+  }
+
+  /** Starts one more node, and returns it when it has the chain. */
+  async addNode() {
+    return (await this.#control.request('POST', 'nodes')).nodes.at(-1);
   }
 
   /** Makes a node `running`, `paused` or `stopped`. */

@@ -41,6 +41,8 @@ test('time and refusals are as on the command line', async (t) => {
   const network = await networkFor(t, '--nodes', '1', '--preset', 'regtest');
   assert.equal((await network.setTime(2_000_000_000)).utc, '2033-05-18T03:33:20Z');
   assert.equal((await network.time()).is_fixed, true);
+  assert.equal((await network.addNode()).name, 'node-2');
+  assert.deepEqual((await network.load({ tps: 10, durationMs: 200 })).refused, {});
   await assert.rejects(network.wait({ final: true }), (error) => {
     assert(error instanceof ControlError);
     assert.deepEqual([error.status, error.code], [409, 'no-finality']);

@@ -1,6 +1,7 @@
 """Brings up private Bitcoin-format networks in tests, and controls them."""
 
 from .answers import (
+    LoadReport,
     NetworkNode,
     NetworkSnapshot,
     NetworkTime,
@@ -13,6 +14,7 @@ from .network import Network
 
 __all__ = [
     "ControlError",
+    "LoadReport",
     "Network",
     "NetworkNode",
     "NetworkSnapshot",

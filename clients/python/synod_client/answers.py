@@ -80,3 +80,19 @@ class NetworkSnapshot:
     saved: int
     height: int
     best_block_hash: str
+
+
+@dataclass(frozen=True)
+class LoadReport:
+    """What became of the payments of a load."""
+
+    wanted: int
+    accepted: int
+    #: How many were not accepted, by the code of the reason.
+    refused: Mapping[str, int]
+    seconds: float
+    per_second: float
+    p50_ms: float
+    p99_ms: float
+    blocks: int
+    unconfirmed: int

@@ -29,8 +29,8 @@ class Control:
         # Everything is on this machine, whatever proxy the environment names.
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
-    def request(self, method: str, path: str, body: Any = None) -> Any:
-        """Returns what the network answers.
+    def request(self, method: str, path: str, body: Any = None, more_s: float = 0) -> Any:
+        """Returns what the network answers; `more_s` is how long the work itself is meant to take.
 
         Raises ControlError when it refuses, and OSError when it is not there.
         """
@@ -38,7 +38,7 @@ class Control:
         url = f"{self._root}/{urllib.parse.quote(path)}"
         message = urllib.request.Request(url, data, self._headers, method=method)
         try:
-            with self._opener.open(message, timeout=PATIENCE_S) as answer:
+            with self._opener.open(message, timeout=PATIENCE_S + more_s) as answer:
                 text = answer.read()
         except urllib.error.HTTPError as error:
             with error:

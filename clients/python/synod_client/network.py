@@ -11,6 +11,7 @@ from types import TracebackType
 from typing import Any, Dict, Iterable, List, Optional, Type, Union
 
 from .answers import (
+    LoadReport,
     NetworkNode,
     NetworkSnapshot,
     NetworkTime,
@@ -143,6 +144,11 @@ class Network:
         body = {"depth": depth, "drop": list(drop), "keep_mempool": keep_mempool}
         return read(ReplacedBlocks, self._control.request("POST", "reorg", body))
 
+    def load(self, tps: int, seconds: float) -> LoadReport:
+        """Sends payments at a steady rate, and returns at the end."""
+        body = {"tps": tps, "duration_ms": int(seconds * 1000)}
+        return read(LoadReport, self._control.request("POST", "load", body, more_s=seconds))
+
     def time(self) -> NetworkTime:
         """The time of all nodes."""
         return read(NetworkTime, self._control.request("GET", "time"))
@@ -154,6 +160,10 @@ class Network:
     def nodes(self) -> List[NetworkNode]:
         """The nodes, and what they do."""
         return _nodes(self._control.request("GET", "nodes"))
+
+    def add_node(self) -> NetworkNode:
+        """Starts one more node, and returns it when it has the chain."""
+        return _nodes(self._control.request("POST", "nodes"))[-1]
 
     def set_node(self, name: str, state: str, at_once: bool = False) -> List[NetworkNode]:
         """Makes a node `running`, `paused` or `stopped`."""

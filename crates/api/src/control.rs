@@ -1,5 +1,7 @@
 //! Control of a whole network: `/control/v1` of `synod up`.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -9,6 +11,10 @@ use crate::{AmountSat, HashHex};
 pub const MAX_LINK_DELAY_MS: u32 = 2000;
 /// The most characters of a snapshot's name.
 pub const MAX_SNAPSHOT_NAME: usize = 64;
+/// The most payments a second of a load.
+pub const MAX_LOAD_TPS: u32 = 20_000;
+/// The most payments of a load in all: their fees are what the faucet pays at once.
+pub const MAX_LOAD_PAYMENTS: u64 = 3_000_000;
 
 /// The services of a network: `GET /control/v1/status`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -288,4 +294,39 @@ pub struct LogLine {
     pub service: Option<String>,
     /// What happened, with its time.
     pub event: String,
+}
+
+/// Payments to send at a steady rate: `POST /control/v1/load`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SendLoad {
+    /// How many a second, to all nodes together.
+    #[schema(minimum = 1, maximum = 20_000)]
+    pub tps: u32,
+    /// For how many milliseconds; there may be three million payments in all.
+    #[schema(minimum = 1)]
+    pub duration_ms: u64,
+}
+
+/// What became of the payments of a load.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct LoadReport {
+    /// How many were asked for.
+    pub wanted: u64,
+    /// How many the nodes accepted. With those that were refused they are fewer than `wanted` where the time was over first.
+    pub accepted: u64,
+    /// How many they did not, by the code of the reason.
+    pub refused: BTreeMap<String, u64>,
+    /// The seconds from the first payment to the end.
+    pub seconds: f64,
+    /// Accepted payments a second.
+    pub per_second: f64,
+    /// The milliseconds within which half of the accepted ones were answered.
+    pub p50_ms: f64,
+    /// The same for 99 of 100.
+    pub p99_ms: f64,
+    /// The blocks that came meanwhile.
+    pub blocks: u32,
+    /// The transactions that wait in the first node's mempool at the end.
+    pub unconfirmed: u64,
 }

@@ -27,6 +27,10 @@ pub struct EndpointsFile {
     #[serde(default)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub miner: Option<TokenEndpoint>,
+    /// The miners that compete with the first; left out where there are none.
+    #[serde(default)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_miners: Vec<NodeEndpoint>,
     /// The validators; none under proof of work.
     #[serde(default)]
     pub validators: Vec<NodeEndpoint>,

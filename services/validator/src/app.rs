@@ -1,5 +1,8 @@
 //! Puts the validator and the signer together.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
 use synod_api::{ClientError, Payout};
 use synod_service::{
     AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
@@ -21,6 +24,8 @@ use crate::worker::{RoundState, Worker};
 pub struct ValidatorConfig {
     /// The nodes in the order of preference.
     pub nodes: Vec<NodeEndpoint>,
+    /// While it is set, the other nodes are neither asked nor posted to; for networks that are parted on purpose.
+    pub first_node_only: Arc<AtomicBool>,
     /// Who signs.
     pub signer: Signer,
     /// Whom sealed blocks pay; without it blocks are not sealed.
@@ -43,6 +48,7 @@ impl ValidatorConfig {
     pub fn new(nodes: Vec<NodeEndpoint>, signer: Signer, token: Token) -> Self {
         Self {
             nodes,
+            first_node_only: Arc::default(),
             signer,
             payout: None,
             watch_slots: None,
@@ -105,6 +111,7 @@ async fn sign_and_serve(
     let (health, metrics) = (Health::default(), Metrics::default());
     let worker = Worker {
         nodes,
+        first_node_only: config.first_node_only,
         signer: config.signer,
         chain_id,
         payout: config.payout,

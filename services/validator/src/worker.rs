@@ -1,6 +1,8 @@
 //! The task that asks for duties and does them.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -38,6 +40,7 @@ const MAX_DONE: usize = 1024;
 /// The task.
 pub(crate) struct Worker {
     pub(crate) nodes: Vec<Node>,
+    pub(crate) first_node_only: Arc<AtomicBool>,
     pub(crate) signer: Signer,
     pub(crate) chain_id: [u8; 32],
     pub(crate) payout: Option<Payout>,
@@ -191,6 +194,14 @@ impl Worker {
         }
     }
 
+    /// Returns the nodes that may be asked and posted to now.
+    fn usable_nodes(&self) -> &[Node] {
+        match self.nodes.get(..1) {
+            Some(first) if self.first_node_only.load(Ordering::Relaxed) => first,
+            _ => &self.nodes,
+        }
+    }
+
     /// Asks the nodes in their order until one gives duties; else returns why none does.
     async fn ask(&mut self) -> Result<(usize, Answer), String> {
         let keys: Vec<_> = self
@@ -206,7 +217,8 @@ impl Worker {
             wait: self.memory.wait.unwrap_or(MIN_DUTY_WAIT),
         };
         let (mut found, mut problems) = (None, Vec::new());
-        for (index, node) in self.nodes.iter_mut().enumerate() {
+        let usable = self.usable_nodes().len();
+        for (index, node) in self.nodes.iter_mut().enumerate().take(usable) {
             let before = node.shown.problem.clone();
             match node.ask(&question, &self.clock).await {
                 Ok(answer) => {
@@ -364,7 +376,7 @@ impl Worker {
 
     /// Posts a block to all nodes; it is enough when one takes it.
     async fn post_block(&self, block: &Bytes) -> Result<(), DutyError> {
-        let posts = self.nodes.iter().map(async |node| {
+        let posts = self.usable_nodes().iter().map(async |node| {
             match node.client.submit_block(block.clone()).await {
                 Ok(answer) if answer.status != SubmitStatus::Orphan => Ok(()),
                 Ok(_) => Err("the block's parent is unknown".to_owned()),
@@ -416,7 +428,7 @@ impl Worker {
             target: checkpoint(&vote.link.target),
             signature: HexBytes(vote.signature.to_vec()),
         };
-        let posts = self.nodes.iter().map(async |node| {
+        let posts = self.usable_nodes().iter().map(async |node| {
             let posted = node.client.submit_vote(&body).await;
             posted.map_err(|error| error.to_string())
         });

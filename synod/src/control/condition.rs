@@ -168,7 +168,8 @@ async fn check_transaction(
             return Err(format!("{txid} has {count} confirmations on {name}"));
         }
         confirmations = confirmations.min(found.confirmations);
-        block = found.block;
+        // Where miners have tied, each node has its own block, and the explorer that of the first.
+        block = block.or(found.block);
     }
     if let Some(block) = &block {
         check_explorer(network, block.hash).await?;

@@ -50,10 +50,10 @@ pub async fn run(args: &DownArgs) -> Result<Answer, Failure> {
     };
     let nodes = ends.nodes.iter().map(|node| node.name.as_str());
     let miner = ends.miner.iter().map(|_| "miner");
-    let validators = ends.validators.iter().map(|it| it.name.as_str());
+    let others = ends.other_miners.iter().chain(&ends.validators);
     let services: Vec<&str> = nodes
         .chain(miner)
-        .chain(validators)
+        .chain(others.map(|it| it.name.as_str()))
         .chain(["explorer", "wallet"])
         .collect();
     let text = format!(

@@ -5,6 +5,7 @@ mod changes;
 mod condition;
 pub mod down;
 pub mod faucet;
+pub mod load;
 mod locate;
 pub mod logs;
 pub mod members;

@@ -56,7 +56,16 @@ pub struct DropArgs {
     network: NetworkArgs,
 }
 
-fn parse_delay(text: &str) -> Result<u32, String> {
+/// Reads sides such as `node-1,node-2/node-3`.
+pub(crate) fn parse_sides(text: &str) -> Partition {
+    let side = |names: &str| names.split(',').map(|it| it.trim().to_owned()).collect();
+    Partition {
+        sides: text.split('/').map(side).collect(),
+    }
+}
+
+/// Reads a delay in milliseconds.
+pub(crate) fn parse_delay(text: &str) -> Result<u32, String> {
     if text == "0" {
         return Ok(0);
     }
@@ -65,7 +74,8 @@ fn parse_delay(text: &str) -> Result<u32, String> {
     delay.ok_or_else(|| format!("a delay is {MAX_LINK_DELAY_MS}ms at most"))
 }
 
-fn parse_share(text: &str) -> Result<u32, String> {
+/// Reads a share of a hundred.
+pub(crate) fn parse_share(text: &str) -> Result<u32, String> {
     let number = text.strip_suffix('%').unwrap_or(text).parse::<u32>();
     let number = number.ok().filter(|percent| *percent <= 100);
     number.ok_or_else(|| "a share is written 5%, and is 100% at most".to_owned())
@@ -79,10 +89,7 @@ pub async fn run(command: &NetCommand) -> Result<Answer, Failure> {
     match command {
         NetCommand::Partition(args) => {
             let network = RunningNetwork::find(&args.network).await?;
-            let side = |names: &str| names.split(',').map(|it| it.trim().to_owned()).collect();
-            let partition = Partition {
-                sides: args.sides.split('/').map(side).collect(),
-            };
+            let partition = parse_sides(&args.sides);
             let parted = network.services.control()?.part(&partition).await;
             listed(parted, "the network was not cut")
         }

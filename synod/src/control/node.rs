@@ -1,21 +1,28 @@
-//! `synod node`: stops, freezes and starts single nodes of a network.
+//! `synod node`: adds, stops, freezes and starts single nodes of a network.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::control::{NetworkNodes, NodeState, SetNodeState};
 
 use super::NetworkArgs;
+use super::condition::Condition;
 use super::network::RunningNetwork;
 use crate::answer::Answer;
 use crate::failure::Failure;
+
+/// The longest time for a new node to get the chain.
+const SYNC_LIMIT: Duration = Duration::from_secs(540);
 
 /// What to do with the nodes.
 #[derive(Subcommand)]
 pub enum NodeCommand {
     /// Show the nodes and what they do.
     List(NetworkArgs),
+    /// Start one more node, which gets its blocks from the others.
+    Add(NetworkArgs),
     /// Stop a node in order; it can be started again on its port and its files.
     Stop(NodeArgs),
     /// Start a stopped node.
@@ -49,6 +56,11 @@ pub async fn run(command: &NodeCommand) -> Result<Answer, Failure> {
             let nodes = network.services.control()?.nodes().await;
             return listed(nodes, "the nodes cannot be listed");
         }
+        NodeCommand::Add(network) => {
+            let network = RunningNetwork::find(network).await?;
+            let nodes = network.services.control()?.add_node().await;
+            return listed(nodes, "the new node is not ready");
+        }
         NodeCommand::Stop(args) => (args, NodeState::Stopped, false),
         NodeCommand::Kill(args) => (args, NodeState::Stopped, true),
         NodeCommand::Pause(args) => (args, NodeState::Paused, false),
@@ -59,6 +71,18 @@ pub async fn run(command: &NodeCommand) -> Result<Answer, Failure> {
     let control = network.services.control()?;
     let nodes = control.set_node_state(&args.name, wanted).await;
     listed(nodes, &format!("{} was not changed", args.name))
+}
+
+/// Waits until all nodes have a chain as long as that of the first one is now.
+///
+/// # Errors
+/// It takes too long, or the network was stopped.
+pub(crate) async fn wait_for_chain(network: &NetworkArgs) -> Result<(), Failure> {
+    let mut network = RunningNetwork::find(network).await?;
+    let chain = network.services.first_node()?.chain().await;
+    let chain = chain.map_err(|error| Failure::of_request("the chain cannot be read", &error))?;
+    let reached = Condition::Height(chain.height);
+    reached.wait(&mut network, SYNC_LIMIT).await.map(drop)
 }
 
 /// Shows what the network answered.

@@ -12,6 +12,10 @@ use crate::answer::Answer;
 use crate::failure::Failure;
 use crate::moment::Moment;
 
+/// What a revert means under proof of stake (ADR 17).
+const NO_MORE_FINALITY: &str = "the validators go on sealing, and refuse votes that contradict those of before the revert: \
+                                new blocks may never become final";
+
 /// What to do with snapshots.
 #[derive(Subcommand)]
 pub enum SnapshotCommand {
@@ -45,7 +49,8 @@ pub async fn run(command: &SnapshotCommand) -> Result<Answer, Failure> {
         | SnapshotCommand::Revert(args)
         | SnapshotCommand::Delete(args) => &args.network,
     };
-    let control = RunningNetwork::find(network).await?.services.control()?;
+    let services = RunningNetwork::find(network).await?.services;
+    let control = services.control()?;
     match command {
         SnapshotCommand::List(_) => {
             let all = control.snapshots().await;
@@ -65,7 +70,9 @@ pub async fn run(command: &SnapshotCommand) -> Result<Answer, Failure> {
         SnapshotCommand::Revert(args) => {
             let now = control.revert_to_snapshot(&args.name).await;
             let now = now.map_err(|error| Failure::of_request("the network stays", &error))?;
-            Ok(Answer::new(json!(now), format!("back at {}", line(&now))))
+            let has_validators = !services.endpoints.validators.is_empty();
+            let answer = Answer::new(json!(now), format!("back at {}", line(&now)));
+            Ok(answer.warn(has_validators.then(|| NO_MORE_FINALITY.to_owned())))
         }
         SnapshotCommand::Delete(args) => {
             let deleted = control.delete_snapshot(&args.name).await;

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use clap::Args;
 use serde_json::{Value, json};
 use synod_api::control::NodeState;
-use synod_api::endpoints::{NodeEndpoint, TokenEndpoint};
+use synod_api::endpoints::NodeEndpoint;
 use synod_api::miner::MinerStatus;
 use synod_api::sync::SyncRequest;
 use synod_api::validator::ValidatorStatus;
@@ -76,11 +76,13 @@ async fn rows(network: &Services) -> Vec<Row> {
         });
     }
     let ends = &network.endpoints;
-    if let Some(miner) = &ends.miner {
+    let first = ends.miner.iter().map(|it| ("miner", &it.url));
+    let others = ends.other_miners.iter().map(|it| (&*it.name, &it.url));
+    for (name, url) in first.chain(others) {
         rows.push(Row {
-            name: "miner".to_owned(),
-            url: miner.url.clone(),
-            state: miner_state(miner).await,
+            name: name.to_owned(),
+            url: url.clone(),
+            state: miner_state(url).await,
         });
     }
     for validator in &ends.validators {
@@ -111,7 +113,7 @@ async fn rows(network: &Services) -> Vec<Row> {
 }
 
 async fn node_state(node: &NamedNode) -> Result<(Value, String), ClientError> {
-    let state = node.state;
+    let (state, side) = (node.state, node.side);
     if state == NodeState::Stopped {
         return Ok((json!({"state": state}), "stopped".to_owned()));
     }
@@ -132,32 +134,38 @@ async fn node_state(node: &NamedNode) -> Result<(Value, String), ClientError> {
     }
     let data = json!({
         "state": state,
+        "side": side,
         "height": chain.height,
         "best_block_hash": chain.best_block_hash,
         "finalized_height": chain.finalized.map(|it| it.height),
         "peers": connected,
         "mempool": mempool.transactions,
+        "mempool_vsize": mempool.vsize,
         "initial_sync": chain.initial_sync,
         "warnings": chain.warnings,
     });
     Ok((data, text))
 }
 
-async fn miner_state(miner: &TokenEndpoint) -> Result<(Value, String), ClientError> {
+async fn miner_state(url: &str) -> Result<(Value, String), ClientError> {
     let MinerStatus {
         policy,
         block_time_ms,
         running,
         blocks_found,
+        blocks_stale,
+        hash_rate,
         last_error,
         ..
-    } = MinerClient::new(&miner.url)?.status().await?;
+    } = MinerClient::new(url)?.status().await?;
     let state = if running { "running" } else { "stopped" };
     let data = json!({
         "policy": policy,
         "block_time_ms": block_time_ms,
         "running": running,
         "blocks_found": blocks_found,
+        "blocks_stale": blocks_stale,
+        "hash_rate": hash_rate,
         "last_error": last_error,
     });
     // The name of the policy is its JSON.
@@ -170,12 +178,12 @@ async fn validator_state(validator: &NodeEndpoint) -> Result<(Value, String), Cl
     let ValidatorStatus {
         phase,
         sealed,
+        voted,
         missed,
         last_error,
         ..
     } = ValidatorClient::new(&validator.url)?.status().await?;
-    let data =
-        json!({"phase": phase, "sealed": sealed, "missed": missed, "last_error": last_error});
+    let data = json!({"phase": phase, "sealed": sealed, "voted": voted, "missed": missed, "last_error": last_error});
     let phase = data["phase"].as_str().unwrap_or_default();
     let text = format!("{phase}, blocks sealed: {sealed}, missed: {missed}");
     Ok((data, text))
@@ -221,6 +229,7 @@ fn answer(network: &Services, process: Option<i32>, rows: &[Row]) -> Answer {
         let _ = write!(text, "\n  {name:<names$}  {url:<urls$}  {summary}");
         members["name"] = json!(name);
         members["url"] = json!(url);
+        members["summary"] = json!(summary);
         services.push(members);
     }
     let data = json!({

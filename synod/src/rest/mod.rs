@@ -4,6 +4,7 @@
 
 mod chain;
 mod faucet;
+mod load;
 mod logs;
 mod members;
 mod nodes;
@@ -25,7 +26,7 @@ use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-pub(crate) use state::{ControlState, Ordered, SuiteOrder};
+pub(crate) use state::{ControlState, Reply, SnapshotOrder, SuiteOrder};
 
 /// The time that open requests have to end when the network has ended.
 const GRACE: Duration = Duration::from_secs(1);
@@ -85,10 +86,12 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(routes!(chain::mine))
         .routes(routes!(chain::reorg))
         .routes(routes!(faucet::pay))
+        .routes(routes!(load::send))
         .routes(routes!(wait::wait))
         .routes(routes!(members::change))
         .routes(routes!(logs::show))
         .routes(routes!(time::set))
+        .routes(routes!(nodes::add))
         .routes(routes!(nodes::set_state))
         .routes(routes!(nodes::set_link))
         .routes(routes!(partition::part, partition::heal))

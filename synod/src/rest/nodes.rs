@@ -1,11 +1,12 @@
-//! `GET /control/v1/nodes`, `PUT /control/v1/nodes/{name}/state` and `/link`.
+//! `GET` and `POST /control/v1/nodes`, `PUT /control/v1/nodes/{name}/state` and `/link`.
 
 use axum::extract::State;
 use synod_api::control::{NetworkNodes, SetNodeLink, SetNodeState};
 use synod_service::{ApiError, Json, Path};
 
 use super::problems::ControlProblem;
-use super::state::ControlState;
+use super::state::{ControlState, SuiteOrder};
+use crate::control::node;
 
 /// Lists the nodes.
 #[utoipa::path(
@@ -18,6 +19,21 @@ pub(super) async fn list(
     State(state): State<ControlState>,
 ) -> Result<Json<NetworkNodes>, ApiError> {
     Ok(Json(state.nodes()?.list()))
+}
+
+/// Adds a node.
+#[utoipa::path(
+    post, path = "/control/v1/nodes", tag = "nodes", operation_id = "addNetworkNode",
+    summary = "Add a node",
+    description = "Starts one more node, which gets its blocks from the others. The answer comes when it has them; \
+                   `endpoints.json` has its token.",
+    security(("bearer" = [])),
+    responses((status = 200, description = "All nodes; the new one is the last", body = NetworkNodes), ControlProblem)
+)]
+pub(super) async fn add(State(state): State<ControlState>) -> Result<Json<NetworkNodes>, ApiError> {
+    let nodes = state.order(SuiteOrder::AddNode).await?;
+    node::wait_for_chain(&state.network()).await?;
+    Ok(Json(nodes))
 }
 
 /// Stops, freezes or starts a node.

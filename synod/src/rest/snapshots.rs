@@ -6,7 +6,7 @@ use synod_api::control::{NetworkSnapshot, NetworkSnapshots, SaveSnapshot};
 use synod_service::{ApiError, Json, Path};
 
 use super::problems::ControlProblem;
-use super::state::{ControlState, SuiteOrder};
+use super::state::{ControlState, SnapshotOrder, SuiteOrder};
 use crate::failure::Failure;
 use crate::up::snapshots;
 
@@ -37,7 +37,8 @@ pub(super) async fn save(
     State(state): State<ControlState>,
     Json(request): Json<SaveSnapshot>,
 ) -> Result<Json<NetworkSnapshot>, ApiError> {
-    Ok(Json(state.order(SuiteOrder::Save(request.name)).await?))
+    let order = |reply| SuiteOrder::Snapshot(SnapshotOrder::Save(request.name), reply);
+    Ok(Json(state.order(order).await?))
 }
 
 /// Goes back to a snapshot.
@@ -54,7 +55,8 @@ pub(super) async fn revert(
     State(state): State<ControlState>,
     Path(name): Path<String>,
 ) -> Result<Json<NetworkSnapshot>, ApiError> {
-    Ok(Json(state.order(SuiteOrder::Revert(name)).await?))
+    let order = |reply| SuiteOrder::Snapshot(SnapshotOrder::Revert(name), reply);
+    Ok(Json(state.order(order).await?))
 }
 
 /// Deletes a snapshot.

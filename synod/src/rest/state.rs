@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use synod_api::control::NetworkSnapshot;
+use synod_api::control::{NetworkNodes, NetworkSnapshot};
 use synod_service::Shutdown;
 use tokio::sync::{mpsc, oneshot};
 
@@ -11,19 +11,24 @@ use crate::control::NetworkArgs;
 use crate::failure::{Exit, Failure};
 use crate::up::NodeControl;
 
-/// Something for which all services have to stop for a moment.
+/// Where the outcome of an order goes.
+pub(crate) type Reply<T> = oneshot::Sender<Result<T, Failure>>;
+
+/// Something that changes which services run.
 pub(crate) enum SuiteOrder {
+    /// Start one more node.
+    AddNode(Reply<NetworkNodes>),
+    /// Stop all services for a moment.
+    Snapshot(SnapshotOrder, Reply<NetworkSnapshot>),
+}
+
+/// What happens while all services are stopped.
+pub(crate) enum SnapshotOrder {
     /// Save a snapshot of this name.
     Save(String),
     /// Go back to the snapshot of this name.
     Revert(String),
 }
-
-/// An order, and who waits for it.
-pub(crate) type Ordered = (
-    SuiteOrder,
-    oneshot::Sender<Result<NetworkSnapshot, Failure>>,
-);
 
 /// The shared state; clones refer to the same one.
 #[derive(Clone)]
@@ -32,14 +37,14 @@ pub(crate) struct ControlState(Arc<Shared>);
 struct Shared {
     data: PathBuf,
     shutdown: Shutdown,
-    orders: mpsc::Sender<Ordered>,
+    orders: mpsc::Sender<SuiteOrder>,
     /// None while the services are down for a moment.
     nodes: Mutex<Option<Arc<NodeControl>>>,
 }
 
 impl ControlState {
     /// Makes the state of the network of a data directory, and the way on which its orders come.
-    pub(crate) fn new(data: &Path, shutdown: &Shutdown) -> (Self, mpsc::Receiver<Ordered>) {
+    pub(crate) fn new(data: &Path, shutdown: &Shutdown) -> (Self, mpsc::Receiver<SuiteOrder>) {
         let (orders, ordered) = mpsc::channel(1);
         let shared = Shared {
             data: data.to_owned(),
@@ -81,11 +86,14 @@ impl ControlState {
         NetworkArgs::of(&self.0.data)
     }
 
-    /// Gives an order and waits until the services run again.
-    pub(super) async fn order(&self, order: SuiteOrder) -> Result<NetworkSnapshot, Failure> {
+    /// Gives an order and waits until it is carried out.
+    pub(super) async fn order<T>(
+        &self,
+        order: impl FnOnce(Reply<T>) -> SuiteOrder,
+    ) -> Result<T, Failure> {
         let ended = || Failure::new(Exit::NotRunning, "stopped", "the network is stopping");
         let (reply, done) = oneshot::channel();
-        let sent = self.0.orders.send((order, reply)).await;
+        let sent = self.0.orders.send(order(reply)).await;
         sent.map_err(|_| ended())?;
         done.await.map_err(|_| ended())?
     }

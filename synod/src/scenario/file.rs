@@ -54,8 +54,8 @@ impl Scenario {
     /// # Errors
     /// With the line and what is wrong there.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let scenario: Self = toml::from_str(text.trim_start_matches('\u{feff}'))
-            .map_err(|error| error.to_string().trim_end().to_owned())?;
+        let scenario: Self =
+            toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
         if scenario.steps.is_empty() {
             return Err("there is no step to carry out".to_owned());
         }

@@ -15,6 +15,7 @@ use self::file::Scenario;
 use self::run::StepResult;
 use crate::answer::Answer;
 use crate::failure::{Exit, Failure};
+use crate::text_file;
 
 /// What can be done with scenarios.
 #[derive(Subcommand)]
@@ -26,7 +27,7 @@ pub enum ScenarioCommand {
 /// Arguments of `synod scenario run`.
 #[derive(Args)]
 pub struct RunArgs {
-    /// The file (TOML), see docs/network.md.
+    /// The file (TOML), see docs/testing.md.
     file: PathBuf,
     /// Write a report that CI servers read (JUnit XML).
     #[arg(long, value_name = "FILE")]
@@ -43,10 +44,7 @@ pub struct RunArgs {
 pub async fn run(command: &ScenarioCommand) -> Result<Answer, Failure> {
     let ScenarioCommand::Run(args) = command;
     let name = args.file.display();
-    let text = fs::read_to_string(&args.file).map_err(|error| {
-        let message = format!("{name} cannot be read: {error}");
-        Failure::new(Exit::Usage, "unreadable", message)
-    })?;
+    let text = text_file::read(&args.file)?;
     let scenario = Scenario::parse(&text)
         .map_err(|error| Failure::new(Exit::Usage, "bad-scenario", format!("{name}: {error}")))?;
     let results = run::run(&scenario, !args.json).await?;

@@ -5,15 +5,20 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
+use synod_api::AmountSat;
+use synod_api::miner::MiningPolicy;
+use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_chainspec::EngineKind;
 
+use super::faults::Faults;
 use crate::moment::Moment;
 
 /// Where a network's files lie unless something else is said.
 pub const DEFAULT_DATA: &str = ".synod";
 /// The most nodes in one process.
-const MAX_NODES: i64 = 32;
-
+pub(super) const MAX_NODES: u16 = 32;
+/// The most miners in one process.
+const MAX_MINERS: i64 = 8;
 /// The most validators in one process.
 const MAX_VALIDATORS: i64 = 32;
 /// The most Lightning nodes of a network.
@@ -49,6 +54,19 @@ fn engine_parser() -> impl TypedValueParser<Value = &'static EngineKind> {
     names.map(|name| EngineKind::find(&name).expect("only the names of engines pass"))
 }
 
+/// When miners make blocks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum Mine {
+    /// All the time where blocks cost work; else as soon as a payment waits, and one each block time.
+    Auto,
+    /// One block each block time, whatever waits.
+    Interval,
+    /// Only while a payment waits.
+    OnTx,
+    /// Only by `synod mine`.
+    Manual,
+}
+
 /// Another program whose scripts shall work with the network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Compat {
@@ -68,6 +86,9 @@ pub enum Ports {
 /// Arguments of `synod up`.
 #[derive(Args, Debug)]
 pub struct UpArgs {
+    /// A file (TOML) with these options, wallets and faults; options that are typed go before it.
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
     /// The data directory; made when it is missing, gone on from when it is not.
     #[arg(long, env = "SYNOD_DATA", default_value = DEFAULT_DATA)]
     pub data: PathBuf,
@@ -78,7 +99,7 @@ pub struct UpArgs {
     #[arg(long, hide = true)]
     pub in_background: bool,
     /// How many nodes [default: 3, or as many as there were].
-    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=MAX_NODES))]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Option<u16>,
     /// The network's rules [default: devnet, sealed where validators seal blocks, or what they were].
     #[arg(long)]
@@ -105,6 +126,16 @@ pub struct UpArgs {
     /// the time after which an idle network makes an empty block [default: 10s].
     #[arg(long, value_parser = parse_duration)]
     pub block_time: Option<Duration>,
+    /// When blocks are mined [default: interval with --block-time, else auto, or what was set over REST].
+    #[arg(long, value_name = "POLICY")]
+    pub mine: Option<Mine>,
+    /// How many miners compete, each at the next node [default: 1, or as many as there were].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_MINERS))]
+    pub miners: Option<u16>,
+    /// A wallet of the wallet service that can pay without a password, and its first coins, such as shop=1btc; may be
+    /// given several times.
+    #[arg(long, value_name = "NAME=AMOUNT", value_parser = parse_wallet)]
+    pub wallet: Vec<(String, AmountSat)>,
     /// Fixes the keys of a new network, and under pow its first blocks.
     #[arg(long)]
     pub seed: Option<String>,
@@ -129,6 +160,9 @@ pub struct UpArgs {
     /// No decoration; the ready line is endpoints.json on one line of standard output.
     #[arg(long)]
     pub ci: bool,
+    /// Answer with one JSON document, whose data is endpoints.json, when the network is ready.
+    #[arg(long)]
+    pub json: bool,
     /// Stop when standard input ends, and so with the program that started this one, however that ends.
     #[arg(long, conflicts_with = "detach")]
     pub until_input_ends: bool,
@@ -138,6 +172,9 @@ pub struct UpArgs {
     /// How much to log: error, warn, info, debug, trace, or a filter by module [default: error; info with --detach].
     #[arg(long, env = "SYNOD_LOG")]
     pub log: Option<String>,
+    /// What is wrong from the start, as the file of `--config` says.
+    #[arg(skip)]
+    pub(super) faults: Faults,
 }
 
 impl UpArgs {
@@ -155,6 +192,32 @@ impl UpArgs {
         let of_compat = self.compat.map(|Compat::Nigiri| MAX_BLOCK_TIME);
         self.block_time.or(of_compat)
     }
+
+    /// Returns the policy of the miners, where one is asked for.
+    pub(super) fn mining_policy(&self) -> Option<MiningPolicy> {
+        match self.mine {
+            Some(Mine::Auto) => Some(MiningPolicy::Auto),
+            Some(Mine::Interval) => Some(MiningPolicy::Interval),
+            Some(Mine::OnTx) => Some(MiningPolicy::OnTx),
+            Some(Mine::Manual) => Some(MiningPolicy::Manual),
+            // Whoever names a block time wants just that.
+            None => self.mining_interval().map(|_| MiningPolicy::Interval),
+        }
+    }
+
+    /// Says whether a program reads what is printed.
+    pub(super) fn is_for_program(&self) -> bool {
+        self.ci || self.json
+    }
+}
+
+/// Reads a wallet's name and its first coins.
+fn parse_wallet(text: &str) -> Result<(String, AmountSat), String> {
+    let (name, amount) = text
+        .split_once('=')
+        .ok_or("a wallet is written NAME=AMOUNT, such as shop=1btc")?;
+    let amount = parse_amount(amount, BareNumber::Satoshis).map_err(|error| error.to_string())?;
+    Ok((name.trim().to_owned(), amount))
 }
 
 /// Reads a wallet's name and its password file.

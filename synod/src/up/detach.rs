@@ -4,7 +4,7 @@
 //! network is ready. Until then Ctrl-C reaches both. Then the second one leaves the terminal.
 
 use std::fs::{File, OpenOptions};
-use std::io;
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -17,17 +17,21 @@ const IN_BACKGROUND: &str = "--in-background";
 ///
 /// # Errors
 /// It did not come up.
-pub(super) fn start() -> Result<()> {
+pub(super) fn start(as_json: bool) -> Result<()> {
     let mut process = Command::new(std::env::current_exe()?)
         .args(std::env::args_os().skip(1))
         .arg(IN_BACKGROUND)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;
-    let mut output = process.stdout.take().context("its output is a pipe")?;
+    let output = process.stdout.take().context("its output is a pipe")?;
     // It prints when the network is ready, and then closes its output.
-    let printed = io::copy(&mut output, &mut io::stdout())?;
-    if printed > 0 {
+    let printed = io::read_to_string(output)?;
+    io::stdout().write_all(printed.as_bytes())?;
+    // With `--json` a failure is printed there too.
+    let has_failed = as_json
+        && serde_json::from_str::<serde_json::Value>(&printed).is_ok_and(|it| it["ok"] == false);
+    if !printed.is_empty() && !has_failed {
         return Ok(());
     }
     match process.wait()?.code() {

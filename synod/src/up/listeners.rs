@@ -25,7 +25,7 @@ const NIGIRI_EXPLORER_PORTS: [u16; 2] = [5000, 30_000];
 pub(super) struct Listeners {
     pub(super) nodes: Vec<TcpListener>,
     /// Under proof of work.
-    pub(super) miner: Option<TcpListener>,
+    pub(super) miners: Vec<TcpListener>,
     /// Under every other engine.
     pub(super) validators: Vec<TcpListener>,
     pub(super) explorer: TcpListener,
@@ -47,7 +47,7 @@ impl Listeners {
         let counts = ServiceCounts {
             nodes: network.nodes.into(),
             validators,
-            has_miner: network.sealing.is_none(),
+            miners: network.miners.into(),
         };
         let explorer_ports = match args.compat {
             None => [EXPLORER_PORT, ESPLORA_PORT],
@@ -62,7 +62,7 @@ impl Listeners {
         Ok(Self {
             nodes: bound.by_ref().take(counts.nodes).collect(),
             validators: bound.by_ref().take(counts.validators).collect(),
-            miner: bound.by_ref().take(counts.has_miner.into()).next(),
+            miners: bound.by_ref().take(counts.miners).collect(),
             explorer: bound.next().context(missing)?,
             esplora: bound.next().context(missing)?,
             wallet: bound.next().context(missing)?,
@@ -70,12 +70,12 @@ impl Listeners {
     }
 }
 
-/// The services of a network. Lists of ports have nodes, validators, miner, explorer, Esplora and
+/// The services of a network. Lists of ports have nodes, validators, miners, explorer, Esplora and
 /// wallet service in this order.
 struct ServiceCounts {
     nodes: usize,
     validators: usize,
-    has_miner: bool,
+    miners: usize,
 }
 
 pub(super) async fn bind_port(port: u16) -> Result<TcpListener> {
@@ -111,6 +111,14 @@ pub(super) async fn bind_compat(
     bind_single(NIGIRI_PORT, ports, last).await.map(Some)
 }
 
+/// Binds the port of a node that is added, counted from 0.
+///
+/// # Errors
+/// It is taken.
+pub(super) async fn bind_node(index: u16, ports: Ports) -> Result<TcpListener> {
+    bind_single(NODE_PORT + index * PORT_STEP, ports, None).await
+}
+
 async fn bind_single(documented: u16, ports: Ports, last: Option<u16>) -> Result<TcpListener> {
     match (ports, last) {
         (Ports::Default, _) => bind_port(documented).await,
@@ -130,7 +138,7 @@ async fn bind_documented(
     let row = |first: u16, count: usize| (first..).step_by(PORT_STEP.into()).take(count);
     let ports = row(NODE_PORT, counts.nodes)
         .chain(row(VALIDATOR_PORT, counts.validators))
-        .chain(row(MINER_PORT, counts.has_miner.into()))
+        .chain(row(MINER_PORT, counts.miners))
         .chain(explorer_ports)
         .chain([WALLET_PORT]);
     let mut bound = Vec::new();
@@ -175,7 +183,8 @@ fn last_ports(counts: &ServiceCounts, last: Option<&EndpointsFile>) -> Vec<Optio
     let miner = of_last(|it| Some(&it.miner.as_ref()?.url));
     row(|it| &it.nodes, counts.nodes)
         .chain(row(|it| &it.validators, counts.validators))
-        .chain(counts.has_miner.then_some(miner))
+        .chain((counts.miners > 0).then_some(miner))
+        .chain(row(|it| &it.other_miners, counts.miners.saturating_sub(1)))
         .chain([
             of_last(|it| Some(&it.explorer.url)),
             of_last(|it| Some(&it.explorer.esplora_root)),

@@ -1,10 +1,8 @@
-//! How the miner of a network is set up.
+//! How the miners of a network are set up.
 
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use synod_api::Payout;
-use synod_api::miner::MiningPolicy;
 use synod_miner::config::SAVED_SETTINGS_FILE;
 use synod_miner::{MinerConfig, MiningSettings};
 use synod_service::Token;
@@ -13,8 +11,13 @@ use tokio::net::TcpListener;
 use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
+use super::network::count_folders;
 use super::producers::ProducersContext;
 
+/// The data directory of the first miner.
+pub(super) const FIRST_FOLDER: &str = "miner";
+/// The folder of the other miners' data directories.
+pub(super) const OTHERS_FOLDER: &str = "miners";
 /// The part of a processor in hundredths that each of the miner's threads takes: the target follows,
 /// and an idle network costs next to nothing.
 const CPU_SHARE: u8 = 1;
@@ -26,56 +29,72 @@ pub(super) fn cpu_share(is_full_speed: bool) -> u8 {
     if is_full_speed { 100 } else { CPU_SHARE }
 }
 
-/// Starts the miner of the first node; returns its URL and token.
+/// Returns how many miners there are to be: as many as there were, where nobody says otherwise.
 ///
 /// # Errors
-/// Its data directory cannot be used.
-pub(super) fn start(
-    context: &ProducersContext<'_>,
-    listener: TcpListener,
-    group: &mut Group,
-) -> Result<(String, String)> {
-    let folder = context.data.join("miner");
-    std::fs::create_dir_all(&folder)?;
-    let token = Token::load_or_create(&folder.join("token"))?;
-    let endpoint = (url(&listener)?, token.reveal().to_owned());
-    let mut urls = context.nodes.iter().map(|(url, _)| url.as_str());
-    let node = urls.next().context("a miner needs a node")?;
-    let others = urls.chain([context.explorer_url]).map(str::to_owned);
-    let place = (folder.as_path(), token);
-    let config = config(context.args, node, context.payout, place, others.collect());
-    let stop = group.stop.clone();
-    group.spawn(async move { Ok(synod_miner::run(config, listener, stop).await?) });
-    Ok(endpoint)
+/// The data directory cannot be read.
+pub(super) fn count(args: &UpArgs, data: &Path) -> Result<u16> {
+    match args.miners {
+        Some(miners) => Ok(miners),
+        None => Ok(1 + count_folders(&data.join(OTHERS_FOLDER))?),
+    }
 }
 
-/// Sets up the miner of a node. Requests for blocks are answered when `others` have the blocks too.
+/// Starts a miner for each listener, each at the next node; returns their URLs and tokens.
+///
+/// # Errors
+/// A data directory cannot be used.
+pub(super) fn start(
+    context: &ProducersContext<'_>,
+    listeners: Vec<TcpListener>,
+    group: &mut Group,
+) -> Result<Vec<(String, String)>> {
+    let mut endpoints = Vec::new();
+    for (index, listener) in (0_u16..).zip(listeners) {
+        let folder = match index {
+            0 => context.data.join(FIRST_FOLDER),
+            _ => context.data.join(&format!("{OTHERS_FOLDER}/{}", index + 1)),
+        };
+        std::fs::create_dir_all(&folder)?;
+        let token = Token::load_or_create(&folder.join("token"))?;
+        endpoints.push((url(&listener)?, token.reveal().to_owned()));
+        let config = config(context, index, &folder, token)?;
+        let stop = group.stop.clone();
+        group.spawn(async move { Ok(synod_miner::run(config, listener, stop).await?) });
+    }
+    Ok(endpoints)
+}
+
+/// Sets up a miner, counted from 0. Requests for blocks are answered when all nodes and the explorer have them.
 fn config(
-    args: &UpArgs,
-    node: &str,
-    payout: &Payout,
-    (data, token): (&Path, Token),
-    others: Vec<String>,
-) -> MinerConfig {
+    context: &ProducersContext<'_>,
+    index: u16,
+    data: &Path,
+    token: Token,
+) -> Result<MinerConfig> {
+    let args = context.args;
+    let mut others: Vec<String> = context.nodes.iter().map(|(url, _)| url.clone()).collect();
+    let own = usize::from(index).checked_rem(others.len());
+    let node = others.remove(own.context("a miner needs a node")?);
+    others.push(context.explorer_url.to_owned());
     let block_time = args.mining_interval().map(|it| it.as_millis());
-    MinerConfig {
+    Ok(MinerConfig {
         given: MiningSettings {
-            // Whoever names a block time wants just that.
-            policy: block_time.map(|_| MiningPolicy::Interval),
+            policy: args.mining_policy(),
             block_time_ms: block_time.and_then(|it| u64::try_from(it).ok()),
             threads: args.threads,
             payout: None,
         },
         defaults: MiningSettings {
             threads: Some(THREADS),
-            payout: Some(payout.clone()),
+            payout: Some(context.payout.clone()),
             ..MiningSettings::default()
         },
         saved_settings: Some(data.join(SAVED_SETTINGS_FILE)),
         cpu_share: cpu_share(args.full_speed),
         // Who fixes the time wants the same blocks each time.
-        only_extra_nonce: args.time.map(|_| 0),
+        only_extra_nonce: args.time.map(|_| index.into()),
         wait_for: others,
-        ..MinerConfig::new(node, "", token)
-    }
+        ..MinerConfig::new(&node, "", token)
+    })
 }

@@ -11,6 +11,8 @@ mod clock;
 mod detach;
 mod difficulty;
 mod explorer;
+mod faults;
+mod file;
 mod group;
 mod lightning;
 mod listeners;
@@ -25,6 +27,7 @@ mod producers;
 mod screen;
 mod sealing;
 mod secrets;
+mod seeded_wallets;
 mod services;
 pub(crate) mod snapshots;
 mod suite;
@@ -46,6 +49,7 @@ use tokio::sync::watch;
 
 pub use args::{DEFAULT_DATA, UpArgs};
 pub(crate) use clock::{machine_time, save_clock};
+pub(crate) use file::with_file;
 pub(crate) use network::SPEC_FILE;
 pub(crate) use node_control::NodeControl;
 pub(crate) use secrets::SEED_FILE;
@@ -57,6 +61,7 @@ use network::Network;
 use services::Services;
 use suite::Suite;
 
+use crate::answer::{self, Answer};
 use crate::control::time::reason_for_running_clock;
 use crate::log_file::{self, LOG_FILE};
 use crate::moment::Moment;
@@ -75,7 +80,7 @@ const CONTROL_TOKEN_FILE: &str = "control.token";
 /// A port is taken, the data directory is in use or of another network, or a service failed.
 pub async fn run(args: UpArgs) -> Result<()> {
     if args.detach && !args.in_background {
-        return detach::start();
+        return detach::start(args.json);
     }
     let started = Instant::now();
     let data = DataDir::open(&args.data)?;
@@ -115,7 +120,7 @@ pub async fn run(args: UpArgs) -> Result<()> {
     let suite = Suite {
         args: &args,
         data: &data,
-        network: &network,
+        network,
         shutdown: &shutdown,
         socket,
         control,
@@ -188,7 +193,10 @@ fn save_endpoints(endpoints: &EndpointsFile, data: &DataDir, args: &UpArgs) -> R
 
 /// Says that the network is ready; in the background that is the last word on the terminal.
 fn show_endpoints(endpoints: &EndpointsFile, args: &UpArgs) -> Result<()> {
-    let text = if args.ci {
+    let text = if args.json {
+        let answer = Answer::new(serde_json::to_value(endpoints)?, "");
+        format!("{}\n", answer::document(Some(&answer), None))
+    } else if args.ci {
         format!("{}\n", serde_json::to_string(endpoints)?)
     } else {
         screen::table(endpoints, args, std::io::stdout().is_terminal())
@@ -236,7 +244,8 @@ fn endpoints(
         url: url.clone(),
         token: token.clone(),
     };
-    let nodes = (1..).zip(&services.nodes);
+    let nodes = services.nodes.iter().enumerate();
+    let other_miners = (1..).zip(&services.miners).skip(1);
     let validators = (1..).zip(&services.validators);
     EndpointsFile {
         version: ENDPOINTS_VERSION,
@@ -244,12 +253,15 @@ fn endpoints(
         engine: network.spec.consensus.engine.name().to_owned(),
         chain_id: HashHex::from_bytes(network.spec.chain_id().0),
         nodes: nodes
-            .map(|(number, it)| named(format!("node-{number}"), it))
+            .map(|(index, it)| named(node_control::node_name(index), it))
             .collect(),
-        miner: services.miner.as_ref().map(|(url, token)| TokenEndpoint {
+        miner: services.miners.first().map(|(url, token)| TokenEndpoint {
             url: url.clone(),
             token: token.clone(),
         }),
+        other_miners: other_miners
+            .map(|(number, it)| named(format!("miner-{number}"), it))
+            .collect(),
         validators: validators
             .map(|(number, it)| named(sealing::validator_name(number), it))
             .collect(),

@@ -12,7 +12,7 @@ use super::args::{Preset, UpArgs};
 use super::clock::machine_time;
 use super::difficulty::start_bits;
 use super::members;
-use super::mining::THREADS;
+use super::mining::{self, THREADS};
 use super::sealing::{self, Choices, Sealing};
 use super::secrets;
 
@@ -31,6 +31,8 @@ pub(super) struct Network {
     /// The file that nodes are started with.
     pub(super) spec_file: PathBuf,
     pub(super) nodes: u16,
+    /// None where blocks are sealed.
+    pub(super) miners: u16,
     pub(super) faucet_seed: [u8; 32],
     /// When the first blocks were, where the spec does not fix it.
     pub(super) start_time: u32,
@@ -68,7 +70,8 @@ impl Network {
         }
         let spec = read_spec(&spec_file)?;
         check(&spec, (preset, engine), args, data.path())?;
-        let existing = count_nodes(&data.join(NODES))?;
+        check_mining(args, spec.consensus.engine.kind())?;
+        let existing = count_folders(&data.join(NODES))?;
         let nodes = match (args.nodes, existing) {
             (Some(nodes), _) => nodes,
             (None, 0) => members::count(&spec).unwrap_or(DEFAULT_NODES),
@@ -78,25 +81,40 @@ impl Network {
             Some(_) => Some(Sealing::open(&spec, &faucet_seed)?),
             None => None,
         };
-        if spec.consensus.engine.kind().has_members {
-            for index in 0..nodes {
-                let directory = data.join(NODES).join((index + 1).to_string());
-                members::save_key(&directory, &faucet_seed, index)?;
-            }
-        }
+        let miners = match sealing {
+            Some(_) => 0,
+            None => mining::count(args, data.path())?,
+        };
         Ok(Self {
             spec,
             spec_file,
             nodes,
+            miners,
             faucet_seed,
             start_time,
             sealing,
         })
     }
 
-    /// Returns the data directory of a node, counted from 0.
-    pub(super) fn node_directory(&self, data: &DataDir, index: u16) -> PathBuf {
-        data.join(NODES).join((index + 1).to_string())
+    /// Returns the data directory of a node, counted from 0; where members decide, its key is in it.
+    ///
+    /// # Errors
+    /// The key cannot be written.
+    pub(super) fn node_directory(&self, data: &DataDir, index: u16) -> Result<PathBuf> {
+        let directory = data.join(NODES).join((index + 1).to_string());
+        if self.spec.consensus.engine.kind().has_members {
+            members::save_key(&directory, &self.faucet_seed, index)?;
+        }
+        Ok(directory)
+    }
+
+    /// Takes the nodes that the data directory has now, as after a revert.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    pub(super) fn recount_nodes(&mut self, data: &DataDir) -> Result<()> {
+        self.nodes = count_folders(&data.join(NODES))?;
+        Ok(())
     }
 }
 
@@ -143,7 +161,23 @@ fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'stati
         let engines = EngineKind::list(EngineKind::staked(), "--engine ");
         bail!("{flag} is for {engines}");
     }
+    engine.map_or(Ok(()), |engine| check_mining(args, engine))?;
     Ok((preset, engine))
+}
+
+/// Refuses the options for miners where there are none.
+fn check_mining(args: &UpArgs, engine: &EngineKind) -> Result<()> {
+    for (flag, is_given) in [
+        ("--mine", args.mine.is_some()),
+        ("--miners", args.miners.is_some()),
+    ] {
+        let name = engine.name;
+        ensure!(
+            !(is_given && engine.is_sealed),
+            "{flag} is for --engine pow; nobody mines under {name}"
+        );
+    }
+    Ok(())
 }
 
 fn choices(args: &UpArgs, time: u32) -> Result<Choices> {
@@ -226,7 +260,8 @@ fn new_spec(preset: Preset, time: u32, args: &UpArgs) -> Result<ChainSpec> {
         && pow.retarget
         && args.seed.is_none()
     {
-        pow.start_bits = start_bits(pow, args.threads.unwrap_or(THREADS), args.full_speed);
+        let threads = args.threads.unwrap_or(THREADS) * args.miners.unwrap_or(1);
+        pow.start_bits = start_bits(pow, threads, args.full_speed);
     }
     if let Some(bootstrap) = &mut spec.consensus.bootstrap {
         // So the last bootstrap block is as young as the network.
@@ -235,7 +270,8 @@ fn new_spec(preset: Preset, time: u32, args: &UpArgs) -> Result<ChainSpec> {
     Ok(spec)
 }
 
-fn count_nodes(folder: &Path) -> Result<u16> {
+/// Counts the data directories in a folder, which may be missing.
+pub(super) fn count_folders(folder: &Path) -> Result<u16> {
     if !folder.exists() {
         return Ok(0);
     }

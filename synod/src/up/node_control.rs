@@ -5,7 +5,8 @@ mod links;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -25,9 +26,10 @@ const POLL: Duration = Duration::from_millis(20);
 
 /// The nodes of a network, as commands control them.
 pub(crate) struct NodeControl {
-    nodes: Vec<ControlledNode>,
-    /// Whether the validators post their blocks to all nodes.
-    has_validators: bool,
+    /// By their numbers; there are never fewer.
+    nodes: Mutex<Vec<ControlledNode>>,
+    /// Set while nodes are parted or their connections are bad.
+    pub(super) has_faults: Arc<AtomicBool>,
     /// Held by whoever changes something.
     changing: tokio::sync::Mutex<()>,
     shown: Mutex<NetworkNodes>,
@@ -36,33 +38,78 @@ pub(crate) struct NodeControl {
 }
 
 /// A node with the way to its task.
+#[derive(Clone)]
 pub(super) struct ControlledNode {
     pub(super) address: SocketAddr,
     pub(super) client: NodeClient,
     pub(super) orders: mpsc::Sender<(Wanted, Reply)>,
 }
 
-impl NodeControl {
-    /// Controls nodes that run; names follow from their order.
-    pub(super) fn new(nodes: Vec<ControlledNode>, has_validators: bool) -> Self {
-        let shown = (1..).zip(&nodes).map(|(number, node)| NetworkNode {
-            name: format!("node-{number}"),
-            url: node.client.root().to_owned(),
+impl ControlledNode {
+    /// Shows it as it is when it starts, counted from 0.
+    fn shown(&self, index: usize) -> NetworkNode {
+        NetworkNode {
+            name: node_name(index),
+            url: self.client.root().to_owned(),
             state: NodeState::Running,
             side: 0,
             delay_ms: 0,
             drop_percent: 0,
-        });
+        }
+    }
+}
+
+/// Returns the name of a node, counted from 0.
+pub(super) fn node_name(index: usize) -> String {
+    format!("node-{}", index + 1)
+}
+
+impl NodeControl {
+    /// Controls nodes that run; names follow from their order.
+    pub(super) fn new(nodes: Vec<ControlledNode>) -> Self {
+        let shown = nodes.iter().enumerate();
         let shown = NetworkNodes {
-            nodes: shown.collect(),
+            nodes: shown.map(|(index, node)| node.shown(index)).collect(),
         };
         Self {
-            nodes,
-            has_validators,
+            nodes: Mutex::new(nodes),
+            has_faults: Arc::default(),
             changing: tokio::sync::Mutex::default(),
             shown: Mutex::new(shown),
             faulty_links: Mutex::default(),
         }
+    }
+
+    /// Takes in a node that has just started, and connects it with those on the side of the first one that runs.
+    ///
+    /// # Errors
+    /// It does not get ready, or a node does not answer.
+    pub(super) async fn add(&self, node: ControlledNode) -> Result<NetworkNodes, Failure> {
+        let _changing = self.changing.lock().await;
+        let before = self.list().nodes;
+        let running = before.iter().find(|it| it.state == NodeState::Running);
+        let (index, side) = (before.len(), running.map_or(0, |it| it.side));
+        let shown = NetworkNode {
+            side,
+            ..node.shown(index)
+        };
+        let nodes = &self.nodes;
+        nodes
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(node);
+        self.change(|nodes| nodes.push(shown));
+        let now = self.list();
+        for other in 0..index {
+            self.open_link(&now.nodes, index, other).await?;
+            self.open_link(&now.nodes, other, index).await?;
+        }
+        ready(&node_name(index), &self.node(index).client).await?;
+        Ok(now)
+    }
+
+    fn node(&self, index: usize) -> ControlledNode {
+        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)[index].clone()
     }
 
     /// Says what the nodes do; never waits.
@@ -71,7 +118,7 @@ impl NodeControl {
         shown.clone()
     }
 
-    fn change(&self, change: impl FnOnce(&mut [NetworkNode])) {
+    fn change(&self, change: impl FnOnce(&mut Vec<NetworkNode>)) {
         let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut shown.nodes);
     }
@@ -98,7 +145,7 @@ impl NodeControl {
     ) -> Result<NetworkNodes, Failure> {
         let _changing = self.changing.lock().await;
         let index = self.find(name)?;
-        let node = &self.nodes[index];
+        let node = self.node(index);
         let order = match wanted.state {
             NodeState::Running => Wanted::Running {
                 peers: self.peers(index),

@@ -50,34 +50,69 @@ pub(super) async fn start(
     drop(handles);
     let mut group = Group::new("node", ended);
     let (mut endpoints, mut controlled) = (Vec::new(), Vec::new());
-    for ((config, node), (listener, url)) in opened.into_iter().zip(listeners.into_iter().zip(urls))
-    {
-        let token = node.token().reveal().to_owned();
-        let client = NodeClient::new(&url)?.with_token(&token)?;
-        let (orders, ordered) = mpsc::channel(1);
-        let address = listener.local_addr()?;
-        controlled.push(ControlledNode {
-            address,
-            client,
-            orders,
-        });
-        endpoints.push((url, token));
-        let task = NodeTask {
-            config,
-            address,
-            orders: ordered,
-            stop: group.stop.clone(),
-        };
-        group.spawn(task.run(node, listener));
+    for ((config, node), listener) in opened.into_iter().zip(listeners) {
+        let (endpoint, node) = serve(config, node, listener, &mut group)?;
+        endpoints.push(endpoint);
+        controlled.push(node);
     }
-    let engine = network.spec.consensus.engine.kind();
-    let has_validators = engine.is_sealed && !engine.has_members;
     Ok(Nodes {
         endpoints,
         group,
-        control: NodeControl::new(controlled, has_validators),
+        control: NodeControl::new(controlled),
         is_new_chain,
     })
+}
+
+/// Starts one more node, which has no peers yet and no blocks; returns its URL and token, and the way to it.
+///
+/// # Errors
+/// Its data directory cannot be used.
+pub(super) async fn start_another(
+    (data, network): (&DataDir, &Network),
+    listener: TcpListener,
+    payout: &Payout,
+    group: &mut Group,
+) -> Result<((String, String), ControlledNode)> {
+    let config = config(data, network, network.nodes, payout)?;
+    let node = synod_node::open(&config).await?;
+    serve(config, node, listener, group)
+}
+
+fn serve(
+    config: NodeConfig,
+    node: OpenedNode,
+    listener: TcpListener,
+    group: &mut Group,
+) -> Result<((String, String), ControlledNode)> {
+    let (url, token) = (url(&listener)?, node.token().reveal().to_owned());
+    let (orders, ordered) = mpsc::channel(1);
+    let address = listener.local_addr()?;
+    let controlled = ControlledNode {
+        address,
+        client: NodeClient::new(&url)?.with_token(&token)?,
+        orders,
+    };
+    let task = NodeTask {
+        config,
+        address,
+        orders: ordered,
+        stop: group.stop.clone(),
+    };
+    group.spawn(task.run(node, listener));
+    Ok(((url, token), controlled))
+}
+
+/// Sets up a node, counted from 0, without its peers.
+fn config(data: &DataDir, network: &Network, index: u16, payout: &Payout) -> Result<NodeConfig> {
+    let mut config = NodeConfig::new(network.node_directory(data, index)?);
+    config.network = network.spec_file.display().to_string();
+    config.dev = true;
+    config.payout = payout.clone();
+    if network.sealing.is_some() {
+        // All nodes are in this process: while it was down the whole network stood still.
+        config.trust_checkpoint = vec![TRUST_TIP.to_owned()];
+    }
+    Ok(config)
 }
 
 async fn open_all(
@@ -88,14 +123,7 @@ async fn open_all(
 ) -> Result<Vec<(NodeConfig, OpenedNode)>> {
     let mut opening = Vec::new();
     for index in 0..network.nodes {
-        let mut config = NodeConfig::new(network.node_directory(data, index));
-        config.network = network.spec_file.display().to_string();
-        config.dev = true;
-        config.payout = payout.clone();
-        if network.sealing.is_some() {
-            // All nodes are in this process: while it was down the whole network stood still.
-            config.trust_checkpoint = vec![TRUST_TIP.to_owned()];
-        }
+        let mut config = config(data, network, index, payout)?;
         let others = urls
             .iter()
             .enumerate()

@@ -1,4 +1,7 @@
-//! Those who add blocks to a network's chain: its miner, or its validators.
+//! Those who add blocks to a network's chain: its miners, or its validators.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use anyhow::Result;
 use synod_api::Payout;
@@ -22,31 +25,33 @@ pub(super) struct ProducersContext<'a> {
     pub(super) payout: &'a Payout,
     /// Whether there is no block yet but the first ones.
     pub(super) is_new_chain: bool,
+    /// Set while nodes are parted or their connections are bad.
+    pub(super) has_faults: &'a Arc<AtomicBool>,
 }
 
-/// A miner or validators that run.
+/// Miners or validators that run.
 pub(super) struct Producers {
-    /// URL and token; `None` where blocks are sealed.
-    pub(super) miner: Option<(String, String)>,
+    /// URL and token of each miner; none where blocks are sealed.
+    pub(super) miners: Vec<(String, String)>,
     /// URL and token of each validator.
     pub(super) validators: Vec<(String, String)>,
     pub(super) group: Group,
 }
 
-/// Starts the validators of a network that has some, else the miner.
+/// Starts the validators of a network that has some, else its miners.
 ///
 /// # Errors
 /// A key or a data directory cannot be used.
 pub(super) async fn start(
     context: &ProducersContext<'_>,
-    miner: Option<TcpListener>,
+    miners: Vec<TcpListener>,
     validators: Vec<TcpListener>,
     ended: &FirstEnded,
 ) -> Result<Producers> {
     if context.network.spec.consensus.engine.kind().has_members {
         // The nodes themselves decide.
         return Ok(Producers {
-            miner: None,
+            miners: Vec::new(),
             validators: Vec::new(),
             group: Group::new("members", ended),
         });
@@ -55,15 +60,14 @@ pub(super) async fn start(
         let mut group = Group::new("validator", ended);
         let validators = validators::start(context, sealing, validators, &mut group).await?;
         return Ok(Producers {
-            miner: None,
+            miners: Vec::new(),
             validators,
             group,
         });
     }
     let mut group = Group::new("miner", ended);
-    let miner = miner.map(|listener| mining::start(context, listener, &mut group));
     Ok(Producers {
-        miner: miner.transpose()?,
+        miners: mining::start(context, miners, &mut group)?,
         validators: Vec::new(),
         group,
     })

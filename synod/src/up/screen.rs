@@ -34,6 +34,9 @@ pub(super) fn table(endpoints: &EndpointsFile, args: &UpArgs, has_colour: bool) 
     if let Some(miner) = &endpoints.miner {
         rows.push(("miner".to_owned(), miner.url.clone(), "REST, /docs"));
     }
+    for miner in &endpoints.other_miners {
+        rows.push((miner.name.clone(), miner.url.clone(), "REST, /docs"));
+    }
     for validator in &endpoints.validators {
         rows.push((
             validator.name.clone(),

@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use synod_api::ExplorerClient;
 use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
 use synod_api::sync::StateQuery;
+use synod_api::{ExplorerClient, Payout};
 use synod_service::{DataDir, Shutdown};
 use synod_wallet::service::Wallets;
+use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::args::UpArgs;
@@ -16,11 +17,11 @@ use super::group::{FirstEnded, Group};
 use super::lightning::{self, LightningContext};
 use super::listeners::{Listeners, url};
 use super::network::Network;
-use super::node_control::NodeControl;
+use super::node_control::{ControlledNode, NodeControl};
 use super::nodes::{self, Nodes};
 use super::producers::{self, ProducersContext};
 use super::wallets::{FAUCET_WALLET, WalletService};
-use super::{explorer, payout};
+use super::{explorer, payout, seeded_wallets};
 
 /// How often readiness is asked for.
 const READY_POLL: Duration = Duration::from_millis(20);
@@ -32,8 +33,8 @@ pub(super) struct Services {
     /// URL and token of each node.
     pub(super) nodes: Vec<(String, String)>,
     pub(super) node_control: Arc<NodeControl>,
-    /// URL and token; `None` where blocks are sealed.
-    pub(super) miner: Option<(String, String)>,
+    /// URL and token of each miner; none where blocks are sealed.
+    pub(super) miners: Vec<(String, String)>,
     /// URL and token of each validator.
     pub(super) validators: Vec<(String, String)>,
     pub(super) wallet: (String, String),
@@ -43,7 +44,9 @@ pub(super) struct Services {
     /// Groups in the order in which they are stopped.
     groups: Vec<Group>,
     ended: FirstEnded,
-    wallets: Arc<Wallets>,
+    pub(super) wallets: Arc<Wallets>,
+    /// Whom blocks pay.
+    payout: Payout,
 }
 
 /// Returns when the explorer has made no progress for some time. Indexing a long chain for the first time takes
@@ -76,6 +79,7 @@ impl Services {
         let service = WalletService::open(args, data, &esplora_url).await?;
         let wallets = Arc::clone(&service.wallets);
         let address = service.faucet_address(&network.faucet_seed).await?;
+        seeded_wallets::open(&wallets, args, data, &network.faucet_seed).await?;
         let payout = payout::of_network(&address, &network.faucet_seed)?;
         let ended = FirstEnded::new();
         let nodes = nodes::start(data, network, listeners.nodes, &payout, &ended);
@@ -105,13 +109,14 @@ impl Services {
             explorer_url: &explorer_url,
             payout: &payout,
             is_new_chain,
+            has_faults: &node_control.has_faults,
         };
-        let producers = producers::start(&context, listeners.miner, listeners.validators, &ended);
+        let producers = producers::start(&context, listeners.miners, listeners.validators, &ended);
         let producers = producers.await?;
         let services = Self {
             nodes,
             node_control: Arc::new(node_control),
-            miner: producers.miner,
+            miners: producers.miners,
             validators: producers.validators,
             wallet,
             explorer_url,
@@ -120,6 +125,7 @@ impl Services {
             groups: vec![producers.group, wallet_group, explorer_group, node_group],
             ended,
             wallets,
+            payout,
         };
         services.force_with(shutdown);
         Ok(services)
@@ -145,7 +151,7 @@ impl Services {
         let mut roots: Vec<String> = self.nodes.iter().map(|(url, _)| url.clone()).collect();
         roots.extend([self.explorer_url.clone(), self.esplora_url.clone()]);
         roots.push(self.wallet.0.clone());
-        let producers = self.miner.iter().chain(&self.validators);
+        let producers = self.miners.iter().chain(&self.validators);
         roots.extend(producers.map(|(url, _)| url.clone()));
         let wallets = Arc::clone(&self.wallets);
         let explorer = ExplorerClient::new(&self.explorer_url)?;
@@ -199,7 +205,7 @@ impl Services {
             last,
             explorer_url: &self.explorer_url,
             wallet: &self.wallet,
-            miner: self.miner.as_ref(),
+            miner: self.miners.first(),
         };
         let started = lightning::start(&context, &mut group).await;
         // They stop behind those who add blocks, and before what they depend on.
@@ -213,6 +219,21 @@ impl Services {
             }
         }
         Ok(())
+    }
+
+    /// Starts one more node, and returns the way to it.
+    ///
+    /// # Errors
+    /// Its data directory cannot be used.
+    pub(super) async fn start_node(
+        &mut self,
+        place: (&DataDir, &Network),
+        listener: TcpListener,
+    ) -> Result<ControlledNode> {
+        let group = self.groups.last_mut().context("the nodes stop last")?;
+        let (endpoint, node) = nodes::start_another(place, listener, &self.payout, group).await?;
+        self.nodes.push(endpoint);
+        Ok(node)
     }
 
     /// Waits for a service that ends by itself and returns its name.

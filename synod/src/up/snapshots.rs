@@ -12,16 +12,25 @@ use anyhow::{Context as _, Result};
 use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
 use super::clock::CLOCK_FILE;
-use super::lightning;
 use super::secrets::write_private;
+use super::{lightning, mining};
 use crate::failure::{Exit, Failure};
 
 /// The folder of the snapshots in the data directory.
 const SNAPSHOTS: &str = "snapshots";
 /// What a snapshot says of itself.
 const ABOUT_FILE: &str = "snapshot.json";
-/// The folders that belong to a moment; the others hold what never changes.
-const FOLDERS: [&str; 5] = ["nodes", "miner", "explorer", "wallet", lightning::FOLDER];
+/// The folders that belong to a moment.
+///
+/// Security: those of validators do not. Their keys never change, and the record of what these have signed must never go back.
+const FOLDERS: [&str; 6] = [
+    "nodes",
+    mining::FIRST_FOLDER,
+    mining::OTHERS_FOLDER,
+    "explorer",
+    "wallet",
+    lightning::FOLDER,
+];
 /// A copy for a revert that is not complete.
 const INCOMPLETE: &str = "revert.incomplete";
 /// A copy for a revert that moves into the place of the present files.

@@ -4,20 +4,20 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use synod_api::NodeClient;
-use synod_api::control::{NetworkSnapshot, NodeState};
+use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState};
 use synod_api::endpoints::{EndpointsFile, TokenEndpoint};
 use synod_service::{DataDir, Shutdown};
 use tokio::sync::mpsc;
 
-use super::args::UpArgs;
+use super::args::{MAX_NODES, UpArgs};
 use super::clock::restore_clock;
-use super::listeners::Listeners;
+use super::listeners::{Listeners, bind_node};
 use super::network::Network;
 use super::services::Services;
-use super::{endpoints, save_endpoints, show_endpoints, snapshots};
+use super::{endpoints, save_endpoints, seeded_wallets, show_endpoints, snapshots};
 use crate::failure::{Exit, Failure};
 use crate::process::ControlSocket;
-use crate::rest::{ControlState, Ordered, SuiteOrder};
+use crate::rest::{ControlState, Reply, SnapshotOrder, SuiteOrder};
 
 /// How long the services have to be ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,7 +26,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) struct Suite<'a> {
     pub(super) args: &'a UpArgs,
     pub(super) data: &'a DataDir,
-    pub(super) network: &'a Network,
+    pub(super) network: Network,
     pub(super) shutdown: &'a Shutdown,
     pub(super) socket: Option<ControlSocket>,
     pub(super) control: ControlState,
@@ -34,7 +34,7 @@ pub(super) struct Suite<'a> {
     pub(super) control_endpoint: TokenEndpoint,
     /// Where scripts for Nigiri are answered.
     pub(super) nigiri_url: Option<String>,
-    pub(super) orders: mpsc::Receiver<Ordered>,
+    pub(super) orders: mpsc::Receiver<SuiteOrder>,
     /// Where the services answered last.
     pub(super) last: Option<EndpointsFile>,
 }
@@ -45,14 +45,14 @@ impl Suite<'_> {
     /// # Errors
     /// A port is taken, or a service failed.
     pub(super) async fn run(mut self, started: Instant) -> Result<()> {
-        let Some(mut services) = self.start(started).await? else {
+        let Some(mut services) = self.start(started, true).await? else {
             return Ok(());
         };
         let endpoints = self.last.as_ref().context("they are ready")?;
         show_endpoints(endpoints, self.args)?;
         while let Some((order, reply)) = self.next_order(&mut services).await? {
             let done = self.carry_out(order, services).await?;
-            match self.start(Instant::now()).await? {
+            match self.start(Instant::now(), false).await? {
                 Some(started) => services = started,
                 None => return Ok(()),
             }
@@ -63,25 +63,32 @@ impl Suite<'_> {
     }
 
     /// Starts all services; `None` when the network was told to stop before they were ready.
-    async fn start(&mut self, started: Instant) -> Result<Option<Services>> {
-        let (args, data, network) = (self.args, self.data, self.network);
+    async fn start(&mut self, started: Instant, is_first: bool) -> Result<Option<Services>> {
+        let (args, data, network) = (self.args, self.data, &self.network);
         let listeners = Listeners::bind(args, network, self.last.as_ref()).await?;
         let services = Services::start(args, data, network, listeners, self.shutdown);
         let mut services = services.await?;
         let last = self.last.as_ref();
         let ready = async {
             services.wait_until_ready(READY_TIMEOUT).await?;
-            services.start_lightning(args, data, last).await
+            services.start_lightning(args, data, last).await?;
+            if is_first {
+                seeded_wallets::fund(&services, &args.wallet).await?;
+                args.faults.begin(&services.node_control).await?;
+            }
+            anyhow::Ok(())
         };
-        tokio::select! {
-            ready = ready => ready?,
+        let ready = tokio::select! {
+            ready = ready => ready,
             () = self.shutdown.stopping() => return services.stop().await.map(|()| None),
+        };
+        if let Err(error) = ready {
+            // The first error is the one to report.
+            let _ = services.stop().await;
+            return Err(error);
         }
         let ready_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let own = (&self.control_endpoint, self.nigiri_url.as_ref());
-        let endpoints = endpoints(network, &services, own, ready_ms);
-        save_endpoints(&endpoints, data, args)?;
-        self.last = Some(endpoints);
+        self.publish(&services, ready_ms)?;
         self.control.set_nodes(Some(services.node_control.clone()));
         if let Some(socket) = &self.socket {
             socket.announce(true);
@@ -89,20 +96,56 @@ impl Suite<'_> {
         Ok(Some(services))
     }
 
-    /// Waits for an order that can be carried out. `None` when all services have stopped: after a signal, `synod down`,
-    /// or the end of a service.
-    async fn next_order(&mut self, services: &mut Services) -> Result<Option<Ordered>> {
+    /// Writes down where everything answers.
+    fn publish(&mut self, services: &Services, ready_ms: u64) -> Result<()> {
+        let own = (&self.control_endpoint, self.nigiri_url.as_ref());
+        let endpoints = endpoints(&self.network, services, own, ready_ms);
+        save_endpoints(&endpoints, self.data, self.args)?;
+        self.last = Some(endpoints);
+        Ok(())
+    }
+
+    /// Starts one more node while all else goes on.
+    async fn add_node(&mut self, services: &mut Services) -> Result<NetworkNodes, Failure> {
+        if self.network.nodes >= MAX_NODES {
+            let message = format!("a network has {MAX_NODES} nodes at most");
+            return Err(Failure::new(Exit::Refused, "too-many-nodes", message));
+        }
+        let not_started = |error: anyhow::Error| {
+            let message = format!("no node was added: {error:#}");
+            Failure::new(Exit::Refused, "node-failed", message)
+        };
+        let listener = bind_node(self.network.nodes, self.args.ports).await;
+        let node = services.start_node((self.data, &self.network), listener.map_err(not_started)?);
+        let node = node.await.map_err(not_started)?;
+        self.network.nodes += 1;
+        let added = services.node_control.add(node).await;
+        self.publish(services, self.last.as_ref().map_or(0, |it| it.ready_ms))?;
+        added
+    }
+
+    /// Waits for an order for which the services have to stop, and carries out the others. `None` when all services have
+    /// stopped: after a signal, `synod down`, or the end of a service.
+    async fn next_order(
+        &mut self,
+        services: &mut Services,
+    ) -> Result<Option<(SnapshotOrder, Reply<NetworkSnapshot>)>> {
         let failed = loop {
-            tokio::select! {
+            let order = tokio::select! {
                 () = self.shutdown.stopping() => break None,
                 name = services.first_ended() => break Some(name),
-                Some((order, reply)) = self.orders.recv() => match self.check(&order, services) {
+                Some(order) = self.orders.recv() => order,
+            };
+            // Whoever asked may have gone.
+            match order {
+                SuiteOrder::AddNode(reply) => drop(reply.send(self.add_node(services).await)),
+                SuiteOrder::Snapshot(order, reply) => match self.check(&order, services) {
                     Ok(()) => return Ok(Some((order, reply))),
-                    Err(failure) => { let _ = reply.send(Err(failure)); }
+                    Err(failure) => drop(reply.send(Err(failure))),
                 },
             }
         };
-        if !self.args.ci && !self.args.in_background {
+        if !self.args.is_for_program() && !self.args.in_background {
             super::say_stopping();
         }
         services.stop().await?;
@@ -115,16 +158,18 @@ impl Suite<'_> {
     }
 
     /// Checks that an order can be carried out.
-    fn check(&self, order: &SuiteOrder, services: &Services) -> Result<(), Failure> {
-        if self.network.spec.consensus.engine.kind().is_sealed {
+    fn check(&self, order: &SnapshotOrder, services: &Services) -> Result<(), Failure> {
+        let engine = self.network.spec.consensus.engine.kind();
+        // There each block is a vote, so none could follow a revert (ADR 17).
+        if engine.has_members || engine.has_elections {
             let message = "there are no snapshots of this network: after a revert its keys would sign for \
                            blocks that contradict what they have signed";
             return Err(Failure::new(Exit::Refused, "signs-twice", message)
-                .hint("bring up another one with --preset regtest"));
+                .hint("bring up another one with --preset regtest, or --engine pos"));
         }
         match order {
-            SuiteOrder::Save(name) => snapshots::check_new(self.data.path(), name)?,
-            SuiteOrder::Revert(name) => {
+            SnapshotOrder::Save(name) => snapshots::check_new(self.data.path(), name)?,
+            SnapshotOrder::Revert(name) => {
                 snapshots::find(self.data.path(), name)?;
                 return Ok(());
             }
@@ -144,7 +189,7 @@ impl Suite<'_> {
     /// Stops all services, and copies or replaces their files.
     async fn carry_out(
         &mut self,
-        order: SuiteOrder,
+        order: SnapshotOrder,
         mut services: Services,
     ) -> Result<Result<NetworkSnapshot, Failure>> {
         if let Some(socket) = &self.socket {
@@ -156,8 +201,9 @@ impl Suite<'_> {
         services.stop().await?;
         drop(services);
         let data = self.data.path().to_owned();
+        let is_revert = matches!(order, SnapshotOrder::Revert(_));
         let copying = tokio::task::spawn_blocking(move || match order {
-            SuiteOrder::Save(name) => {
+            SnapshotOrder::Save(name) => {
                 let chain =
                     chain.map_err(|error| Failure::of_request("nothing was saved", &error))?;
                 let snapshot = NetworkSnapshot {
@@ -169,13 +215,16 @@ impl Suite<'_> {
                 snapshots::save(&data, &snapshot)?;
                 Ok(snapshot)
             }
-            SuiteOrder::Revert(name) => {
+            SnapshotOrder::Revert(name) => {
                 snapshots::revert(&data, &name)?;
                 snapshots::find(&data, &name)
             }
         });
         let done = copying.await?;
         restore_clock(self.data.path())?;
+        if is_revert && done.is_ok() {
+            self.network.recount_nodes(self.data)?;
+        }
         Ok(done)
     }
 }

@@ -67,6 +67,8 @@ pub(super) async fn start(
             // The keys are of this directory alone, which is locked, and under protection that
             // goes with it.
             watch_slots: Some(0),
+            // Else it would carry blocks and votes past a partition or a slow link.
+            first_node_only: Arc::clone(context.has_faults),
             ..ValidatorConfig::new(nodes(context.nodes, number), Signer::Local(signer), token)
         };
         let stop = group.stop.clone();

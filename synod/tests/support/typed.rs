@@ -6,6 +6,7 @@ use std::process::{Command, Output, Stdio};
 use serde_json::Value;
 
 pub(crate) const FAILED: i32 = 1;
+pub(crate) const USAGE: i32 = 2;
 pub(crate) const NOT_RUNNING: i32 = 3;
 pub(crate) const REFUSED: i32 = 5;
 pub(crate) const TIMEOUT: i32 = 8;

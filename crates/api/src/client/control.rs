@@ -7,10 +7,10 @@ use reqwest::Method;
 use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::control::{
-    FaucetPaid, FaucetPayment, MineNetworkBlocks, NetworkBlocks, NetworkLog, NetworkNodes,
-    NetworkSnapshot, NetworkSnapshots, NetworkStatus, NetworkTime, Partition, Reached,
-    ReplaceBlocks, ReplacedBlocks, SaveSnapshot, SetNetworkTime, SetNodeLink, SetNodeState,
-    WaitFor,
+    FaucetPaid, FaucetPayment, LoadReport, MineNetworkBlocks, NetworkBlocks, NetworkLog,
+    NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus, NetworkTime, Partition,
+    Reached, ReplaceBlocks, ReplacedBlocks, SaveSnapshot, SendLoad, SetNetworkTime, SetNodeLink,
+    SetNodeState, WaitFor,
 };
 
 /// Stopping and starting all services may wait for a long chain to be indexed, and 10,000 blocks take a while to mine.
@@ -61,6 +61,13 @@ impl ControlClient {
         self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
     }
 
+    /// Sends payments at a steady rate, and answers at the end: `POST /control/v1/load` (token).
+    pub async fn load(&self, load: SendLoad) -> Result<LoadReport, ClientError> {
+        let longest = Duration::from_millis(load.duration_ms).saturating_add(LONG_WORK_TIMEOUT);
+        let request = self.http.post(&["control", "v1", "load"], &load);
+        self.http.json(request.timeout(longest)).await
+    }
+
     /// Reads `GET /control/v1/time`.
     pub async fn time(&self) -> Result<NetworkTime, ClientError> {
         let request = self.http.get(&["control", "v1", "time"], &[]);
@@ -78,6 +85,13 @@ impl ControlClient {
     pub async fn nodes(&self) -> Result<NetworkNodes, ClientError> {
         let request = self.http.get(&["control", "v1", "nodes"], &[]);
         self.http.json(request).await
+    }
+
+    /// Adds a node, which is the last of the answer and has the chain by then: `POST /control/v1/nodes` (token).
+    pub async fn add_node(&self) -> Result<NetworkNodes, ClientError> {
+        let path = ["control", "v1", "nodes"];
+        let request = self.http.request(Method::POST, &path, &[]);
+        self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
     }
 
     /// Stops, starts or freezes a node: `PUT /control/v1/nodes/{name}/state` (token).

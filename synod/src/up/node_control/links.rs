@@ -2,9 +2,10 @@
 //!
 //! Nothing here needs privileges. Both nodes of a connection remove each other, and nobody connects to a peer that was
 //! removed until it is added again. Where a connection is to be slow or to break, they add each other by the address of
-//! a [`FaultyLink`].
+//! a [`FaultyLink`]. Validators keep to their own node meanwhile, so that nothing gets past.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -28,10 +29,9 @@ impl NodeControl {
     /// Cuts the network into sides, and returns when no connection between them is left.
     ///
     /// # Errors
-    /// A node is unknown or named twice, all would be on one side, or validators connect the sides.
+    /// A node is unknown or named twice, or all would be on one side.
     pub(crate) async fn part(&self, partition: &Partition) -> Result<NetworkNodes, Failure> {
         let _changing = self.changing.lock().await;
-        self.check_no_validators()?;
         let sides = self.sides(partition)?;
         self.rewire(|nodes| {
             for (node, side) in nodes.iter_mut().zip(sides) {
@@ -58,14 +58,13 @@ impl NodeControl {
     /// Makes all connections of a node slow, or lets them break.
     ///
     /// # Errors
-    /// There is no such node, a number is past its limit, or validators connect the nodes too.
+    /// There is no such node, or a number is past its limit.
     pub(crate) async fn set_link(
         &self,
         name: &str,
         wanted: SetNodeLink,
     ) -> Result<NetworkNodes, Failure> {
         let _changing = self.changing.lock().await;
-        self.check_no_validators()?;
         let index = self.find(name)?;
         let usage = |message| Err(Failure::new(Exit::Usage, "usage", message));
         if wanted.delay_ms.is_some_and(|it| it > MAX_LINK_DELAY_MS) {
@@ -82,18 +81,8 @@ impl NodeControl {
         .await
     }
 
-    /// Refuses where others than nodes pass blocks on.
-    fn check_no_validators(&self) -> Result<(), Failure> {
-        if !self.has_validators {
-            return Ok(());
-        }
-        let message = "the validators of this network post their blocks to all nodes";
-        Err(Failure::new(Exit::Refused, "not-parted", message)
-            .hint("bring up another network with --preset regtest"))
-    }
-
     fn sides(&self, partition: &Partition) -> Result<Vec<u32>, Failure> {
-        let mut sides = vec![None; self.nodes.len()];
+        let mut sides = vec![None; self.list().nodes.len()];
         for (side, names) in (0..).zip(&partition.sides) {
             for name in names {
                 let place = &mut sides[self.find(name)?];
@@ -116,12 +105,15 @@ impl NodeControl {
     /// Changes what is known of the nodes, and returns when their connections are so.
     async fn rewire(
         &self,
-        change: impl FnOnce(&mut [NetworkNode]),
+        change: impl FnOnce(&mut Vec<NetworkNode>),
     ) -> Result<NetworkNodes, Failure> {
         let before = self.list().nodes;
         self.change(change);
         let now = self.list();
         let nodes = &now.nodes;
+        let is_sound = |it: &NetworkNode| it.side == 0 && it.delay_ms == 0 && it.drop_percent == 0;
+        let has_faults = !nodes.iter().all(is_sound);
+        self.has_faults.store(has_faults, Ordering::Relaxed);
         let pairs = (0..nodes.len()).flat_map(|high| (0..high).map(move |low| (low, high)));
         let changed: Vec<Pair> = pairs
             .filter(|pair| fault_between(&before, *pair) != fault_between(nodes, *pair))
@@ -136,7 +128,7 @@ impl NodeControl {
     }
 
     /// Connects a node to another one in the way that they are to have.
-    async fn open_link(
+    pub(super) async fn open_link(
         &self,
         nodes: &[NetworkNode],
         from: usize,
@@ -147,7 +139,7 @@ impl NodeControl {
             return Ok(());
         };
         if fault != LinkFault::default() {
-            let link = FaultyLink::open(self.nodes[to].address, fault).await;
+            let link = FaultyLink::open(self.node(to).address, fault).await;
             let link = link.map_err(|error| {
                 let message = format!("no way to {} could be opened: {error}", nodes[to].name);
                 Failure::new(Exit::Internal, "no-link", message)
@@ -159,7 +151,7 @@ impl NodeControl {
             return Ok(());
         }
         let url = self.url_between(nodes, from, to);
-        let added = self.nodes[from].client.add_peer(&url).await;
+        let added = self.node(from).client.add_peer(&url).await;
         added.map_err(|error| Failure::of_request("a peer was not added", &error))?;
         Ok(())
     }
@@ -211,10 +203,11 @@ impl NodeControl {
     async fn cut_once(&self, pairs: &[Pair]) -> Result<bool, Failure> {
         let nodes = self.list().nodes;
         let mut was_connected = false;
-        for (index, node) in self.nodes.iter().enumerate() {
+        for index in 0..nodes.len() {
             if nodes[index].state == NodeState::Stopped {
                 continue;
             }
+            let node = self.node(index);
             let peers = node.client.peers().await;
             let peers = peers.map_err(|error| Failure::of_request("no list of peers", &error))?;
             for peer in peers {

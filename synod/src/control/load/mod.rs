@@ -1,0 +1,152 @@
+//! `synod load`: signed payments at a steady rate, to all nodes that run.
+
+mod coins;
+mod sender;
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::json;
+use synod_api::control::{LoadReport, MAX_LOAD_PAYMENTS, MAX_LOAD_TPS, SendLoad};
+use synod_api::node::ChainStatus;
+
+use self::coins::Payer;
+use self::sender::Schedule;
+use super::NetworkArgs;
+use super::network::{RunningNetwork, Services, stopped};
+use crate::answer::Answer;
+use crate::duration::parse_duration;
+use crate::failure::{Exit, Failure};
+
+/// Arguments of `synod load`.
+#[derive(Args)]
+pub struct LoadArgs {
+    /// Payments a second, to all nodes together.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_LOAD_TPS)))]
+    tps: u32,
+    /// For how long, such as 30s or 10m.
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_duration)]
+    duration: Duration,
+    #[command(flatten)]
+    network: NetworkArgs,
+}
+
+/// Sends the payments, and says what became of them.
+///
+/// # Errors
+/// No network runs, it gives no coins, or a node refused a payment; then there is an answer all the same.
+pub async fn run(args: &LoadArgs) -> Result<Answer, Failure> {
+    let load = SendLoad {
+        tps: args.tps,
+        duration_ms: u64::try_from(args.duration.as_millis()).unwrap_or(u64::MAX),
+    };
+    let report = send(&args.network, load).await?;
+    let refused: u64 = report.refused.values().sum();
+    let unsent = report.wanted - report.accepted - refused;
+    let slow =
+        format!("{unsent} payments were not sent in time: the network does not take so many");
+    let answer = Answer::new(json!(report), text(&report)).warn((unsent > 0).then_some(slow));
+    if refused == 0 {
+        return Ok(answer);
+    }
+    let message = format!("{refused} payments were not accepted");
+    Err(Failure::new(Exit::Refused, "load-refused", message).with_answer(answer))
+}
+
+/// Sends the payments; those that are refused are a part of the answer.
+///
+/// # Errors
+/// They are too many, no network runs, or it gives no coins.
+pub(crate) async fn send(args: &NetworkArgs, load: SendLoad) -> Result<LoadReport, Failure> {
+    let wanted = count(load)?;
+    let mut network = RunningNetwork::find(args).await?;
+    let payer = Payer::new()?;
+    let coins = payer.get_coins(args, &mut network, wanted).await?;
+    let RunningNetwork { services, process } = &mut network;
+    let before = chain(services).await?;
+    let duration = Duration::from_millis(load.duration_ms);
+    let schedule = Schedule::from_now(wanted, load.tps, duration);
+    let nodes: Vec<_> = services.nodes.iter().map(|it| it.client.clone()).collect();
+    let mut tally = tokio::select! {
+        tally = sender::send_all(payer, coins, &nodes, schedule) => tally,
+        () = process.ended() => return Err(stopped(&services.data)),
+    };
+    let seconds = schedule.finish().await.as_secs_f64();
+    let after = chain(services).await?;
+    Ok(LoadReport {
+        wanted,
+        accepted: tally.accepted(),
+        seconds,
+        per_second: tally.accepted() as f64 / seconds,
+        p50_ms: tally.percentile_ms(50),
+        p99_ms: tally.percentile_ms(99),
+        refused: tally.refused,
+        blocks: after.height.saturating_sub(before.height),
+        unconfirmed: after.mempool_count,
+    })
+}
+
+/// Returns how many payments a load has.
+fn count(load: SendLoad) -> Result<u64, Failure> {
+    let usage = |message| Err(Failure::new(Exit::Usage, "usage", message));
+    if !(1..=MAX_LOAD_TPS).contains(&load.tps) {
+        return usage(format!("tps is 1 to {MAX_LOAD_TPS}"));
+    }
+    match u64::from(load.tps)
+        .saturating_mul(load.duration_ms)
+        .div_ceil(1000)
+    {
+        count @ 1..=MAX_LOAD_PAYMENTS => Ok(count),
+        count => usage(format!(
+            "a load has 1 to {MAX_LOAD_PAYMENTS} payments, not {count}"
+        )),
+    }
+}
+
+async fn chain(services: &Services) -> Result<ChainStatus, Failure> {
+    let chain = services.first_node()?.chain().await;
+    chain.map_err(|error| Failure::of_request("the chain cannot be read", &error))
+}
+
+fn text(report: &LoadReport) -> String {
+    let mut text = format!(
+        "{} of {} payments accepted in {:.1} s: {:.0} a second\n\
+         answered in {:.1} ms (p50) and {:.1} ms (p99)\n\
+         blocks meanwhile: {}, still unconfirmed: {}\n",
+        report.accepted,
+        report.wanted,
+        report.seconds,
+        report.per_second,
+        report.p50_ms,
+        report.p99_ms,
+        report.blocks,
+        report.unconfirmed,
+    );
+    for (code, count) in &report.refused {
+        // Writing to a string does not fail.
+        let _ = writeln!(text, "refused: {count} as {code}");
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_load_has_one_payment_at_least_and_three_million_at_most() {
+        let count = |tps, duration_ms| count(SendLoad { tps, duration_ms }).ok();
+        assert_eq!([count(1, 1), count(3, 1500)], [Some(1), Some(5)]);
+        assert_eq!(count(1000, 3_000_000), Some(MAX_LOAD_PAYMENTS));
+        for (tps, ms) in [
+            (1000, 3_000_001),
+            (0, 1000),
+            (1, 0),
+            (20_001, 1),
+            (2, u64::MAX),
+        ] {
+            assert_eq!(count(tps, ms), None, "{tps} {ms}");
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! `POST /control/v1/load`.
+
+use axum::extract::State;
+use synod_api::control::{LoadReport, SendLoad};
+use synod_service::{ApiError, Json};
+
+use super::problems::ControlProblem;
+use super::state::ControlState;
+use crate::control::load;
+
+/// Sends payments at a steady rate.
+#[utoipa::path(
+    post, path = "/control/v1/load", tag = "network", operation_id = "sendLoad",
+    summary = "Send payments at a steady rate",
+    description = "Takes coins from the faucet, which needs a block, and then posts signed payments to all nodes that \
+                   run. The answer comes at the end, and says what the nodes refused.",
+    security(("bearer" = [])),
+    request_body = SendLoad,
+    responses((status = 200, description = "What became of them", body = LoadReport), ControlProblem)
+)]
+pub(super) async fn send(
+    State(state): State<ControlState>,
+    Json(request): Json<SendLoad>,
+) -> Result<Json<LoadReport>, ApiError> {
+    Ok(Json(load::send(&state.network(), request).await?))
+}

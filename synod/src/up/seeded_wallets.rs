@@ -1,0 +1,111 @@
+//! The wallets of `synod up --wallet`: their keys follow from the network's seed, so they need no password, and the
+//! faucet gives them their first coins.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::{AmountSat, MinerClient, WalletClient};
+use synod_primitives::{hex, tagged_hash};
+use synod_service::DataDir;
+use synod_wallet::service::Wallets;
+use synod_wallet_core::keys::ScriptKind;
+use tokio::time::{sleep, timeout};
+
+use super::args::UpArgs;
+use super::services::Services;
+use super::wallets::FAUCET_WALLET;
+
+/// The folder with an empty file for each such wallet, so that later starts open it without being told.
+const NAMES: &str = "wallet/seeded";
+/// The longest time until the first coins are in a block.
+const LIMIT: Duration = Duration::from_secs(120);
+/// How often the wallets are asked whether they have them.
+const POLL: Duration = Duration::from_millis(20);
+
+/// Opens the wallets that are asked for, and those of earlier starts.
+///
+/// # Errors
+/// A name is none for a wallet, or is another wallet's.
+pub(super) async fn open(
+    wallets: &Wallets,
+    args: &UpArgs,
+    data: &DataDir,
+    seed: &[u8; 32],
+) -> Result<()> {
+    let folder = data.join(NAMES);
+    let mut names: Vec<String> = args.wallet.iter().map(|(name, _)| name.clone()).collect();
+    for entry in fs::read_dir(&folder).into_iter().flatten() {
+        names.push(entry?.file_name().to_string_lossy().into_owned());
+    }
+    names.sort();
+    names.dedup();
+    for name in names {
+        ensure!(
+            name != FAUCET_WALLET,
+            "the wallet {name} is the network's own"
+        );
+        let own = tagged_hash("synod/up/wallet", &[seed, name.as_bytes()]);
+        let opened = wallets.open_from_seed(&name, &own, ScriptKind::Wpkh).await;
+        opened.with_context(|| format!("the wallet {name}"))?;
+        fs::create_dir_all(&folder)?;
+        fs::write(folder.join(name), "")?;
+    }
+    Ok(())
+}
+
+/// Pays those of the wallets that never had a payment, and waits until that is in a block.
+///
+/// # Errors
+/// The faucet has too little, or no block comes.
+pub(super) async fn fund(services: &Services, funds: &[(String, AmountSat)]) -> Result<()> {
+    let (url, token) = &services.wallet;
+    let client = WalletClient::new(url)?.with_token(token)?;
+    let mut unpaid = BTreeMap::new();
+    for (name, amount) in funds.iter().filter(|(_, amount)| amount.to_sat() > 0) {
+        let wallet = services.wallets.find(name).await?;
+        wallet.refresh(services.wallets.explorer()).await?;
+        if client.history(name, None).await?.items.is_empty() {
+            let address = wallet.hot().unused_address().await?.address.to_string();
+            let amount_sat = *amount;
+            unpaid.insert(
+                name.as_str(),
+                Recipient {
+                    address,
+                    amount_sat,
+                },
+            );
+        }
+    }
+    if unpaid.is_empty() {
+        return Ok(());
+    }
+    let payment = CreatePayment {
+        recipients: unpaid.values().cloned().collect(),
+        ..CreatePayment::default()
+    };
+    // A start that breaks off here does not pay twice.
+    let key = hex::encode(tagged_hash(
+        "synod/up/funds",
+        &[&serde_json::to_vec(&payment)?],
+    ));
+    let paid = client.pay(FAUCET_WALLET, &payment, Some(&key)).await;
+    paid.context("the faucet cannot pay the first coins of the wallets")?;
+    if let Some((url, token)) = services.miners.first() {
+        MinerClient::new(url)?.with_token(token)?.mine(1).await?;
+    }
+    let confirmed = timeout(LIMIT, confirmed(&client, unpaid.into_keys()));
+    let late = |_| anyhow!("the first coins of the wallets are in no block after {LIMIT:?}");
+    confirmed.await.map_err(late)?
+}
+
+async fn confirmed(client: &WalletClient, names: impl Iterator<Item = &str>) -> Result<()> {
+    for name in names {
+        while client.balance(name).await?.confirmed_sat.to_sat() == 0 {
+            sleep(POLL).await;
+        }
+    }
+    Ok(())
+}
