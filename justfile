@@ -10,11 +10,12 @@ ci:
 quick:
     ./test.sh --quick
 
-# Formats, applies lints' suggestions, regenerates the OpenAPI documents.
+# Formats, applies lints' suggestions, regenerates the OpenAPI documents and the reference.
 fix:
     cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
     cargo fmt --all
     SYNOD_UPDATE_OPENAPI=1 cargo test --workspace openapi
+    SYNOD_UPDATE_REFERENCE=1 acceptance/run.sh tests/test_reference.py
 
 # Brings up a network: three nodes, miner, explorer, wallet.
 up *ARGS:

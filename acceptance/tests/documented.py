@@ -11,6 +11,7 @@ UNTYPED = {
     "cargo": "builds for minutes; the tests run what it has built",
     "cd": "leads to another workspace and its cargo",
     "target/": "is built by a cargo command above it",
+    "export CHECKOUT": "is typed in the checkout; the reader has the variable",
     "./test.sh": "runs these tests",
     "docker": "needs a container runtime",
     "synod compare": "takes minutes in a debug build; test_simulator.py has a smaller one",
@@ -18,6 +19,8 @@ UNTYPED = {
     "synod sim": "as above",
 }
 
+# Pages that begin with nothing, whose sections go on from each other, and whose commands are meant letter by letter.
+STORIES = ["docs/start.md", *(page for page in PAGES if page.startswith("docs/tutorial-"))]
 # Pages about a program that is built on its own; its tests type them.
 TYPED_ELSEWHERE = ["docs/lightning.md"]
 
@@ -39,9 +42,15 @@ def typed(page):
             if line.endswith("\\"):
                 continue
             machine, text = re.match(r"(?:(\w+)\$ +)?(.*)", text).groups()
-            commands += [Command(page, number, section, machine, it) for it in alternatives(text)]
+            texts = [text] if page in STORIES else alternatives(text)
+            commands += [Command(page, number, section, machine, it) for it in texts]
             text = ""
     return [command for command in commands if is_typed(command.text)]
+
+
+def files(page):
+    """Reads the files that a page asks its readers to save: blocks that begin like ```toml file=NAME."""
+    return dict(re.findall(r"^```\w+ file=(\S+)\n(.*?)^```", (ROOT / page).read_text(), re.M | re.S))
 
 
 def named(page):

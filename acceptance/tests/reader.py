@@ -16,7 +16,7 @@ import re
 import subprocess
 import urllib.parse
 
-from network import SOMEBODY, Services, bearer, free_port, get, program, request, wait_for
+from network import ROOT, SOMEBODY, Services, bearer, free_port, get, program, request, wait_for
 from shell import Shell
 
 # Commands that last until Ctrl-C.
@@ -187,6 +187,7 @@ def environment(folder, listen):
     programs = os.path.dirname(program("synod"))
     return {
         "PATH": f"{tools}:{programs}:{os.environ['PATH']}",
+        "CHECKOUT": str(ROOT),
         "SYNOD_WALLET_PASSWORD_FILE": str(password),
         "SYNOD_NODE_LISTEN": listen,
         "SYNOD_VALIDATOR_LISTEN": listen,

@@ -2,6 +2,7 @@
 
 import itertools
 import re
+import shutil
 
 import pytest
 
@@ -32,6 +33,8 @@ def reader(tmp_path):
 
 def type_all(reader, commands):
     for command in commands:
+        if command.text.startswith(("npm ", "node ")) and not shutil.which("npm"):
+            pytest.skip("Node.js is not installed")
         code, output = reader.type(command.text, command.machine)
         early = [expected for text, expected in TOO_EARLY.items() if text in command.text]
         where = f"{command.page}:{command.line}: {command.text}"
@@ -79,6 +82,10 @@ PAGES = [page for page in documented.PAGES if page not in documented.TYPED_ELSEW
 
 @pytest.mark.parametrize("page", [page for page in PAGES if documented.typed(page)])
 def test_the_commands_of_a_page_work_one_after_the_other(page, reader):
+    for name, text in documented.files(page).items():
+        (reader.shell.folder / name).write_text(text)
+    if page in documented.STORIES:
+        return type_all(reader, documented.typed(page))
     for section, commands in itertools.groupby(documented.typed(page), lambda it: it.section):
         commands = list(commands)
         reader.leave(keep=1)

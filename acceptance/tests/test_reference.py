@@ -1,0 +1,60 @@
+"""The book is whole, and its reference says what the programs say."""
+
+import collections
+import os
+import re
+
+import pytest
+import synod_client
+
+import documented
+import reference
+from network import ROOT, SOMEBODY
+
+DOCS = ROOT / "docs"
+
+
+def compare(name, text):
+    file = DOCS / "reference" / f"{name}.md"
+    if os.environ.get("SYNOD_UPDATE_REFERENCE"):
+        file.write_text(text)
+    assert file.read_text() == text, "SYNOD_UPDATE_REFERENCE=1 with this test writes the page anew"
+
+
+@pytest.mark.parametrize("name", ["commands", "rest", "configuration", "chain-spec"])
+def test_a_page_of_the_reference_is_up_to_date(name):
+    compare(name, getattr(reference, name.replace("-", "_"))())
+
+
+def test_the_page_of_metrics_is_up_to_date(tmp_path_factory):
+    def up(*options):
+        return synod_client.Network.up(tmp_path_factory.mktemp("net"), "--nodes", "2", *options)
+
+    urls = collections.defaultdict(list)
+    with up("--preset", "regtest") as pow, up("--engine", "pos", "--slot-time", "1s") as pos, up("--engine", "raft") as raft:
+        for network in pow, pos, raft:
+            network.wait(txid=network.faucet(SOMEBODY, 9000))
+            for service in network.status():
+                urls[f"synod-{service.name.split('-')[0]}"].append(service.url)
+        compare("metrics", reference.metrics(urls))
+
+
+def test_the_book_has_every_page():
+    listed = set(re.findall(r"\]\((.+)\)", (DOCS / "SUMMARY.md").read_text()))
+    assert listed | {"SUMMARY.md"} == {str(page.relative_to(DOCS)) for page in DOCS.rglob("*.md")}
+
+
+def test_every_link_leads_somewhere():
+    def anchors(file):
+        headings = re.findall(r"^#+ (.*)", file.read_text(), re.M)
+        return {re.sub(r"[^\w -]", "", it.lower()).replace(" ", "-") for it in headings}
+
+    for page in [*ROOT.glob("*.md"), *DOCS.rglob("*.md")]:
+        for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", page.read_text()):
+            target = page.parent / path if path else page
+            assert target.exists() and (not anchor or anchor in anchors(target)), f"{page.name}: {path}#{anchor}"
+
+
+def test_the_chinese_readme_has_the_commands_of_the_english_one():
+    english, chinese = ({it.text for it in documented.typed(page)} for page in ["README.md", "README.zh.md"])
+    assert chinese == english
