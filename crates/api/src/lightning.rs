@@ -3,9 +3,12 @@
 //! Amounts within channels are in thousandths of a satoshi (`_msat`), as the Lightning protocol has them; amounts
 //! on the chain are in satoshis (`_sat`).
 
+mod graph;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use self::graph::{ChannelPolicy, Graph, GraphChannel, GraphNode, MAX_GRAPH_CHANNELS};
 use crate::{AmountSat, HashHex};
 
 /// The longest time in seconds that `POST /v1/payments` waits for the end of a payment.

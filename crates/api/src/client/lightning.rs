@@ -8,13 +8,13 @@ use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::HashHex;
 use crate::lightning::{
-    ConnectLightningPeer, CreateInvoice, LightningBalance, LightningChannel, LightningChannels,
-    LightningInvoice, LightningNode, LightningPayment, LightningPayments, LightningPeers,
-    MAX_PAYMENT_WAIT_S, OnchainAddress, OnchainPaid, OnchainPayment, OpenChannel, PayInvoice,
-    SettleInvoice,
+    ConnectLightningPeer, CreateInvoice, Graph, LightningBalance, LightningChannel,
+    LightningChannels, LightningInvoice, LightningNode, LightningPayment, LightningPayments,
+    LightningPeers, MAX_PAYMENT_WAIT_S, OnchainAddress, OnchainPaid, OnchainPayment, OpenChannel,
+    PayInvoice, SettleInvoice,
 };
 
-/// A client of the Lightning service's routes; all but the node's want the token.
+/// A client of the Lightning service's routes; all but `node` and `graph` want the token.
 #[derive(Clone)]
 pub struct LightningClient {
     http: Http,
@@ -34,6 +34,11 @@ impl LightningClient {
     /// Reads `GET /v1/node`.
     pub async fn node(&self) -> Result<LightningNode, ClientError> {
         self.http.json(self.http.get(&["v1", "node"], &[])).await
+    }
+
+    /// Reads `GET /v1/graph`.
+    pub async fn graph(&self) -> Result<Graph, ClientError> {
+        self.http.json(self.http.get(&["v1", "graph"], &[])).await
     }
 
     /// Reads `GET /v1/balance`.
