@@ -1,4 +1,4 @@
-# All programs of Synod in one image. The base images are arguments, so that an installation
+# The programs of the workspace in one image. The base images are arguments, so that an installation
 # without access to a public registry can use its own.
 ARG BUILD_IMAGE=rust:1.95-bookworm
 ARG RUN_IMAGE=debian:bookworm-slim
@@ -14,8 +14,12 @@ RUN cargo build --release --locked --workspace --bins && mkdir /out \
 
 FROM ${RUN_IMAGE}
 COPY --from=build /out/ /usr/local/bin/
+COPY docker/synod-container /usr/local/bin/
 COPY docker/devnet.toml /etc/synod/devnet.toml
-# Nobody in particular; volumes belong to this user.
+# The user is nobody in particular. A new volume takes the owner of the directory that it covers.
+RUN chmod 755 /usr/local/bin/synod-container && chmod 644 /etc/synod/devnet.toml \
+    && install -d -o 10001 -g 10001 /data
 USER 10001:10001
+ENV SYNOD_WALLET_DIR=/data/wallets
 ENTRYPOINT []
 CMD ["synod", "--help"]

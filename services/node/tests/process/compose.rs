@@ -26,17 +26,26 @@ fn every_service_has_time_to_save_what_it_holds() {
     // Compose kills after ten seconds where nothing is said; as long may requests alone take.
     assert!(grace > 2 * synod_service::Limits::default().grace);
 
-    assert!(part(&file, "x-node: &node").contains(&"  <<: *service"));
+    // What has the shared settings: these themselves, and the networks that take them over.
+    let mut heirs = vec!["*service".to_owned()];
+    for line in file.lines().filter(|line| line.starts_with("x-")) {
+        if part(&file, line).contains(&"  <<: *service") {
+            heirs.extend(line.split_once('&').map(|(_, name)| format!("*{name}")));
+        }
+    }
     let services = part(&file, "services:");
-    let names = services.iter().filter(|line| {
-        line.starts_with("  ") && !line.starts_with("   ") && line.trim_end().ends_with(':')
+    let firsts = services.iter().filter(|line| {
+        let rest = line.strip_prefix("  ");
+        rest.is_some_and(|it| it.starts_with(char::is_alphabetic))
     });
     let mut count = 0;
-    for name in names {
-        let service = part(&file, name);
-        let is_shared = |line: &&str| ["<<: *service", "<<: *node"].contains(&line.trim());
-        assert!(service.iter().any(is_shared), "{name}");
+    // These two are no programs of ours.
+    for first in firsts.filter(|it| !["prometheus:", "grafana:"].contains(&it.trim())) {
+        let service = format!("{first} {}", part(&file, first).join(" "));
+        let mut words = service.split([' ', ',', '[', ']']);
+        let is_shared = words.any(|word| heirs.iter().any(|it| it == word));
+        assert!(is_shared, "{first}");
         count += 1;
     }
-    assert_eq!(count, 12);
+    assert_eq!(count, 59);
 }

@@ -1,0 +1,89 @@
+# promtool test rules alerts.test.yml
+#
+# Each test has series that raise an alert, and others, at the limit, that do not. All alerts that fire are compared.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: a service is missed in a network that runs or ran, and not in one that was never started
+    interval: 1m
+    input_series:
+      - { series: 'up{job="a", instance="node"}', values: 1x9 }
+      - { series: 'up{job="a", instance="miner"}', values: 0x9 }
+      - { series: 'up{job="gone", instance="node"}', values: 1 0x8 }
+      - { series: 'up{job="never", instance="node"}', values: 0x9 }
+    promql_expr_test:
+      - expr: &firing count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="ServiceDown", job="a", instance="miner"}', value: 1 }
+          - { labels: '{alertname="ServiceDown", job="gone", instance="node"}', value: 1 }
+
+  - name: a chain stands still when none of its nodes has a new block
+    interval: 1m
+    input_series:
+      - { series: 'synod_tip_time_seconds{job="a", instance="1"}', values: 0x9 }
+      - { series: 'synod_tip_time_seconds{job="b", instance="1"}', values: 0x9 }
+      - { series: 'synod_tip_time_seconds{job="b", instance="2"}', values: -300+60x9 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 6m, exp_samples: [] }
+      - { expr: *firing, eval_time: 9m, exp_samples: [{ labels: '{alertname="NoNewBlocks", job="a"}', value: 1 }] }
+
+  - name: nodes and explorers are compared within their network
+    interval: 1m
+    input_series:
+      - { series: 'synod_block_height{job="a", instance="1"}', values: 100x9 }
+      - { series: 'synod_block_height{job="a", instance="2"}', values: 80x9 }
+      - { series: 'synod_block_height{job="a", instance="3"}', values: 79x9 }
+      - { series: 'synod_block_height{job="alone", instance="1"}', values: 5x9 }
+      - { series: 'explorer_index_height{job="a", instance="4"}', values: 80x9 }
+      - { series: 'explorer_index_height{job="a", instance="5"}', values: 79x9 }
+      - { series: 'synod_peers_connected{job="a", instance="2"}', values: 1x9 }
+      - { series: 'synod_peers_connected{job="a", instance="3"}', values: 0x9 }
+      - { series: 'synod_peers_connected{job="alone", instance="1"}', values: 0x9 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="NodeBehind", job="a", instance="3"}', value: 1 }
+          - { labels: '{alertname="NodeWithoutPeers", job="a", instance="3"}', value: 1 }
+          - { labels: '{alertname="ExplorerBehind", job="a", instance="5"}', value: 1 }
+
+  - name: silent members count as the leader sees them
+    interval: 1m
+    input_series:
+      - { series: 'synod_deciding_members{job="leader"}', values: 3x9 }
+      - { series: 'synod_deciding_members_quorum{job="leader"}', values: 2x9 }
+      - { series: 'synod_deciding_members_silent{job="leader"}', values: 1x9 }
+      - { series: 'synod_deciding_leader{job="leader"}', values: 1x9 }
+      - { series: 'synod_deciding_members{job="follower"}', values: 3x9 }
+      - { series: 'synod_deciding_members_quorum{job="follower"}', values: 2x9 }
+      - { series: 'synod_deciding_members_silent{job="follower"}', values: 1x9 }
+      - { series: 'synod_deciding_leader{job="follower"}', values: 0x9 }
+      - { series: 'synod_deciding_members{job="five"}', values: 5x9 }
+      - { series: 'synod_deciding_members_quorum{job="five"}', values: 3x9 }
+      - { series: 'synod_deciding_members_silent{job="five"}', values: 1x9 }
+      - { series: 'synod_deciding_leader{job="five"}', values: 1x9 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [{ labels: '{alertname="NoMemberToSpare", job="leader"}', value: 1 }] }
+
+  - name: what a service says of itself
+    interval: 1m
+    input_series:
+      - { series: 'synod_storage_full{job="bad"}', values: 1x9 }
+      - { series: 'synod_storage_full{job="good"}', values: 0x9 }
+      - { series: 'synod_deciding_members_contradictions{job="bad"}', values: 1x9 }
+      - { series: 'synod_deciding_members_contradictions{job="good"}', values: 0x9 }
+      - { series: 'validator_signing{job="bad"}', values: 0x9 }
+      - { series: 'validator_signing{job="good"}', values: 0x3 1x5 }
+      - { series: 'http_requests_total{job="bad", route="/tx", status="503"}', values: 0+60x9 }
+      - { series: 'http_requests_total{job="good", route="/tx", status="404"}', values: 0+60x9 }
+      - { series: 'http_requests_total{job="good", route="/health/ready", status="503"}', values: 0+60x9 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="StorageFull", job="bad"}', value: 1 }
+          - { labels: '{alertname="MemberContradictsItself", job="bad"}', value: 1 }
+          - { labels: '{alertname="ValidatorNotSigning", job="bad"}', value: 1 }
+          - { labels: '{alertname="RequestsFail", job="bad"}', value: 1 }

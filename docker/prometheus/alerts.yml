@@ -1,0 +1,66 @@
+# Alerts for Synod's services, in containers or not. They expect one job for each network; alerts.test.yml tests them.
+groups:
+  - name: synod
+    rules:
+      # A network of which nothing has answered for an hour is meant to be down.
+      - alert: ServiceDown
+        expr: up == 0 and on (job) max by (job) (max_over_time(up[1h])) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} does not answer" }
+
+      - alert: NoNewBlocks
+        expr: time() - max by (job) (synod_tip_time_seconds) > 300
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.job }} has had no block for five minutes" }
+
+      - alert: StorageFull
+        expr: synod_storage_full == 1
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} accepts nothing: its disk is full" }
+
+      - alert: MemberContradictsItself
+        expr: max by (job) (synod_deciding_members_contradictions) > 0
+        labels: { severity: critical }
+        annotations: { summary: "a member of {{ $labels.job }} has contradicted itself" }
+
+      # Under raft and paxos the leader alone hears everybody; under bft the one who proposes changes with each block.
+      - alert: NoMemberToSpare
+        expr: >
+          max by (job) ((synod_deciding_members_silent > 0)
+            and (synod_deciding_members - synod_deciding_members_silent <= synod_deciding_members_quorum)
+            and (max_over_time(synod_deciding_leader[1m]) == 1))
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.job }} stops when one more member fails" }
+
+      - alert: NodeBehind
+        expr: max by (job) (synod_block_height) - on (job) group_right synod_block_height > 20
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is more than 20 blocks behind" }
+
+      - alert: NodeWithoutPeers
+        expr: synod_peers_connected == 0 and on (job) count by (job) (synod_block_height) > 1
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has no peers" }
+
+      - alert: ExplorerBehind
+        expr: max by (job) (synod_block_height) - on (job) group_right explorer_index_height > 20
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "the index of {{ $labels.instance }} is more than 20 blocks behind" }
+
+      - alert: ValidatorNotSigning
+        expr: validator_signing == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} does not sign" }
+
+      - alert: RequestsFail
+        expr: sum by (job, instance) (rate(http_requests_total{status=~"5..", route!="/health/ready"}[5m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} fails or turns away requests" }
