@@ -5,7 +5,7 @@ mod support;
 use serde_json::Value;
 use support::{Chain, FakeNode, p2wpkh, pay, start, start_in, start_with};
 use synod_explorer::ExplorerConfig;
-use synod_primitives::{hex, sha256};
+use synod_primitives::{Block, hex, sha256};
 
 /// A chain that left its branch once: the branch, and where it went.
 fn chains() -> (Chain, Chain) {
@@ -144,5 +144,39 @@ async fn addresses_of_an_index_without_their_table_are_found_after_its_next_star
         .expect("the form before");
     let explorer = start_in(&node, data.path()).await;
     assert_eq!(explorer.json("/api/address-prefix/bcrt1").await, expected);
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn transactions_of_an_index_with_the_earlier_keys_are_found_after_its_next_start() {
+    const EARLIER: &str = "DROP TABLE tx_keys; DROP INDEX blocks_head;
+        CREATE TABLE txids AS SELECT 1 AS part, substr(txid, 1, 16) AS txid, id AS tx_id FROM transactions;";
+    let (old, new) = chains();
+    let node = FakeNode::serve(old.clone()).await;
+    let data = tempfile::tempdir().expect("a folder");
+    let explorer = start_in(&node, data.path()).await;
+    explorer.stop().await.expect("a clean stop");
+    if let Some(url) = support::database_for(data.path()).await {
+        let connected = tokio_postgres::connect(&url, tokio_postgres::NoTls).await;
+        let (client, connection) = connected.expect("the server");
+        tokio::spawn(connection);
+        let sql = format!("{EARLIER} DELETE FROM schema_steps WHERE step = 2");
+        client.batch_execute(&sql).await.expect("the form before");
+    } else {
+        let sql = format!("{EARLIER} DELETE FROM _sqlx_migrations WHERE version = 6");
+        let database = rusqlite::Connection::open(data.path().join("explorer.sqlite"));
+        let done = database.and_then(|it| it.execute_batch(&sql));
+        done.expect("the form before");
+    }
+    // A reorganisation takes rows out that the step has written.
+    node.set_chain(new.clone());
+    let explorer = start_in(&node, data.path()).await;
+    for transaction in new.blocks.iter().flat_map(Block::transactions) {
+        let txid = transaction.txid().to_string();
+        let found = explorer.get(&format!("/search?q={}", &txid[..12])).await;
+        assert_eq!(found.headers()["location"], format!("/tx/{txid}"));
+    }
+    let lost = format!("/api/tx/{}", old.coinbase(12).txid());
+    assert_eq!(explorer.refusal(&lost).await.0, 404);
     explorer.stop().await.expect("a clean stop");
 }

@@ -59,9 +59,6 @@ async fn routes(client: &Client, url: &str) -> Result<Vec<(String, Vec<String>)>
         let txid = text(format!("/api/block/{hash}/txid/{}", 1 + index)).await?;
         blocks.push(format!("{url}/api/block/{hash}"));
         transactions.push(format!("{url}/api/tx/{txid}"));
-        // Parts of ids are looked for among the newest transactions.
-        let hash = text(format!("/api/block-height/{}", height - index % 8)).await?;
-        let txid = text(format!("/api/block/{hash}/txid/{}", 1 + index)).await?;
         parts.push(format!("{url}/search?q={}", &txid[..10]));
     }
     let address = Address::from_script(busiest_script().as_bytes()).context("no address")?;

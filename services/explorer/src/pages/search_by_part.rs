@@ -31,34 +31,22 @@ pub(crate) async fn find(snapshot: &mut Snapshot, part: &Part) -> Result<Vec<Hit
         }
     };
     let pool = snapshot.pool.clone();
-    if let Some(end) = end_of_hash(&part.head) {
-        for hash in snapshot.reader.blocks_ending_with(&end).await? {
+    if let Some(head) = head_of_hash(&part.head) {
+        // Hashes are written from their end.
+        let end: Vec<u8> = head.iter().rev().copied().collect();
+        for hash in snapshot.reader.blocks_beginning_with(&head).await? {
             add("block", hash.to_string());
         }
         let unconfirmed = pool.entries().take(MAX_POOL);
         let unconfirmed = unconfirmed.map(|entry| entry.transaction.txid());
         let unconfirmed = unconfirmed.filter(|txid| txid.as_bytes().ends_with(&end));
-        let confirmed = snapshot.reader.transactions_ending_with(&end).await?;
+        let confirmed = snapshot.reader.transactions_beginning_with(&head).await?;
         for txid in unconfirmed.chain(confirmed) {
             add("tx", txid.to_string());
         }
     }
-    let stretches = stretches(&part.address);
-    if !stretches.is_empty() {
-        let is_like = |script: &&[u8]| {
-            let mut around = stretches.iter();
-            around.any(|(low, high)| (&low[..]..=&high[..]).contains(script))
-        };
-        let unconfirmed = pool.entries().take(MAX_POOL);
-        let outputs = unconfirmed.flat_map(|entry| entry.transaction.outputs());
-        let scripts = outputs.map(|output| output.script_pubkey.as_bytes());
-        let unconfirmed = scripts.filter(is_like).filter_map(address_of);
-        let confirmed = snapshot
-            .addresses_with(&part.address, MAX_ADDRESSES)
-            .await?;
-        for address in unconfirmed.chain(confirmed) {
-            add("address", address);
-        }
+    for address in addresses(snapshot, &part.address).await? {
+        add("address", address);
     }
     hits.sort_unstable();
     hits.dedup();
@@ -66,12 +54,28 @@ pub(crate) async fn find(snapshot: &mut Snapshot, part: &Part) -> Result<Vec<Hit
     Ok(hits)
 }
 
-/// The bytes with which a hash ends that is written with these digits first: hashes are written from
-/// their end.
-fn end_of_hash(digits: &str) -> Option<Vec<u8>> {
+/// Lists addresses of the mempool and the chain that may begin with a text.
+async fn addresses(snapshot: &mut Snapshot, head: &str) -> Result<Vec<String>, ExploreError> {
+    let stretches = stretches(head);
+    if stretches.is_empty() {
+        return Ok(Vec::new());
+    }
+    let is_like = |script: &&[u8]| {
+        let mut around = stretches.iter();
+        around.any(|(low, high)| (&low[..]..=&high[..]).contains(script))
+    };
+    let confirmed = snapshot.addresses_with(head, MAX_ADDRESSES).await?;
+    let unconfirmed = snapshot.pool.entries().take(MAX_POOL);
+    let outputs = unconfirmed.flat_map(|entry| entry.transaction.outputs());
+    let scripts = outputs.map(|output| output.script_pubkey.as_bytes());
+    let unconfirmed = scripts.filter(is_like).filter_map(address_of);
+    Ok(unconfirmed.chain(confirmed).collect())
+}
+
+/// The bytes that a hash is written with first, as far as these digits tell them.
+fn head_of_hash(digits: &str) -> Option<Vec<u8>> {
     let whole = digits.get(..digits.len() / 2 * 2)?;
-    let mut bytes = hex::decode(whole).ok()?;
-    bytes.reverse();
+    let bytes = hex::decode(whole).ok()?;
     (bytes.len() <= 32).then_some(bytes)
 }
 
@@ -80,8 +84,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hash_ends_with_the_bytes_that_it_is_written_with_first() {
-        assert_eq!(end_of_hash("abcdef0"), Some(vec![0xef, 0xcd, 0xab]));
-        assert_eq!(end_of_hash("bcrt1q"), None);
+    fn the_head_of_a_hash_is_its_whole_bytes() {
+        assert_eq!(head_of_hash("abcdef0"), Some(vec![0xab, 0xcd, 0xef]));
+        assert_eq!(head_of_hash("bcrt1q"), None);
     }
 }

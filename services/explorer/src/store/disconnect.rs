@@ -174,14 +174,12 @@ impl WriteTx<'_> {
     /// Takes out by what the transactions of the last block are found.
     fn forget_names(&self, part: i64, height: u32, block: &Block) -> Result<(), StoreError> {
         let txids = block.transactions().iter();
-        let txids: Vec<HashPrefix> = txids
-            .map(|tx| HashPrefix::of(tx.txid().as_bytes()))
-            .collect();
+        let txids: Vec<HashPrefix> = txids.map(|tx| HashPrefix::of_txid(tx.txid())).collect();
         let rows = (0..).zip(&txids).map(|(position, txid)| {
             let number = TxNumber::new(height, position);
             [part.into(), txid.column().into(), number.into()]
         });
-        let sql = "DELETE FROM txids WHERE part = ? AND txid = ? AND tx_id = ?";
+        let sql = "DELETE FROM tx_keys WHERE part = ? AND head = ? AND tx_id = ?";
         self.tx.run_each(sql, rows)?;
         Ok(())
     }

@@ -143,7 +143,7 @@ impl WriteTx<'_> {
         txids: impl Iterator<Item = Txid>,
     ) -> Result<HashMap<Txid, (i64, TxNumber)>, StoreError> {
         let mut missing: Vec<(HashPrefix, Txid)> = txids
-            .map(|txid| (HashPrefix::of(txid.as_bytes()), txid))
+            .map(|txid| (HashPrefix::of_txid(txid), txid))
             .collect();
         missing.sort_unstable();
         missing.dedup();
@@ -154,7 +154,7 @@ impl WriteTx<'_> {
                 break;
             }
             let found = self.tx.first_each(
-                "SELECT tx_id FROM txids WHERE part = ? AND txid = ? ORDER BY tx_id DESC LIMIT 1",
+                "SELECT tx_id FROM tx_keys WHERE part = ? AND head = ? ORDER BY tx_id DESC LIMIT 1",
                 missing
                     .iter()
                     .map(|(prefix, _)| [part.id.into(), prefix.column().into()]),

@@ -1,5 +1,7 @@
 //! The first 16 bytes of a hash, by which the index finds things.
 
+use synod_primitives::Txid;
+
 use super::value::Value;
 
 /// The first 16 bytes of a transaction's id or of a script's hash.
@@ -15,6 +17,18 @@ impl HashPrefix {
         let mut prefix = [0; 16];
         prefix.copy_from_slice(&hash[..16]);
         Self(prefix)
+    }
+
+    /// Takes the prefix of a transaction's id as people read it, which is from its end.
+    pub(super) fn of_txid(txid: Txid) -> Self {
+        let mut written = txid.to_bytes();
+        written.reverse();
+        Self::of(&written)
+    }
+
+    /// Returns the least and the greatest prefix that begin with some bytes.
+    pub(super) fn around(head: &[u8]) -> [Self; 2] {
+        [0, u8::MAX].map(|rest| Self(std::array::from_fn(|at| *head.get(at).unwrap_or(&rest))))
     }
 
     /// Takes a prefix as a column holds it; `None` for bytes of another length.

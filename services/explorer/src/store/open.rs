@@ -39,6 +39,11 @@ static SCHEMA: Schema = Schema::new(
             "records",
             include_str!("../../../../migrations/explorer/0005_records.sql"),
         ),
+        (
+            6,
+            "keys of transactions",
+            include_str!("../../../../migrations/explorer/0006_tx_keys.sql"),
+        ),
     ],
 );
 

@@ -31,9 +31,10 @@ const WRITE_LOCK: &str = "SELECT pg_advisory_xact_lock(495788715876)";
 const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
     SET join_collapse_limit = 1; SET jit = off";
 
-static SCHEMA: &[&str] = &[include_str!(
-    "../../../../migrations/explorer-postgres/0001_index.sql"
-)];
+static SCHEMA: &[&str] = &[
+    include_str!("../../../../migrations/explorer-postgres/0001_index.sql"),
+    include_str!("../../../../migrations/explorer-postgres/0002_tx_keys.sql"),
+];
 
 /// A connection with the statements that it has prepared.
 pub(super) struct Connection {

@@ -26,13 +26,13 @@ impl Reader {
             head: "WITH asked (half, txid, vout) AS (VALUES",
             tail: ") SELECT asked.txid, outputs.vout, outputs.value_sat, outputs.script
                    FROM asked CROSS JOIN parts
-                   CROSS JOIN txids ON txids.part = parts.id AND txids.txid = asked.half
-                   CROSS JOIN outputs ON outputs.tx_id = txids.tx_id AND outputs.vout = asked.vout",
+                   CROSS JOIN tx_keys ON tx_keys.part = parts.id AND tx_keys.head = asked.half
+                   CROSS JOIN outputs ON outputs.tx_id = tx_keys.tx_id AND outputs.vout = asked.vout",
         };
         let rows = OUTPUTS
             .fetch(&mut self.tx, outpoints, |outpoint| {
                 let txid = outpoint.txid.as_bytes();
-                let half = HashPrefix::of(txid).into();
+                let half = HashPrefix::of_txid(outpoint.txid).into();
                 [half, txid[..].into(), outpoint.vout.into()]
             })
             .await?;

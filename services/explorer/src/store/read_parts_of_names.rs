@@ -1,31 +1,28 @@
-//! Finding blocks and transactions by a part of their hash.
+//! Finding blocks and transactions by the beginning of their hash, as people read it.
 
 use synod_primitives::{BlockHash, Txid};
 
 use super::query::query;
 use super::rows::hash_column;
-use super::{Reader, StoreError};
+use super::{HashPrefix, Reader, StoreError};
 
-/// Transactions that are looked at, the newest: hashes stand in the index by their other end.
-const MAX_TRANSACTIONS: i64 = 50_000;
-/// Blocks that are looked at, the newest.
-const MAX_BLOCKS: i64 = 500_000;
 /// Hits of one search; what they have in common is checked by the caller.
 const MAX_HITS: i64 = 200;
 
 impl Reader {
-    /// Lists the newest blocks of the active chain whose hash ends with some bytes, in the order in which
-    /// they are hashed. People read hashes from there.
-    pub(crate) async fn blocks_ending_with(
+    /// Lists blocks of the active chain whose hash is written with some bytes first; there are at least three.
+    pub(crate) async fn blocks_beginning_with(
         &mut self,
-        end: &[u8],
+        head: &[u8],
     ) -> Result<Vec<BlockHash>, StoreError> {
+        // Hashes are written from their end.
+        let end: Vec<u8> = head.iter().rev().copied().collect();
         let rows = query(
-            "SELECT hash FROM blocks WHERE height > (SELECT max(height) FROM blocks) - ?1
-             AND substr(hash, length(hash) + 1 - length(?2)) = ?2 LIMIT ?3",
+            "SELECT hash FROM blocks WHERE substr(hash, 30, 3) = ?1
+             AND substr(hash, 33 - length(?2)) = ?2 LIMIT ?3",
         )
-        .bind(MAX_BLOCKS)
-        .bind(end)
+        .bind(&end[end.len().saturating_sub(3)..])
+        .bind(end.as_slice())
         .bind(MAX_HITS)
         .fetch_all(&mut self.tx)
         .await?;
@@ -33,17 +30,19 @@ impl Reader {
         rows.iter().map(hash).collect()
     }
 
-    /// Lists the newest transactions of the active chain whose id ends with some bytes, as above.
-    pub(crate) async fn transactions_ending_with(
+    /// Lists transactions of the active chain whose id is written with some bytes first, of which 16 are compared.
+    pub(crate) async fn transactions_beginning_with(
         &mut self,
-        end: &[u8],
+        head: &[u8],
     ) -> Result<Vec<Txid>, StoreError> {
+        let [least, greatest] = HashPrefix::around(head);
         let rows = query(
-            "SELECT txid FROM (SELECT txid FROM transactions ORDER BY id DESC LIMIT ?1) AS newest
-             WHERE substr(txid, length(txid) + 1 - length(?2)) = ?2 LIMIT ?3",
+            "SELECT transactions.txid FROM parts
+             CROSS JOIN tx_keys ON tx_keys.part = parts.id AND tx_keys.head BETWEEN ? AND ?
+             CROSS JOIN transactions ON transactions.id = tx_keys.tx_id LIMIT ?",
         )
-        .bind(MAX_TRANSACTIONS)
-        .bind(end)
+        .bind(least)
+        .bind(greatest)
         .bind(MAX_HITS)
         .fetch_all(&mut self.tx)
         .await?;

@@ -49,11 +49,12 @@ impl Reader {
     ) -> Result<Option<StoredTransaction>, StoreError> {
         let row = query(
             "SELECT transactions.id, transactions.txid, fee_sat, raw
-             FROM parts CROSS JOIN txids ON txids.part = parts.id AND txids.txid = ?
-             CROSS JOIN transactions ON transactions.id = txids.tx_id
-             ORDER BY parts.id DESC, txids.tx_id DESC LIMIT 1",
+             FROM parts CROSS JOIN tx_keys ON tx_keys.part = parts.id AND tx_keys.head = ?
+             CROSS JOIN transactions ON transactions.id = tx_keys.tx_id AND transactions.txid = ?
+             ORDER BY parts.id DESC, tx_keys.tx_id DESC LIMIT 1",
         )
-        .bind(HashPrefix::of(txid.as_bytes()))
+        .bind(HashPrefix::of_txid(txid))
+        .bind(&txid.as_bytes()[..])
         .fetch_optional(&mut self.tx)
         .await?;
         row.as_ref().map(stored).transpose()
@@ -62,11 +63,13 @@ impl Reader {
     /// Finds the place of a transaction without reading it.
     pub(crate) async fn number_of(&mut self, txid: Txid) -> Result<Option<TxNumber>, StoreError> {
         let row = query(
-            "SELECT txids.tx_id FROM parts
-             CROSS JOIN txids ON txids.part = parts.id AND txids.txid = ?
-             ORDER BY parts.id DESC, txids.tx_id DESC LIMIT 1",
+            "SELECT tx_keys.tx_id FROM parts
+             CROSS JOIN tx_keys ON tx_keys.part = parts.id AND tx_keys.head = ?
+             CROSS JOIN transactions ON transactions.id = tx_keys.tx_id AND transactions.txid = ?
+             ORDER BY parts.id DESC, tx_keys.tx_id DESC LIMIT 1",
         )
-        .bind(HashPrefix::of(txid.as_bytes()))
+        .bind(HashPrefix::of_txid(txid))
+        .bind(&txid.as_bytes()[..])
         .fetch_optional(&mut self.tx)
         .await?;
         Ok(row

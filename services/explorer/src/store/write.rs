@@ -115,13 +115,13 @@ impl WriteTx<'_> {
         self.tx.run_each(sql, rows)?;
         let rows = batch.transactions.iter();
         let mut txids: Vec<(HashPrefix, TxNumber)> = rows
-            .map(|row| (HashPrefix::of(row.txid.as_bytes()), row.number))
+            .map(|row| (HashPrefix::of_txid(row.txid), row.number))
             .collect();
         txids.sort_unstable();
         let rows = txids
             .iter()
             .map(|(txid, number)| [part.into(), txid.column().into(), (*number).into()]);
-        let sql = "INSERT INTO txids (part, txid, tx_id) VALUES (?, ?, ?)";
+        let sql = "INSERT INTO tx_keys (part, head, tx_id) VALUES (?, ?, ?)";
         self.tx.run_each(sql, rows)?;
         Ok(())
     }

@@ -130,7 +130,7 @@ impl Writer {
         tx.drop_legacy_tables()?;
         tx.tx.run_script(
             "DELETE FROM meta; DELETE FROM parts; DELETE FROM blocks; DELETE FROM transactions;
-             DELETE FROM txids; DELETE FROM outputs; DELETE FROM spends; DELETE FROM unspent;
+             DELETE FROM tx_keys; DELETE FROM outputs; DELETE FROM spends; DELETE FROM unspent;
              DELETE FROM history; DELETE FROM stale_blocks; DELETE FROM reorgs;
              DELETE FROM dropped_transactions; DELETE FROM left_transactions;
              DELETE FROM left_inputs; DELETE FROM addresses; DELETE FROM audits;
