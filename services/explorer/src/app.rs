@@ -28,6 +28,7 @@ use crate::follow::{Follower, Live};
 use crate::http::state::Explorer;
 use crate::http::{esplora, native, v1};
 use crate::index::Indexer;
+use crate::lightning::Lightning;
 use crate::node::Node;
 use crate::snapshot::Snapshots;
 use crate::store::{Place, Store};
@@ -104,6 +105,7 @@ async fn follow_and_serve(
         names: config.names.clone(),
         is_editable: is_editable(&config, &listeners),
         other_nodes: other_nodes(&config)?,
+        lightning: Arc::new(Lightning::new(config.lightning.as_deref())?),
         webhooks: Arc::new(watch::Sender::new(records.webhooks().await?)),
         shutdown: shutdown.child(),
         records,
@@ -190,6 +192,7 @@ impl Kit {
             .nest("/api/v1", shared)
             .with_state(explorer.clone())
             .layer(axum::middleware::from_fn(crate::http::reply::not_modified))
+            .route("/api/v1/services/{*rest}", any(v1::nothing_is_sold))
             .route("/api/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
             .routes(routes)

@@ -29,6 +29,8 @@ pub struct ExplorerConfig {
     pub database: Option<String>,
     /// Further nodes whose tips the page of forks shows.
     pub other_nodes: Vec<String>,
+    /// The root of a Lightning node whose public graph is shown; `None` for a network without channels.
+    pub lightning: Option<String>,
     /// Whether visitors may give names, add webhooks and have blocks mined; `None` to allow it where only programs of
     /// this machine reach the explorer.
     pub is_editable: Option<bool>,
@@ -63,6 +65,7 @@ impl ExplorerConfig {
             data: data.into(),
             database: None,
             other_nodes: Vec::new(),
+            lightning: None,
             is_editable: None,
             reindex: false,
             faucet: None,

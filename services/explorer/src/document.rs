@@ -16,6 +16,7 @@ use utoipa::OpenApi;
     tags(
         (name = "esplora", description = "The Esplora API, as electrs serves it."),
         (name = "mempool-v1", description = "Additions of mempool.space's API."),
+        (name = "lightning", description = "What mempool.space's API tells of announced payment channels."),
         (name = "synod", description = "Routes of this explorer alone."),
         (name = "service", description = "Health and metrics, the same in every service."),
     ),

@@ -20,6 +20,7 @@ mod faucet;
 mod follow;
 mod http;
 mod index;
+mod lightning;
 mod names;
 mod node;
 mod pages;

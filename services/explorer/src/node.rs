@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, PackageResult, Topic,
-    ValidatorPage, ValidatorsQuery,
+    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, PackageResult, Template,
+    TemplateQuery, Topic, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
@@ -209,6 +209,16 @@ impl Node {
         payout: &str,
     ) -> Result<Vec<HashHex>, ClientError> {
         Ok(self.client.dev_mine(blocks, payout).await?.blocks)
+    }
+
+    /// Asks for the next block with its transactions, as it would pay an address.
+    pub(crate) async fn template(&self, payout: &str) -> Result<Template, ClientError> {
+        let query = TemplateQuery {
+            payout: payout.to_owned(),
+            transactions: Some(true),
+            ..TemplateQuery::default()
+        };
+        self.client.template(&query).await
     }
 
     /// Lists the ends of all branches.

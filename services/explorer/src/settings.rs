@@ -48,6 +48,9 @@ pub struct Arguments {
     /// Root of a further node whose tip is shown beside; may be given several times.
     #[arg(long = "other-node", value_name = "URL")]
     other_nodes: Vec<String>,
+    /// Root of a Lightning node whose announced channels `/api/v1/lightning` shows.
+    #[arg(long, value_name = "URL")]
+    lightning: Option<String>,
     /// Whether visitors may give names, add webhooks and mine blocks: true or false [default: true where only this
     /// machine reaches the explorer].
     #[arg(long, value_name = "BOOL")]
@@ -98,6 +101,7 @@ struct Settings {
     database: Option<String>,
     node: String,
     other_nodes: Vec<String>,
+    lightning: Option<String>,
     editable: Option<bool>,
     listen: SocketAddr,
     esplora_listen: SocketAddr,
@@ -127,6 +131,7 @@ impl Default for Settings {
             data: PathBuf::from(".synod/explorer"),
             database: None,
             other_nodes: Vec::new(),
+            lightning: None,
             editable: None,
             node: format!("http://127.0.0.1:{NODE_PORT}"),
             listen: local(EXPLORER_PORT),
@@ -154,6 +159,7 @@ impl Arguments {
             ("data", &self.data),
             ("database", &self.database),
             ("node", &self.node),
+            ("lightning", &self.lightning),
             ("listen", &self.listen),
             ("esplora_listen", &self.esplora_listen),
             ("faucet_url", &self.faucet_url),
@@ -220,6 +226,7 @@ impl Settings {
         config.reindex = self.reindex;
         config.database = self.database;
         config.other_nodes = self.other_nodes;
+        config.lightning = self.lightning;
         config.is_editable = self.editable;
         if let Some(file) = &self.labels {
             config.names = Arc::new(Names::read(file)?);

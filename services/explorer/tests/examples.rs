@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::Value;
+use support::channels::Channels;
 use support::{Chain, FakeNode, Running, p2wpkh, pay, start};
 use synod_script::{Address, Network};
 
@@ -21,6 +22,8 @@ fn shown(parameter: &Value) -> Option<String> {
         &schema["examples"][0],
     ];
     let value = values.into_iter().find(|value| !value.is_null())?;
+    // Of a list the first item is asked for.
+    let value = value.get(0).unwrap_or(value);
     Some(
         value
             .as_str()
@@ -37,7 +40,8 @@ fn fill(path: &str, operation: &Value) -> Option<String> {
         if parameter["in"] == "path" {
             path = path.replace(&format!("{{{name}}}"), &value);
         } else {
-            path = format!("{path}?{name}={value}");
+            let mark = if path.contains('?') { '&' } else { '?' };
+            path = format!("{path}{mark}{name}={value}");
         }
     }
     Some(path)
@@ -74,43 +78,40 @@ async fn explorer() -> (FakeNode, Running) {
     (node, explorer)
 }
 
+/// Asks for the example of an operation that reads JSON or text; `None` where the chain has no such thing.
+async fn example(explorer: &Running, path: &str, operation: &Value) -> Option<Value> {
+    let kinds = &operation["responses"]["200"]["content"];
+    kinds.get("application/json").or(kinds.get("text/plain"))?;
+    let path = fill(path, operation)?;
+    let response = explorer.get(&path).await;
+    let status = response.status().as_u16();
+    assert!([200, 404].contains(&status), "{path} {status}");
+    let text = response.text().await.expect("text");
+    let value = serde_json::from_str(&text)
+        .ok()
+        .filter(|_| kinds.get("text/plain").is_none());
+    (status == 200).then(|| value.unwrap_or(Value::String(text)))
+}
+
 #[tokio::test]
 async fn the_examples_of_the_openapi_document_are_answers() {
     let (_node, explorer) = explorer().await;
+    let channels = Channels::start().await;
     let document = serde_json::to_value(synod_explorer::openapi()).expect("json");
     let mut examples = BTreeMap::new();
     for (path, methods) in document["paths"].as_object().expect("paths") {
-        let (operation, kinds) = (
-            &methods["get"],
-            &methods["get"]["responses"]["200"]["content"],
-        );
-        let is_compatible = path.starts_with("/api/") && path != "/api/state";
-        let is_readable = kinds
-            .get("application/json")
-            .or(kinds.get("text/plain"))
-            .is_some();
-        let Some(path) = fill(path, operation).filter(|_| is_compatible && is_readable) else {
-            continue;
+        let operation = &methods["get"];
+        let value = if path.starts_with("/api/v1/lightning/") {
+            example(&channels.explorer, path, operation).await
+        } else if path.starts_with("/api/") && path != "/api/state" {
+            let mut value = example(&explorer, path, operation).await;
+            value.iter_mut().for_each(settle);
+            value
+        } else {
+            None
         };
-        let response = explorer.get(&path).await;
-        assert!(
-            [200, 404].contains(&response.status().as_u16()),
-            "{path} {}",
-            response.status()
-        );
-        if response.status() == 200 {
-            let text = response.text().await.expect("text");
-            let value = serde_json::from_str(&text)
-                .ok()
-                .filter(|_| kinds.get("text/plain").is_none());
-            let name = operation["operationId"]
-                .as_str()
-                .expect("a name")
-                .to_owned();
-            let mut value = value.unwrap_or(Value::String(text));
-            settle(&mut value);
-            examples.insert(name, value);
-        }
+        let name = operation["operationId"].as_str().map(str::to_owned);
+        examples.extend(name.zip(value));
     }
     assert!(examples.len() > 40, "{}", examples.len());
     let text = serde_json::to_string_pretty(&examples).expect("json") + "\n";
@@ -123,5 +124,6 @@ async fn the_examples_of_the_openapi_document_are_answers() {
         committed == text,
         "src/http/examples.json is out of date; run the tests with SYNOD_UPDATE_OPENAPI=1, twice"
     );
+    channels.explorer.stop().await.expect("a clean stop");
     explorer.stop().await.expect("a clean stop");
 }

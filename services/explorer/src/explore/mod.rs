@@ -5,6 +5,8 @@
 mod address_prefix;
 mod balances;
 mod blocks;
+mod channel_step;
+mod channels;
 mod chart;
 mod company;
 mod dropped_status;
@@ -20,6 +22,8 @@ mod transactions;
 mod wallet;
 
 pub(crate) use address_prefix::stretches;
+pub(crate) use channel_step::ChannelStep;
+pub(crate) use channels::{Closing, ClosingKind, Funding, ShortChannelId};
 pub(crate) use chart::{Adjustment, HashRate};
 pub(crate) use dropped_status::DroppedTxStatus;
 pub(crate) use gone::Rival;

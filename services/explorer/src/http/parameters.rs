@@ -12,6 +12,9 @@ const TRANSACTION: &str = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127
 /// The hash of the script that it pays to.
 const SCRIPT: &str = "3318537dfb3135df9f3d950dbdf8a7ae68dd7c7dfef61ed17963ff80f3850474";
 const ADDRESS: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+/// A public key of 33 bytes, and one of them.
+const KEY_FORM: &str = "^[0-9a-fA-F]{66}$";
+const KEY: &str = "0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798";
 
 /// Says of each value in an operation's path what it looks like.
 pub(super) fn describe(path: &str, operation: &mut Operation) {
@@ -31,6 +34,7 @@ fn describe_value(path: &str, parameter: &mut Parameter) {
         "hash" => (Some(HASH), BLOCK),
         "last" => (None, TRANSACTION),
         "address" => (None, ADDRESS),
+        "public_key" => (Some(KEY_FORM), KEY),
         "start" => (None, "0"),
         _ => return show_zero(parameter),
     };

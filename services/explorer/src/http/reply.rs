@@ -62,6 +62,11 @@ impl Reply {
         })
     }
 
+    /// The list of what a private network has nothing of.
+    pub(crate) fn empty_list() -> Result<Self, Refusal> {
+        Self::json(&[(); 0], CachePolicy::Revalidate)
+    }
+
     /// Raw bytes.
     pub(crate) fn bytes(body: Vec<u8>, cache: CachePolicy) -> Self {
         Self {
@@ -110,6 +115,14 @@ impl Refusal {
     pub(crate) fn bad(text: impl Into<String>) -> Self {
         Self {
             status: StatusCode::BAD_REQUEST,
+            text: text.into(),
+        }
+    }
+
+    /// 403.
+    pub(crate) fn forbidden(text: impl Into<String>) -> Self {
+        Self {
+            status: StatusCode::FORBIDDEN,
             text: text.into(),
         }
     }

@@ -11,6 +11,7 @@ use crate::config::Retarget;
 use crate::faucet::Faucet;
 use crate::follow::{FollowerHandle, Live};
 use crate::index::Records;
+use crate::lightning::Lightning;
 use crate::names::Names;
 use crate::node::Node;
 use crate::snapshot::{Snapshot, SnapshotError, Snapshots};
@@ -38,6 +39,8 @@ pub(crate) struct Explorer {
     pub(crate) is_editable: bool,
     /// Further nodes whose tips are shown.
     pub(crate) other_nodes: Arc<[Node]>,
+    /// The announced payment channels.
+    pub(crate) lightning: Arc<Lightning>,
     /// The programs that are told what happens.
     pub(crate) webhooks: Arc<watch::Sender<Vec<Webhook>>>,
     pub(crate) shutdown: Shutdown,

@@ -3,6 +3,8 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod feeds;
+mod lightning;
 mod mining;
 mod routes;
 mod typed;

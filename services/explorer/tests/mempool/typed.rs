@@ -78,3 +78,15 @@ async fn addresses_are_found_by_how_they_begin() {
     assert_eq!(find(&address(99)).await, json!([]));
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn there_is_no_template_where_visitors_may_not_mine() {
+    let node = FakeNode::serve(Chain::genesis()).await;
+    let data = tempfile::tempdir().expect("a folder");
+    let mut config = synod_explorer::ExplorerConfig::new(node.url(), data.path());
+    config.is_editable = Some(false);
+    let explorer = crate::support::start_with(config).await;
+    let refusal = explorer.refusal("/api/block-template").await;
+    assert_eq!(refusal, (403, "mining REST endpoints are disabled".into()));
+    explorer.stop().await.expect("a clean stop");
+}

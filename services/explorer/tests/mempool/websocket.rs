@@ -12,10 +12,10 @@ use tokio_tungstenite::tungstenite::Message;
 
 use crate::support::{Chain, FakeNode, Running, p2wpkh, pay, start};
 
-struct Socket(WebSocketStream<TcpStream>);
+pub(crate) struct Socket(WebSocketStream<TcpStream>);
 
 impl Socket {
-    async fn open(explorer: &Running) -> Self {
+    pub(crate) async fn open(explorer: &Running) -> Self {
         let address = explorer.url.trim_start_matches("http://");
         let stream = TcpStream::connect(address).await.expect("a connection");
         let url = format!("ws://{address}/api/v1/ws");
@@ -23,7 +23,7 @@ impl Socket {
         Self(opened.expect("a websocket").0)
     }
 
-    async fn say(&mut self, message: &Value) {
+    pub(crate) async fn say(&mut self, message: &Value) {
         self.0
             .send(Message::text(message.to_string()))
             .await
@@ -31,7 +31,7 @@ impl Socket {
     }
 
     /// Reads until a message has a field; gives its value.
-    async fn hear(&mut self, field: &str) -> Value {
+    pub(crate) async fn hear(&mut self, field: &str) -> Value {
         let wait = async {
             loop {
                 let message = self.0.next().await.expect("open").expect("a message");
@@ -48,13 +48,13 @@ impl Socket {
     }
 
     /// Asks and is answered, so that what was said before is known to have been heard.
-    async fn ping(&mut self) {
+    pub(crate) async fn ping(&mut self) {
         self.say(&json!({ "action": "ping" })).await;
         assert_eq!(self.hear("pong").await, true);
     }
 }
 
-async fn network() -> (FakeNode, Running) {
+pub(crate) async fn network() -> (FakeNode, Running) {
     let mut chain = Chain::genesis();
     chain.mine_many(5, &p2wpkh(1));
     let node = FakeNode::serve(chain).await;
@@ -118,9 +118,10 @@ async fn a_client_follows_a_transaction_and_addresses() {
     node.add_to_mempool(&payment);
     let message = socket.0.next().await.expect("open").expect("a message");
     let message: Value = serde_json::from_str(message.to_text().expect("text")).expect("json");
+    let cpfp = explorer.json(&format!("/api/v1/cpfp/{txid}")).await;
     assert_eq!(
         message["txPosition"],
-        json!({ "txid": txid, "position": { "block": 0, "vsize": 0 } })
+        json!({ "txid": txid, "position": { "block": 0, "vsize": 0 }, "cpfp": cpfp })
     );
     assert_eq!(message["address-transactions"][0]["txid"], txid);
     assert_eq!(

@@ -101,6 +101,7 @@ impl FakeNode {
             .route("/v1/transactions/{txid}/raw", get(transaction_raw))
             .route("/v1/transactions", post(submit))
             .route("/v1/transactions/test", post(test))
+            .route("/v1/mining/template", get(super::fake_template::template))
             .route("/v1/validators", get(validators))
             .route("/v1/finality", get(finality))
             .route("/v1/evidence", get(evidence))
@@ -192,9 +193,12 @@ impl FakeNode {
         }));
     }
 
-    /// Puts a transaction into the mempool without telling of it.
+    /// Puts a transaction into the mempool without telling of it, in the place of those that spend the same coins.
     pub(crate) fn insert(&self, transaction: &Transaction) {
         let mut inner = self.lock();
+        let is_spent = |coin| transaction.inputs().iter().any(|it| it.prevout == coin);
+        let is_rival = |other: &Transaction| other.inputs().iter().any(|it| is_spent(it.prevout));
+        inner.mempool.retain(|_, (other, _)| !is_rival(other));
         let fee = fee(&inner, transaction);
         inner
             .mempool

@@ -2,8 +2,10 @@
 #![allow(dead_code, unused_imports, reason = "each test file uses another part")]
 
 mod chain;
+pub(crate) mod channels;
 mod database;
 mod fake_node;
+mod fake_template;
 
 pub(crate) use chain::{Chain, p2wpkh, pay};
 pub(crate) use database::database_for;

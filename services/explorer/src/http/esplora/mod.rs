@@ -1,5 +1,5 @@
 //! The Esplora API: the same routes, bodies and refusals as electrs, without Elements' and
-//! without `GET /broadcast` (a change by GET) and `/block-template` (the node has its own).
+//! without `GET /broadcast` (a change by GET).
 
 mod address_prefix;
 pub(crate) mod block;
@@ -7,6 +7,7 @@ mod block_header;
 mod block_height;
 mod block_raw;
 mod block_status;
+mod block_template;
 mod block_txid;
 mod block_txids;
 mod block_txs;
@@ -120,6 +121,7 @@ fn script_routes() -> OpenApiRouter<Explorer> {
 pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     let own = block_routes()
         .merge(shared_routes())
+        .routes(routes!(block_template::block_template))
         .routes(routes!(stake::stake));
     revalidated(own).merge(sync::routes())
 }

@@ -18,6 +18,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(faucet::pay))
         .routes(routes!(reorgs::list))
         .routes(routes!(stake::validators))
+        .routes(routes!(stake::members))
         .routes(routes!(stake::finality))
         .routes(routes!(stake::evidence))
         .routes(routes!(names::list, names::give))

@@ -1,9 +1,9 @@
-//! `GET /v1/validators`, `/v1/finality` and `/v1/evidence`: what the node says of those who seal.
+//! `GET /v1/validators`, `/v1/members`, `/v1/finality` and `/v1/evidence`: what the node says of those who seal.
 
 use axum::Json;
 use axum::extract::State;
 use synod_api::ClientError;
-use synod_api::node::{EvidencePage, FinalityStatus, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{EvidencePage, FinalityStatus, MemberStatus, ValidatorPage, ValidatorsQuery};
 use synod_api::problem::code;
 use synod_service::{ApiError, Query};
 
@@ -36,6 +36,26 @@ pub(crate) async fn validators(
     Query(query): Query<ValidatorsQuery>,
 ) -> Result<Json<ValidatorPage>, ApiError> {
     let found = explorer.node.validators(&query).await;
+    found.map(Json).map_err(refusal)
+}
+
+/// Get the members who decide on blocks
+///
+/// As reported by the explorer's node; 404 under an engine without known members.
+#[utoipa::path(
+    get,
+    path = "/v1/members",
+    operation_id = "getMembers",
+    tag = "synod",
+    responses(
+        (status = 200, description = "The members, and who leads.", body = MemberStatus),
+        StakeProblem,
+    ),
+)]
+pub(crate) async fn members(
+    State(explorer): State<Explorer>,
+) -> Result<Json<MemberStatus>, ApiError> {
+    let found = explorer.node.members().await;
     found.map(Json).map_err(refusal)
 }
 

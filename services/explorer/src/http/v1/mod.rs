@@ -1,5 +1,6 @@
-//! The extras of mempool.space's API that cost little, beside the unchanged Esplora routes.
+//! The extras of mempool.space's API, beside the unchanged Esplora routes.
 
+mod accelerations;
 mod backend_info;
 mod block_summary;
 mod blocks;
@@ -8,6 +9,7 @@ mod chain_tips;
 mod cpfp;
 mod difficulty_adjustment;
 mod fees;
+mod lightning;
 mod mempool_blocks;
 mod mining;
 mod outspends;
@@ -22,6 +24,7 @@ mod txids;
 mod validate_address;
 mod ws;
 
+pub(crate) use self::accelerations::nothing_is_sold;
 pub(crate) use self::ws::tell_webhooks;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -58,6 +61,8 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(stale_tips::stale_tips))
         .routes(routes!(prevouts::prevouts))
         .routes(routes!(statistics::statistics))
+        .merge(accelerations::routes())
+        .merge(lightning::routes())
         .merge(mining::routes());
     revalidated(routes)
 }

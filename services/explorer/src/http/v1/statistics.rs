@@ -48,7 +48,7 @@ pub(crate) struct StatisticBody {
 }
 
 impl StatisticBody {
-    fn of(sample: MempoolSample) -> Self {
+    pub(super) fn of(sample: MempoolSample) -> Self {
         Self {
             added: sample.time,
             count: sample.tx_count,

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use synod_primitives::Txid;
 
 use super::mempool_block::KnownBlock;
+use super::mempool_changes::MempoolFeed;
 use super::news::Seen;
 use super::replacements::RbfTopic;
 use super::request::{Addresses, Request, Topics};
@@ -28,6 +29,12 @@ pub(super) struct Client {
     pub(super) explorer: Explorer,
     pub(super) topics: Topics,
     pub(super) tx: Option<Txid>,
+    /// The transactions that are followed together, with what it was told of each.
+    pub(super) txs: BTreeMap<Txid, Value>,
+    /// What it hears of all that enters and leaves the mempool.
+    pub(super) mempool: MempoolFeed,
+    /// The time of the last point of the mempool's chart that it knows, in Unix seconds.
+    pub(super) charted: i64,
     /// The address that is followed for itself, with the key of its script.
     pub(super) address: Option<(String, [u8; 32])>,
     /// Those that are followed together.
@@ -56,6 +63,9 @@ impl Client {
             explorer,
             topics: Topics::default(),
             tx: None,
+            txs: BTreeMap::new(),
+            mempool: MempoolFeed::default(),
+            charted: 0,
             address: None,
             addresses: BTreeMap::new(),
             mempool_block: None,
@@ -68,6 +78,8 @@ impl Client {
     pub(super) fn is_following(&self) -> bool {
         self.topics != Topics::default()
             || self.tx.is_some()
+            || !self.txs.is_empty()
+            || self.mempool.is_wanted()
             || self.address.is_some()
             || !self.addresses.is_empty()
             || self.mempool_block.is_some()
@@ -89,23 +101,16 @@ impl Client {
     async fn follow(&mut self, request: Request) -> Result<Fields, Refusal> {
         let mut fields = Fields::new();
         let mut snapshot = self.explorer.snapshot().await?;
-        match request.action.as_deref() {
-            Some("ping") => put(&mut fields, "pong", &true)?,
-            Some("want") => self.topics = Topics::of(&request.data),
-            Some("init") => {
-                let overview = OverviewBody::of(&self.explorer, &mut snapshot).await?;
-                if let Ok(Value::Object(overview)) = serde_json::to_value(&overview) {
-                    fields.extend(overview);
-                }
-            }
-            _ => {}
+        if !self.is_following() {
+            // What happened while it followed nothing is no news.
+            self.seen = None;
         }
-        if request.refresh_blocks {
-            put(
-                &mut fields,
-                "blocks",
-                &last_blocks(&self.explorer.names, &mut snapshot).await?,
-            )?;
+        self.act(&request, &mut snapshot, &mut fields).await?;
+        self.mempool
+            .follow(request.track_mempool, request.track_mempool_txids);
+        if let Some(txids) = &request.track_txs {
+            self.follow_txs(txids, &mut fields)?;
+            self.tell_txs(&mut snapshot, &mut fields).await?;
         }
         if let Some(txid) = &request.track_tx {
             self.tx = (txid != STOP).then(|| parse::txid(txid)).transpose()?;
@@ -125,6 +130,34 @@ impl Client {
         // From here on it is told what changes.
         self.seen.get_or_insert_with(|| Seen::of(&snapshot));
         Ok(fields)
+    }
+
+    /// Does what a message asks for once.
+    async fn act(
+        &mut self,
+        request: &Request,
+        snapshot: &mut Snapshot,
+        fields: &mut Fields,
+    ) -> Result<(), Refusal> {
+        match request.action.as_deref() {
+            Some("ping") => put(fields, "pong", &true)?,
+            Some("want") => self.topics = Topics::of(&request.data),
+            Some("init") => {
+                let overview = OverviewBody::of(&self.explorer, snapshot).await?;
+                if let Ok(Value::Object(overview)) = serde_json::to_value(&overview) {
+                    fields.extend(overview);
+                }
+            }
+            _ => {}
+        }
+        if request.refresh_blocks {
+            put(
+                fields,
+                "blocks",
+                &last_blocks(&self.explorer.names, snapshot).await?,
+            )?;
+        }
+        Ok(())
     }
 
     fn follow_addresses(

@@ -4,12 +4,15 @@
 //! what is new of that ([`news`]). It never waits for a state that others see: what is sent can be read from the
 //! other routes too.
 
+mod chart;
 mod client;
 mod mempool_block;
+mod mempool_changes;
 mod news;
 mod replacements;
 mod request;
 mod track;
+mod track_txs;
 mod webhooks;
 
 use std::time::Duration;
@@ -39,6 +42,8 @@ const COUNTED: Duration = Duration::from_secs(10);
 const GAP: Duration = Duration::from_millis(250);
 /// How often a silent client is asked whether it is there.
 const PING: Duration = Duration::from_secs(30);
+/// How often a client that wants the chart of the mempool is told a new point, where there is one.
+const CHART: Duration = Duration::from_secs(15);
 /// The time to say goodbye.
 const GOODBYE: Duration = Duration::from_secs(1);
 
@@ -56,9 +61,10 @@ impl utoipa::IntoResponses for NoWebSocket {
 /// Open a websocket for news
 ///
 /// It takes and sends JSON texts as mempool.space does: `{"action":"init"}`,
-/// `{"action":"want","data":["blocks","mempool-blocks","stats"]}`, `{"action":"ping"}`, `{"track-tx":"TXID"}`,
+/// `{"action":"want","data":["blocks","mempool-blocks","stats","live-2h-chart"]}`, `{"action":"ping"}`, `{"track-tx":"TXID"}`,
 /// `{"track-address":"ADDRESS"}`, `{"track-addresses":["ADDRESS"]}`; `"stop"` instead of a value ends it. So do
-/// `{"track-mempool-block":0}`, which -1 ends, `{"track-rbf":"all"}` and `{"track-rbf-summary":true}`, which false ends.
+/// `{"track-mempool-block":0}`, which -1 ends, `{"track-rbf":"all"}` and `{"track-rbf-summary":true}`, which false ends,
+/// as it ends `{"track-mempool":true}` and `{"track-mempool-txids":true}`; an empty list ends `{"track-txs":["TXID"]}`.
 #[utoipa::path(
     get,
     path = "/ws",
@@ -95,35 +101,35 @@ async fn serve(explorer: Explorer, socket: &mut WebSocket) {
     let mut changes = explorer.snapshots.changes();
     let mut client = Client::new(explorer);
     let (mut next_report, mut last_heard) = (Instant::now(), Instant::now());
-    let mut counted = (Instant::now(), 0);
+    let (mut counted, mut next_point) = ((Instant::now(), 0), Instant::now());
     loop {
-        let received = tokio::select! {
-            received = timeout_at(last_heard + PING, socket.recv()) => received,
+        let messages = tokio::select! {
+            received = timeout_at(last_heard + PING, socket.recv()) => {
+                last_heard = Instant::now();
+                match received {
+                    Ok(Some(Ok(Message::Text(text)))) if may_ask(&mut counted) => {
+                        client.answer(&text).await
+                    }
+                    Ok(Some(Ok(Message::Text(_)) | Err(_)) | None) => return,
+                    Ok(Some(Ok(_))) => continue,
+                    // A client that is gone breaks the connection here, or when it takes no more.
+                    Err(_) => match socket.send(Message::Ping(Vec::new().into())).await {
+                        Ok(()) => continue,
+                        Err(_) => return,
+                    },
+                }
+            }
             () = changed(&mut changes, next_report), if client.is_following() => {
                 next_report = Instant::now() + GAP;
-                if !send(socket, client.news().await).await {
-                    return;
-                }
-                continue;
+                client.news().await
+            }
+            () = sleep_until(next_point), if client.topics.chart => {
+                next_point = Instant::now() + CHART;
+                client.chart_news().await
             }
         };
-        match received {
-            Ok(Some(Ok(message))) => {
-                last_heard = Instant::now();
-                if let Message::Text(text) = message
-                    && !(may_ask(&mut counted) && send(socket, client.answer(&text).await).await)
-                {
-                    return;
-                }
-            }
-            Ok(_) => return,
-            // A client that is gone breaks the connection here, or when it takes no more.
-            Err(_) => {
-                last_heard = Instant::now();
-                if socket.send(Message::Ping(Vec::new().into())).await.is_err() {
-                    return;
-                }
-            }
+        if !send(socket, messages).await {
+            return;
         }
     }
 }

@@ -76,17 +76,20 @@ impl Client {
             messages = self
                 .tell_blocks(&mut snapshot, fork, has_reorganised, &mut fields)
                 .await?;
-            put(
-                &mut fields,
-                "da",
-                &next_adjustment(&self.explorer, &mut snapshot).await?,
-            )?;
         }
+        if self.topics.stats || now.tip != seen.tip && self.topics.blocks {
+            let adjustment = next_adjustment(&self.explorer, &mut snapshot).await?;
+            put(&mut fields, "da", &adjustment)?;
+        }
+        self.tell_inflow(&mut snapshot, &mut fields).await?;
         self.tell_mempool(&snapshot, &mut fields)?;
         self.tell_mempool_block(&snapshot, &mut fields)?;
         self.tell_replacements(&mut snapshot, &mut fields).await?;
         self.tell_tracked(&mut snapshot, &seen, fork, &mut fields)
             .await?;
+        self.tell_changes(&mut snapshot, &seen, fork, &mut fields)
+            .await?;
+        self.tell_txs(&mut snapshot, &mut fields).await?;
         self.seen = Some(now);
         if !fields.is_empty() {
             messages.push(Value::Object(fields));

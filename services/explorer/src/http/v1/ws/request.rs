@@ -15,6 +15,12 @@ pub(super) struct Request {
     pub(super) refresh_blocks: bool,
     /// A transaction to follow, or `stop`.
     pub(super) track_tx: Option<String>,
+    /// Transactions to follow; an empty list ends it.
+    pub(super) track_txs: Option<Vec<String>>,
+    /// True to hear of all that enters and leaves the mempool, with the whole transactions.
+    pub(super) track_mempool: Option<bool>,
+    /// True to hear the same with their ids alone.
+    pub(super) track_mempool_txids: Option<bool>,
     /// An address to follow, or `stop`.
     pub(super) track_address: Option<String>,
     /// Addresses to follow, or `stop`.
@@ -41,6 +47,7 @@ pub(super) struct Topics {
     pub(super) blocks: bool,
     pub(super) mempool_blocks: bool,
     pub(super) stats: bool,
+    pub(super) chart: bool,
 }
 
 impl Topics {
@@ -51,6 +58,7 @@ impl Topics {
             blocks: has("blocks"),
             mempool_blocks: has("mempool-blocks"),
             stats: has("stats"),
+            chart: has("live-2h-chart"),
         }
     }
 }

@@ -8,6 +8,7 @@ use super::news::Seen;
 use crate::explore::{TxStatus, TxView};
 use crate::http::esplora::body::TxBody;
 use crate::http::reply::Refusal;
+use crate::http::v1::cpfp::CpfpBody;
 use crate::snapshot::Snapshot;
 
 /// Transactions of an address in one message; more of them are read from the other routes.
@@ -42,11 +43,9 @@ impl Client {
             .and_then(|txid| snapshot.pool.projection().place_of(&txid));
         if let (Some(txid), Some(place)) = (self.tx, place) {
             let position = json!({ "block": place.block, "vsize": place.vsize_before });
-            put(
-                fields,
-                "txPosition",
-                &json!({ "txid": txid, "position": position }),
-            )?;
+            let cpfp = CpfpBody::of(&snapshot.pool, &txid);
+            let news = json!({ "txid": txid, "position": position, "cpfp": cpfp });
+            put(fields, "txPosition", &news)?;
         }
         Ok(())
     }

@@ -1,0 +1,70 @@
+//! `/api/v1/lightning`: what mempool.space's API tells of announced channels and their nodes.
+
+mod channel;
+mod node;
+mod node_channels;
+mod places;
+mod rankings;
+mod reach;
+mod search;
+mod statistics;
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use synod_primitives::hex;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use crate::http::reply::Refusal;
+use crate::http::state::Explorer;
+use crate::lightning::Network;
+
+/// The routes.
+pub(super) fn routes() -> OpenApiRouter<Explorer> {
+    OpenApiRouter::new()
+        .routes(routes!(statistics::latest))
+        .routes(routes!(statistics::history))
+        .routes(routes!(search::search))
+        .routes(routes!(node::node))
+        .routes(routes!(node::history))
+        .routes(routes!(rankings::both))
+        .routes(routes!(rankings::liquidity))
+        .routes(routes!(rankings::connectivity))
+        .routes(routes!(rankings::age))
+        .routes(routes!(reach::networks))
+        .routes(routes!(reach::providers))
+        .routes(routes!(channel::channel))
+        .routes(routes!(channel::of_transactions))
+        .routes(routes!(node_channels::node_channels))
+        .routes(routes!(places::countries))
+        .routes(routes!(places::in_country))
+        .routes(routes!(places::at_provider))
+        .routes(routes!(places::on_map))
+        .routes(routes!(places::of_node_on_map))
+}
+
+/// The network that a request is answered from.
+struct Announced(Arc<Network>);
+
+impl FromRequestParts<Explorer> for Announced {
+    type Rejection = Refusal;
+
+    async fn from_request_parts(_: &mut Parts, explorer: &Explorer) -> Result<Self, Refusal> {
+        // The graph comes first, so that no reader of the index waits for the Lightning node.
+        let graph = explorer.lightning.graph().await;
+        let graph = graph.map_err(|error| Refusal::unavailable(error.to_string()))?;
+        let mut snapshot = explorer.snapshot().await?;
+        Ok(Self(
+            explorer.lightning.network(graph, &mut snapshot).await?,
+        ))
+    }
+}
+
+/// Refuses what is no public key in hex.
+fn check_key(text: &str) -> Result<(), Refusal> {
+    let key = hex::decode_array::<33>(text);
+    key.map(drop)
+        .map_err(|_| Refusal::bad("Invalid public key"))
+}

@@ -1,0 +1,113 @@
+//! `GET /api/v1/lightning/nodes/{public_key}` and its history.
+
+use axum::extract::Path;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::places::PlaceBody;
+use super::{Announced, check_key};
+use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
+use crate::lightning::{ChannelState, Holdings};
+
+/// A Lightning node.
+#[derive(Serialize, ToSchema)]
+#[schema(as = LightningNode)]
+pub(super) struct NodeBody {
+    /// Its key in hex.
+    public_key: String,
+    /// Its name, or the beginning of its key.
+    alias: String,
+    /// When its first channel was opened, in Unix seconds.
+    first_seen: i64,
+    /// When it last announced itself, in Unix seconds; 0 for never.
+    updated_at: u64,
+    /// Its colour as `#rrggbb`, or nothing.
+    color: String,
+    /// Its addresses, with commas between them.
+    sockets: String,
+    #[serde(flatten)]
+    place: PlaceBody,
+    /// What its open channels hold, in satoshis, as text.
+    capacity: String,
+    /// Its open channels over which payments are passed on.
+    active_channel_count: usize,
+    /// Its open channels.
+    opened_channel_count: u64,
+    /// Its closed channels.
+    closed_channel_count: usize,
+}
+
+/// A node's open channels at the end of a day.
+#[derive(Serialize, ToSchema)]
+#[schema(as = LightningNodeDay)]
+pub(super) struct NodeDayBody {
+    /// When the day begins, in Unix seconds.
+    added: i64,
+    /// What they hold, in satoshis.
+    capacity: i64,
+    /// Their number.
+    channels: u64,
+}
+
+/// Get a Lightning node
+#[utoipa::path(
+    get,
+    path = "/lightning/nodes/{public_key}",
+    operation_id = "getLightningNode",
+    tag = "lightning",
+    params(("public_key" = String, Path, description = "The node's key in hex.")),
+    responses((status = 200, description = "The node.", body = NodeBody), NotFound),
+)]
+pub(super) async fn node(Path(key): Path<String>, Announced(network): Announced) -> Answer {
+    check_key(&key)?;
+    let place = network.place_of(&key);
+    let place = place.ok_or_else(|| Refusal::missing("Node not found"))?;
+    let member = &network.members[place];
+    let count = |state| {
+        let channels = network.channels_of(place);
+        channels.filter(|it| it.state() == state).count()
+    };
+    let body = NodeBody {
+        public_key: member.key().to_owned(),
+        alias: member.alias(),
+        first_seen: member.first_seen,
+        updated_at: member.announced.last_update.unwrap_or(0),
+        color: member.announced.colour.clone().unwrap_or_default(),
+        sockets: member.announced.addresses.join(","),
+        place: PlaceBody::default(),
+        capacity: member.open.capacity_sat.to_string(),
+        active_channel_count: count(ChannelState::Active),
+        opened_channel_count: member.open.channels,
+        closed_channel_count: count(ChannelState::Closed),
+    };
+    Reply::json(&body, CachePolicy::Revalidate)
+}
+
+/// List a Lightning node's channels by day
+///
+/// From the day of the last block back to that of its first channel; nothing for a node that is not known.
+#[utoipa::path(
+    get,
+    path = "/lightning/nodes/{public_key}/statistics",
+    operation_id = "listLightningNodeDays",
+    tag = "lightning",
+    params(("public_key" = String, Path, description = "The node's key in hex.")),
+    responses((status = 200, description = "Its sums at the end of each day.", body = Vec<NodeDayBody>)),
+)]
+pub(super) async fn history(Path(key): Path<String>, Announced(network): Announced) -> Answer {
+    check_key(&key)?;
+    let Some(place) = network.place_of(&key) else {
+        return Reply::empty_list();
+    };
+    let channels: Vec<_> = network.channels_of(place).collect();
+    let days = network.days_since(network.members[place].first_seen);
+    let bodies = days.map(|(added, end)| {
+        let open = Holdings::of(channels.iter().copied().filter(|it| it.was_open(end)));
+        NodeDayBody {
+            added,
+            capacity: open.capacity_sat,
+            channels: open.channels,
+        }
+    });
+    Reply::json(&bodies.collect::<Vec<_>>(), CachePolicy::Revalidate)
+}

@@ -1,0 +1,123 @@
+//! `GET /api/v1/lightning/nodes/rankings/…`: the first hundred nodes with open channels.
+
+use std::cmp::Reverse;
+
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::Announced;
+use super::places::PlaceBody;
+use crate::http::reply::{Answer, CachePolicy, Reply};
+use crate::lightning::{Member, Network};
+
+/// Nodes in a ranking.
+const MAX_RANKED: usize = 100;
+
+/// A node in a ranking.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = RankedLightningNode)]
+pub(super) struct RankedBody {
+    /// Its key in hex.
+    public_key: String,
+    /// Its name, or the beginning of its key.
+    alias: String,
+    /// What its open channels hold, in satoshis.
+    capacity: i64,
+    /// Its open channels.
+    channels: u64,
+    /// When its first channel was opened, in Unix seconds.
+    first_seen: i64,
+    /// When it last announced itself, in Unix seconds; 0 for never.
+    updated_at: u64,
+    #[serde(flatten)]
+    place: PlaceBody,
+}
+
+/// Two rankings.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = LightningRankings)]
+pub(super) struct RankingsBody {
+    /// By what their channels hold.
+    top_by_capacity: Vec<RankedBody>,
+    /// By the number of their channels.
+    top_by_channels: Vec<RankedBody>,
+}
+
+fn ranking<K: Ord>(network: &Network, rank: impl Fn(&Member) -> K) -> Vec<RankedBody> {
+    let members = network.members.iter();
+    let mut members: Vec<_> = members.filter(|it| it.open.channels > 0).collect();
+    members.sort_by_key(|it| rank(it));
+    let body = |member: &Member| RankedBody {
+        public_key: member.key().to_owned(),
+        alias: member.alias(),
+        capacity: member.open.capacity_sat,
+        channels: member.open.channels,
+        first_seen: member.first_seen,
+        updated_at: member.announced.last_update.unwrap_or(0),
+        place: PlaceBody::default(),
+    };
+    members.into_iter().take(MAX_RANKED).map(body).collect()
+}
+
+fn by_capacity(network: &Network) -> Vec<RankedBody> {
+    ranking(network, |it| Reverse(it.open.capacity_sat))
+}
+
+fn by_channels(network: &Network) -> Vec<RankedBody> {
+    ranking(network, |it| Reverse(it.open.channels))
+}
+
+/// Rank Lightning nodes by money and by channels
+#[utoipa::path(
+    get,
+    path = "/lightning/nodes/rankings",
+    operation_id = "getLightningRankings",
+    tag = "lightning",
+    responses((status = 200, description = "The first hundred of each.", body = RankingsBody)),
+)]
+pub(super) async fn both(Announced(network): Announced) -> Answer {
+    let body = RankingsBody {
+        top_by_capacity: by_capacity(&network),
+        top_by_channels: by_channels(&network),
+    };
+    Reply::json(&body, CachePolicy::Revalidate)
+}
+
+/// Rank Lightning nodes by what their channels hold
+#[utoipa::path(
+    get,
+    path = "/lightning/nodes/rankings/liquidity",
+    operation_id = "rankLightningNodesByCapacity",
+    tag = "lightning",
+    responses((status = 200, description = "The first hundred.", body = Vec<RankedBody>)),
+)]
+pub(super) async fn liquidity(Announced(network): Announced) -> Answer {
+    Reply::json(&by_capacity(&network), CachePolicy::Revalidate)
+}
+
+/// Rank Lightning nodes by the number of their channels
+#[utoipa::path(
+    get,
+    path = "/lightning/nodes/rankings/connectivity",
+    operation_id = "rankLightningNodesByChannels",
+    tag = "lightning",
+    responses((status = 200, description = "The first hundred.", body = Vec<RankedBody>)),
+)]
+pub(super) async fn connectivity(Announced(network): Announced) -> Answer {
+    Reply::json(&by_channels(&network), CachePolicy::Revalidate)
+}
+
+/// Rank Lightning nodes by age
+#[utoipa::path(
+    get,
+    path = "/lightning/nodes/rankings/age",
+    operation_id = "rankLightningNodesByAge",
+    tag = "lightning",
+    responses((status = 200, description = "The oldest hundred.", body = Vec<RankedBody>)),
+)]
+pub(super) async fn age(Announced(network): Announced) -> Answer {
+    let oldest = ranking(&network, |it| it.first_seen);
+    Reply::json(&oldest, CachePolicy::Revalidate)
+}

@@ -1,0 +1,59 @@
+//! News from the mempool's chart, which gets a point each minute.
+
+use serde_json::{Value, json};
+
+use super::client::{Client, Fields, put};
+use crate::http::reply::Refusal;
+use crate::http::v1::statistics::StatisticBody;
+use crate::snapshot::Snapshot;
+use crate::store::MempoolSample;
+
+/// Seconds between two points.
+const MINUTE: i64 = 60;
+
+impl Client {
+    /// Gives the message with the newest point, unless the client has it.
+    pub(super) async fn chart_news(&mut self) -> Vec<Value> {
+        let newest = async {
+            let mut snapshot = self.explorer.snapshots.take().await?;
+            self.newest_sample(&mut snapshot).await
+        };
+        match newest.await {
+            Ok(Some(sample)) if sample.time > self.charted => {
+                self.charted = sample.time;
+                vec![json!({ "live-2h-chart": StatisticBody::of(sample) })]
+            }
+            Ok(_) => Vec::new(),
+            Err(refusal) => {
+                tracing::debug!(text = refusal.text, "no chart for a websocket");
+                Vec::new()
+            }
+        }
+    }
+
+    /// Tells who wants statistics how many virtual bytes arrived in a second before the newest point.
+    pub(super) async fn tell_inflow(
+        &self,
+        snapshot: &mut Snapshot,
+        fields: &mut Fields,
+    ) -> Result<(), Refusal> {
+        if !self.topics.stats {
+            return Ok(());
+        }
+        let newest = self.newest_sample(snapshot).await?;
+        put(
+            fields,
+            "vBytesPerSecond",
+            &newest.map_or(0, |it| it.arrived / MINUTE),
+        )
+    }
+
+    async fn newest_sample(
+        &self,
+        snapshot: &mut Snapshot,
+    ) -> Result<Option<MempoolSample>, Refusal> {
+        let since = self.explorer.clock.now() - 2 * MINUTE;
+        let samples = snapshot.reader.mempool_samples(since, MINUTE).await?;
+        Ok(samples.into_iter().next())
+    }
+}
