@@ -110,7 +110,9 @@ async fn show(explorer: &Explorer, visit: &Visit, status: Option<&MemberStatus>)
     let proposed = status.map_or(&[][..], |it| &it.proposed);
     let quorum = status.map_or(0, |it| it.quorum);
     let page = Members {
-        page: Page::new(explorer, visit, t.members).in_section("members"),
+        page: Page::new(explorer, visit, t.members)
+            .in_section("members")
+            .api("/v1/members".to_owned()),
         has_members: status.is_some(),
         rule: status.map_or_else(Rule::default, |it| Rule::of(it, t)),
         rows: members.iter().map(|it| row(it, names, now, t)).collect(),

@@ -34,6 +34,7 @@ mod projected;
 mod qr;
 mod question;
 mod relatives;
+mod reorg_payments;
 mod reorgs;
 mod rivals;
 mod seal;
@@ -78,6 +79,22 @@ pub(crate) fn routes() -> Router<Explorer> {
         .route("/reorgs", get(reorgs::reorgs))
         .route("/reorgs.csv", get(reorgs::table))
         .route("/reorg/{id}", get(reorgs::reorg))
+        .route("/reorg/{id}/payments.csv", get(reorg_payments::table))
+        .merge(visitor_routes())
+        .merge(sealer_routes())
+        .route("/search", get(search::search))
+        .route("/preferences", get(preferences::remember))
+        .route("/assets/{file}", get(assets::asset))
+        .route("/agreement", get(assets::comparison))
+        .route("/favicon.ico", get(assets::icon))
+        .route("/{*rest}", any(failure::no_such_page))
+        .layer(from_fn(compress::compress))
+}
+
+/// Pages on which visitors do something.
+fn visitor_routes() -> Router<Explorer> {
+    Router::new()
+        .route("/names.csv", get(names::table))
         .route("/names", get(names::names).post(names::give))
         .route("/names.jsonl", get(names::file))
         .route("/wallet", get(wallet::wallet))
@@ -95,21 +112,20 @@ pub(crate) fn routes() -> Router<Explorer> {
             "/developer/webhooks",
             get(developer::form).post(developer::webhook),
         )
+        .route("/faucet", get(faucet::form))
+        .route("/faucet/send", get(faucet::back).post(faucet::send))
+}
+
+/// Pages about those who seal blocks.
+fn sealer_routes() -> Router<Explorer> {
+    Router::new()
         .route("/validators", get(stake::validators))
         .route("/validators.csv", get(stake::validators_table))
         .route("/validator/{delegate}", get(stake::validator))
         .route("/finality", get(stake::finality))
+        .route("/finality.csv", get(stake::finality_table))
         .route("/evidence", get(stake::evidence))
         .route("/evidence.csv", get(stake::evidence_table))
         .route("/members", get(members::members))
         .route("/members.csv", get(members::table))
-        .route("/faucet", get(faucet::form))
-        .route("/faucet/send", get(faucet::back).post(faucet::send))
-        .route("/search", get(search::search))
-        .route("/preferences", get(preferences::remember))
-        .route("/assets/{file}", get(assets::asset))
-        .route("/agreement", get(assets::comparison))
-        .route("/favicon.ico", get(assets::icon))
-        .route("/{*rest}", any(failure::no_such_page))
-        .layer(from_fn(compress::compress))
 }

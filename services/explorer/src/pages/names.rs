@@ -13,6 +13,7 @@ use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
 use super::preferences::is_own_path;
+use super::table::{Table, words};
 use super::texts::Texts;
 use crate::http::native::names::keep;
 use crate::http::state::Explorer;
@@ -140,4 +141,13 @@ pub(crate) async fn file(State(explorer): State<Explorer>) -> Response {
         (header::CACHE_CONTROL, "no-cache"),
     ];
     (headers, names::format(&explorer.names.list())).into_response()
+}
+
+/// `GET /names.csv`: all names as a table.
+pub(crate) async fn table(State(explorer): State<Explorer>) -> Response {
+    let mut table = Table::new(&["name", "type", "ref"]);
+    for it in explorer.names.list() {
+        table.row(&[words(&it.name), words(&it.kind), words(&it.reference)]);
+    }
+    table.answer("names")
 }

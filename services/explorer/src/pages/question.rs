@@ -5,8 +5,8 @@ use synod_script::{Address, AddressError};
 use super::texts::Texts;
 use crate::http::state::ADDRESSES;
 
-/// Characters of a question that are looked at.
-const MAX_QUESTION: usize = 300;
+/// Characters of a question that are looked at: room for a descriptor of many keys.
+const MAX_QUESTION: usize = 4000;
 /// Characters of a hash or address from which on its part is looked for.
 const LEAST_PART: usize = 6;
 
@@ -158,7 +158,7 @@ mod tests {
         ] {
             assert_eq!(clean(text), expected);
         }
-        assert_eq!(clean(&"é".repeat(1000)).chars().count(), MAX_QUESTION);
+        assert_eq!(clean(&"é".repeat(5000)).chars().count(), MAX_QUESTION);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use axum::response::Response;
 use synod_api::{ClientError, KeyHashHex};
 
 pub(super) use self::evidence::{evidence, table as evidence_table};
-pub(super) use self::finality::finality;
+pub(super) use self::finality::{finality, table as finality_table};
 pub(super) use self::validator::{page_of, validator};
 pub(super) use self::validators::{table as validators_table, validators};
 use super::failure::error_page;

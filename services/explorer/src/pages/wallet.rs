@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_primitives::hex;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
@@ -17,6 +18,7 @@ use super::table::{Table, coins, plain, words};
 use crate::explore::{WalletAddress, read_wallet};
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
+use crate::pool::script_key;
 use crate::text;
 
 /// Whose addresses, and which of them.
@@ -107,8 +109,14 @@ fn show(explorer: &Explorer, visit: &Visit, asked: &Asked, found: &[WalletAddres
         tx_count: plain(it.sums.chain.tx_count + it.sums.mempool.tx_count),
     };
     let used = found.iter().filter(|it| it.is_used()).count();
+    let mut page = Page::new(explorer, visit, t.wallet).in_section("developer");
+    // The API is asked for each script; this is the call for the first row.
+    let first = found
+        .get(from)
+        .map(|it| hex::encode(script_key(&it.script)));
+    page.api = first.map(|hash| format!("/api/scripthash/{hash}"));
     let page = WalletPage {
-        page: Page::new(explorer, visit, t.wallet).in_section("developer"),
+        page,
         question: asked.q.clone(),
         confirmed: html::amount(sum(|it| it.sums.confirmed_sat())),
         pending: (pending != 0).then(|| html::change(pending)),

@@ -180,6 +180,8 @@ async fn the_tree_and_the_page_of_a_reorganisation_lead_to_lost_blocks_and_their
         words(&html)
     );
     assert_eq!(page(&explorer, "/reorg/2").await.0, 404);
+    let payments = table(&explorer, "/reorg/1/payments.csv").await;
+    assert!(payments.len() == 3 && payments[1].ends_with(",gone,,"));
     let coinbase = old.coinbase(5).txid();
     let (status, html) = page(&explorer, &format!("/tx/{coinbase}")).await;
     assert!(status == 200 && html.contains(&old.hash(5).to_string()));

@@ -38,6 +38,8 @@ async fn members_are_shown_with_their_parts_under_each_engine() {
             shown.contains("years ago"),
             "when it was heard last: {shown}"
         );
+        let told = explorer.json("/v1/members").await;
+        assert!(html.contains("href=\"/v1/members\"") && told["members"][0]["key"] == leader);
         assert_eq!(shown.contains("has lost its disk"), engine == "bft");
     }
     explorer.stop().await.expect("a clean stop");

@@ -35,6 +35,7 @@ async fn a_part_of_a_hash_or_address_is_enough() {
     for (question, place) in [
         (hash[..20].to_owned(), format!("/block/{hash}")),
         (txid[..9].to_owned(), format!("/tx/{txid}")),
+        (txid[..63].to_owned(), format!("/tx/{txid}")),
         (
             format!("\"0x{}\"", txid[..12].to_uppercase()),
             format!("/tx/{txid}"),
@@ -54,6 +55,20 @@ async fn a_part_of_a_hash_or_address_is_enough() {
 }
 
 #[tokio::test]
+async fn an_id_with_a_typing_error_in_either_half_is_not_found() {
+    let chain = Chain::genesis();
+    let txid = chain.coinbase(0).txid().to_string();
+    let explorer = start(&FakeNode::serve(chain).await).await;
+    for wrong in [format!("0{}", &txid[1..]), format!("{}0", &txid[..63])] {
+        assert!(ask(&explorer, &wrong).await.contains("No results"));
+        assert_eq!(explorer.refusal(&format!("/api/tx/{wrong}")).await.0, 404);
+        let status = explorer.json(&format!("/api/tx/{wrong}/status")).await;
+        assert_eq!(status["confirmed"], false);
+    }
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
 async fn a_part_of_a_hash_may_look_like_a_height() {
     const BLOCKS: u32 = 300;
     let mut chain = Chain::genesis();
@@ -64,6 +79,17 @@ async fn a_part_of_a_hash_may_look_like_a_height() {
     let explorer = start(&FakeNode::serve(chain).await).await;
     assert_eq!(ask(&explorer, &txid[..7]).await, format!("/tx/{txid}"));
     assert_eq!(ask(&explorer, "300").await, "/block/300");
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn a_descriptor_of_many_keys_leads_to_its_addresses() {
+    let explorer = start(&FakeNode::serve(Chain::genesis()).await).await;
+    let key = |branch| format!("{}/{branch}/*", super::visitors::KEY);
+    let descriptor = format!("wsh(multi(2,{},{},{}))", key(0), key(1), key(2));
+    let place = ask(&explorer, &descriptor).await;
+    let (status, html) = page(&explorer, &place).await;
+    assert!(status == 200 && html.contains("/address/bcrt1q"), "{place}");
     explorer.stop().await.expect("a clean stop");
 }
 

@@ -13,6 +13,8 @@ use tokio::net::TcpListener;
 use super::support::{Chain, FakeNode, Running, p2wpkh, pay, start, start_with};
 use super::{page, words};
 
+/// An extended public key.
+pub(super) const KEY: &str = "tpubDC8msFGeGuwnKG9Upg7DM2b4DaRqg3CUZa5g8v2SRQ6K4NSkxUgd7HsL2XVWbVm39yBA4LAxysQAm397zwQSQoQgewGiYZqrA9DsP4zbQ1M";
 const SOMEBODY: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
 
 async fn send(explorer: &Running, path: &str, fields: &[(&str, &str)]) -> (u16, String, String) {
@@ -40,6 +42,8 @@ async fn a_name_that_a_visitor_gives_stands_beside_the_address_and_is_found() {
     assert!(page(&explorer, &back).await.1.contains("Tea shop"));
     let found = page(&explorer, "/search?q=tea+sh").await.1;
     assert!(found.contains(SOMEBODY), "found by its name");
+    let table = explorer.text("/names.csv").await;
+    assert!(table.contains("\n\"Tea shop\",\"addr\","), "{table}");
     let label = explorer.text("/names.jsonl").await;
     assert_eq!(
         label,
@@ -96,7 +100,7 @@ async fn a_transaction_is_read_tested_and_sent_from_the_page() {
 #[tokio::test]
 async fn the_addresses_of_a_wallet_are_found_by_its_key() {
     // The first receiving address of this key by BIP84.
-    let key = "tpubDC8msFGeGuwnKG9Upg7DM2b4DaRqg3CUZa5g8v2SRQ6K4NSkxUgd7HsL2XVWbVm39yBA4LAxysQAm397zwQSQoQgewGiYZqrA9DsP4zbQ1M";
+    let key = KEY;
     let address = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
     let script = synod_script::Address::parse(address, synod_script::Network::Regtest);
     let mut chain = Chain::genesis();

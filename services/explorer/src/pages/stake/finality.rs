@@ -11,6 +11,7 @@ use super::{StakeError, has_validators, node_unreachable_page, percent, share};
 use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
+use crate::pages::table::{Table, plain};
 use crate::pages::texts::Texts;
 use crate::text;
 
@@ -55,6 +56,34 @@ pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> 
     }
 }
 
+/// `GET /finality.csv`: the votes for each checkpoint.
+pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
+    let found = match explorer.node.finality().await.map_err(StakeError::from) {
+        Ok(found) => found.epochs,
+        Err(StakeError::NoStake) => Vec::new(),
+        Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
+    };
+    let mut table = Table::new(&[
+        "epoch",
+        "block",
+        "source_epoch",
+        "votes",
+        "weight_sat",
+        "justified",
+    ]);
+    for it in found {
+        table.row(&[
+            plain(it.target.checkpoint.epoch),
+            plain(it.target.checkpoint.hash),
+            plain(it.source.checkpoint.epoch),
+            plain(it.votes),
+            plain(it.weight_sat.to_sat()),
+            plain(it.is_justified),
+        ]);
+    }
+    table.answer("votes")
+}
+
 fn without(explorer: &Explorer, visit: &Visit) -> Finality {
     let t = visit.language.texts();
     Finality {
@@ -78,7 +107,9 @@ fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Finality 
     let has_votes = found.engine == "pos";
     let published = found.published_lag;
     Finality {
-        page: Page::new(explorer, visit, t.finality).in_section("validators"),
+        page: Page::new(explorer, visit, t.finality)
+            .in_section("validators")
+            .api("/v1/finality".to_owned()),
         has_finality: true,
         rule: match found.engine.as_str() {
             "pos" => t.rule_pos,

@@ -113,7 +113,9 @@ impl ValidatorView {
             ..found.clone()
         };
         Self {
-            page: Page::new(explorer, visit, title.clone()).in_section("validators"),
+            page: Page::new(explorer, visit, title.clone())
+                .in_section("validators")
+                .api("/v1/validators".to_owned()),
             title,
             delegate: body.delegate.to_string(),
             standing: standing(body.status, t),
