@@ -29,6 +29,8 @@ pub(crate) struct Settings {
     pub(crate) trusted_peers: Vec<String>,
     /// The file that says what was shown to others; beside the data directory where nothing else is said.
     pub(crate) witness: Option<PathBuf>,
+    /// True when that file is never put back together with the directory, so that it alone shows that states are the last.
+    pub(crate) trust_witness: bool,
     /// The data directory.
     pub(crate) data: PathBuf,
     /// Host names besides loopback ones that are answered.
@@ -48,6 +50,7 @@ impl Default for Settings {
             alias: "synod".to_owned(),
             trusted_peers: Vec::new(),
             witness: None,
+            trust_witness: false,
             data: PathBuf::from(DEFAULT_DATA),
             allowed_hosts: Vec::new(),
             log: "info,ldk=warn".to_owned(),
@@ -57,6 +60,11 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Returns the root of the explorer's Esplora API.
+    pub(crate) fn esplora(&self) -> String {
+        format!("{}/api", self.explorer.trim_end_matches('/'))
+    }
+
     /// Returns the file that says what was shown to others.
     pub(crate) fn witness_path(&self) -> PathBuf {
         self.witness.clone().unwrap_or_else(|| beside(&self.data))
@@ -94,7 +102,10 @@ pub(crate) struct RunArgs {
     /// The file that says what was shown to others [default: the data directory's name with .shown, beside it]
     #[arg(long, value_name = "FILE")]
     witness: Option<PathBuf>,
-    /// Start with channels of which nothing says that they are the newest copy; for a directory that was moved
+    /// That file is never restored together with the data directory: close channels without the other side's word
+    #[arg(long)]
+    trust_witness: bool,
+    /// The data directory is the newest copy: start although it was moved, and publish closings that were held back
     #[arg(long)]
     pub(crate) trust_state: bool,
     /// Stop when standard input ends, as when the program that started this one is gone
@@ -140,7 +151,10 @@ impl RunArgs {
             let items = list.iter().cloned().map(Value::String).collect();
             (name.to_owned(), Value::Array(items))
         });
-        let flags: Table = single.chain(lists).collect();
+        let trust = self
+            .trust_witness
+            .then(|| ("trust_witness".to_owned(), Value::Boolean(true)));
+        let flags: Table = single.chain(lists).chain(trust).collect();
         let sources = Sources {
             file: self.config.as_deref(),
             flags,

@@ -21,6 +21,7 @@ pub(crate) async fn take_events(state: State, metrics: LightningMetrics) {
             () = state.shutdown.stopping() => return,
         };
         if let Some((topic, name, kind)) = told(event) {
+            state.saved.wait().await;
             metrics.count(name);
             let publish = state.events.publish(topic, name, |id| LightningEvent {
                 id,

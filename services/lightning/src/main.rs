@@ -4,7 +4,8 @@
 //! commands ask a running service. Files in the data directory: `seed` (the keys), `token`, `url` (where REST answers),
 //! `channels/` (the library's database), `events.log`. One more file lies beside the directory, see [`witness`].
 //!
-//! The node itself is the library `ldk-node`, unmodified.
+//! The node itself is the library `ldk-node`, unmodified. All that it says to other nodes goes through [`relay`], all that it
+//! asks the explorer through [`publish`].
 //!
 //! May depend on: `synod-api`, `synod-service`. Must never know: the ledger's own code, how a node stores.
 
@@ -22,8 +23,11 @@ mod log;
 mod metrics;
 mod panic;
 mod penalty;
+mod publish;
 mod reconnect;
+mod relay;
 mod saved;
+mod start;
 mod state;
 mod store;
 mod witness;

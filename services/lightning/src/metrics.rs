@@ -16,6 +16,7 @@ pub(crate) struct LightningMetrics {
     payable_msat: Gauge,
     receivable_msat: Gauge,
     height: Gauge,
+    direct_connections: Gauge,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -50,6 +51,11 @@ impl LightningMetrics {
                 "The height up to which channels have seen the chain",
                 &own.height,
             );
+            gauge(
+                "lightning_direct_connections",
+                "Connections that go round the relay; while there is one, a crash can close a channel",
+                &own.direct_connections,
+            );
             let help = "Events of payments and channels by name";
             registry.register("lightning_events", help, own.events.clone());
         });
@@ -58,6 +64,11 @@ impl LightningMetrics {
 
     pub(crate) fn count(&self, event: &'static str) {
         self.events.get_or_create(&EventLabels { event }).inc();
+    }
+
+    pub(crate) fn observe_direct(&self, connections: usize) {
+        self.direct_connections
+            .set(i64::try_from(connections).unwrap_or(i64::MAX));
     }
 
     /// Reads the state of the channels.

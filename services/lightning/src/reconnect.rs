@@ -7,11 +7,13 @@ use ldk_node::Node;
 use synod_service::Shutdown;
 use tokio::time::sleep;
 
+use crate::relay::Relay;
+
 /// How often is looked. The library itself looks once a minute.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Looks for lost connections until a stop is asked for.
-pub(crate) async fn reconnect(node: Arc<Node>, shutdown: Shutdown) {
+pub(crate) async fn reconnect(node: Arc<Node>, relay: Relay, shutdown: Shutdown) {
     loop {
         tokio::select! {
             () = sleep(INTERVAL) => {}
@@ -20,7 +22,8 @@ pub(crate) async fn reconnect(node: Arc<Node>, shutdown: Shutdown) {
         let lost = node.list_peers().into_iter();
         for peer in lost.filter(|it| it.is_persisted && !it.is_connected) {
             let node = Arc::clone(&node);
-            let connecting = move || node.connect(peer.node_id, peer.address, false);
+            let address = relay.inner_address(&peer.address);
+            let connecting = move || node.connect(peer.node_id, address, false);
             // One that is still away is tried again.
             let _ = tokio::task::spawn_blocking(connecting).await;
         }

@@ -10,7 +10,9 @@ use tokio::sync::broadcast;
 use crate::confirmed::Confirmed;
 use crate::http::problems::ChannelProblem;
 use crate::penalty::Penalties;
+use crate::relay::Relay;
 use crate::saved::Saved;
+use crate::store::WitnessedStore;
 
 /// The node, its events, and what stops them.
 #[derive(Clone)]
@@ -18,6 +20,8 @@ pub(crate) struct State {
     pub(crate) node: Arc<Node>,
     /// Where others reach the node, `HOST:PORT`.
     pub(crate) peer_address: String,
+    pub(crate) store: Arc<WitnessedStore>,
+    pub(crate) relay: Relay,
     pub(crate) saved: Saved,
     pub(crate) confirmed: Confirmed,
     pub(crate) penalties: Penalties,

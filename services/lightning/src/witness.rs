@@ -98,6 +98,12 @@ impl Witness {
         })
     }
 
+    /// Says whether a state or a later one is written down.
+    pub(crate) fn has(&self, channel: &str, number: u64) -> bool {
+        let inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        inner.shown.get(channel).is_some_and(|it| *it >= number)
+    }
+
     /// Writes down that a state is about to be shown; returns when that is on the disk.
     ///
     /// # Errors

@@ -122,8 +122,11 @@ class LightningNode:
 
     def count(self, event):
         """How often something happened since the start."""
+        return self.metric(f'event="{event}"')
+
+    def metric(self, name):
         text = request("GET", f"http://127.0.0.1:{self.port}/metrics").text
-        found = [line for line in text.splitlines() if f'event="{event}"' in line]
+        found = [line for line in text.splitlines() if name in line and not line.startswith("#")]
         return int(found[0].split()[-1]) if found else 0
 
 

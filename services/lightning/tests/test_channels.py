@@ -43,6 +43,12 @@ def spender(chain, outpoint):
     return wait_for(f"{outpoint} to be spent", spent)
 
 
+def explanations(chain, channel):
+    """What the explorer says of the transactions that spend what a closed channel paid."""
+    outputs = get(f"{chain.api}/tx/{spender(chain, channel['funding'])}/outspends").json
+    return " ".join(chain.explanation(it["txid"]) or "" for it in outputs if it["spent"])
+
+
 def test_both_sides_close_a_channel(chain, start):
     alice, bob = start("alice", "bob")
     open_channels(chain, alice, bob)
@@ -133,7 +139,7 @@ def test_a_payment_whose_middle_node_disappears_comes_back(chain, start):
     invoice = carol.cli("invoice", "90000sat", "--hold", held)
     alice.cli("pay", invoice, "--wait", "0", code=8)
     wait_for("carol to hold the payment", lambda: carol.count("payment_held") == 1)
-    before = alice.onchain()
+    before, [channel] = alice.onchain(), alice.channels()
     bob.kill()
     assert alice.get(f"payments/{held}")["state"] == "pending"
     [payment] = alice.pending("refund-after-timeout")
@@ -142,3 +148,23 @@ def test_a_payment_whose_middle_node_disappears_comes_back(chain, start):
     chain.advance(DELAY, alice, carol)
     wait_for("alice's money", lambda: alice.onchain() > before + CHANNEL - FEES)
     assert alice.channels() == []
+    assert "Nobody took it in time, so the payer has it back" in explanations(chain, channel)
+
+
+def test_a_payment_whose_payer_disappears_is_taken_on_the_chain(chain, start):
+    alice, bob = start("alice", "bob")
+    open_channels(chain, alice, bob)
+    secret = secrets.token_bytes(32)
+    held = hashlib.sha256(secret).hexdigest()
+    alice.cli("pay", bob.cli("invoice", "90000sat", "--hold", held), "--wait", "0", code=8)
+    wait_for("bob to hold the payment", lambda: bob.count("payment_held") == 1)
+    alice.kill()
+    bob.ask("POST", f"invoices/{held}/settle", {"preimage": secret.hex()})
+    [channel] = bob.channels()
+    bob.cli("close", channel["id"], "--force")
+    spender(chain, channel["funding"])
+    chain.advance(1, bob)
+    wait_for("bob to take it", lambda: "takes it by showing its secret" in explanations(chain, channel))
+    chain.advance(1, bob)
+    alice.start()
+    wait_for("alice to learn the secret", lambda: alice.get(f"payments/{held}")["preimage"] == secret.hex())

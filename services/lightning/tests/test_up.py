@@ -6,8 +6,8 @@ import time
 
 import pytest
 from chains import CHAINS
-from network import Network, bearer, post, program, request
-from nodes import lightning_program
+from network import Network, bearer, get, post, program, request
+from nodes import lightning_program, wait_for
 
 
 def pay_over_two_hops(nodes):
@@ -43,6 +43,38 @@ def test_the_first_pays_the_third_within_20_seconds(engine, tmp_path):
     for node in again:
         with pytest.raises(OSError):
             request("GET", node["url"])
+
+
+def test_everybody_may_read_the_channels_once_they_are_announced(tmp_path):
+    network = Network(tmp_path, *CHAINS["pow"], "--lightning", "3")
+    try:
+        nodes = network.endpoints["lightning"]
+        assert get(f"{nodes[0]['url']}/v1/graph").json == {"nodes": [], "channels": []}
+
+        def is_confirmed(node):
+            channels = get(f"{node['url']}/v1/channels", headers=bearer(node["token"])).json["channels"]
+            return all(it["confirmations"] for it in channels)
+
+        # A node drops the other side's half of an announcement that comes before it has seen the first confirmation.
+        network.mine(1)
+        wait_for("the first confirmation", lambda: all(map(is_confirmed, nodes)))
+        network.mine(5)
+
+        def whole():
+            graph = get(f"{nodes[0]['url']}/v1/graph").json
+            policies = [it[way] for it in graph["channels"] for way in ("one_to_two", "two_to_one")]
+            return len(policies) == 4 and all(policies) and all(it["alias"] for it in graph["nodes"]) and graph
+
+        graph = wait_for("both channels and all names", whole, patience=180)
+    finally:
+        assert network.stop() == 0
+    announced = [f"{it['node_id']}@{it['addresses'][0]}" for it in graph["nodes"]]
+    assert announced == sorted(it["address"] for it in nodes)
+    # The first node knows what its own channel holds, and not what the other one does.
+    assert {it["capacity_sat"] for it in graph["channels"]} == {10_000_000, None}
+    for channel in graph["channels"]:
+        assert channel["node_one"] < channel["node_two"]
+        assert channel["one_to_two"]["cltv_delta_blocks"] == 72 and channel["one_to_two"]["enabled"]
 
 
 def test_without_the_program_it_says_how_to_build_it(tmp_path):

@@ -3,6 +3,7 @@
 mod balance;
 mod channels;
 mod events;
+mod graph;
 mod invoices;
 mod node;
 mod onchain;
@@ -10,11 +11,14 @@ mod payments;
 mod peers;
 pub(crate) mod problems;
 
+use axum::extract::State as Extract;
+use axum::response::Response;
 use synod_service::{Token, docs};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::saved::Saved;
 use crate::state::State;
 
 /// The service's name and description in its document.
@@ -41,16 +45,27 @@ pub(crate) fn document() -> utoipa::openapi::OpenApi {
     Document::openapi()
 }
 
-/// Routes that answer at once. Who the node is may be read by everybody; what it has and does is the owner's.
+/// Routes that answer at once. Who the node is and what was announced may be read by everybody; what it has and does is the
+/// owner's.
 pub(crate) fn routes(token: &Token) -> OpenApiRouter<State> {
-    OpenApiRouter::new()
-        .routes(routes!(node::node))
-        .merge(token.protect(owners()))
+    public().merge(token.protect(owners()))
 }
 
 /// Routes that wait for other nodes.
 pub(crate) fn streams(token: &Token) -> OpenApiRouter<State> {
     token.protect(waiting())
+}
+
+/// Keeps an answer until the states that it may tell of are on the disk.
+pub(crate) async fn when_saved(Extract(saved): Extract<Saved>, answer: Response) -> Response {
+    saved.wait().await;
+    answer
+}
+
+fn public() -> OpenApiRouter<State> {
+    OpenApiRouter::new()
+        .routes(routes!(node::node))
+        .routes(routes!(graph::graph))
 }
 
 fn owners() -> OpenApiRouter<State> {
@@ -81,7 +96,7 @@ fn waiting() -> OpenApiRouter<State> {
 /// Returns the OpenAPI document of the service, as `/openapi.json` serves it.
 pub(crate) fn openapi() -> utoipa::openapi::OpenApi {
     let (_, own) = OpenApiRouter::with_openapi(document())
-        .routes(routes!(node::node))
+        .merge(public())
         .merge(owners())
         .merge(waiting())
         .split_for_parts();

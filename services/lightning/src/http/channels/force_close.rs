@@ -45,10 +45,15 @@ pub(crate) async fn force_close(
     if !trust.trust_state && !state.confirmed.has(&channel) {
         return Err(unconfirmed());
     }
+    state.confirmed.trust(&channel);
     let (name, peer) = (channel.user_channel_id, channel.counterparty_node_id);
     let reason = "the other side closes alone".to_owned();
     let closed = state.ask(move |node| node.force_close_channel(&name, peer, Some(reason)));
     closed.await?.map_err(unexpected)?;
+    if let Some(funding) = channel.funding_txo {
+        let noted = state.confirmed.note_closed(funding, true);
+        noted.map_err(ApiError::internal)?;
+    }
     Ok(StatusCode::ACCEPTED)
 }
 

@@ -41,6 +41,7 @@ pub(crate) async fn open(
     Json(wanted): Json<OpenChannel>,
 ) -> Result<(StatusCode, Json<LightningChannel>), ApiError> {
     let (peer, address) = parse_peer(&wanted.peer)?;
+    let address = state.relay.inner_address(&address);
     let sat = wanted.amount_sat.to_sat();
     let push_msat = wanted.push_sat.map(|it| it.to_sat().saturating_mul(1000));
     // Before the channel begins, so that no event is missed.
@@ -57,7 +58,6 @@ pub(crate) async fn open(
         ),
         other => unexpected(other),
     })?;
-    state.confirmed.note_new(id.0);
     let id = channel_name(id.0);
     match timeout(PATIENCE, outcome(happened, &id)).await {
         Ok(Some(reason)) => Err(ChannelProblem::Refused.error(format!("{reason}."))),

@@ -53,7 +53,7 @@ pub(crate) async fn pay(
     let id = sent.map_err(refusal)?;
     let ended = timeout(Duration::from_secs(wait.into()), end(happened, hash)).await;
     if ended.is_ok() {
-        state.saved.wait().await;
+        state.saved.wait_for_last_states().await;
     }
     let missing = || ApiError::internal("a payment that was sent is not known");
     let payment = state.node.payment(&id).ok_or_else(missing)?;

@@ -30,6 +30,7 @@ pub(crate) async fn connect(
     Json(wanted): Json<ConnectLightningPeer>,
 ) -> Result<Json<LightningPeers>, ApiError> {
     let (id, address) = parse_peer(&wanted.peer)?;
+    let address = state.relay.inner_address(&address);
     let connected = state.ask(move |node| {
         let mut peers = node.list_peers().into_iter();
         if peers.any(|it| it.node_id == id && !it.is_connected && it.address != address) {
@@ -40,7 +41,7 @@ pub(crate) async fn connect(
     });
     let connected = connected.await?;
     match connected {
-        Ok(()) => Ok(Json(peers(&state.node))),
+        Ok(()) => Ok(Json(peers(&state))),
         Err(NodeError::ConnectionFailed) => Err(unreachable()),
         Err(other) => Err(unexpected(other)),
     }

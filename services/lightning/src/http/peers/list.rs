@@ -1,7 +1,6 @@
 //! `GET /v1/peers`.
 
 use axum::extract::State as Extract;
-use ldk_node::Node;
 use synod_api::lightning::{LightningPeer, LightningPeers};
 use synod_service::Json;
 
@@ -19,15 +18,19 @@ use crate::state::State;
     responses((status = 200, description = "The nodes.", body = LightningPeers)),
 )]
 pub(crate) async fn list(Extract(state): Extract<State>) -> Json<LightningPeers> {
-    Json(peers(&state.node))
+    Json(peers(&state))
 }
 
-pub(super) fn peers(node: &Node) -> LightningPeers {
-    let peers = node.list_peers().into_iter().map(|peer| LightningPeer {
-        node_id: peer.node_id.to_string(),
-        address: peer.address.to_string(),
-        connected: peer.is_connected,
-    });
+pub(super) fn peers(state: &State) -> LightningPeers {
+    let peers = state
+        .node
+        .list_peers()
+        .into_iter()
+        .map(|peer| LightningPeer {
+            node_id: peer.node_id.to_string(),
+            address: state.relay.outer_address(&peer.address).to_string(),
+            connected: peer.is_connected,
+        });
     LightningPeers {
         peers: peers.collect(),
     }
