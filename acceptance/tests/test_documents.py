@@ -14,7 +14,7 @@ CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,re
 # Webhooks would post to addresses that are made up.
 NOT_ASKED = (
     r"/p2p/|/v1/signers|/v1/peers|/v1/webhooks|events|/api/state|/api/v1/ws|/v1/duties|/mining/template"
-    r"|/v1/mine$|/dev/v1/(mine|time)$"
+    r"|/v1/mine$|/dev/v1/(mine|time)$|/control/v1/(load|wait)$"
 )
 SCHEMATHESIS = pathlib.Path(sys.executable).with_name("schemathesis")
 
@@ -26,13 +26,13 @@ def regtest(tmp_path):
     assert network.stop() == 0
 
 
-def ask(folder, service):
+def ask(folder, service, left_out="importLabels"):
     """Runs schemathesis against a service; returns what it found."""
     headers = [f"{name}: {value}" for name, value in bearer(service.get("token", "none")).items()]
     arguments = [
         SCHEMATHESIS, "run", f"{service['url']}/openapi.json", "--header", *headers, "--phases", "fuzzing",
         "--max-examples", "4", "--generation-deterministic", "--checks", CHECKS,
-        "--exclude-path-regex", NOT_ASKED, "--exclude-operation-id", "importLabels", "--warnings", "off", "--no-color",
+        "--exclude-path-regex", NOT_ASKED, "--exclude-operation-id", left_out, "--warnings", "off", "--no-color",
         # How fast a busy machine makes up requests says nothing of the service.
         "--suppress-health-check", "too_slow",
     ]
@@ -52,4 +52,9 @@ def test_a_validator_answers_as_documented(tmp_path):
     sealed = Network(tmp_path, "--engine", "pos", "--slot-time", "1s", "--nodes", "1")
     found = ask(tmp_path, sealed.endpoints["validators"][0])
     assert sealed.stop() == 0
+    assert not found, found
+
+
+def test_the_control_plane_answers_as_documented(regtest, tmp_path):
+    found = ask(tmp_path, regtest.endpoints["control"], left_out="stopNetwork")
     assert not found, found

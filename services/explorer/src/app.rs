@@ -31,7 +31,7 @@ use crate::index::Indexer;
 use crate::lightning::Lightning;
 use crate::node::Node;
 use crate::snapshot::Snapshots;
-use crate::store::{Place, Store};
+use crate::store::{IndexLocation, Store};
 
 /// The file of the index in the data directory.
 const INDEX: &str = "explorer.sqlite";
@@ -82,7 +82,7 @@ async fn follow_and_serve(
     let place = config
         .database
         .as_deref()
-        .map_or(Place::File(&file), Place::Server);
+        .map_or(IndexLocation::File(&file), IndexLocation::Server);
     let (store, writer) = Store::open(place).await?;
     let live = Live::new();
     let snapshots = Snapshots::new(store);
@@ -105,7 +105,7 @@ async fn follow_and_serve(
         names: config.names.clone(),
         is_editable: is_editable(&config, &listeners),
         other_nodes: other_nodes(&config)?,
-        lightning: Arc::new(Lightning::new(config.lightning.as_deref())?),
+        lightning: Arc::new(Lightning::new(Arc::clone(&config.lightning))?),
         webhooks: Arc::new(watch::Sender::new(records.webhooks().await?)),
         shutdown: shutdown.child(),
         records,

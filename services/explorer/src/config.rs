@@ -1,7 +1,7 @@
 //! The settings of the service.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use synod_service::{AccessPolicy, Limits};
@@ -29,8 +29,9 @@ pub struct ExplorerConfig {
     pub database: Option<String>,
     /// Further nodes whose tips the page of forks shows.
     pub other_nodes: Vec<String>,
-    /// The root of a Lightning node whose public graph is shown; `None` for a network without channels.
-    pub lightning: Option<String>,
+    /// The root of a Lightning node whose public graph is shown. It may be set after the start, since such a node needs
+    /// the explorer first; until then the network has no channels.
+    pub lightning: Arc<OnceLock<String>>,
     /// Whether visitors may give names, add webhooks and have blocks mined; `None` to allow it where only programs of
     /// this machine reach the explorer.
     pub is_editable: Option<bool>,
@@ -65,7 +66,7 @@ impl ExplorerConfig {
             data: data.into(),
             database: None,
             other_nodes: Vec::new(),
-            lightning: None,
+            lightning: Arc::default(),
             is_editable: None,
             reindex: false,
             faucet: None,

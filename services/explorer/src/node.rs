@@ -1,13 +1,17 @@
 //! What the explorer asks of its node, in the ledger's own types.
 
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, PackageResult, Template,
-    TemplateQuery, Topic, ValidatorPage, ValidatorsQuery,
+    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, MempoolStatus,
+    PackageResult, Template, TemplateQuery, Topic, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
+use tokio::sync::Mutex;
 
 use crate::store::Tip;
 
@@ -19,7 +23,7 @@ const MEMPOOL_PAGE: u32 = 1000;
 const MAX_MEMPOOL: usize = 500_000;
 
 /// How long a page waits for a node.
-const SOON: std::time::Duration = std::time::Duration::from_secs(2);
+const SOON: Duration = Duration::from_secs(2);
 
 /// Why the node gave no usable answer.
 #[derive(Debug, thiserror::Error)]
@@ -44,7 +48,12 @@ pub(crate) struct NodeChain {
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     client: NodeClient,
+    /// What it said of its mempool last, and when.
+    mempool: Arc<Mutex<Option<HeardMempool>>>,
 }
+
+/// An answer about the mempool with its time; `None` when the node gave none.
+type HeardMempool = (Instant, Option<MempoolStatus>);
 
 fn block_hash(hash: HashHex) -> BlockHash {
     BlockHash::from_bytes(hash.to_internal())
@@ -57,7 +66,8 @@ fn txid(hash: HashHex) -> Txid {
 impl Node {
     /// Follows the node behind a client.
     pub(crate) fn new(client: NodeClient) -> Self {
-        Self { client }
+        let mempool = Arc::default();
+        Self { client, mempool }
     }
 
     /// Where the node is, for messages.
@@ -129,6 +139,19 @@ impl Node {
             status.vsize,
             status.total_fee_sat.to_sat(),
         ))
+    }
+
+    /// Reads the mempool's memory and least fees, as they were a second ago at most; nobody waits for a node that is slow.
+    pub(crate) async fn mempool_limits(&self) -> Option<MempoolStatus> {
+        let mut heard = self.mempool.lock().await;
+        if heard
+            .as_ref()
+            .is_none_or(|(at, _)| at.elapsed() > Duration::from_secs(1))
+        {
+            let status = tokio::time::timeout(SOON, self.client.mempool()).await;
+            *heard = Some((Instant::now(), status.ok().and_then(Result::ok)));
+        }
+        heard.as_ref()?.1.clone()
     }
 
     /// Lists the ids of the mempool, parents before children.

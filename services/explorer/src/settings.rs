@@ -97,16 +97,27 @@ enum Command {
 struct Settings {
     /// The file that the settings come from; named in the environment alone.
     config: Option<PathBuf>,
+    /// The data directory; the index is in it.
     data: PathBuf,
+    /// A database for the index instead, as `postgres://user@host/name`.
     database: Option<String>,
+    /// The root of the node to follow.
     node: String,
+    /// The roots of further nodes, whose tips are shown.
     other_nodes: Vec<String>,
+    /// The root of a Lightning node, whose announced channels are shown.
     lightning: Option<String>,
+    /// Whether visitors may give names, add webhooks and mine.
     editable: Option<bool>,
+    /// Where pages and `/api` listen.
     listen: SocketAddr,
+    /// Where the Esplora API listens at the bare root.
     esplora_listen: SocketAddr,
+    /// Host names besides loopback ones that are answered.
     allowed_hosts: Vec<String>,
+    /// The root of the wallet service that pays for the faucet.
     faucet_url: Option<String>,
+    /// A file with the token of that service.
     faucet_token_file: Option<PathBuf>,
     /// The wallet that pays.
     faucet_wallet: String,
@@ -118,8 +129,11 @@ struct Settings {
     block_spacing_s: Option<u32>,
     /// Names for the pages.
     labels: Option<PathBuf>,
+    /// Whether the index is built anew from the node.
     reindex: bool,
+    /// The log's level or filter.
     log: String,
+    /// The log's form.
     log_format: LogFormat,
 }
 
@@ -226,7 +240,9 @@ impl Settings {
         config.reindex = self.reindex;
         config.database = self.database;
         config.other_nodes = self.other_nodes;
-        config.lightning = self.lightning;
+        if let Some(root) = self.lightning {
+            config.lightning = Arc::new(root.into());
+        }
         config.is_editable = self.editable;
         if let Some(file) = &self.labels {
             config.names = Arc::new(Names::read(file)?);

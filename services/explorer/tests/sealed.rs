@@ -158,6 +158,11 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
     ] {
         assert!(finality.contains(part), "{part}");
     }
+    let slots = explorer.text("/slots.csv").await;
+    assert!(
+        slots.contains("slot,unix_time,delegate\r\n") && slots.lines().count() > 1,
+        "{slots}"
+    );
     let votes = explorer.text("/finality.csv").await;
     assert!(votes.ends_with(",3,4500000000,true\r\n"), "{votes}");
     let evidence = page(&explorer, "/evidence").await;

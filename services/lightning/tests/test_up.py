@@ -5,6 +5,7 @@ import subprocess
 import time
 
 import pytest
+import test_documents
 from chains import CHAINS
 from network import Network, bearer, get, post, program, request
 from nodes import lightning_program, wait_for
@@ -66,6 +67,8 @@ def test_everybody_may_read_the_channels_once_they_are_announced(tmp_path):
             return len(policies) == 4 and all(policies) and all(it["alias"] for it in graph["nodes"]) and graph
 
         graph = wait_for("both channels and all names", whole, patience=180)
+        shown = lambda: get(f"{network.api}/v1/lightning/statistics/latest").json["latest"]["channel_count"] == 2
+        wait_for("both channels in the explorer", shown)
     finally:
         assert network.stop() == 0
     announced = [f"{it['node_id']}@{it['addresses'][0]}" for it in graph["nodes"]]
@@ -75,6 +78,16 @@ def test_everybody_may_read_the_channels_once_they_are_announced(tmp_path):
     for channel in graph["channels"]:
         assert channel["node_one"] < channel["node_two"]
         assert channel["one_to_two"]["cltv_delta_blocks"] == 72 and channel["one_to_two"]["enabled"]
+
+
+def test_answers_are_as_documented(tmp_path):
+    network = Network(tmp_path, *CHAINS["pow"], "--lightning", "1")
+    try:
+        # Opening a channel would connect to an address that is made up.
+        found = test_documents.ask(tmp_path, network.endpoints["lightning"][0], left_out="openChannel")
+    finally:
+        assert network.stop() == 0
+    assert not found, found
 
 
 def test_without_the_program_it_says_how_to_build_it(tmp_path):

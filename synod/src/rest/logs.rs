@@ -9,6 +9,7 @@ use utoipa::IntoParams;
 use super::problems::{ControlProblem, check_range};
 use super::state::ControlState;
 use crate::control::logs;
+use crate::failure::{Exit, Failure};
 use crate::log_file::LoggedService;
 
 /// The most lines of one answer.
@@ -49,5 +50,10 @@ pub(super) async fn show(
     let (data, count) = (state.data().to_owned(), wanted.lines as usize);
     let read = move || logs::newest(&data, wanted.service, count);
     let read = tokio::task::spawn_blocking(read).await;
-    Ok(Json(read.map_err(ApiError::internal)??))
+    // The network runs, so asking again would not help: it logs to its terminal.
+    let refused = |failure: Failure| match failure.exit() {
+        Exit::NotRunning => failure.with_exit(Exit::Refused),
+        _ => failure,
+    };
+    Ok(Json(read.map_err(ApiError::internal)?.map_err(refused)?))
 }

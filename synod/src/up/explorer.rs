@@ -1,7 +1,7 @@
 //! The explorer of a network, with its faucet.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context as _, Result};
 use synod_api::{AmountSat, WalletClient};
@@ -19,7 +19,7 @@ const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
 
 /// Starts the explorer, with a listener for its pages and one for the bare Esplora API. It follows the first of the nodes,
 /// whose URLs and tokens these are, and shows where the others stand. Its faucet pays from the wallet service with this
-/// URL and token.
+/// URL and token. Returns where it is told of a Lightning node.
 ///
 /// # Errors
 /// There is no node, or a URL, the token or the file of labels cannot be used.
@@ -29,7 +29,7 @@ pub(super) fn start(
     (wallet_url, wallet_token): &(String, String),
     (main, esplora): (TcpListener, TcpListener),
     group: &mut Group,
-) -> Result<()> {
+) -> Result<Arc<OnceLock<String>>> {
     let wallets = WalletClient::new(wallet_url)?.with_token(wallet_token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
     let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
@@ -46,9 +46,9 @@ pub(super) fn start(
         main,
         esplora_root: Some(esplora),
     };
-    let stop = group.stop.clone();
+    let (stop, lightning) = (group.stop.clone(), Arc::clone(&config.lightning));
     group.spawn(async move { Ok(synod_explorer::run(config, listeners, stop).await?) });
-    Ok(())
+    Ok(lightning)
 }
 
 fn retarget(network: &Network) -> Option<Retarget> {

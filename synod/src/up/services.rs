@@ -1,6 +1,6 @@
 //! The services of a network, as tasks.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
@@ -24,7 +24,7 @@ use super::wallets::{FAUCET_WALLET, WalletService};
 use super::{explorer, payout, seeded_wallets};
 
 /// How often readiness is asked for.
-const READY_POLL: Duration = Duration::from_millis(20);
+const READY_POLL: Duration = Duration::from_millis(10);
 /// How often a start checks that the explorer makes progress.
 const STALL_POLL: Duration = Duration::from_secs(1);
 
@@ -41,12 +41,21 @@ pub(super) struct Services {
     pub(super) explorer_url: String,
     pub(super) esplora_url: String,
     pub(super) lightning: Vec<LightningEndpoint>,
+    /// The Lightning node whose channels the explorer shows.
+    shown_lightning: Arc<OnceLock<String>>,
     /// Groups in the order in which they are stopped.
     groups: Vec<Group>,
     ended: FirstEnded,
     pub(super) wallets: Arc<Wallets>,
     /// Whom blocks pay.
     payout: Payout,
+}
+
+/// Returns when a service is ready; all of them answer this question in the same way.
+pub(super) async fn until_ready(service: &ExplorerClient) {
+    while service.ready().await.is_err() {
+        sleep(READY_POLL).await;
+    }
 }
 
 /// Returns when the explorer has made no progress for some time. Indexing a long chain for the first time takes
@@ -94,7 +103,7 @@ impl Services {
         let mut explorer_group = Group::new("explorer", &ended);
         let explorer_listeners = (listeners.explorer, listeners.esplora);
         let place = (data, network, args.labels.as_deref());
-        explorer::start(
+        let shown_lightning = explorer::start(
             place,
             &nodes,
             &wallet,
@@ -122,6 +131,7 @@ impl Services {
             explorer_url,
             esplora_url,
             lightning: Vec::new(),
+            shown_lightning,
             groups: vec![producers.group, wallet_group, explorer_group, node_group],
             ended,
             wallets,
@@ -157,10 +167,7 @@ impl Services {
         let explorer = ExplorerClient::new(&self.explorer_url)?;
         let answering = async {
             for root in &roots {
-                let client = ExplorerClient::new(root)?;
-                while client.ready().await.is_err() {
-                    sleep(READY_POLL).await;
-                }
+                until_ready(&ExplorerClient::new(root)?).await;
             }
             anyhow::Ok(())
         };
@@ -217,6 +224,10 @@ impl Services {
                 let _ = self.stop().await;
                 return Err(error);
             }
+        }
+        // The second one has both channels of a row of three, and hears of all others.
+        if let Some(node) = self.lightning.get(1).or(self.lightning.first()) {
+            self.shown_lightning.get_or_init(|| node.url.clone());
         }
         Ok(())
     }

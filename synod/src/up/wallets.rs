@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use synod_api::ExplorerClient;
 use synod_service::{DataDir, Token};
 use synod_wallet::service::{self, Config, Wallets};
 use synod_wallet_core::keys::ScriptKind;
@@ -12,6 +13,7 @@ use tokio::net::TcpListener;
 use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
+use super::services::until_ready;
 
 /// The wallet that the faucet pays from and the first blocks pay to.
 pub(crate) const FAUCET_WALLET: &str = "faucet";
@@ -51,7 +53,7 @@ impl WalletService {
         Ok(address.address.to_string())
     }
 
-    /// Serves the wallets; returns the service's URL and token.
+    /// Serves the wallets once their explorer is ready; returns the service's URL and token.
     ///
     /// # Errors
     /// The token cannot be read or made.
@@ -66,9 +68,15 @@ impl WalletService {
         let token = Token::load_or_create(&folder.join(service::TOKEN_FILE))?;
         let url = url(&listener)?;
         let stop = group.stop.clone();
-        group.spawn(
-            async move { Ok(service::run(&self.config, self.wallets, listener, stop).await?) },
-        );
+        let explorer = ExplorerClient::new(&self.config.explorer)?;
+        group.spawn(async move {
+            // A wallet that asks too early waits a quarter of a second before it asks again.
+            tokio::select! {
+                () = until_ready(&explorer) => {}
+                () = stop.stopping() => {}
+            }
+            Ok(service::run(&self.config, self.wallets, listener, stop).await?)
+        });
         Ok((url, token.reveal().to_owned()))
     }
 }

@@ -28,7 +28,7 @@ pub(crate) use chart::{Adjustment, HashRate};
 pub(crate) use dropped_status::DroppedTxStatus;
 pub(crate) use gone::Rival;
 pub(crate) use proof::merkle_block;
-pub(crate) use scripts::{CoinPlace, ScriptUse, Unspent};
+pub(crate) use scripts::{CoinCursor, ScriptUse, Unspent};
 pub(crate) use stretches::Stretch;
 pub(crate) use transactions::{Outspend, TxStatus, TxView};
 pub(crate) use wallet::{WalletAddress, read_wallet};

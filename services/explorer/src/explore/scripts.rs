@@ -40,7 +40,7 @@ pub(crate) struct Unspent {
 
 /// Where a page of unspent outputs begins; the newest come first, unconfirmed ones before all others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum CoinPlace {
+pub(crate) enum CoinCursor {
     /// After so many unconfirmed ones.
     Unconfirmed(usize),
     /// After an output of the active chain.
@@ -60,15 +60,15 @@ impl Snapshot {
     pub(crate) async fn coins(
         &mut self,
         script: &[u8; 32],
-        place: CoinPlace,
+        place: CoinCursor,
         limit: usize,
     ) -> Result<Vec<Unspent>, ExploreError> {
         let (mut coins, before) = match place {
-            CoinPlace::Unconfirmed(seen) => {
+            CoinCursor::Unconfirmed(seen) => {
                 let coins = self.pool_unspent(script).into_iter().rev();
                 (coins.skip(seen).take(limit).collect(), None)
             }
-            CoinPlace::Confirmed(number, vout) => (Vec::new(), Some((number, vout))),
+            CoinCursor::Confirmed(number, vout) => (Vec::new(), Some((number, vout))),
         };
         let missing = u32::try_from(limit - coins.len()).unwrap_or(u32::MAX);
         if missing > 0 {

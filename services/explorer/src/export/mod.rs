@@ -14,7 +14,7 @@ use anyhow::{Context, bail};
 use self::tables::Tables;
 use crate::pool::PoolView;
 use crate::snapshot::Snapshot;
-use crate::store::{Place, Store};
+use crate::store::{IndexLocation, Store};
 
 /// Blocks of one partition.
 const PARTITION: u32 = 10_000;
@@ -46,7 +46,7 @@ impl Export {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         let file = self.data.join("explorer.sqlite");
         let store = match &self.database {
-            Some(url) => Store::open(Place::Server(url)).await?.0,
+            Some(url) => Store::open(IndexLocation::Server(url)).await?.0,
             None => Store::read_file(&file)
                 .await
                 .with_context(|| format!("the index {} cannot be read", file.display()))?,

@@ -7,7 +7,7 @@ use synod_primitives::Block;
 use super::{BATCH_BYTES, Indexer};
 use crate::error::ExplorerError;
 use crate::snapshot::Snapshots;
-use crate::store::{Place, Store};
+use crate::store::{IndexLocation, Store};
 
 /// An index that is fed by hand, to be measured.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ impl Index {
     /// # Errors
     /// The file cannot be used.
     pub async fn open(path: &Path) -> Result<Self, ExplorerError> {
-        let (store, writer) = Store::open(Place::File(path)).await?;
+        let (store, writer) = Store::open(IndexLocation::File(path)).await?;
         Ok(Self(Indexer::new(writer, Snapshots::new(store)).await?))
     }
 

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 
 use super::{BranchSwitch, Indexer};
 use crate::snapshot::Snapshots;
-use crate::store::{Place, Store, Tip};
+use crate::store::{IndexLocation, Store, Tip};
 
 #[path = "../../tests/support/chain.rs"]
 #[allow(dead_code, reason = "other tests use the rest")]
@@ -32,7 +32,7 @@ async fn open(part_transactions: u32) -> Opened {
     let database = database::database_for(data.path()).await;
     let place = database
         .as_deref()
-        .map_or(Place::File(&path), Place::Server);
+        .map_or(IndexLocation::File(&path), IndexLocation::Server);
     let opened = Store::open_in_parts(place, part_transactions).await;
     let (store, writer) = opened.expect("opened");
     let snapshots = Snapshots::new(store);

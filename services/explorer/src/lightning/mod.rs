@@ -5,7 +5,7 @@
 mod network;
 mod sums;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use synod_api::client::ClientOptions;
@@ -45,27 +45,38 @@ struct Joined {
 
 /// Where the network comes from. Requests that come at once wait for the same answer.
 pub(crate) struct Lightning {
-    client: Option<LightningClient>,
+    root: Arc<OnceLock<String>>,
+    client: OnceLock<LightningClient>,
     heard: Mutex<Option<Heard>>,
     joined: Mutex<Option<Joined>>,
 }
 
 impl Lightning {
-    /// Asks the node at a root; without one the network is empty.
+    /// Asks the node at a root; as long as there is none the network is empty.
     ///
     /// # Errors
     /// The text is not the root of a service.
-    pub(crate) fn new(root: Option<&str>) -> Result<Self, ClientError> {
-        let options = ClientOptions {
-            timeout: TIMEOUT,
-            ..ClientOptions::default()
-        };
-        let client = root.map(|root| LightningClient::with_options(root, options));
-        Ok(Self {
-            client: client.transpose()?,
+    pub(crate) fn new(root: Arc<OnceLock<String>>) -> Result<Self, ClientError> {
+        let lightning = Self {
+            root,
+            client: OnceLock::new(),
             heard: Mutex::default(),
             joined: Mutex::default(),
-        })
+        };
+        lightning.client()?;
+        Ok(lightning)
+    }
+
+    fn client(&self) -> Result<Option<&LightningClient>, ClientError> {
+        if let (None, Some(root)) = (self.client.get(), self.root.get()) {
+            let options = ClientOptions {
+                timeout: TIMEOUT,
+                ..ClientOptions::default()
+            };
+            let client = LightningClient::with_options(root, options)?;
+            self.client.get_or_init(|| client);
+        }
+        Ok(self.client.get())
     }
 
     /// Returns the node's graph, which is at most a second old.
@@ -73,7 +84,7 @@ impl Lightning {
     /// # Errors
     /// The node does not answer.
     pub(crate) async fn graph(&self) -> Result<Arc<Graph>, NoGraph> {
-        let Some(client) = &self.client else {
+        let Some(client) = self.client().map_err(|_| NoGraph)? else {
             return Ok(Arc::default());
         };
         let mut heard = self.heard.lock().await;

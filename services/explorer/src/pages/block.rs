@@ -8,7 +8,7 @@ use serde::Deserialize;
 use synod_primitives::{BlockHash, hex};
 
 use super::audit::AuditPart;
-use super::block_map::{self, Place};
+use super::block_map::{self, MappedTransaction};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
 use super::inputs_outputs::owner;
@@ -40,7 +40,7 @@ pub(super) struct Link {
 }
 
 /// Where a block stands among others.
-struct Standing {
+struct Neighbours {
     is_stale: bool,
     /// The block of the active chain at a stale block's height.
     replacement: Option<Html>,
@@ -67,7 +67,7 @@ struct BlockPage {
     page: Page,
     height: String,
     hash: String,
-    standing: Standing,
+    standing: Neighbours,
     facts: Vec<Fact>,
     more: Vec<Fact>,
     seal: Vec<Fact>,
@@ -157,13 +157,13 @@ async fn standing(
     snapshot: &mut Snapshot,
     record: &BlockRecord,
     t: &Texts,
-) -> Result<Standing, ExploreError> {
+) -> Result<Neighbours, ExploreError> {
     let link = |hash: BlockHash| html::link("block", &hash.to_string());
     let at_height = snapshot.reader.block_at(record.height).await?;
     let siblings = snapshot.reader.stale_at(record.height).await?;
     let siblings = siblings.into_iter().filter(|hash| *hash != record.hash);
     let next = snapshot.next_block(record).await?;
-    Ok(Standing {
+    Ok(Neighbours {
         is_stale: record.stale.is_some(),
         replacement: at_height.map(|block| link(block.hash)),
         stale_siblings: siblings.map(link).collect(),
@@ -200,11 +200,14 @@ async fn map(snapshot: &mut Snapshot, record: &BlockRecord) -> Result<Html, Expl
         return Ok(Html::default());
     }
     let sizes = snapshot.reader.tx_sizes(record.height).await?;
-    let places = (0..).zip(sizes).skip(1).map(|(position, it)| Place {
-        vsize: it.size as f64,
-        rate: it.fee_sat as f64 / it.size.max(1) as f64,
-        href: format!("/block/{}/{position}", record.height),
-    });
+    let places = (0..)
+        .zip(sizes)
+        .skip(1)
+        .map(|(position, it)| MappedTransaction {
+            vsize: it.size as f64,
+            rate: it.fee_sat as f64 / it.size.max(1) as f64,
+            href: format!("/block/{}/{position}", record.height),
+        });
     Ok(block_map::draw(places.collect()))
 }
 

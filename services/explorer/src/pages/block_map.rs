@@ -12,7 +12,7 @@ const WIDTH: f64 = 1000.0;
 const HEIGHT: f64 = 320.0;
 
 /// A transaction on the map.
-pub(super) struct Place {
+pub(super) struct MappedTransaction {
     pub(super) vsize: f64,
     /// Its fee rate in sat/vB.
     pub(super) rate: f64,
@@ -37,7 +37,7 @@ struct Map {
 }
 
 /// Draws transactions, those with the highest fee rate first; nothing for fewer than two.
-pub(super) fn draw(mut places: Vec<Place>) -> Html {
+pub(super) fn draw(mut places: Vec<MappedTransaction>) -> Html {
     if places.len() < 2 {
         return Html::default();
     }
@@ -70,7 +70,7 @@ pub(super) fn draw(mut places: Vec<Place>) -> Html {
 }
 
 /// Finds how many of the next fields make the column in which they are closest to squares.
-fn column_length(places: &[Place], area: f64) -> usize {
+fn column_length(places: &[MappedTransaction], area: f64) -> usize {
     let mut best = (f64::INFINITY, 1);
     let (mut sum, mut greatest, mut least) = (0.0f64, 0.0f64, f64::INFINITY);
     for (count, place) in (1..).zip(places) {
@@ -89,12 +89,12 @@ fn column_length(places: &[Place], area: f64) -> usize {
 }
 
 /// Lets neighbours share fields until there are few enough.
-fn join(places: Vec<Place>) -> Vec<Place> {
+fn join(places: Vec<MappedTransaction>) -> Vec<MappedTransaction> {
     if places.len() <= MAX_FIELDS {
         return places;
     }
     let most = places.iter().map(|it| it.vsize).sum::<f64>() / MAX_FIELDS as f64 * 2.0;
-    let mut joined: Vec<Place> = Vec::with_capacity(MAX_FIELDS);
+    let mut joined: Vec<MappedTransaction> = Vec::with_capacity(MAX_FIELDS);
     for place in places {
         match joined.last_mut() {
             Some(last) if last.vsize + place.vsize <= most => last.vsize += place.vsize,
@@ -108,8 +108,8 @@ fn join(places: Vec<Place>) -> Vec<Place> {
 mod tests {
     use super::*;
 
-    fn places(count: usize) -> Vec<Place> {
-        let place = |index: usize| Place {
+    fn places(count: usize) -> Vec<MappedTransaction> {
+        let place = |index: usize| MappedTransaction {
             vsize: 100.0 + (index * 37 % 900) as f64,
             rate: (count - index) as f64 / 100.0,
             href: index.to_string(),

@@ -5,7 +5,7 @@ use super::html::{self, Html};
 use super::inputs_outputs::output_link;
 use super::parts::ROWS;
 use super::texts::Texts;
-use crate::explore::{CoinPlace, ExploreError, ScriptUse, TxStatus, Unspent};
+use crate::explore::{CoinCursor, ExploreError, ScriptUse, TxStatus, Unspent};
 use crate::snapshot::Snapshot;
 use crate::text;
 
@@ -27,21 +27,21 @@ pub(crate) struct Coins {
 }
 
 /// Reads where a page begins: a number of unconfirmed outputs, or `height.position.output`.
-pub(crate) fn parse_place(text: &str) -> Option<CoinPlace> {
+pub(crate) fn parse_place(text: &str) -> Option<CoinCursor> {
     match text.rsplit_once('.') {
         Some((number, vout)) => {
             let vout = vout.parse().ok()?;
-            Some(CoinPlace::Confirmed(parse_cursor(number)?, vout))
+            Some(CoinCursor::Confirmed(parse_cursor(number)?, vout))
         }
-        None => text.parse().ok().map(CoinPlace::Unconfirmed),
+        None => text.parse().ok().map(CoinCursor::Unconfirmed),
     }
 }
 
 /// Writes where a page begins.
-pub(crate) fn write_place(place: CoinPlace) -> String {
+pub(crate) fn write_place(place: CoinCursor) -> String {
     match place {
-        CoinPlace::Unconfirmed(seen) => seen.to_string(),
-        CoinPlace::Confirmed(number, vout) => format!("{}.{vout}", cursor_of(number)),
+        CoinCursor::Unconfirmed(seen) => seen.to_string(),
+        CoinCursor::Confirmed(number, vout) => format!("{}.{vout}", cursor_of(number)),
     }
 }
 
@@ -50,19 +50,19 @@ impl Coins {
         snapshot: &mut Snapshot,
         script: &[u8; 32],
         sums: &ScriptUse,
-        place: Option<CoinPlace>,
+        place: Option<CoinCursor>,
         t: &Texts,
     ) -> Result<Self, ExploreError> {
-        let from = place.unwrap_or(CoinPlace::Unconfirmed(0));
+        let from = place.unwrap_or(CoinCursor::Unconfirmed(0));
         let mut coins = snapshot.coins(script, from, ROWS + 1).await?;
         let has_more = coins.len() > ROWS;
         coins.truncate(ROWS);
         let last = coins.last().filter(|_| has_more);
         let older = last.map(|last| match (last.status, from) {
             (TxStatus::Confirmed { number, .. }, _) => {
-                CoinPlace::Confirmed(number, last.outpoint.vout)
+                CoinCursor::Confirmed(number, last.outpoint.vout)
             }
-            (_, CoinPlace::Unconfirmed(seen)) => CoinPlace::Unconfirmed(seen + ROWS),
+            (_, CoinCursor::Unconfirmed(seen)) => CoinCursor::Unconfirmed(seen + ROWS),
             (_, place) => place,
         });
         let confirmed = u64::try_from(sums.chain.funded_count - sums.chain.spent_count);
@@ -70,7 +70,7 @@ impl Coins {
         Ok(Self {
             rows: coins.iter().map(|coin| row(snapshot, coin, t)).collect(),
             count: text::grouped(confirmed.unwrap_or(0) + unconfirmed),
-            is_first: from == CoinPlace::Unconfirmed(0),
+            is_first: from == CoinCursor::Unconfirmed(0),
             older: older.map(write_place),
         })
     }
@@ -98,8 +98,8 @@ mod tests {
 
     #[test]
     fn a_place_reads_back_and_garbage_is_none() {
-        let confirmed = CoinPlace::Confirmed(TxNumber::new(7, 3), 9);
-        for place in [confirmed, CoinPlace::Unconfirmed(50)] {
+        let confirmed = CoinCursor::Confirmed(TxNumber::new(7, 3), 9);
+        for place in [confirmed, CoinCursor::Unconfirmed(50)] {
             assert_eq!(parse_place(&write_place(place)), Some(place));
         }
         for text in ["", "-1", "7.3", "7.x.1", "7.3.-1", "99999999999999999999"] {

@@ -14,6 +14,7 @@ use super::inputs_outputs::{InputItem, OutputItem};
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, fact, mono};
 use super::summary::payment;
+use super::table::{Table, words};
 use super::texts::Texts;
 use crate::http::esplora::body::address_of;
 use crate::http::esplora::broadcast;
@@ -221,6 +222,17 @@ pub(crate) async fn mine(State(explorer): State<Explorer>, visit: Visit, body: B
     };
     let outcome = show(&explorer, &visit, "", Some(("mine", refusal))).await;
     page_or_error(&explorer, &visit, outcome)
+}
+
+/// `GET /webhooks.csv`: the webhooks without their secrets, for those whom the page shows them.
+pub(crate) async fn webhooks_table(State(explorer): State<Explorer>) -> Response {
+    let mut table = Table::new(&["url", "address"]);
+    if explorer.is_editable {
+        for webhook in explorer.webhooks.borrow().iter() {
+            table.row(&[words(&webhook.url), words(&webhook.subject)]);
+        }
+    }
+    table.answer("webhooks")
 }
 
 /// `POST /developer/webhooks`: adds a webhook, or removes one.

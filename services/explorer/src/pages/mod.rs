@@ -77,6 +77,7 @@ pub(crate) fn routes() -> Router<Explorer> {
         .route("/mempool.csv", get(projected::table))
         .route("/mempool/block/{index}", get(projected::block))
         .route("/reorgs", get(reorgs::reorgs))
+        .route("/tips.csv", get(node_tips::table))
         .route("/reorgs.csv", get(reorgs::table))
         .route("/reorg/{id}", get(reorgs::reorg))
         .route("/reorg/{id}/payments.csv", get(reorg_payments::table))
@@ -94,6 +95,7 @@ pub(crate) fn routes() -> Router<Explorer> {
 /// Pages on which visitors do something.
 fn visitor_routes() -> Router<Explorer> {
     Router::new()
+        .route("/webhooks.csv", get(developer::webhooks_table))
         .route("/names.csv", get(names::table))
         .route("/names", get(names::names).post(names::give))
         .route("/names.jsonl", get(names::file))
@@ -123,6 +125,7 @@ fn sealer_routes() -> Router<Explorer> {
         .route("/validators.csv", get(stake::validators_table))
         .route("/validator/{delegate}", get(stake::validator))
         .route("/finality", get(stake::finality))
+        .route("/slots.csv", get(stake::slots_table))
         .route("/finality.csv", get(stake::finality_table))
         .route("/evidence", get(stake::evidence))
         .route("/evidence.csv", get(stake::evidence_table))

@@ -1,11 +1,14 @@
 //! Where each node stands.
 
+use axum::extract::State;
+use axum::response::Response;
 use futures_util::future::join_all;
 
 use super::html::{self, Html};
+use super::table::{Table, plain, words};
 use super::texts::Texts;
 use crate::http::state::Explorer;
-use crate::node::Node;
+use crate::node::{Node, NodeChain};
 use crate::snapshot::Snapshot;
 use crate::store::Tip;
 use crate::text;
@@ -18,16 +21,31 @@ pub(super) struct TipRow {
     pub(super) state: Html,
 }
 
+/// Asks the explorer's own node and the others that it was told of, all at once.
+async fn ask_all(explorer: &Explorer) -> Vec<(&Node, Option<NodeChain>)> {
+    let mut asked = Vec::new();
+    for node in [&explorer.node].into_iter().chain(&*explorer.other_nodes) {
+        asked.push(async move { (node, node.chain_soon().await) });
+    }
+    join_all(asked).await
+}
+
+/// `GET /tips.csv`: the tip of each node; none where it does not answer.
+pub(crate) async fn table(State(explorer): State<Explorer>) -> Response {
+    let mut table = Table::new(&["node", "height", "block"]);
+    for (node, chain) in ask_all(&explorer).await {
+        let tip = chain.map(|it| (plain(it.tip.height), plain(it.tip.hash)));
+        let (height, hash) = tip.unwrap_or_default();
+        table.row(&[words(node.url()), height, hash]);
+    }
+    table.answer("tips")
+}
+
 impl TipRow {
-    /// Asks the explorer's own node and the others that it was told of, all at once.
+    /// Lists all nodes.
     pub(super) async fn list(explorer: &Explorer, snapshot: &mut Snapshot, t: &Texts) -> Vec<Self> {
-        let nodes: Vec<&Node> = [&explorer.node]
-            .into_iter()
-            .chain(&*explorer.other_nodes)
-            .collect();
-        let chains = join_all(nodes.iter().map(|node| node.chain_soon())).await;
-        let mut rows = Vec::with_capacity(nodes.len());
-        for (node, chain) in nodes.into_iter().zip(chains) {
+        let mut rows = Vec::new();
+        for (node, chain) in ask_all(explorer).await {
             rows.push(match chain {
                 Some(chain) => Self::of(node, chain.tip, snapshot, t).await,
                 None => Self {

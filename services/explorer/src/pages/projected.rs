@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 
-use super::block_map::{self, Place};
+use super::block_map::{self, MappedTransaction};
 use super::block_parts::{add_transaction, transactions_table};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::home::ProjectedTile;
@@ -92,7 +92,7 @@ fn map(pool: &PoolView, index: usize) -> Html {
     let members = pool.projection().of_block(index);
     let places = members.filter_map(|(txid, rate)| {
         let digits = &txid.to_string()[..DIGITS];
-        Some(Place {
+        Some(MappedTransaction {
             vsize: pool.get(txid)?.vsize() as f64,
             rate,
             href: format!("/search?q={digits}"),

@@ -14,7 +14,7 @@ use synod_api::{ClientError, KeyHashHex};
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
 pub(super) use self::validator::{page_of, validator};
-pub(super) use self::validators::{table as validators_table, validators};
+pub(super) use self::validators::{slots_table, table as validators_table, validators};
 use super::failure::error_page;
 use super::html::{self, Html};
 use super::page::Visit;

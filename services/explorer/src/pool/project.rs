@@ -72,12 +72,12 @@ pub(crate) struct Projection {
     pub(crate) histogram: Vec<(f64, u64)>,
     /// All transactions as miners take them.
     pub(crate) order: Vec<Txid>,
-    places: HashMap<Txid, ProjectedPlace>,
+    places: HashMap<Txid, ProjectedPosition>,
 }
 
 /// Where a transaction would be mined.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct ProjectedPlace {
+pub(crate) struct ProjectedPosition {
     /// The projected block, from 0.
     pub(crate) block: usize,
     /// The virtual bytes before it in that block.
@@ -114,7 +114,7 @@ impl Projection {
             }
             let index = blocks.len() - 1;
             let block = &mut blocks[index];
-            let place = ProjectedPlace {
+            let place = ProjectedPosition {
                 block: index,
                 vsize_before: block.vsize,
                 rate,
@@ -154,7 +154,7 @@ impl Projection {
     }
 
     /// Where a transaction would be mined.
-    pub(crate) fn place_of(&self, txid: &Txid) -> Option<ProjectedPlace> {
+    pub(crate) fn place_of(&self, txid: &Txid) -> Option<ProjectedPosition> {
         self.places.get(txid).copied()
     }
 

@@ -38,7 +38,7 @@ pub(crate) use hash_prefix::HashPrefix;
 pub(crate) use left_transactions::LeftTransaction;
 pub(crate) use legacy_tables::SeenBlock;
 pub(crate) use mempool_history::MempoolSample;
-pub(crate) use open::{Place, Reader, Store};
+pub(crate) use open::{IndexLocation, Reader, Store};
 pub(crate) use read_blocks::{BlockRecord, Tip};
 pub(crate) use read_chart::RewardSums;
 pub(crate) use read_coins::Spender;

@@ -79,7 +79,7 @@ pub(crate) struct Reader {
 
 /// Where the index is.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Place<'p> {
+pub(crate) enum IndexLocation<'p> {
     /// In a file of SQLite.
     File(&'p Path),
     /// In a database of PostgreSQL, at an address that begins with `postgres://`.
@@ -103,7 +103,7 @@ impl Store {
     ///
     /// # Errors
     /// A file that is no database of ours, or that cannot be written; a server that refuses.
-    pub(crate) async fn open(place: Place<'_>) -> Result<(Self, Writer), StoreError> {
+    pub(crate) async fn open(place: IndexLocation<'_>) -> Result<(Self, Writer), StoreError> {
         Self::open_in_parts(place, PART_TRANSACTIONS).await
     }
 
@@ -112,12 +112,12 @@ impl Store {
     /// # Errors
     /// As [`Store::open`].
     pub(crate) async fn open_in_parts(
-        place: Place<'_>,
+        place: IndexLocation<'_>,
         part_transactions: u32,
     ) -> Result<(Self, Writer), StoreError> {
         let path = match place {
-            Place::File(path) => path,
-            Place::Server(url) => {
+            IndexLocation::File(path) => path,
+            IndexLocation::Server(url) => {
                 let (pool, writer) = postgres::Pool::open(url).await?;
                 let readers = Readers::Postgres(pool);
                 let writer = Writer::to_postgres(writer, part_transactions);

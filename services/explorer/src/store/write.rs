@@ -226,7 +226,7 @@ impl WriteTx<'_> {
     /// Lists outputs among those that nothing spends, with their values in satoshis.
     pub(super) fn add_unspent<'p>(
         &self,
-        outputs: impl Iterator<Item = (OutputPlace<'p>, i64)>,
+        outputs: impl Iterator<Item = (OutputKey<'p>, i64)>,
     ) -> Result<(), StoreError> {
         let rows = outputs.map(|((part, script, (number, vout)), value_sat)| {
             [
@@ -246,7 +246,7 @@ impl WriteTx<'_> {
     /// Takes outputs out of those that nothing spends; gives the position of the first that is none of them.
     pub(super) fn remove_unspent<'p>(
         &self,
-        outputs: impl Iterator<Item = OutputPlace<'p>>,
+        outputs: impl Iterator<Item = OutputKey<'p>>,
     ) -> Result<Option<usize>, StoreError> {
         let rows = outputs.map(|(part, script, (number, vout))| {
             [
@@ -262,7 +262,7 @@ impl WriteTx<'_> {
 }
 
 /// Where an unspent output stands: its part, the hash of its script, its transaction and its index there.
-pub(super) type OutputPlace<'p> = (i64, &'p HashPrefix, (TxNumber, u32));
+pub(super) type OutputKey<'p> = (i64, &'p HashPrefix, (TxNumber, u32));
 
 /// An output that a batch spends and an earlier one made.
 pub(crate) type SpentOutput = (OutPoint, UnspentOutput);

@@ -111,6 +111,7 @@ async fn the_first_page_of_a_client_is_one_request() {
         .collect();
     assert_eq!(heights, [0, 1, 2, 3, 4, 5]);
     assert_eq!(found["mempoolInfo"]["size"], 1);
+    assert_eq!(found["mempoolInfo"]["mempoolminfee"], 0.00001);
     assert_eq!(found["mempool-blocks"][0]["nTx"], 1);
     assert_eq!(found["transactions"][0]["txid"], parent.txid().to_string());
     assert_eq!(

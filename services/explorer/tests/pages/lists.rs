@@ -180,6 +180,11 @@ async fn the_tree_and_the_page_of_a_reorganisation_lead_to_lost_blocks_and_their
         words(&html)
     );
     assert_eq!(page(&explorer, "/reorg/2").await.0, 404);
+    let tips = table(&explorer, "/tips.csv").await;
+    assert!(
+        tips.len() == 2 && tips[1].split(',').nth(2).map(str::len) == Some(64),
+        "{tips:?}"
+    );
     let payments = table(&explorer, "/reorg/1/payments.csv").await;
     assert!(payments.len() == 3 && payments[1].ends_with(",gone,,"));
     let coinbase = old.coinbase(5).txid();

@@ -43,8 +43,8 @@ impl Channels {
         tokio::spawn(async move { axum::serve(listener, router).await });
         let node = FakeNode::serve(chain()).await;
         let data = tempfile::tempdir().expect("a folder");
-        let mut config = ExplorerConfig::new(node.url(), data.path());
-        config.lightning = Some(format!("http://{address}"));
+        let config = ExplorerConfig::new(node.url(), data.path());
+        config.lightning.get_or_init(|| format!("http://{address}"));
         let mut explorer = start_with(config).await;
         explorer.keep(data);
         explorer.wait_ready().await;

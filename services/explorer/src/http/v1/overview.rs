@@ -15,6 +15,8 @@ use crate::http::state::Explorer;
 use crate::pool::PoolView;
 use crate::snapshot::Snapshot;
 
+/// The lowest fee rate that nodes pass on, which is Bitcoin Core 28's and no setting.
+const MIN_RELAY_SAT_KVB: f64 = 1000.0;
 /// Blocks in an overview.
 pub(super) const BLOCKS: u32 = 8;
 /// Transactions in an overview.
@@ -56,6 +58,16 @@ pub(crate) struct MempoolInfoBody {
     bytes: u64,
     /// Their fees in coins.
     total_fee: f64,
+    /// The bytes of memory that they take in the node. This and the following are null while the node does not answer.
+    usage: Option<u64>,
+    /// The bytes that they may take.
+    maxmempool: Option<u64>,
+    /// The lowest fee rate that is taken now, in coins for 1000 virtual bytes.
+    mempoolminfee: Option<f64>,
+    /// The lowest fee rate that is ever passed on, in the same unit.
+    minrelaytxfee: Option<f64>,
+    /// What a replacement pays more, in the same unit.
+    incrementalrelayfee: Option<f64>,
 }
 
 /// Get the chain and the mempool at a glance
@@ -79,7 +91,7 @@ impl OverviewBody {
         let mut blocks = blocks::down_from(&explorer.names, snapshot, height, BLOCKS).await?;
         blocks.reverse();
         Ok(Self {
-            mempool_info: MempoolInfoBody::of(explorer, &pool),
+            mempool_info: MempoolInfoBody::of(explorer, &pool).await,
             blocks,
             mempool_blocks: MempoolBlockBody::list(&pool),
             transactions: RecentBody::list(&pool, TRANSACTIONS),
@@ -91,12 +103,19 @@ impl OverviewBody {
 }
 
 impl MempoolInfoBody {
-    pub(super) fn of(explorer: &Explorer, pool: &PoolView) -> Self {
+    pub(super) async fn of(explorer: &Explorer, pool: &PoolView) -> Self {
+        let limits = explorer.node.mempool_limits().await;
+        let limits = limits.as_ref();
         Self {
             loaded: explorer.follower.has_caught_up(),
             size: pool.len(),
             bytes: pool.vsize(),
             total_fee: pool.fees_sat() as f64 / COIN,
+            usage: limits.map(|it| it.memory_bytes),
+            maxmempool: limits.map(|it| it.memory_limit_bytes),
+            mempoolminfee: limits.map(|it| it.minimum_fee_sat_kvb as f64 / COIN),
+            minrelaytxfee: limits.map(|_| MIN_RELAY_SAT_KVB / COIN),
+            incrementalrelayfee: limits.map(|it| it.incremental_fee_sat_kvb as f64 / COIN),
         }
     }
 }

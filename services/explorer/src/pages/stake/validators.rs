@@ -178,6 +178,21 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
     }
 }
 
+/// `GET /slots.csv`: the slots to come, and whose they are.
+pub(crate) async fn slots_table(State(explorer): State<Explorer>, visit: Visit) -> Response {
+    let found = explorer.node.validators(&ValidatorsQuery::default()).await;
+    let turns = match found.map_err(StakeError::from) {
+        Ok(found) => found.turns,
+        Err(StakeError::NoStake) => Vec::new(),
+        Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
+    };
+    let mut table = Table::new(&["slot", "unix_time", "delegate"]);
+    for turn in turns {
+        table.row(&[plain(turn.slot), plain(turn.time), plain(turn.delegate)]);
+    }
+    table.answer("slots")
+}
+
 async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
     let columns = [
         "rank",

@@ -82,7 +82,7 @@ impl Client {
             put(&mut fields, "da", &adjustment)?;
         }
         self.tell_inflow(&mut snapshot, &mut fields).await?;
-        self.tell_mempool(&snapshot, &mut fields)?;
+        self.tell_mempool(&snapshot.pool, &mut fields).await?;
         self.tell_mempool_block(&snapshot, &mut fields)?;
         self.tell_replacements(&mut snapshot, &mut fields).await?;
         self.tell_tracked(&mut snapshot, &seen, fork, &mut fields)
@@ -123,8 +123,7 @@ impl Client {
         Ok(messages)
     }
 
-    fn tell_mempool(&self, snapshot: &Snapshot, fields: &mut Fields) -> Result<(), Refusal> {
-        let pool = &snapshot.pool;
+    async fn tell_mempool(&self, pool: &PoolView, fields: &mut Fields) -> Result<(), Refusal> {
         if self.topics.mempool_blocks {
             put(fields, "mempool-blocks", &MempoolBlockBody::list(pool))?;
         }
@@ -132,7 +131,7 @@ impl Client {
             put(
                 fields,
                 "mempoolInfo",
-                &MempoolInfoBody::of(&self.explorer, pool),
+                &MempoolInfoBody::of(&self.explorer, pool).await,
             )?;
             put(
                 fields,
