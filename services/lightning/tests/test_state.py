@@ -31,6 +31,11 @@ def wait_usable(*nodes):
         wait_for("the channel", lambda: [it["state"] for it in node.channels()] == ["ready"])
 
 
+def wait_under_way(count, *nodes):
+    """A payment is answered with its secret, and both sides take it out of the channel after that."""
+    wait_for("the end of the payment", lambda: all(len(node.pending()) == count for node in nodes))
+
+
 def test_keys_and_channels_survive_kill_and_restart(pair):
     alice, bob = pair
     for end in (alice.kill, bob.kill, alice.stop, bob.stop):
@@ -73,6 +78,7 @@ def test_a_moved_directory_needs_a_word_and_an_old_one_is_proven_old(pair):
     alice.start()
     wait_usable(alice, bob)
     pay(alice, bob, 1000)
+    wait_under_way(0, alice, bob)
     alice.stop()
     newest = alice.copy("newest")
     alice.restore(old, with_witness=False)
@@ -148,6 +154,7 @@ def test_an_image_of_the_disk_publishes_nothing_when_a_payment_runs_out(regtest,
     wait_usable(alice, bob)
     bob.cli("cancel", held)
     pay(alice, bob, 50_000)
+    wait_under_way(0, alice, bob)
     before = alice.onchain()
     alice.stop()
     if other_side == "paused":
@@ -184,6 +191,7 @@ def test_after_a_restart_a_payment_that_runs_out_comes_back_on_a_word(regtest, p
         alice.start()
         wait_usable(alice, bob)
         pay(alice, bob, 1000)
+        wait_under_way(1, alice, bob)
         bob.kill()
     else:
         bob.kill()
