@@ -12,7 +12,7 @@ use synod_api::wallet::{CreatePayment, Recipient};
 
 const SOMEBODY: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 /// What the file and three payments lead to, on every machine.
-const BLOCK_103: &str = "70e06fc817b92256dd205c6531faec0c2a9428e9b9484b35acb97e46cc8233ee";
+const BLOCK_103: &str = "2b10c03da9a2a18505affacf304c23712398b1da63c6a89bab745924d1f8794f";
 const FILE: &str = r#"
 preset = "regtest"
 nodes = 3

@@ -226,13 +226,11 @@ impl Wallet {
     }
 
     fn build_from(&self, payment: &Payment, coins: &[&Coin]) -> Result<Psbt, BuildError> {
-        let (lock, mut dice) = payment.funding.chance(self.height());
         let mut wallet_to_build = self.builder_wallet(coins, None)?;
         let mut builder = wallet_to_build.wallet.build_tx();
         builder
             .fee_rate(payment.fee_rate)
             .unspendable(wallet_to_build.excluded)
-            .nlocktime(lock)
             .drain_to(wallet_to_build.change);
         if !payment.funding.from.is_empty() {
             builder
@@ -247,9 +245,7 @@ impl Wallet {
                 None => builder.drain_wallet().drain_to(script),
             };
         }
-        builder
-            .finish_with_aux_rand(&mut dice)
-            .map_err(create_error)
+        payment.funding.finish(builder, self.height())
     }
 }
 

@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use bdk_wallet::{
-    IsDust as _, KeychainKind,
+    IsDust as _, KeychainKind, TxBuilder, TxOrdering,
     bitcoin::{
-        Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, TxIn, TxOut,
-        absolute::LockTime,
-        key::rand::{self, SeedableRng as _, rngs::StdRng},
+        Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, TxIn, TxOut, absolute::LockTime,
         transaction::Version,
     },
+    coin_selection::{DefaultCoinSelectionAlgorithm, LargestFirstCoinSelection},
 };
 
 use super::{
@@ -36,13 +35,20 @@ pub struct Funding {
 }
 
 impl Funding {
-    /// Returns the lock time of a payment, and the random numbers for its builder.
-    pub(super) fn chance(&self, tip: u32) -> (LockTime, StdRng) {
-        if self.is_repeatable {
-            let lock = LockTime::from_height(tip).unwrap_or(LockTime::ZERO);
-            return (lock, StdRng::from_seed([0; 32]));
+    /// Gives a payment its lock time, lets the builder choose what is still open, and builds it.
+    pub(super) fn finish(
+        &self,
+        mut builder: TxBuilder<'_, DefaultCoinSelectionAlgorithm>,
+        tip: u32,
+    ) -> Result<Psbt, BuildError> {
+        if !self.is_repeatable {
+            builder.nlocktime(tip_lock(tip));
+            return builder.finish().map_err(create_error);
         }
-        (tip_lock(tip), StdRng::from_seed(rand::random()))
+        let lock = LockTime::from_height(tip).unwrap_or(LockTime::ZERO);
+        builder.nlocktime(lock).ordering(TxOrdering::Untouched);
+        let builder = builder.coin_selection(LargestFirstCoinSelection);
+        builder.finish().map_err(create_error)
     }
 }
 
@@ -140,7 +146,6 @@ impl Wallet {
         fee: Amount,
         funding: &Funding,
     ) -> Result<Psbt, BuildError> {
-        let (lock, mut dice) = funding.chance(self.height());
         let mut wallet_to_build = self.builder_wallet(coins, None)?;
         let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
         let mut builder = wallet_to_build.wallet.build_tx();
@@ -149,14 +154,11 @@ impl Wallet {
             .map_err(|error| BuildError::Other(error.to_string()))?
             .manually_selected_only()
             .fee_absolute(fee)
-            .nlocktime(lock)
             .drain_to(wallet_to_build.change);
         for payment in payments {
             builder.add_recipient(payment.script_pubkey, payment.value);
         }
-        builder
-            .finish_with_aux_rand(&mut dice)
-            .map_err(create_error)
+        funding.finish(builder, self.height())
     }
 
     /// Returns the size of a signed transaction that spends so many coins of this wallet, in virtual bytes.
