@@ -53,6 +53,8 @@ pub(crate) struct Follower {
     is_pool_stale: bool,
     /// The sums of the mempool are to be compared with the node's.
     is_pool_unchecked: bool,
+    /// Whether the last comparison of the mempools was put off for a new block.
+    was_reconcile_put_off: bool,
     /// What events told of the mempool and the view does not show yet.
     mempool_updates: MempoolUpdates,
     /// The last event that was taken in.
@@ -83,6 +85,7 @@ impl Follower {
             is_at_tip: false,
             is_pool_stale: true,
             is_pool_unchecked: false,
+            was_reconcile_put_off: false,
             mempool_updates: MempoolUpdates::default(),
             event_id: 0,
         };
@@ -369,11 +372,14 @@ impl Follower {
             .map(|entry| entry.transaction.txid())
             .filter(|txid| !wanted.contains(txid))
             .collect();
+        if !gone.is_empty() && self.has_new_block_first().await? {
+            return Ok(());
+        }
         let missing: Vec<Txid> = theirs
             .into_iter()
             .filter(|txid| pool.get(txid).is_none())
             .collect();
-        self.is_pool_stale = false;
+        (self.is_pool_stale, self.was_reconcile_put_off) = (false, false);
         if gone.is_empty() && missing.is_empty() {
             return Ok(());
         }
@@ -381,6 +387,18 @@ impl Follower {
             .remove_from_pool(&gone, self.clock.now())
             .await?;
         self.fetch(&missing).await
+    }
+
+    /// Says whether a block has to be indexed first: what it took from the mempool would else count as dropped, and be
+    /// missed by its audit. Never twice in a row, since blocks may come faster than the mempool is listed.
+    async fn has_new_block_first(&mut self) -> Result<bool, FollowError> {
+        if self.was_reconcile_put_off {
+            return Ok(false);
+        }
+        let is_new = Some(self.node.chain().await?.tip) != self.indexer.tip();
+        self.is_behind |= is_new;
+        self.was_reconcile_put_off = is_new;
+        Ok(is_new)
     }
 
     async fn fetch(&mut self, missing: &[Txid]) -> Result<(), FollowError> {
