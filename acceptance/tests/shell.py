@@ -1,5 +1,6 @@
 """A shell whose commands are typed one after the other."""
 
+import itertools
 import os
 import pathlib
 import select
@@ -19,6 +20,7 @@ class Shell:
     def __init__(self, folder, environment):
         self.folder = pathlib.Path(folder)
         self.lasting = {}
+        self.numbers = itertools.count()
         self.process = subprocess.Popen(
             ["bash", "--noprofile", "--norc"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -44,7 +46,8 @@ class Shell:
 
     def start(self, text):
         """Types a command that lasts; what it prints is in the file whose path is returned."""
-        log = self.folder / f"lasting-{len(self.lasting)}.log"
+        # A file of its own: what an earlier command printed would be taken for this one's.
+        log = self.folder / f"lasting-{next(self.numbers)}.log"
         code, number = self.run(f"(exec {text}) >{log} 2>&1 </dev/null & echo $!")
         assert code == 0, number
         self.lasting[log] = int(number)

@@ -53,7 +53,7 @@ pub(super) fn start(
     for (index, listener) in (0_u16..).zip(listeners) {
         let folder = match index {
             0 => context.data.join(FIRST_FOLDER),
-            _ => context.data.join(&format!("{OTHERS_FOLDER}/{}", index + 1)),
+            _ => context.data.join(format!("{OTHERS_FOLDER}/{}", index + 1)),
         };
         std::fs::create_dir_all(&folder)?;
         let token = Token::load_or_create(&folder.join("token"))?;
