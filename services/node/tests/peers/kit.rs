@@ -256,7 +256,9 @@ impl TestNode {
 
 /// Waits until a condition holds; the test's own time limit ends a wait in vain.
 pub(crate) async fn until<F: Future<Output = bool>>(mut condition: impl FnMut() -> F) {
+    let started = std::time::Instant::now();
     while !condition().await {
+        assert!(started.elapsed().as_secs() < 300, "waited in vain");
         tokio::time::sleep(LOOK).await;
     }
 }

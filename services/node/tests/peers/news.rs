@@ -192,12 +192,13 @@ async fn p04_blocks_and_transactions_that_nobody_asked_for_change_nothing() {
 async fn addresses_are_passed_on_and_kept_for_the_next_start() {
     let one = start().await;
     let two = start_with_peers(&[&one.url]).await;
-    // A third node that knows the first only learns of the second and speaks to it.
+    // A third node that knows the first only learns of the second and speaks to it. It asks once, and only
+    // addresses that have worked are passed on.
     until(async || {
         one.peers()
             .await
             .iter()
-            .any(|it| it["direction"] == "outbound")
+            .any(|it| it["direction"] == "outbound" && it["is_connected"] == true)
     })
     .await;
     let three = start_with_peers(&[&one.url]).await;
