@@ -29,7 +29,16 @@ pub struct DataDir {
     path: PathBuf,
     /// Correctness: the system frees the lock when the process ends in any way, so a crash
     /// leaves nothing to clean up.
-    _lock: File,
+    lock: File,
+}
+
+impl Drop for DataDir {
+    /// Correctness: a child process has a copy of every descriptor until it runs its program, and closing ours
+    /// alone would leave the lock to that copy.
+    fn drop(&mut self) {
+        // Where this fails, the lock still ends with the last descriptor.
+        let _ = self.lock.unlock();
+    }
 }
 
 impl DataDir {
@@ -55,7 +64,7 @@ impl DataDir {
         match lock.try_lock() {
             Ok(()) => Ok(Self {
                 path: path.to_owned(),
-                _lock: lock,
+                lock,
             }),
             Err(TryLockError::WouldBlock) => Err(DataDirError::InUse(path.to_owned())),
             Err(TryLockError::Error(error)) => Err(io(error)),
@@ -78,6 +87,15 @@ impl DataDir {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_copy_of_the_descriptor_in_a_child_does_not_keep_the_lock() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let first = DataDir::open(folder.path()).expect("opens");
+        let _inherited = first.lock.try_clone().expect("a copy");
+        drop(first);
+        DataDir::open(folder.path()).expect("opens again");
+    }
 
     #[test]
     fn a_second_user_is_refused_until_the_first_is_gone() {

@@ -17,9 +17,17 @@ const LOCK_FILE: &str = "lock";
 #[derive(Debug)]
 pub(crate) struct DataDirectory {
     path: PathBuf,
-    /// Held, never read: the operating system lets go of the lock when the process ends,
-    /// however it ends.
-    _lock: File,
+    /// The operating system lets go of the lock when the process ends, however it ends.
+    lock: File,
+}
+
+impl Drop for DataDirectory {
+    /// Correctness: a child process has a copy of every descriptor until it runs its program, and closing ours
+    /// alone would leave the lock to that copy.
+    fn drop(&mut self) {
+        // Where this fails, the lock still ends with the last descriptor.
+        let _ = self.lock.unlock();
+    }
 }
 
 /// Says whether there is a database in a directory; a file without content is none.
@@ -49,7 +57,7 @@ impl DataDirectory {
         }
         Ok(Self {
             path: path.to_owned(),
-            _lock: lock,
+            lock,
         })
     }
 
@@ -78,4 +86,18 @@ pub(crate) fn create_private(path: &Path) -> io::Result<File> {
         .truncate(false)
         .mode(0o600)
         .open(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_of_the_descriptor_in_a_child_does_not_keep_the_lock() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let first = DataDirectory::lock(folder.path()).expect("locks");
+        let _inherited = first.lock.try_clone().expect("a copy");
+        drop(first);
+        DataDirectory::lock(folder.path()).expect("locks again");
+    }
 }
