@@ -36,6 +36,7 @@ mod network;
 mod open;
 mod reader;
 mod rebuild;
+mod recent_transactions;
 mod row;
 mod state;
 mod statement;

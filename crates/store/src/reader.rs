@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use sqlx::{Sqlite, SqlitePool, Transaction};
 use synod_primitives::{BlockHash, Header, Height};
 use synod_storage_port::{BlockStatus, HeaderRecord};
@@ -16,6 +17,7 @@ use crate::directory::DataDirectory;
 use crate::error::StoreError;
 use crate::keyed::COINS;
 use crate::open::Options;
+use crate::recent_transactions::RecentTransactions;
 use crate::state::ChainState;
 use crate::{chain, headers, meta, undo};
 
@@ -32,7 +34,7 @@ pub struct DatabaseStatus {
     pub coins_tip: Option<BlockHash>,
     /// The number of coins in the table.
     pub coins: u64,
-    /// The block that the transaction index stands at.
+    /// The block that the transaction index stands at, with its part in memory.
     pub transactions_tip: Option<BlockHash>,
     /// Blocks and undo data below this height may have been removed.
     pub pruned_below: Height,
@@ -68,6 +70,7 @@ pub struct Reader {
     pool: SqlitePool,
     directory: Arc<DataDirectory>,
     options: Options,
+    pub(crate) recent: Arc<RecentTransactions>,
 }
 
 impl Reader {
@@ -76,6 +79,7 @@ impl Reader {
             pool,
             directory,
             options,
+            recent: Arc::default(),
         }
     }
 
@@ -94,6 +98,7 @@ impl Reader {
     /// # Errors
     /// The database failed or is damaged.
     pub async fn status(&self) -> Result<DatabaseStatus, StoreError> {
+        let recent_tip = self.recent.tip();
         let mut snapshot = self.snapshot().await?;
         let state = ChainState::load(&mut snapshot).await?;
         let coins = COINS.tallies(&mut snapshot).await?.total();
@@ -103,7 +108,7 @@ impl Reader {
             tip: state.tip,
             coins_tip: state.coins_tip,
             coins,
-            transactions_tip: state.transactions_tip,
+            transactions_tip: recent_tip.or(state.transactions_tip),
             pruned_below: state.pruned_below,
         })
     }
@@ -337,8 +342,10 @@ impl Reader {
         self.pool.close().await;
     }
 
-    pub(crate) async fn snapshot(&self) -> Result<Transaction<'static, Sqlite>, StoreError> {
-        Ok(self.pool.begin().await?)
+    pub(crate) fn snapshot(
+        &self,
+    ) -> BoxFuture<'_, Result<Transaction<'static, Sqlite>, StoreError>> {
+        Box::pin(async move { Ok(self.pool.begin().await?) })
     }
 
     /// Returns `None` when a block's data is rightly absent.

@@ -80,6 +80,9 @@ impl Reader {
         &self,
         txid: Txid,
     ) -> Result<Option<TransactionLocation>, StoreError> {
+        if let Some(location) = self.recent.location(txid) {
+            return Ok(Some(location));
+        }
         let mut snapshot = self.snapshot().await?;
         let found = TRANSACTIONS
             .find(&mut snapshot, &[txid.as_bytes().to_vec()])
@@ -100,6 +103,9 @@ impl Reader {
         &self,
         txid: Txid,
     ) -> Result<Option<TransactionLocation>, StoreError> {
+        if let Some(location) = self.recent.location(txid) {
+            return Ok(Some(location));
+        }
         let mut snapshot = self.snapshot().await?;
         let keys = [txid.as_bytes().to_vec()];
         let found = TRANSACTIONS.find_proven(&mut snapshot, &keys).await?;

@@ -2,6 +2,7 @@
 //!
 //! It is derived from the blocks and may stand behind the tip; the store keeps the block that
 //! it stands at. It is brought up with each block at the tip, and in steps after bulk work.
+//! Its newest part stays in memory for a while ([`crate::recent_transactions`]).
 
 use bytes::Bytes;
 use synod_primitives::encode::count_size;
@@ -31,9 +32,18 @@ impl TransactionIndex {
         Self { reader }
     }
 
-    /// Indexes all blocks up to the tip.
+    /// Indexes all blocks up to the tip, in the database.
     pub(super) async fn catch_up(&mut self, writer: &mut Writer) -> Result<(), StoreError> {
         while self.step(writer, BYTES_PER_STEP).await? {}
+        self.write_recent(writer).await
+    }
+
+    /// Moves the part in memory into the database.
+    pub(super) async fn write_recent(&mut self, writer: &mut Writer) -> Result<(), StoreError> {
+        if let Some(flush) = self.reader.recent.to_flush() {
+            commit(writer, flush).await?;
+            self.reader.recent.clear();
+        }
         Ok(())
     }
 
@@ -46,15 +56,10 @@ impl TransactionIndex {
         let Some((flush, has_more)) = self.next_step(bytes).await? else {
             return Ok(false);
         };
-        let batch = Batch {
-            durability: Durability::Deferred,
-            ..Batch::default()
-        };
-        let own = StoreChanges {
-            transactions: Some(flush),
-            ..StoreChanges::default()
-        };
-        writer.commit_with(&batch, &own).await?;
+        if has_more || !self.reader.recent.try_add(&flush) {
+            self.write_recent(writer).await?;
+            commit(writer, flush).await?;
+        }
         Ok(has_more)
     }
 
@@ -121,6 +126,18 @@ impl TransactionIndex {
             hash = record.header.previous_block_hash;
         }
     }
+}
+
+async fn commit(writer: &mut Writer, flush: TransactionsFlush) -> Result<(), StoreError> {
+    let batch = Batch {
+        durability: Durability::Deferred,
+        ..Batch::default()
+    };
+    let own = StoreChanges {
+        transactions: Some(flush),
+        ..StoreChanges::default()
+    };
+    writer.commit_with(&batch, &own).await.map(drop)
 }
 
 fn locate(

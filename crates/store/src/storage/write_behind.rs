@@ -200,6 +200,10 @@ impl WriterThread {
                 break;
             }
         }
+        let recent = self.index.write_recent(&mut self.writer);
+        if let Err(error) = self.runtime.block_on(recent) {
+            tracing::warn!(%error, "the newest transactions will be indexed at the next start");
+        }
         // Correctness: a connection that is only dropped is closed some time later, and whoever waits for this
         // thread takes the database for closed.
         if let Err(error) = self.runtime.block_on(self.writer.close()) {
