@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use synod_api::control::{NodeState, Partition, SetNodeState, WaitFor};
+use serde_json::json;
+use synod_api::ClientError;
+use synod_api::control::{NodeState, Partition, RunScenario, SetNodeState, WaitFor};
 use synod_api::wallet::{CreatePayment, Recipient};
 use synod_client::{Network, NetworkBuilder, NetworkError};
 
@@ -74,4 +76,58 @@ async fn what_is_wrong_is_told() {
     let nowhere = Network::builder().program("no/such/synod").start().await;
     let text = nowhere.err().expect("it must not start").to_string();
     assert!(text.contains("SYNOD_BIN"), "{text}");
+}
+
+fn scenario(steps: &serde_json::Value) -> RunScenario {
+    serde_json::from_value(json!({"steps": steps})).expect("a scenario")
+}
+
+#[tokio::test]
+async fn the_control_plane_checks_clients_and_runs_a_scenario() -> Result<(), NetworkError> {
+    let network = builder().start().await?;
+    let control = network.control();
+    let found = control.doctor().await?;
+    assert!(found.clients.len() >= 5 && found.clients.iter().all(|it| it.works));
+    let steps = json!([
+        {"run": "faucet bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk 5000sat", "save": "payment"},
+        {"run": "mine 2"},
+        {"run": "wait --tx {payment.txid} --conf 2", "expect": {"txid": "{payment.txid}"}},
+        {"run": "reorg --depth 1", "name": "a < b", "fails": "never"},
+        {"run": "mine"},
+    ]);
+    let report = control.scenario(&scenario(&steps)).await?;
+    let verdicts: Vec<bool> = report.steps.iter().map(|step| step.ok).collect();
+    assert_eq!(
+        (report.ok, verdicts),
+        (false, vec![true, true, true, false])
+    );
+    assert!(
+        report.junit.contains(r#"name="a &lt; b""#),
+        "{}",
+        report.junit
+    );
+    assert_eq!(network.node(0)?.chain().await?.height, found.height + 3);
+    network.stop().await
+}
+
+#[tokio::test]
+async fn a_scenario_over_rest_reaches_nothing_but_its_network() -> Result<(), NetworkError> {
+    let network = builder().start().await?;
+    let before = network.node(0)?.chain().await?.height;
+    for line in [
+        "manuals",
+        "down",
+        "",
+        "mine --data other",
+        "faucet --explorer=other",
+        "mine '",
+    ] {
+        let steps = scenario(&json!([{"run": "mine"}, {"run": line}]));
+        let refused = network.control().scenario(&steps).await;
+        let is_refused =
+            matches!(&refused, Err(ClientError::Problem(it)) if it.code == "bad-scenario");
+        assert!(is_refused, "{line}: {refused:?}");
+    }
+    assert_eq!(network.node(0)?.chain().await?.height, before);
+    network.stop().await
 }

@@ -28,6 +28,7 @@ fn every_client_works_with_the_explorer_and_a_service_without_the_api_is_named()
             assert_eq!(client["works"], true, "{url}: {client}");
         }
     }
+    assert_eq!(ask(here, "doctor")["api"], explorer.api);
     // Where the API stands at the bare root, what looks below /api finds nothing.
     let (code, text) = refused(here, &format!("doctor {}", explorer.esplora_root));
     assert!(

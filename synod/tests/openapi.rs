@@ -19,11 +19,12 @@ fn openapi_document_is_committed() {
 }
 
 #[test]
-fn every_write_and_the_log_want_the_token() {
+fn every_write_the_log_and_the_doctor_want_the_token() {
     let document = serde_json::to_value(synod::rest::openapi()).expect("json");
     for (path, methods) in document["paths"].as_object().expect("paths") {
         for (method, operation) in methods.as_object().expect("methods") {
-            let wants_token = method != "get" || path.ends_with("/logs");
+            let wants_token =
+                method != "get" || path.ends_with("/logs") || path.ends_with("/doctor");
             assert_eq!(
                 operation["security"].is_array(),
                 wants_token,

@@ -8,46 +8,38 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::json;
+use synod_api::control::{ClientVerdict, ClientsReport};
 
-use self::clients::{CLIENTS, Client};
+use self::clients::CLIENTS;
 use self::routes::Route;
-use self::server::{Sample, Server};
+use self::server::Server;
 use crate::answer::Answer;
+use crate::control::{self, NetworkArgs};
 use crate::failure::{Exit, Failure};
 
 /// Arguments of `synod doctor`.
 #[derive(Args)]
 pub struct DoctorArgs {
-    /// Where the API answers, such as http://127.0.0.1:9332.
-    url: String,
-    /// Answer with one JSON document.
-    #[arg(long)]
-    json: bool,
+    /// Where the API answers, such as http://127.0.0.1:9332 [default: the network's explorer].
+    url: Option<String>,
+    #[command(flatten)]
+    network: NetworkArgs,
 }
 
-/// Asks what each client asks, and says which of them would not get an answer that they understand.
+/// Says which clients would not get an answer that they understand.
 ///
 /// # Errors
 /// There is no Esplora API, or a client would not work with it.
 pub async fn run(args: &DoctorArgs) -> Result<Answer, Failure> {
-    let server = Server::find(&args.url).await?;
-    let sample = server.sample().await?;
-    let mut faults: BTreeMap<Route, Option<String>> = BTreeMap::new();
-    for route in CLIENTS.iter().flat_map(|client| client.routes) {
-        if !faults.contains_key(route) {
-            faults.insert(*route, route.fault(&server, &sample).await);
-        }
-    }
-    let reasons = |client: &Client| {
-        let found = client.routes.iter().filter_map(|it| faults[it].clone());
-        found.collect::<Vec<String>>()
+    let url = match &args.url {
+        Some(url) => url.clone(),
+        None => control::endpoints_of(&args.network)?.explorer.url,
     };
-    let verdicts: Vec<(&Client, Vec<String>)> =
-        CLIENTS.iter().map(|it| (it, reasons(it))).collect();
-    let answer = answer(&server, &sample, &verdicts);
-    let failing = verdicts.iter().filter(|(_, why)| !why.is_empty());
-    let failing: Vec<&str> = failing.map(|(client, _)| client.name).collect();
+    let report = examine(&url).await?;
+    let answer = Answer::new(json!(report), text(&report));
+    let failing = report.clients.iter().filter(|client| !client.works);
+    let failing: Vec<&str> = failing.map(|client| client.name.as_str()).collect();
     if failing.is_empty() {
         return Ok(answer);
     }
@@ -55,32 +47,52 @@ pub async fn run(args: &DoctorArgs) -> Result<Answer, Failure> {
     Err(Failure::new(Exit::Refused, "clients-fail", message).with_answer(answer))
 }
 
-fn answer(server: &Server, sample: &Sample, verdicts: &[(&Client, Vec<String>)]) -> Answer {
+/// Asks what each client asks.
+///
+/// # Errors
+/// There is no Esplora API.
+pub(crate) async fn examine(url: &str) -> Result<ClientsReport, Failure> {
+    let server = Server::find(url).await?;
+    let sample = server.sample().await?;
+    let mut faults: BTreeMap<Route, Option<String>> = BTreeMap::new();
+    for route in CLIENTS.iter().flat_map(|client| client.routes) {
+        if !faults.contains_key(route) {
+            faults.insert(*route, route.fault(&server, &sample).await);
+        }
+    }
+    let clients = CLIENTS.iter().map(|client| {
+        let reasons = client.routes.iter().filter_map(|it| faults[it].clone());
+        let reasons: Vec<String> = reasons.collect();
+        ClientVerdict {
+            name: client.name.to_owned(),
+            works: reasons.is_empty(),
+            reasons,
+        }
+    });
+    Ok(ClientsReport {
+        api: server.url().to_owned(),
+        network: sample.network.to_owned(),
+        height: sample.height,
+        clients: clients.collect(),
+    })
+}
+
+fn text(report: &ClientsReport) -> String {
     let mut text = format!(
         "{}  {}, height {}\n",
-        server.url(),
-        sample.network,
-        sample.height
+        report.api, report.network, report.height
     );
-    let mut clients: Vec<Value> = Vec::new();
-    for (client, why) in verdicts {
-        let verdict = if why.is_empty() {
+    for client in &report.clients {
+        let verdict = if client.works {
             "works"
         } else {
             "does not work"
         };
         // Writing to a string does not fail.
         let _ = write!(text, "\n{:<24} {verdict}", client.name);
-        for reason in why {
+        for reason in &client.reasons {
             let _ = write!(text, "\n{:<24}   {reason}", "");
         }
-        clients.push(json!({"name": client.name, "works": why.is_empty(), "reasons": why}));
     }
-    let data = json!({
-        "api": server.url(),
-        "network": sample.network,
-        "height": sample.height,
-        "clients": clients,
-    });
-    Answer::new(data, text)
+    text
 }

@@ -3,6 +3,7 @@
 //! Handlers read a request, let the command run, and answer with what it prints with `--json`.
 
 mod chain;
+mod checks;
 mod faucet;
 mod load;
 mod logs;
@@ -98,6 +99,8 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(routes!(snapshots::save))
         .routes(routes!(snapshots::revert))
         .routes(routes!(snapshots::delete))
+        .routes(routes!(checks::doctor))
+        .routes(routes!(checks::scenario))
         .routes(routes!(stop::stop))
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use serde_json::{Map, Value};
 use synod_api::AmountSat;
+use synod_api::control::ScenarioStep;
 use synod_api::payment_text::{BareNumber, parse_amount};
 
 /// Steps, and the network that they are for.
@@ -19,7 +19,7 @@ pub(super) struct Scenario {
     #[serde(default)]
     wallets: BTreeMap<String, String>,
     #[serde(rename = "step")]
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<ScenarioStep>,
 }
 
 /// The network of a scenario.
@@ -31,23 +31,6 @@ pub(super) struct NetworkTable {
     pub(super) options: String,
 }
 
-/// A command, and what it has to answer.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Step {
-    /// What it shows; the command itself where nothing is said.
-    name: Option<String>,
-    /// A command of `synod`, without the program's name; `{payment.txid}` is a value of an earlier answer.
-    pub(super) run: String,
-    /// Keeps its answer under this name.
-    pub(super) save: Option<String>,
-    /// Members of its answer, as `--json` shows them.
-    #[serde(default)]
-    pub(super) expect: Map<String, Value>,
-    /// It has to fail, with this code.
-    pub(super) fails: Option<String>,
-}
-
 impl Scenario {
     /// Reads a file.
     ///
@@ -56,13 +39,8 @@ impl Scenario {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let scenario: Self =
             toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
-        if scenario.steps.is_empty() {
-            return Err("there is no step to carry out".to_owned());
-        }
+        check_steps(&scenario.steps)?;
         scenario.funds()?;
-        if let Some(step) = scenario.steps.iter().find(|it| words(&it.run).is_none()) {
-            return Err(format!("the quotes of \"{}\" do not match", step.run));
-        }
         Ok(scenario)
     }
 
@@ -84,9 +62,17 @@ impl Scenario {
     }
 }
 
-impl Step {
-    pub(super) fn name(&self) -> &str {
-        self.name.as_deref().unwrap_or(&self.run)
+/// Checks that there are steps, and that each is a command line.
+///
+/// # Errors
+/// With what is wrong.
+pub(super) fn check_steps(steps: &[ScenarioStep]) -> Result<(), String> {
+    if steps.is_empty() {
+        return Err("there is no step to carry out".to_owned());
+    }
+    match steps.iter().find(|it| words(&it.run).is_none()) {
+        Some(step) => Err(format!("the quotes of \"{}\" do not match", step.run)),
+        None => Ok(()),
     }
 }
 
@@ -104,7 +90,7 @@ mod tests {
         let scenario = Scenario::parse("[wallets]\nshop = \"0.1btc\"\n[[step]]\nrun = \"mine 2\"");
         let scenario = scenario.expect("a scenario");
         assert_eq!(scenario.funds(), Ok(vec![("shop", 10_000_000)]));
-        assert_eq!(scenario.steps[0].name(), "mine 2");
+        assert_eq!(scenario.steps[0].run, "mine 2");
         for (text, fault) in [
             ("", "missing field `step`"),
             ("step = []", "there is no step"),

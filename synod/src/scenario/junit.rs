@@ -2,11 +2,10 @@
 
 use quick_xml::Writer;
 use quick_xml::events::BytesText;
-
-use super::run::StepResult;
+use synod_api::control::StepReport;
 
 /// Writes a test suite with a case for each step.
-pub(super) fn report(name: &str, results: &[StepResult]) -> Vec<u8> {
+pub(super) fn report(name: &str, results: &[StepReport]) -> Vec<u8> {
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     let failed = results.iter().filter(|it| it.fault.is_some()).count();
     let suite = writer.create_element("testsuite").with_attributes([
@@ -16,7 +15,7 @@ pub(super) fn report(name: &str, results: &[StepResult]) -> Vec<u8> {
     ]);
     let written = suite.write_inner_content(|writer| {
         for step in results {
-            let seconds = format!("{:.3}", step.took.as_secs_f64());
+            let seconds = format!("{:.3}", step.seconds);
             let case = writer.create_element("testcase").with_attributes([
                 ("name", step.name.as_str()),
                 ("classname", name),
@@ -38,17 +37,16 @@ pub(super) fn report(name: &str, results: &[StepResult]) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use serde_json::Value;
 
     use super::*;
 
     #[test]
     fn names_and_faults_cannot_become_markup() {
-        let step = StepResult {
+        let step = StepReport {
             name: "a < b & \"c\"".to_owned(),
-            took: Duration::from_millis(1500),
+            ok: false,
+            seconds: 1.5,
             answer: Value::Null,
             fault: Some("<oops/>".to_owned()),
         };

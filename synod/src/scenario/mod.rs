@@ -6,13 +6,13 @@ mod run;
 mod values;
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
+use synod_api::control::{RunScenario, ScenarioReport, StepReport};
 
 use self::file::Scenario;
-use self::run::StepResult;
 use crate::answer::Answer;
 use crate::failure::{Exit, Failure};
 use crate::text_file;
@@ -68,18 +68,24 @@ pub async fn run(command: &ScenarioCommand) -> Result<Answer, Failure> {
     }
 }
 
-fn answer(results: &[StepResult]) -> Answer {
-    let steps = results.iter().map(|step| {
-        json!({
-            "name": step.name,
-            "ok": step.fault.is_none(),
-            "seconds": step.took.as_secs_f64(),
-            "answer": step.answer,
-            "fault": step.fault,
-        })
-    });
-    let steps: Vec<Value> = steps.collect();
-    let done = results.iter().filter(|it| it.fault.is_none()).count();
+/// Carries out steps on the running network of a data directory.
+///
+/// # Errors
+/// A step is no command for that network.
+pub(crate) async fn run_on(data: &Path, scenario: &RunScenario) -> Result<ScenarioReport, Failure> {
+    file::check_steps(&scenario.steps)
+        .map_err(|fault| Failure::new(Exit::Usage, "bad-scenario", fault))?;
+    let steps = run::run_confined(data, &scenario.steps).await?;
+    let junit = junit::report(scenario.name.as_deref().unwrap_or("scenario"), &steps);
+    Ok(ScenarioReport {
+        ok: steps.iter().all(|step| step.ok),
+        steps,
+        junit: String::from_utf8_lossy(&junit).into_owned(),
+    })
+}
+
+fn answer(steps: &[StepReport]) -> Answer {
+    let done = steps.iter().filter(|step| step.ok).count();
     Answer::new(
         json!({"steps": steps}),
         format!("{done} steps did what they should"),

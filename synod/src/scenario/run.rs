@@ -1,32 +1,31 @@
 //! A scenario's network, and its steps one after the other.
 
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use serde_json::{Map, Value, json};
+use synod_api::control::{ScenarioStep, StepReport};
 use synod_client::{Network, NetworkError};
 
-use super::file::{Scenario, Step, words};
+use super::file::{Scenario, words};
 use super::values::{difference, fill_in, filled_in};
 use crate::failure::{Exit, Failure};
 
-/// What became of a step.
-pub(super) struct StepResult {
-    pub(super) name: String,
-    pub(super) took: Duration,
-    /// What it answered, as `--json` shows it.
-    pub(super) answer: Value,
-    /// What it did not do.
-    pub(super) fault: Option<String>,
-}
+/// The commands that control a running network and end by themselves.
+const CONTROL_COMMANDS: [&str; 11] = [
+    "faucet", "load", "members", "mine", "net", "node", "reorg", "snapshot", "status", "time",
+    "wait",
+];
+/// Their options that lead to another network.
+const OPTIONS_FOR_ELSEWHERE: [&str; 2] = ["--data", "--explorer"];
 
 /// Brings up the network, and carries out the steps until one does not do what it should.
 ///
 /// # Errors
 /// No network comes up, or it does not end in order.
-pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepResult>, Failure> {
+pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepReport>, Failure> {
     let program = std::env::current_exe().map_err(anyhow::Error::from)?;
     let options = words(&scenario.network.options).unwrap_or_default();
     let builder = Network::builder().program(&program);
@@ -40,21 +39,55 @@ pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepRe
     let runner = Runner {
         program,
         data: network.data_directory(),
+        is_told,
+        is_confined: false,
     };
-    let mut results = Vec::new();
-    for step in &scenario.steps {
-        let result = runner.step(step, &mut known).await;
-        if is_told {
-            tell(&result);
-        }
-        let is_last = result.fault.is_some();
-        results.push(result);
-        if is_last {
-            break;
-        }
-    }
+    let results = runner.steps(&scenario.steps, known).await;
     network.stop().await.map_err(of_network)?;
     Ok(results)
+}
+
+/// Carries out steps on a running network, and on nothing else.
+///
+/// # Errors
+/// A step is no command for this network; then none is carried out.
+pub(super) async fn run_confined(
+    data: &Path,
+    steps: &[ScenarioStep],
+) -> Result<Vec<StepReport>, Failure> {
+    for step in steps {
+        check_confined(&words(&step.run).unwrap_or_default()).map_err(|fault| {
+            Failure::new(
+                Exit::Usage,
+                "bad-scenario",
+                format!("\"{}\": {fault}", step.run),
+            )
+        })?;
+    }
+    let runner = Runner {
+        program: std::env::current_exe().map_err(anyhow::Error::from)?,
+        data: data.to_owned(),
+        is_told: false,
+        is_confined: true,
+    };
+    Ok(runner.steps(steps, Map::new()).await)
+}
+
+/// Security: the token of a network is a right over that network, not over the files and other services of its machine.
+fn check_confined(words: &[String]) -> Result<(), String> {
+    if !words
+        .first()
+        .is_some_and(|it| CONTROL_COMMANDS.contains(&it.as_str()))
+    {
+        return Err(format!("the commands are {}", CONTROL_COMMANDS.join(", ")));
+    }
+    let mut names = words.iter().filter_map(|word| word.split('=').next());
+    match names.find(|name| OPTIONS_FOR_ELSEWHERE.contains(name)) {
+        Some(option) => Err(format!(
+            "steps are for this network, so there is no {option}"
+        )),
+        None => Ok(()),
+    }
 }
 
 fn of_network(error: NetworkError) -> Failure {
@@ -62,17 +95,13 @@ fn of_network(error: NetworkError) -> Failure {
 }
 
 /// Shows a step when it is done: a scenario may take minutes.
-fn tell(result: &StepResult) {
-    let seconds = result.took.as_secs_f64();
-    let verdict = if result.fault.is_none() {
-        "ok"
-    } else {
-        "FAILED"
-    };
+fn tell(result: &StepReport) {
+    let verdict = if result.ok { "ok" } else { "FAILED" };
     // Whoever reads it may have gone.
     let _ = writeln!(
         std::io::stdout(),
-        "{verdict:<7}{seconds:>6.2} s  {}",
+        "{verdict:<7}{:>6.2} s  {}",
+        result.seconds,
         result.name
     );
 }
@@ -81,10 +110,35 @@ fn tell(result: &StepResult) {
 struct Runner {
     program: PathBuf,
     data: PathBuf,
+    /// Whether each step is printed when it is done.
+    is_told: bool,
+    /// Whether only commands for this network are carried out.
+    is_confined: bool,
 }
 
 impl Runner {
-    async fn step(&self, step: &Step, known: &mut Map<String, Value>) -> StepResult {
+    /// Carries out steps until one does not do what it should.
+    async fn steps(
+        &self,
+        steps: &[ScenarioStep],
+        mut known: Map<String, Value>,
+    ) -> Vec<StepReport> {
+        let mut results = Vec::new();
+        for step in steps {
+            let result = self.step(step, &mut known).await;
+            if self.is_told {
+                tell(&result);
+            }
+            let is_last = !result.ok;
+            results.push(result);
+            if is_last {
+                break;
+            }
+        }
+        results
+    }
+
+    async fn step(&self, step: &ScenarioStep, known: &mut Map<String, Value>) -> StepReport {
         let started = Instant::now();
         let outcome = match fill_in(&step.run, known) {
             Ok(line) => self.answer(line).await,
@@ -97,9 +151,10 @@ impl Runner {
         if let Some(name) = &step.save {
             known.insert(name.clone(), answer.clone());
         }
-        StepResult {
-            name: step.name().to_owned(),
-            took: started.elapsed(),
+        StepReport {
+            name: step.name.as_ref().unwrap_or(&step.run).clone(),
+            ok: fault.is_none(),
+            seconds: started.elapsed().as_secs_f64(),
             answer,
             fault,
         }
@@ -107,9 +162,14 @@ impl Runner {
 
     /// Runs a command in a process of its own; returns what it prints with `--json`.
     async fn answer(&self, line: String) -> Result<Value, String> {
+        let words = words(&line).unwrap_or_default();
+        if self.is_confined {
+            // Values of earlier answers have become words of it.
+            check_confined(&words)?;
+        }
         let mut command = std::process::Command::new(&self.program);
         command
-            .args(words(&line).unwrap_or_default())
+            .args(words)
             .arg("--json")
             .env("SYNOD_DATA", &self.data)
             .stdin(Stdio::null());
@@ -126,7 +186,7 @@ impl Runner {
 }
 
 /// Says what a command did not do that it should.
-fn fault(step: &Step, document: &Value, known: &Map<String, Value>) -> Option<String> {
+fn fault(step: &ScenarioStep, document: &Value, known: &Map<String, Value>) -> Option<String> {
     let error = &document["error"];
     match (&step.fails, document["ok"] == true) {
         (None, true) => match filled_in(&step.expect, known) {

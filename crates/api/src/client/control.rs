@@ -7,10 +7,10 @@ use reqwest::Method;
 use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::control::{
-    FaucetPaid, FaucetPayment, LoadReport, MineNetworkBlocks, NetworkBlocks, NetworkLog,
-    NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus, NetworkTime, Partition,
-    Reached, ReplaceBlocks, ReplacedBlocks, SaveSnapshot, SendLoad, SetNetworkTime, SetNodeLink,
-    SetNodeState, WaitFor,
+    ClientsReport, FaucetPaid, FaucetPayment, LoadReport, MineNetworkBlocks, NetworkBlocks,
+    NetworkLog, NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus, NetworkTime,
+    Partition, Reached, ReplaceBlocks, ReplacedBlocks, RunScenario, SaveSnapshot, ScenarioReport,
+    SendLoad, SetNetworkTime, SetNodeLink, SetNodeState, WaitFor,
 };
 
 /// Stopping and starting all services may wait for a long chain to be indexed, and 10,000 blocks take a while to mine.
@@ -66,6 +66,18 @@ impl ControlClient {
         let longest = Duration::from_millis(load.duration_ms).saturating_add(LONG_WORK_TIMEOUT);
         let request = self.http.post(&["control", "v1", "load"], &load);
         self.http.json(request.timeout(longest)).await
+    }
+
+    /// Says which clients of others work with the explorer: `GET /control/v1/doctor` (token).
+    pub async fn doctor(&self) -> Result<ClientsReport, ClientError> {
+        let request = self.http.get(&["control", "v1", "doctor"], &[]);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Carries out steps until one fails: `POST /control/v1/scenario` (token).
+    pub async fn scenario(&self, steps: &RunScenario) -> Result<ScenarioReport, ClientError> {
+        let request = self.http.post(&["control", "v1", "scenario"], steps);
+        self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
     }
 
     /// Reads `GET /control/v1/time`.

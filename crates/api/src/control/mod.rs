@@ -1,10 +1,15 @@
 //! Control of a whole network: `/control/v1` of `synod up`.
 
+mod checks;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use self::checks::{
+    ClientVerdict, ClientsReport, RunScenario, ScenarioReport, ScenarioStep, StepReport,
+};
 use crate::{AmountSat, HashHex};
 
 /// The longest delay of a node's connections: with more, requests between two such nodes would be given up.

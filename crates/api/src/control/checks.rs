@@ -1,0 +1,89 @@
+//! What is checked on a whole network: outside clients, and the steps of a scenario.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+/// Which wallets and libraries of others work with an Esplora API: `GET /control/v1/doctor`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ClientsReport {
+    /// Where the API answers.
+    pub api: String,
+    /// The network that its block 0 belongs to, such as `regtest`.
+    pub network: String,
+    /// The height of its tip.
+    pub height: u32,
+    /// Each client that is known.
+    pub clients: Vec<ClientVerdict>,
+}
+
+/// Whether one client works.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ClientVerdict {
+    /// Its name, such as `BDK`.
+    pub name: String,
+    /// Whether all that it asks is answered as it expects.
+    pub works: bool,
+    /// What is not.
+    pub reasons: Vec<String>,
+}
+
+/// Steps to carry out on a running network: `POST /control/v1/scenario`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RunScenario {
+    /// What they show; the name of the test suite in the report.
+    #[serde(default)]
+    pub name: Option<String>,
+    /// The steps, in their order.
+    #[schema(min_items = 1)]
+    pub steps: Vec<ScenarioStep>,
+}
+
+/// A command, and what it has to answer.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ScenarioStep {
+    /// What it shows; the command itself where nothing is said.
+    #[serde(default)]
+    pub name: Option<String>,
+    /// A command of `synod`, without the program's name; `{payment.txid}` is a value of an earlier answer.
+    #[schema(example = "mine 2")]
+    pub run: String,
+    /// Keeps its answer under this name.
+    #[serde(default)]
+    pub save: Option<String>,
+    /// Members of its answer, as `--json` shows them.
+    #[serde(default)]
+    #[schema(value_type = Object)]
+    pub expect: Map<String, Value>,
+    /// It has to fail, with this code.
+    #[serde(default)]
+    pub fails: Option<String>,
+}
+
+/// What became of a scenario.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ScenarioReport {
+    /// Whether all steps did what they should.
+    pub ok: bool,
+    /// The steps that were carried out; none follows one that failed.
+    pub steps: Vec<StepReport>,
+    /// The same as JUnit XML, which CI servers read.
+    pub junit: String,
+}
+
+/// What became of a step.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct StepReport {
+    /// Its name.
+    pub name: String,
+    /// Whether it did what it should.
+    pub ok: bool,
+    /// How long it took.
+    pub seconds: f64,
+    /// What it answered, as `--json` shows it.
+    pub answer: Value,
+    /// What it did not do.
+    pub fault: Option<String>,
+}

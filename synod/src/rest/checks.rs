@@ -1,0 +1,45 @@
+//! `GET /control/v1/doctor` and `POST /control/v1/scenario`.
+
+use axum::extract::State;
+use synod_api::control::{ClientsReport, RunScenario, ScenarioReport};
+use synod_service::{ApiError, Json};
+
+use super::problems::ControlProblem;
+use super::state::ControlState;
+use crate::{control, doctor, scenario};
+
+/// Says which clients of others work with the network's explorer.
+///
+/// Security: it takes no URL, so that the token does not let anybody send requests from this machine.
+#[utoipa::path(
+    get, path = "/control/v1/doctor", tag = "network", operation_id = "checkClients",
+    summary = "Say which wallets and libraries work",
+    description = "Asks the network's explorer what BDK, LDK Node, bitcoinlib and others ask of an Esplora API, and \
+                   says which of them will work with it, and why not.",
+    security(("bearer" = [])),
+    responses((status = 200, description = "Each client, also those that do not work", body = ClientsReport), ControlProblem)
+)]
+pub(super) async fn doctor(
+    State(state): State<ControlState>,
+) -> Result<Json<ClientsReport>, ApiError> {
+    let endpoints = control::endpoints_of(&state.network())?;
+    Ok(Json(doctor::examine(&endpoints.explorer.url).await?))
+}
+
+/// Carries out the steps of a scenario.
+#[utoipa::path(
+    post, path = "/control/v1/scenario", tag = "network", operation_id = "runScenario",
+    summary = "Carry out and check steps",
+    description = "Carries out commands on this network one after the other, and stops at the first that does not \
+                   answer what it should. The steps are those of a scenario's file; their commands are faucet, load, \
+                   members, mine, net, node, reorg, snapshot, status, time and wait.",
+    security(("bearer" = [])),
+    request_body = RunScenario,
+    responses((status = 200, description = "What became of each step, also when one failed", body = ScenarioReport), ControlProblem)
+)]
+pub(super) async fn scenario(
+    State(state): State<ControlState>,
+    Json(request): Json<RunScenario>,
+) -> Result<Json<ScenarioReport>, ApiError> {
+    Ok(Json(scenario::run_on(state.data(), &request).await?))
+}
