@@ -8,6 +8,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use bytes::Bytes;
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use synod_api::problem::code;
@@ -167,39 +168,41 @@ fn unsupported(detail: &str) -> ApiError {
 /// # Errors
 /// 413 past the limit, 415 for a compressed body, 408 when it does not arrive in time, 400 when
 /// the connection breaks.
-pub async fn read_body(request: Request) -> Result<Bytes, ApiError> {
-    let encoding = request.headers().get(header::CONTENT_ENCODING);
-    if encoding.is_some_and(|it| it != "identity") {
-        return Err(unsupported("The body must not be compressed."));
-    }
-    let limit = request
-        .extensions()
-        .get::<BodyLimit>()
-        .map_or(DEFAULT_LIMIT, |it| it.0);
-    let timeout = request
-        .extensions()
-        .get::<BodyTimeout>()
-        .map_or(DEFAULT_TIMEOUT, |it| it.0);
-    let claimed = request
-        .headers()
-        .get(header::CONTENT_LENGTH)
-        .and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
-    let waits_for_consent = request.headers().contains_key(header::EXPECT);
-    let body = request.into_body();
-    if claimed.is_some_and(|it| it > limit as u64) {
-        if !waits_for_consent {
-            drain(body).await;
+pub fn read_body(request: Request) -> BoxFuture<'static, Result<Bytes, ApiError>> {
+    Box::pin(async move {
+        let encoding = request.headers().get(header::CONTENT_ENCODING);
+        if encoding.is_some_and(|it| it != "identity") {
+            return Err(unsupported("The body must not be compressed."));
         }
-        return Err(too_large(limit));
-    }
-    let late = ApiError::new(
-        StatusCode::REQUEST_TIMEOUT,
-        code::REQUEST_TIMEOUT,
-        "The body did not arrive in time.",
-    );
-    tokio::time::timeout(timeout, collect(body, limit))
-        .await
-        .map_err(|_| late)?
+        let limit = request
+            .extensions()
+            .get::<BodyLimit>()
+            .map_or(DEFAULT_LIMIT, |it| it.0);
+        let timeout = request
+            .extensions()
+            .get::<BodyTimeout>()
+            .map_or(DEFAULT_TIMEOUT, |it| it.0);
+        let claimed = request
+            .headers()
+            .get(header::CONTENT_LENGTH)
+            .and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
+        let waits_for_consent = request.headers().contains_key(header::EXPECT);
+        let body = request.into_body();
+        if claimed.is_some_and(|it| it > limit as u64) {
+            if !waits_for_consent {
+                drain(body).await;
+            }
+            return Err(too_large(limit));
+        }
+        let late = ApiError::new(
+            StatusCode::REQUEST_TIMEOUT,
+            code::REQUEST_TIMEOUT,
+            "The body did not arrive in time.",
+        );
+        tokio::time::timeout(timeout, collect(body, limit))
+            .await
+            .map_err(|_| late)?
+    })
 }
 
 async fn collect(body: Body, limit: usize) -> Result<Bytes, ApiError> {

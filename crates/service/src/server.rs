@@ -11,6 +11,7 @@ use axum::body::Body;
 use axum::extract::ConnectInfo;
 use axum::http::Request;
 use axum::response::Response;
+use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -70,47 +71,49 @@ pub async fn bind(address: SocketAddr) -> Result<TcpListener, BindError> {
 ///
 /// # Errors
 /// The listener has no local address; nothing else ends it.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     router: Router,
     shutdown: Shutdown,
     limits: Limits,
-) -> io::Result<()> {
-    listener.local_addr()?;
-    let limits = Arc::new(limits);
-    let slots = Arc::new(Semaphore::new(limits.max_connections));
-    let address_slots =
-        AddressSlots::new(limits.max_connections_per_address, limits.counts_loopback);
-    let connections = TaskTracker::new();
-    let hard = Shutdown::new();
-    loop {
-        let Some((stream, peer, slot)) = accept(&listener, &slots, &shutdown).await else {
-            break;
-        };
-        // Security: answering would cost what the limit is there to save.
-        let Some(address_slot) = address_slots.take(peer.ip()) else {
-            tracing::debug!(%peer, "an address has too many connections");
-            continue;
-        };
-        let task = Connection {
-            router: router.clone(),
-            limits: Arc::clone(&limits),
-            soft: shutdown.clone(),
-            hard: hard.clone(),
-        };
-        let slots = Slots::of((slot, address_slot, connections.token()));
-        connections.spawn(task.run(stream, peer, slots));
-    }
-    drop(listener);
-    connections.close();
-    tokio::select! {
-        () = connections.wait() => return Ok(()),
-        () = shutdown.forced() => {}
-        () = tokio::time::sleep(limits.grace) => {}
-    }
-    hard.force();
-    connections.wait().await;
-    Ok(())
+) -> BoxFuture<'static, io::Result<()>> {
+    Box::pin(async move {
+        listener.local_addr()?;
+        let limits = Arc::new(limits);
+        let slots = Arc::new(Semaphore::new(limits.max_connections));
+        let address_slots =
+            AddressSlots::new(limits.max_connections_per_address, limits.counts_loopback);
+        let connections = TaskTracker::new();
+        let hard = Shutdown::new();
+        loop {
+            let Some((stream, peer, slot)) = accept(&listener, &slots, &shutdown).await else {
+                break;
+            };
+            // Security: answering would cost what the limit is there to save.
+            let Some(address_slot) = address_slots.take(peer.ip()) else {
+                tracing::debug!(%peer, "an address has too many connections");
+                continue;
+            };
+            let task = Connection {
+                router: router.clone(),
+                limits: Arc::clone(&limits),
+                soft: shutdown.clone(),
+                hard: hard.clone(),
+            };
+            let slots = Slots::of((slot, address_slot, connections.token()));
+            connections.spawn(task.run(stream, peer, slots));
+        }
+        drop(listener);
+        connections.close();
+        tokio::select! {
+            () = connections.wait() => return Ok(()),
+            () = shutdown.forced() => {}
+            () = tokio::time::sleep(limits.grace) => {}
+        }
+        hard.force();
+        connections.wait().await;
+        Ok(())
+    })
 }
 
 /// Waits for a free slot and a connection; none when a stop is asked for.

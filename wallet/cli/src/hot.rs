@@ -20,6 +20,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Psbt, Txid},
     descriptors::Descriptors,
@@ -313,19 +314,21 @@ impl HotWallet {
         self.store.close().await;
     }
 
-    async fn lock(&self) -> Result<LockedWallet<'_>, HotError> {
-        let mut state = self.state.lock().await;
-        let lock = lock_file(self.lock_path.clone()).await?;
-        let revision = self.store.revision().await?;
-        if revision != state.revision {
-            state.wallet = load(&self.store, &self.descriptors).await?;
-            state.revision = revision;
-        }
-        let reserved = self.store.reserved().await?;
-        state
-            .wallet
-            .set_held(reserved.into_iter().map(|(coin, _)| coin));
-        Ok(LockedWallet { state, _lock: lock })
+    fn lock(&self) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
+        Box::pin(async move {
+            let mut state = self.state.lock().await;
+            let lock = lock_file(self.lock_path.clone()).await?;
+            let revision = self.store.revision().await?;
+            if revision != state.revision {
+                state.wallet = load(&self.store, &self.descriptors).await?;
+                state.revision = revision;
+            }
+            let reserved = self.store.reserved().await?;
+            state
+                .wallet
+                .set_held(reserved.into_iter().map(|(coin, _)| coin));
+            Ok(LockedWallet { state, _lock: lock })
+        })
     }
 
     async fn save(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {

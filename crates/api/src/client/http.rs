@@ -1,5 +1,6 @@
 //! One service over HTTP: URLs, the token, limits on answers.
 
+use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -41,6 +42,9 @@ impl Default for ClientOptions {
         }
     }
 }
+
+/// An answer on its way. Speed: boxed, so that it is compiled once and not in every caller.
+type Reading = Pin<Box<dyn Future<Output = Result<Bytes, ClientError>> + Send>>;
 
 /// A service: its root, its token, and the limits on its answers.
 #[derive(Clone)]
@@ -157,9 +161,9 @@ impl Http {
         self.read(request).await.map(drop)
     }
 
-    async fn read(&self, request: RequestBuilder) -> Result<Bytes, ClientError> {
-        let response = check(request.send().await?).await?;
-        collect(response, self.options.max_response_bytes).await
+    fn read(&self, request: RequestBuilder) -> Reading {
+        let limit = self.options.max_response_bytes;
+        Box::pin(async move { collect(check(request.send().await?).await?, limit).await })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use futures_util::future::BoxFuture;
 use synod_primitives::{Block, BlockHash, OutPoint, Transaction, TxOut, Txid};
 
 use super::ExploreError;
@@ -130,36 +131,38 @@ impl Snapshot {
     }
 
     /// Adds what the inputs spend to transactions of the active chain.
-    pub(crate) async fn views(
+    pub(crate) fn views(
         &mut self,
         stored: Vec<StoredTransaction>,
-    ) -> Result<Vec<TxView>, ExploreError> {
-        let numbers: Vec<TxNumber> = stored.iter().map(|row| row.number).collect();
-        let statuses = self.tx_statuses(&numbers).await?;
-        let spent: Vec<OutPoint> = stored
-            .iter()
-            .flat_map(|row| row.transaction.inputs())
-            .map(|input| input.prevout)
-            .filter(|outpoint| !outpoint.is_null())
-            .collect();
-        let outputs = self.reader.outputs(&spent).await?;
-        Ok(stored
-            .into_iter()
-            .map(|row| TxView {
-                prevouts: row
-                    .transaction
-                    .inputs()
-                    .iter()
-                    .map(|input| outputs.get(&input.prevout).cloned())
-                    .collect(),
-                status: statuses
-                    .get(&row.number)
-                    .copied()
-                    .unwrap_or(TxStatus::Stale),
-                fee_sat: row.fee_sat,
-                transaction: row.transaction,
-            })
-            .collect())
+    ) -> BoxFuture<'_, Result<Vec<TxView>, ExploreError>> {
+        Box::pin(async move {
+            let numbers: Vec<TxNumber> = stored.iter().map(|row| row.number).collect();
+            let statuses = self.tx_statuses(&numbers).await?;
+            let spent: Vec<OutPoint> = stored
+                .iter()
+                .flat_map(|row| row.transaction.inputs())
+                .map(|input| input.prevout)
+                .filter(|outpoint| !outpoint.is_null())
+                .collect();
+            let outputs = self.reader.outputs(&spent).await?;
+            Ok(stored
+                .into_iter()
+                .map(|row| TxView {
+                    prevouts: row
+                        .transaction
+                        .inputs()
+                        .iter()
+                        .map(|input| outputs.get(&input.prevout).cloned())
+                        .collect(),
+                    status: statuses
+                        .get(&row.number)
+                        .copied()
+                        .unwrap_or(TxStatus::Stale),
+                    fee_sat: row.fee_sat,
+                    transaction: row.transaction,
+                })
+                .collect())
+        })
     }
 
     /// Reads transactions by their numbers, in the order asked for.

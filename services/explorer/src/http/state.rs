@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use synod_script::Network as AddressNetwork;
 use synod_service::Shutdown;
 use tokio::sync::watch;
@@ -51,9 +52,11 @@ impl Explorer {
     ///
     /// # Errors
     /// The index is empty, or failed.
-    pub(crate) async fn snapshot(&self) -> Result<Snapshot, SnapshotError> {
-        self.follower.catch_up().await;
-        self.snapshots.take().await
+    pub(crate) fn snapshot(&self) -> BoxFuture<'_, Result<Snapshot, SnapshotError>> {
+        Box::pin(async move {
+            self.follower.catch_up().await;
+            self.snapshots.take().await
+        })
     }
 
     /// Keeps names and shows them from now on; an empty one is taken away.

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions};
 use sqlx::{ConnectOptions, Connection};
 use synod_schema::Schema;
@@ -159,12 +160,14 @@ impl Store {
     ///
     /// # Errors
     /// No connection became free in time.
-    pub(crate) async fn begin(&self) -> Result<Reader, StoreError> {
-        let tx = match &self.readers {
-            Readers::Sqlite(pool) => ReadTx::Sqlite(pool.begin().await?),
-            Readers::Postgres(pool) => ReadTx::Postgres(pool.begin().await?),
-        };
-        Ok(Reader { tx })
+    pub(crate) fn begin(&self) -> BoxFuture<'_, Result<Reader, StoreError>> {
+        Box::pin(async move {
+            let tx = match &self.readers {
+                Readers::Sqlite(pool) => ReadTx::Sqlite(pool.begin().await?),
+                Readers::Postgres(pool) => ReadTx::Postgres(pool.begin().await?),
+            };
+            Ok(Reader { tx })
+        })
     }
 
     /// Closes all connections.
@@ -181,13 +184,15 @@ impl Reader {
     ///
     /// # Errors
     /// The database failed.
-    pub(crate) async fn restart(&mut self) -> Result<(), StoreError> {
-        match &mut self.tx {
-            ReadTx::Sqlite(tx) => {
-                sqlx::raw_sql("COMMIT; BEGIN").execute(&mut **tx).await?;
+    pub(crate) fn restart(&mut self) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            match &mut self.tx {
+                ReadTx::Sqlite(tx) => {
+                    sqlx::raw_sql("COMMIT; BEGIN").execute(&mut **tx).await?;
+                }
+                ReadTx::Postgres(tx) => tx.restart().await?,
             }
-            ReadTx::Postgres(tx) => tx.restart().await?,
-        }
-        Ok(())
+            Ok(())
+        })
     }
 }

@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 
+use futures_util::future::BoxFuture;
 use sqlx::sqlite::{Sqlite, SqliteArguments};
 use sqlx::{Arguments, AssertSqlSafe, SqlSafeStr};
 
@@ -45,22 +46,27 @@ impl<'v> Query<'v> {
     ///
     /// # Errors
     /// The database failed.
-    pub(super) async fn fetch_all(self, tx: &mut ReadTx) -> Result<Vec<Row>, StoreError> {
-        match tx {
-            ReadTx::Postgres(tx) => {
-                let rows = tx.rows(&self.sql, &self.values).await?;
-                Ok(rows.into_iter().map(Row::Postgres).collect())
+    pub(super) fn fetch_all(
+        self,
+        tx: &'v mut ReadTx,
+    ) -> BoxFuture<'v, Result<Vec<Row>, StoreError>> {
+        Box::pin(async move {
+            match tx {
+                ReadTx::Postgres(tx) => {
+                    let rows = tx.rows(&self.sql, &self.values).await?;
+                    Ok(rows.into_iter().map(Row::Postgres).collect())
+                }
+                ReadTx::Sqlite(tx) => {
+                    let arguments = arguments(&self.values)?;
+                    let sql = match self.sql {
+                        Cow::Borrowed(sql) => sql.into_sql_str(),
+                        Cow::Owned(sql) => AssertSqlSafe(sql).into_sql_str(),
+                    };
+                    let rows = sqlx::query_with(sql, arguments).fetch_all(&mut **tx);
+                    Ok(rows.await?.into_iter().map(Row::Sqlite).collect())
+                }
             }
-            ReadTx::Sqlite(tx) => {
-                let arguments = arguments(&self.values)?;
-                let sql = match self.sql {
-                    Cow::Borrowed(sql) => sql.into_sql_str(),
-                    Cow::Owned(sql) => AssertSqlSafe(sql).into_sql_str(),
-                };
-                let rows = sqlx::query_with(sql, arguments).fetch_all(&mut **tx);
-                Ok(rows.await?.into_iter().map(Row::Sqlite).collect())
-            }
-        }
+        })
     }
 
     /// Returns the first row, if there is one; the statement asks for no more than one.

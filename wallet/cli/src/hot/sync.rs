@@ -1,5 +1,6 @@
 //! Taking in what is new, and sending again what has not arrived.
 
+use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{OutPoint, Transaction, Txid},
     wallet::SyncRun,
@@ -31,32 +32,34 @@ impl HotWallet {
     ///
     /// # Errors
     /// When the explorer gives no usable answer.
-    pub async fn sync(
-        &self,
-        explorer: &Explorer,
+    pub fn sync<'a>(
+        &'a self,
+        explorer: &'a Explorer,
         scope: SyncScope,
-    ) -> Result<Option<String>, HotError> {
-        let run = SyncRun::new();
-        let mut run = match scope {
-            SyncScope::News => run,
-            SyncScope::Everything(gap) => run.from_the_first(gap),
-            SyncScope::NewNetwork(gap) => run.from_the_first(gap).on_a_new_network(),
-        };
-        let mut shown = None;
-        loop {
-            let query = self.lock().await?.state.wallet.next_query(&mut run);
-            let Some(query) = query else { break };
-            let Some((news, state)) = explorer.news(&query).await? else {
-                self.sync_by_address(explorer, scope).await?;
-                break;
+    ) -> BoxFuture<'a, Result<Option<String>, HotError>> {
+        Box::pin(async move {
+            let run = SyncRun::new();
+            let mut run = match scope {
+                SyncScope::News => run,
+                SyncScope::Everything(gap) => run.from_the_first(gap),
+                SyncScope::NewNetwork(gap) => run.from_the_first(gap).on_a_new_network(),
             };
-            shown = Some(state);
-            let mut locked = self.lock().await?;
-            locked.state.wallet.apply_news(&mut run, news, now_unix())?;
-            self.save_sync(&mut locked).await?;
-        }
-        self.resend_and_release(explorer).await?;
-        Ok(shown)
+            let mut shown = None;
+            loop {
+                let query = self.lock().await?.state.wallet.next_query(&mut run);
+                let Some(query) = query else { break };
+                let Some((news, state)) = explorer.news(&query).await? else {
+                    self.sync_by_address(explorer, scope).await?;
+                    break;
+                };
+                shown = Some(state);
+                let mut locked = self.lock().await?;
+                locked.state.wallet.apply_news(&mut run, news, now_unix())?;
+                self.save_sync(&mut locked).await?;
+            }
+            self.resend_and_release(explorer).await?;
+            Ok(shown)
+        })
     }
 
     /// Takes in what is new.
