@@ -8,21 +8,21 @@ from network import ROOT
 PAGES = ["README.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md"))]
 # What no test types, and why.
 UNTYPED = {
-    "cargo": "builds for minutes; the tests run what it has built",
+    "cargo": "builds for minutes; the tests run what it has built, and test_install.py types it when asked to",
     "cd": "leads to another workspace and its cargo",
     "target/": "is built by a cargo command above it",
     "export CHECKOUT": "is typed in the checkout; the reader has the variable",
     "./test.sh": "runs these tests",
-    "docker": "needs a container runtime",
-    "synod compare": "takes minutes in a debug build; test_simulator.py has a smaller one",
-    "synod attack": "as above",
-    "synod sim": "as above",
+    "docker": "needs a container runtime; test_containers.py has one",
+    "synod sim": "takes minutes in a debug build; test_simulator.py has smaller ones",
 }
 
 # Pages that begin with nothing, whose sections go on from each other, and whose commands are meant letter by letter.
 STORIES = ["docs/start.md", *(page for page in PAGES if page.startswith("docs/tutorial-"))]
 # Pages about a program that is built on its own; its tests type them.
 TYPED_ELSEWHERE = ["docs/lightning.md"]
+# Its commands need a release build and a quiet machine.
+MEASUREMENTS = "docs/benchmarks.md"
 
 # `machine` is the name before a prompt such as `cold$`, for pages on more than one machine.
 Command = collections.namedtuple("Command", "page line section machine text")

@@ -16,7 +16,7 @@ import re
 import subprocess
 import urllib.parse
 
-from network import ROOT, SOMEBODY, Services, bearer, free_port, get, program, request, wait_for
+from network import PATIENCE_S, ROOT, SOMEBODY, Services, bearer, free_port, get, program, request, wait_for
 from shell import Shell
 
 # Commands that last until Ctrl-C.
@@ -49,7 +49,8 @@ class Reader:
                 self.stop(log)
         if LASTING.match(text):
             return self.start(text)
-        code, output = self.shell.run(text)
+        # A comparison computes for minutes in a debug build.
+        code, output = self.shell.run(text, PATIENCE_S * (5 if text.startswith("synod compare") else 1))
         if code == 0:
             self.learn(text, output)
         return code, output

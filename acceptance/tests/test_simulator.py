@@ -11,13 +11,13 @@ def run(*arguments, code=0):
     done = subprocess.run(
         [program("synod"), *arguments, "--json"], capture_output=True, text=True, timeout=300
     )
-    assert done.returncode == code, done.stderr
+    assert done.returncode == code and "panicked" not in done.stderr, done.stderr
     return json.loads(done.stdout)
 
 
 def text_of(*arguments, code=0):
     done = subprocess.run([program("synod"), *arguments], capture_output=True, text=True, timeout=300)
-    assert done.returncode == code, done.stderr
+    assert done.returncode == code and "panicked" not in done.stderr, done.stderr
     return done.stdout
 
 

@@ -10,7 +10,7 @@ use crate::control::{
     down, faucet, load, logs, members, mine, net, node, reorg, snapshot, status, time, wait,
 };
 use crate::failure::{Exit, Failure};
-use crate::{attack, compare, doctor, health, manuals, scenario, simulate, top, up};
+use crate::{attack, caught_panics, compare, doctor, health, manuals, scenario, simulate, top, up};
 
 /// Private Bitcoin-format networks on one machine: nodes, miner, explorer and wallets.
 #[derive(Parser)]
@@ -118,9 +118,9 @@ async fn execute(command: Command, words: &[OsString]) -> Result<Answer, Failure
         Command::Net(command) => return net::run(&command).await,
         Command::Snapshot(command) => return snapshot::run(&command).await,
         Command::Members(args) => return members::run(&args).await,
-        Command::Attack(command) => return attack::run(&command),
-        Command::Sim(command) => return simulate::run(&command),
-        Command::Compare(args) => return compare::run(&args),
+        Command::Attack(command) => return caught_panics::hide(|| attack::run(&command)),
+        Command::Sim(command) => return caught_panics::hide(|| simulate::run(&command)),
+        Command::Compare(args) => return caught_panics::hide(|| compare::run(&args)),
         Command::Faucet(args) => return faucet::run(&args).await,
         Command::Wait(args) => return wait::run(&args).await,
         Command::Time(command) => return time::run(&command).await,

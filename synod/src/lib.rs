@@ -6,6 +6,7 @@
 
 pub mod answer;
 pub mod attack;
+mod caught_panics;
 pub mod cli;
 pub mod compare;
 pub mod control;

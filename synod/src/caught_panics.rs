@@ -1,0 +1,34 @@
+//! Panics that are part of a simulation.
+//!
+//! The libraries of Raft and Paxos panic when a member lies, and the engines catch that. Printed, those panics would
+//! bury what a simulated attack has to say.
+
+use std::backtrace::Backtrace;
+use std::collections::HashMap;
+use std::io::Write as _;
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+
+/// Runs a simulation; only when a panic ends it is the last one of each thread printed.
+pub(crate) fn hide<T>(simulate: impl FnOnce() -> T) -> T {
+    let last = Arc::new(Mutex::new(HashMap::new()));
+    let usual = panic::take_hook();
+    let recorded = Arc::clone(&last);
+    panic::set_hook(Box::new(move |info| {
+        let mut last = recorded.lock().unwrap_or_else(PoisonError::into_inner);
+        last.insert(
+            thread::current().id(),
+            (info.to_string(), Backtrace::capture()),
+        );
+    }));
+    let outcome = panic::catch_unwind(AssertUnwindSafe(simulate));
+    panic::set_hook(usual);
+    outcome.unwrap_or_else(|payload| {
+        for (message, backtrace) in last.lock().unwrap_or_else(PoisonError::into_inner).values() {
+            // Whoever reads it may have gone.
+            let _ = writeln!(std::io::stderr(), "synod: {message}\n{backtrace}");
+        }
+        panic::resume_unwind(payload)
+    })
+}
