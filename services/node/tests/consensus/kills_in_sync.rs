@@ -51,6 +51,8 @@ async fn one_life(data: &Path, peer: &str, kill: u64, shim: Option<&FaultyDisk>)
 }
 
 async fn standing_of(data: &Path, chain: &[Block]) -> u32 {
+    // A node that remembers its peer would go on while it is asked. It may have been killed before it wrote the file.
+    let _ = std::fs::remove_file(data.join("peers.json"));
     let node = NodeProcess::start(data, &[]);
     let height = node.client.chain().await.expect("the chain").height;
     let expected = CoinsAtTip::of(&chain[..=height as usize]);
