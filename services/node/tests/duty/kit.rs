@@ -268,6 +268,15 @@ impl TestNode {
         turn.expect("the slot is decided").delegate
     }
 
+    /// Returns the epoch whose votes are due in a slot: under `pos` in the second slot of each
+    /// epoch but the first.
+    async fn epoch_voted_in(&self, slot: u64) -> Option<u64> {
+        let page = self.validators().await;
+        let length = u64::from(page.epoch_slots);
+        let epoch = (slot - 1) / length;
+        (page.engine == "pos" && epoch > 0 && slot == epoch * length + 2).then_some(epoch)
+    }
+
     /// Returns the key that sealed a block.
     pub(crate) async fn sealed_by(&self, height: u32) -> SealKey {
         let raw = self.client.block_raw_at(height).await.expect("a block");
@@ -355,7 +364,8 @@ pub(crate) async fn until<F: Future<Output = bool>>(what: &str, mut condition: i
     assert!(done.is_ok(), "in vain: {what}");
 }
 
-/// Lives through slots: in each whose leader runs, all nodes get its block.
+/// Lives through slots. The clock moves on when all nodes have what the running validators owe
+/// in a slot: the leader's block and, once an epoch, everybody's vote.
 pub(crate) async fn live(
     slots: std::ops::RangeInclusive<u64>,
     nodes: &[&TestNode],
@@ -363,13 +373,17 @@ pub(crate) async fn live(
 ) {
     for slot in slots {
         let leader = nodes[0].leader(slot).await;
+        let epoch = nodes[0].epoch_voted_in(slot).await;
         begin_slot(slot);
-        if !running.iter().any(|it| it.delegate() == leader) {
-            continue;
-        }
         for node in nodes {
-            let what = format!("a block in slot {slot}");
-            until(&what, async || node.tip_slot().await == slot).await;
+            if running.iter().any(|it| it.delegate() == leader) {
+                let what = format!("a block in slot {slot}");
+                until(&what, async || node.tip_slot().await == slot).await;
+            }
+            for voter in running.iter().filter(|_| epoch.is_some()) {
+                let voted = async || node.validator(voter.number).await.last_vote_epoch == epoch;
+                until(&format!("a vote in slot {slot}"), voted).await;
+            }
         }
     }
 }
