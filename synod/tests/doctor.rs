@@ -45,6 +45,8 @@ fn every_client_works_with_the_explorer_and_a_service_without_the_api_is_named()
     network.stop();
     let (code, _) = refused(here, &line);
     assert_eq!(code, UNREACHABLE);
+    let (_, text) = refused(here, "doctor");
+    assert!(text.contains("no network is running"), "{text}");
 }
 
 /// An Esplora API of one block, which is older than proofs of Merkle blocks.

@@ -51,7 +51,7 @@ pub struct ValidatorStatus {
     pub missed: u64,
     /// The last block sealed.
     pub last_seal: Option<LastSeal>,
-    /// Why the last duty was not done, or what the validator waits for.
+    /// Why the last signing duty failed, or what the validator waits for.
     pub last_error: Option<String>,
 }
 

@@ -10,8 +10,7 @@ use synod_primitives::{BlockHash, Txid};
 
 use crate::changes::{TransactionLocation, TransactionsFlush};
 
-/// The most transactions in memory: writing them, or finding them again after a crash, takes some tens of
-/// milliseconds.
+/// The most transactions in memory: the chain thread waits while they are written.
 const MAX_TRANSACTIONS: usize = 8192;
 /// The most changes in memory, each of a block or a few: what a start after a crash reads again.
 const MAX_CHANGES: usize = 200;

@@ -24,6 +24,15 @@ use synod_api::endpoints::EndpointsFile;
 
 use crate::failure::Failure;
 
+/// Returns the address of the explorer of a network that runs. The port of a stopped one may be another program's.
+///
+/// # Errors
+/// None runs there.
+pub(crate) async fn explorer_url(args: &NetworkArgs) -> Result<String, Failure> {
+    let network = network::RunningNetwork::find(args).await?;
+    Ok(network.services.endpoints.explorer.url)
+}
+
 /// Reads where the services of a network answer.
 ///
 /// # Errors

@@ -34,7 +34,7 @@ pub struct DoctorArgs {
 pub async fn run(args: &DoctorArgs) -> Result<Answer, Failure> {
     let url = match &args.url {
         Some(url) => url.clone(),
-        None => control::endpoints_of(&args.network)?.explorer.url,
+        None => control::explorer_url(&args.network).await?,
     };
     let report = examine(&url).await?;
     let answer = Answer::new(json!(report), text(&report));

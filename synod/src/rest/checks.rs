@@ -22,8 +22,8 @@ use crate::{control, doctor, scenario};
 pub(super) async fn doctor(
     State(state): State<ControlState>,
 ) -> Result<Json<ClientsReport>, ApiError> {
-    let endpoints = control::endpoints_of(&state.network())?;
-    Ok(Json(doctor::examine(&endpoints.explorer.url).await?))
+    let url = control::explorer_url(&state.network()).await?;
+    Ok(Json(doctor::examine(&url).await?))
 }
 
 /// Carries out the steps of a scenario.

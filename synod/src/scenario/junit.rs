@@ -6,6 +6,7 @@ use synod_api::control::StepReport;
 
 /// Writes a test suite with a case for each step.
 pub(super) fn report(name: &str, results: &[StepReport]) -> Vec<u8> {
+    let name = &*xml_text(name);
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     let failed = results.iter().filter(|it| it.fault.is_some()).count();
     let suite = writer.create_element("testsuite").with_attributes([
@@ -17,7 +18,7 @@ pub(super) fn report(name: &str, results: &[StepReport]) -> Vec<u8> {
         for step in results {
             let seconds = format!("{:.3}", step.seconds);
             let case = writer.create_element("testcase").with_attributes([
-                ("name", step.name.as_str()),
+                ("name", &*xml_text(&step.name)),
                 ("classname", name),
                 ("time", &seconds),
             ]);
@@ -25,7 +26,8 @@ pub(super) fn report(name: &str, results: &[StepReport]) -> Vec<u8> {
                 None => case.write_empty()?,
                 Some(fault) => case.write_inner_content(|writer| {
                     let failure = writer.create_element("failure");
-                    failure.write_text_content(BytesText::new(fault)).map(drop)
+                    let text = xml_text(fault);
+                    failure.write_text_content(BytesText::new(&text)).map(drop)
                 })?,
             };
         }
@@ -33,6 +35,12 @@ pub(super) fn report(name: &str, results: &[StepReport]) -> Vec<u8> {
     });
     written.expect("writing to memory does not fail");
     writer.into_inner()
+}
+
+/// Replaces the characters that XML 1.0 has no way to write, not even as references.
+fn xml_text(text: &str) -> String {
+    let is_forbidden = |it| matches!(it, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffe}' | '\u{ffff}');
+    text.replace(is_forbidden, "\u{fffd}")
 }
 
 #[cfg(test)]
@@ -58,5 +66,25 @@ mod tests {
             "{report}"
         );
         assert!(report.contains("time=\"1.500\""), "{report}");
+    }
+
+    #[test]
+    fn characters_that_xml_forbids_are_replaced() {
+        let step = StepReport {
+            name: "bell\x07".to_owned(),
+            ok: false,
+            seconds: 0.0,
+            answer: Value::Null,
+            fault: Some("\x1b[31mred\u{ffff}\nnext".to_owned()),
+        };
+        let report = String::from_utf8(report("nul\0", &[step])).expect("text");
+        for expected in [
+            "\"nul\u{fffd}\"",
+            "\"bell\u{fffd}\"",
+            ">\u{fffd}[31mred\u{fffd}\nnext<",
+        ] {
+            assert!(report.contains(expected), "{report}");
+        }
+        assert!(!report.contains('\0'), "{report}");
     }
 }
