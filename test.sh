@@ -81,14 +81,7 @@ referees_and_lints() {
 
 # The explorer's own tests once more, with its index in PostgreSQL.
 postgres_tests() {
-    local names=() file
-    for file in services/explorer/tests/*.rs; do
-        names+=(--test "$(basename "$file" .rs)")
-    done
-    for file in services/explorer/tests/*/main.rs; do
-        names+=(--test "$(basename "$(dirname "$file")")")
-    done
-    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked "${names[@]}"
+    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked --test explorer
 }
 
 acceptance_tests() {

@@ -2,7 +2,7 @@
 # Runs a command beside a PostgreSQL server of its own, which is gone afterwards. Tests that see its address in
 # SYNOD_POSTGRES keep the explorer's index there, each in a database of its own.
 #
-#   acceptance/postgres.sh cargo test --test shared
+#   acceptance/postgres.sh cargo test --test explorer
 set -euo pipefail
 
 programs=$(find /usr/lib/postgresql -name initdb -printf '%h\n' 2>/dev/null | sort --version-sort | tail -1)

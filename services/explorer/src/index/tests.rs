@@ -7,13 +7,13 @@ use super::{BranchSwitch, Indexer};
 use crate::snapshot::Snapshots;
 use crate::store::{IndexLocation, Store, Tip};
 
-#[path = "../../tests/support/chain.rs"]
+#[path = "../../tests/explorer/support/chain.rs"]
 #[allow(dead_code, reason = "other tests use the rest")]
 mod chain;
 
 use chain::{Chain, p2wpkh, pay};
 
-#[path = "../../tests/support/database.rs"]
+#[path = "../../tests/explorer/support/database.rs"]
 mod database;
 
 /// Scripts that are paid to and spent from again and again.

@@ -1,0 +1,8 @@
+//! The service kit over real sockets.
+
+mod bodies;
+mod connections;
+mod events;
+mod routes;
+mod smuggling;
+mod support;

@@ -1,0 +1,13 @@
+//! The explorer over HTTP, following a stand-in for the node.
+
+mod esplora;
+mod examples;
+mod following;
+mod fresh;
+mod mempool;
+mod pages;
+mod sealed;
+mod shared;
+mod support;
+mod sync;
+mod upgrade;

@@ -1,0 +1,46 @@
+//! The page of known members.
+
+use serde_json::json;
+
+use super::{page, words};
+use crate::support::{Chain, FakeNode, start};
+
+#[tokio::test]
+async fn members_are_shown_with_their_parts_under_each_engine() {
+    let node = FakeNode::serve(Chain::genesis()).await;
+    let explorer = start(&node).await;
+    let (_, html) = page(&explorer, "/members").await;
+    assert!(words(&html).contains("No known members decide"));
+    let (leader, silent) = ("ab".repeat(32), "cd".repeat(32));
+    for (engine, words_of_leader) in [("raft", "Leader"), ("bft", "Proposer")] {
+        node.set_members(json!({
+            "engine": engine, "tip": { "height": 0, "hash": node.chain().hash(0).to_string() },
+            "term": 7, "leader": leader, "quorum": 2, "tolerated": 1,
+            "tolerates_lies": engine == "bft", "changes": 0, "needs_new_key": engine == "bft",
+            "proposed": [],
+            "members": [
+                { "key": leader, "role": "leader", "is_self": true, "height": 0, "contradictions": 0 },
+                { "key": silent, "role": "silent", "is_self": false, "last_heard_ms": 1000, "contradictions": 0 },
+            ],
+        }));
+        let (status, html) = page(&explorer, "/members").await;
+        let shown = words(&html);
+        assert_eq!(status, 200);
+        assert!(
+            html.contains(&leader) && html.contains(&silent),
+            "whole keys"
+        );
+        assert!(
+            shown.contains(words_of_leader) && shown.contains("Silent"),
+            "{shown}"
+        );
+        assert!(
+            shown.contains("years ago"),
+            "when it was heard last: {shown}"
+        );
+        let told = explorer.json("/v1/members").await;
+        assert!(html.contains("href=\"/v1/members\"") && told["members"][0]["key"] == leader);
+        assert_eq!(shown.contains("has lost its disk"), engine == "bft");
+    }
+    explorer.stop().await.expect("a clean stop");
+}

@@ -1,0 +1,76 @@
+//! Several explorers on one database of PostgreSQL. They run where `SYNOD_POSTGRES` names a server, as
+//! `acceptance/postgres.sh` does.
+
+use synod_explorer::ExplorerConfig;
+
+use crate::support::{Chain, FakeNode, Running, database_for, p2wpkh, pay, start_with};
+
+/// Two explorers on one database, each with a node of its own; none where there is no server.
+async fn two(chain: &Chain) -> Option<[(FakeNode, Running); 2]> {
+    let data = tempfile::tempdir().expect("a folder");
+    let Some(database) = database_for(data.path()).await else {
+        eprintln!("skipped: SYNOD_POSTGRES names no server");
+        return None;
+    };
+    let mut both = Vec::new();
+    for _ in 0..2 {
+        let (node, own) = (
+            FakeNode::serve(chain.clone()).await,
+            tempfile::tempdir().expect("a folder"),
+        );
+        let mut config = ExplorerConfig::new(node.url(), own.path());
+        config.database = Some(database.clone());
+        let mut explorer = start_with(config).await;
+        explorer.wait_ready().await;
+        explorer.keep(own);
+        both.push((node, explorer));
+    }
+    both.try_into().ok()
+}
+
+#[tokio::test]
+async fn what_one_explorer_writes_the_other_shows() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(5, &p2wpkh(1));
+    let Some([(first_node, first), (second_node, second)]) = two(&chain).await else {
+        return;
+    };
+    let payment = pay(&[chain.coin(1)], &[(p2wpkh(2), 1_000)]);
+    for node in [&first_node, &second_node] {
+        node.add_to_mempool(&payment);
+    }
+    let path = format!("/api/tx/{}/status", payment.txid());
+    for explorer in [&first, &second] {
+        explorer
+            .wait_until("the payment", |it| async {
+                it.json("/api/mempool").await["count"] == 1
+            })
+            .await;
+    }
+    // Only the first one's node has the block at first; the second one reads it from the database all the same.
+    chain.mine(p2wpkh(3), vec![payment.clone()]);
+    first_node.set_chain(chain.clone());
+    for explorer in [&first, &second] {
+        explorer.wait_tip(&chain.tip().hash().to_string()).await;
+        assert_eq!(explorer.json(&path).await["confirmed"], true);
+        assert_eq!(explorer.json("/api/mempool").await["count"], 0);
+    }
+    second_node.set_chain(chain.clone());
+    // Another branch wins: both follow, and the log has it once.
+    let mut other = chain.fork_at(5);
+    other.mine_many(3, &p2wpkh(4));
+    for node in [&second_node, &first_node] {
+        node.set_chain(other.clone());
+    }
+    for explorer in [&first, &second] {
+        explorer.wait_tip(&other.tip().hash().to_string()).await;
+        let log = explorer.json("/v1/reorgs").await;
+        assert_eq!(log["items"].as_array().map(Vec::len), Some(1));
+    }
+    first.stop().await.expect("a clean stop");
+    // The other goes on alone.
+    other.mine_many(2, &p2wpkh(4));
+    second_node.set_chain(other.clone());
+    second.wait_tip(&other.tip().hash().to_string()).await;
+    second.stop().await.expect("a clean stop");
+}

@@ -1,0 +1,182 @@
+//! An index of an earlier release is opened whole.
+
+use serde_json::Value;
+use synod_explorer::ExplorerConfig;
+use synod_primitives::{Block, hex, sha256};
+
+use crate::support;
+use crate::support::{Chain, FakeNode, p2wpkh, pay, start, start_in, start_with};
+
+/// A chain that left its branch once: the branch, and where it went.
+fn chains() -> (Chain, Chain) {
+    let mut base = Chain::genesis();
+    base.mine_many(8, &p2wpkh(1));
+    let note = synod_primitives::Script::new(vec![0x6a, 1, 7]);
+    let many = pay(
+        &[base.coin(1), base.coin(2)],
+        &[
+            (p2wpkh(2), 1000),
+            (note, 0),
+            (p2wpkh(2), 2000),
+            (p2wpkh(1), 3000),
+        ],
+    );
+    let next = pay(&[many.outpoint(2)], &[(p2wpkh(3), 1500)]);
+    base.mine(p2wpkh(1), vec![many.clone(), next]);
+    let spend = pay(&[many.outpoint(0)], &[(p2wpkh(3), 900), (p2wpkh(4), 50)]);
+    base.mine(p2wpkh(2), vec![spend]);
+    let (kept, lost) = (
+        pay(&[base.coin(3)], &[(p2wpkh(5), 700)]),
+        pay(&[many.outpoint(3)], &[(p2wpkh(6), 800)]),
+    );
+    let mut old = base.clone();
+    old.mine(p2wpkh(7), vec![kept.clone(), lost]);
+    old.mine(p2wpkh(7), vec![]);
+    let mut new = base.clone();
+    let double = pay(&[many.outpoint(3)], &[(p2wpkh(8), 600)]);
+    new.mine(p2wpkh(9), vec![double, kept]);
+    new.mine_many(3, &p2wpkh(9));
+    (old, new)
+}
+
+/// Makes a data directory with the index that the release before parts wrote for these chains.
+fn first_form() -> tempfile::TempDir {
+    let data = tempfile::tempdir().expect("a folder");
+    let file = data.path().join("explorer.sqlite");
+    let database = rusqlite::Connection::open(file).expect("a database");
+    let rows = include_str!("fixtures/index-1.sql");
+    database.execute_batch(rows).expect("its rows");
+    data
+}
+
+/// Indexes of earlier releases were files.
+fn is_for_files() -> bool {
+    std::env::var_os("SYNOD_POSTGRES").is_none()
+}
+
+#[tokio::test]
+async fn an_index_of_the_first_form_is_taken_over_whole_without_a_node() {
+    if !is_for_files() {
+        return;
+    }
+    let (old, new) = chains();
+    let node = FakeNode::serve(new.clone()).await;
+    node.set_away(true);
+    let data = first_form();
+    let explorer = start_with(ExplorerConfig::new(node.url(), data.path())).await;
+    explorer.wait_tip(&new.tip().hash().to_string()).await;
+    let fresh_node = FakeNode::serve(new.clone()).await;
+    let fresh = start(&fresh_node).await;
+    let mut paths = vec!["/api/blocks".to_owned(), "/api/address-prefix/b".to_owned()];
+    for tag in 0..10 {
+        let script = format!(
+            "/api/scripthash/{}",
+            hex::encode(sha256(p2wpkh(tag).as_bytes()))
+        );
+        paths.extend(["", "/txs", "/utxo"].map(|rest| format!("{script}{rest}")));
+    }
+    for block in &new.blocks {
+        paths.push(format!("/api/block/{}", block.hash()));
+        let txids = block
+            .transactions()
+            .iter()
+            .map(synod_primitives::Transaction::txid);
+        paths.extend(txids.clone().map(|txid| format!("/api/tx/{txid}")));
+        paths.extend(txids.map(|txid| format!("/api/tx/{txid}/outspends")));
+    }
+    for path in paths {
+        assert_eq!(
+            explorer.json(&path).await,
+            fresh.json(&path).await,
+            "{path}"
+        );
+    }
+    // What no node gives again.
+    for height in [11, 12] {
+        let hash = old.hash(height);
+        let raw = explorer.get(&format!("/api/block/{hash}/raw")).await;
+        let raw = raw.bytes().await.expect("bytes");
+        assert_eq!(raw, old.blocks[height as usize].raw());
+    }
+    let log = explorer.json("/v1/reorgs").await;
+    let reorg = &log["items"][0];
+    let facts = ["id", "time", "fork_height", "depth", "dropped_count"].map(|it| &reorg[it]);
+    assert_eq!(
+        facts.map(serde_json::Value::as_i64),
+        [1, 1_797_874_730, 10, 2, 2].map(Some)
+    );
+    let fates: Vec<&Value> = reorg["dropped"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|it| &it["fate"])
+        .collect();
+    assert_eq!(fates, ["confirmed", "replaced"]);
+    // It goes on with its node, and at the next start.
+    node.set_away(false);
+    explorer.wait_ready().await;
+    node.extend(|chain| chain.mine_many(1, &p2wpkh(1)));
+    explorer
+        .wait_tip(&node.chain().tip().hash().to_string())
+        .await;
+    explorer.stop().await.expect("a clean stop");
+    let explorer = start_in(&node, data.path()).await;
+    assert_eq!(explorer.text("/api/blocks/tip/height").await, "15");
+    explorer.stop().await.expect("a clean stop");
+    fresh.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn addresses_of_an_index_without_their_table_are_found_after_its_next_start() {
+    if !is_for_files() {
+        return;
+    }
+    let node = FakeNode::serve(chains().1).await;
+    let data = tempfile::tempdir().expect("a folder");
+    let explorer = start_in(&node, data.path()).await;
+    let expected = explorer.json("/api/address-prefix/bcrt1").await;
+    assert_eq!(expected.as_array().map(Vec::len), Some(7), "{expected}");
+    explorer.stop().await.expect("a clean stop");
+    let database = rusqlite::Connection::open(data.path().join("explorer.sqlite"));
+    let without = "DROP TABLE addresses; DELETE FROM _sqlx_migrations WHERE version = 4;";
+    database
+        .and_then(|it| it.execute_batch(without))
+        .expect("the form before");
+    let explorer = start_in(&node, data.path()).await;
+    assert_eq!(explorer.json("/api/address-prefix/bcrt1").await, expected);
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn transactions_of_an_index_with_the_earlier_keys_are_found_after_its_next_start() {
+    const EARLIER: &str = "DROP TABLE tx_keys; DROP INDEX blocks_head;
+        CREATE TABLE txids AS SELECT 1 AS part, substr(txid, 1, 16) AS txid, id AS tx_id FROM transactions;";
+    let (old, new) = chains();
+    let node = FakeNode::serve(old.clone()).await;
+    let data = tempfile::tempdir().expect("a folder");
+    let explorer = start_in(&node, data.path()).await;
+    explorer.stop().await.expect("a clean stop");
+    if let Some(url) = support::database_for(data.path()).await {
+        let connected = tokio_postgres::connect(&url, tokio_postgres::NoTls).await;
+        let (client, connection) = connected.expect("the server");
+        tokio::spawn(connection);
+        let sql = format!("{EARLIER} DELETE FROM schema_steps WHERE step = 2");
+        client.batch_execute(&sql).await.expect("the form before");
+    } else {
+        let sql = format!("{EARLIER} DELETE FROM _sqlx_migrations WHERE version = 6");
+        let database = rusqlite::Connection::open(data.path().join("explorer.sqlite"));
+        let done = database.and_then(|it| it.execute_batch(&sql));
+        done.expect("the form before");
+    }
+    // A reorganisation takes rows out that the step has written.
+    node.set_chain(new.clone());
+    let explorer = start_in(&node, data.path()).await;
+    for transaction in new.blocks.iter().flat_map(Block::transactions) {
+        let txid = transaction.txid().to_string();
+        let found = explorer.get(&format!("/search?q={}", &txid[..12])).await;
+        assert_eq!(found.headers()["location"], format!("/tx/{txid}"));
+    }
+    let lost = format!("/api/tx/{}", old.coinbase(12).txid());
+    assert_eq!(explorer.refusal(&lost).await.0, 404);
+    explorer.stop().await.expect("a clean stop");
+}

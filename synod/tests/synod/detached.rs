@@ -1,0 +1,138 @@
+//! Networks in the background: `synod up --detach`, `synod logs`, `synod time`, `synod down`.
+
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+use std::process::Stdio;
+
+use synod_api::endpoints::EndpointsFile;
+use synod_api::{ControlClient, NodeClient};
+
+use crate::support::typed::{NOT_RUNNING, REFUSED, ask, command, refused, type_in};
+
+const UP: &str = "up --detach --ci --ports auto --nodes 1 --block-time 86400s --preset regtest";
+
+/// Stops what a test leaves running, also when it fails.
+struct StopAtEnd<'a>(&'a Path);
+
+impl Drop for StopAtEnd<'_> {
+    fn drop(&mut self) {
+        type_in(self.0, "down");
+    }
+}
+
+/// Brings up a network; what it prints ends when the command does.
+fn up(here: &Path) -> NodeClient {
+    let output = type_in(here, UP);
+    assert!(output.status.success(), "{output:?}");
+    let line = String::from_utf8(output.stdout).expect("text");
+    let endpoints = EndpointsFile::parse("the ready line", &line).expect("it is ready");
+    NodeClient::new(&endpoints.nodes[0].url).expect("a root")
+}
+
+/// The control plane of the network in a folder.
+fn control(here: &Path) -> ControlClient {
+    let file = std::fs::read_to_string(here.join(".synod/endpoints.json")).expect("written");
+    let endpoints = EndpointsFile::parse("endpoints.json", &file).expect("it is ready");
+    let control = endpoints.control.expect("a control plane");
+    let client = ControlClient::new(&control.url).expect("a root");
+    client.with_token(&control.token).expect("a token")
+}
+
+#[tokio::test]
+async fn a_network_stays_up_logs_to_its_directory_and_is_stopped_in_order() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    let node = up(here);
+    let height = node.chain().await.expect("it answers").height;
+    // A second one would need the same files.
+    let (code, text) = refused_text(here, UP);
+    assert!(code == 1 && text.contains("in use"), "{text}");
+
+    let mut following = command(here, "logs miner --follow")
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("synod starts");
+    let mut lines = BufReader::new(following.stdout.take().expect("it is piped")).lines();
+    let hash = ask(here, "mine")["blocks"][0].clone();
+    let hash = hash.as_str().expect("a hash");
+    // It waits for the line of the block.
+    let found = lines
+        .by_ref()
+        .any(|line| line.expect("text").contains(hash));
+    assert!(found, "{hash}");
+    let log = control(here).logs(Some("miner"), 1).await.expect("lines");
+    assert_eq!(log.lines.len(), 1);
+    assert_eq!(log.lines[0].service.as_deref(), Some("miner"));
+    assert!(control(here).logs(None, 1001).await.is_err());
+    let stopped = ask(here, "down");
+    let names = serde_json::json!(["node-1", "miner", "explorer", "wallet"]);
+    assert_eq!(stopped["services"], names);
+    assert!(lines.all(|line| line.expect("text").starts_with("miner ")));
+    assert!(following.wait().expect("it ends").success());
+
+    assert!(node.chain().await.is_err(), "nothing is left that answers");
+    assert_eq!(refused(here, "down").0, NOT_RUNNING);
+    let log = type_in(here, "logs");
+    assert!(String::from_utf8_lossy(&log.stdout).contains(hash));
+    let node = up(here);
+    assert_eq!(node.chain().await.expect("it answers").height, height + 1);
+}
+
+#[tokio::test]
+async fn the_time_is_set_for_blocks_and_outlives_a_restart() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    let node = up(here);
+    assert_eq!(ask(here, "time show")["is_fixed"], false);
+    let (code, text) = refused(here, "time set 2020-01-01");
+    assert!(
+        code == REFUSED && text.contains("no block could follow"),
+        "{text}"
+    );
+    let set = ask(here, "time set 2040-01-01T00:00:00Z");
+    assert_eq!(set["unix"], 2_208_988_800_u32);
+    let later = ask(here, "time advance 2h");
+    assert_eq!(later["utc"], "2040-01-01T02:00:00Z");
+    ask(here, "mine");
+    let tip = node.chain().await.expect("it answers");
+    // The miner counts the seconds that pass while it works.
+    assert!(
+        (2_208_996_000..2_208_996_060).contains(&tip.time),
+        "{}",
+        tip.time
+    );
+    ask(here, "down");
+    let node = up(here);
+    assert_eq!(ask(here, "time show"), later);
+    // Most of the last eleven blocks decide how far the clock can go back.
+    ask(here, "mine 11");
+    let (code, text) = refused(here, "time reset");
+    assert!(code == REFUSED && text.contains("2040-01-01"), "{text}");
+    assert!(node.chain().await.expect("it answers").median_time > 2_208_988_800);
+}
+
+#[test]
+fn what_a_start_fails_with_is_said_by_the_command_that_was_typed() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let data = here.join(".synod");
+    std::fs::create_dir(&data).expect("made");
+    std::fs::write(data.join("network.toml"), "version = 9\n").expect("written");
+    let (code, text) = refused_text(here, UP);
+    assert!(code == 1 && text.contains("has version 9"), "{text}");
+    let (code, text) = refused(here, "logs --follow");
+    assert!(
+        code == NOT_RUNNING && text.contains("no network is running"),
+        "{text}"
+    );
+}
+
+/// The exit code and the only line on standard error of a command without `--json`.
+fn refused_text(here: &Path, line: &str) -> (i32, String) {
+    let output = type_in(here, line);
+    let text = String::from_utf8(output.stderr).expect("text");
+    assert_eq!(text.trim().lines().count(), 1, "{text}");
+    (output.status.code().expect("it ends by itself"), text)
+}

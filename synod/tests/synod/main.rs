@@ -1,0 +1,18 @@
+//! The program `synod`, as its users type it, with real networks.
+
+mod client;
+mod command_line;
+mod contract_service;
+mod contracts;
+mod control;
+mod declared;
+mod detached;
+mod doctor;
+mod faults;
+mod nigiri;
+mod reorg;
+mod scenario;
+mod sealed_faults;
+mod stake_rules;
+mod support;
+mod up;

@@ -1,0 +1,105 @@
+//! A network of its own for a test, as `synod up` brings it up.
+
+pub(crate) mod typed;
+
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use synod_api::endpoints::EndpointsFile;
+use synod_api::{AmountSat, ExplorerClient, MinerClient, NodeClient, WalletClient};
+
+/// Longer than anything here takes; a test that reaches it fails.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
+
+/// A running network; it ends with the value.
+pub(crate) struct Network {
+    process: Child,
+    pub(crate) endpoints: EndpointsFile,
+}
+
+impl Network {
+    pub(crate) fn start(data: &Path, arguments: &[&str]) -> Self {
+        let mut process = Command::new(env!("CARGO_BIN_EXE_synod"))
+            .args(["up", "--ci", "--ports", "auto", "--data"])
+            .arg(data)
+            .args(arguments)
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("synod starts");
+        let output = process.stdout.take().expect("it is piped");
+        let mut line = String::new();
+        let read = BufReader::new(output).read_line(&mut line);
+        read.expect("a line");
+        let endpoints = EndpointsFile::parse("the ready line", &line);
+        Self {
+            process,
+            endpoints: endpoints.expect("it comes up"),
+        }
+    }
+
+    /// Stops it as Ctrl-C does.
+    pub(crate) fn stop(mut self) {
+        let id = self.process.id().to_string();
+        let told = Command::new("kill").args(["-INT", &id]).status();
+        assert!(told.expect("kill is there").success());
+        let ended = self.process.wait().expect("it ends");
+        assert!(ended.success(), "{ended}");
+    }
+
+    /// Ends its process at once, as a crash does.
+    pub(crate) fn kill(mut self) {
+        self.process.kill().expect("it runs");
+        self.process.wait().expect("it ends");
+    }
+
+    pub(crate) fn nodes(&self) -> Vec<NodeClient> {
+        let nodes = self.endpoints.nodes.iter();
+        nodes
+            .map(|it| NodeClient::new(&it.url).expect("a root"))
+            .collect()
+    }
+
+    pub(crate) fn miner(&self) -> MinerClient {
+        let miner = self.endpoints.miner.as_ref().expect("a miner");
+        let client = MinerClient::new(&miner.url).expect("a root");
+        client.with_token(&miner.token).expect("a token")
+    }
+
+    pub(crate) fn wallets(&self) -> WalletClient {
+        let wallet = &self.endpoints.wallet;
+        let client = WalletClient::new(&wallet.url).expect("a root");
+        client.with_token(&wallet.token).expect("a token")
+    }
+
+    pub(crate) fn explorer(&self) -> ExplorerClient {
+        ExplorerClient::new(&self.endpoints.explorer.url).expect("a root")
+    }
+
+    /// The URLs of all services.
+    pub(crate) fn urls(&self) -> Vec<&str> {
+        let all = &self.endpoints;
+        let nodes = all.nodes.iter().map(|it| it.url.as_str());
+        let miner = all.miner.iter().map(|it| it.url.as_str());
+        let others = [
+            &all.explorer.url,
+            &all.explorer.esplora_root,
+            &all.wallet.url,
+        ];
+        let others = others.into_iter().map(String::as_str);
+        nodes.chain(miner).chain(others).collect()
+    }
+}
+
+impl Drop for Network {
+    fn drop(&mut self) {
+        // After a stop there is nothing left to end.
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+pub(crate) fn amount(sat: u64) -> AmountSat {
+    AmountSat::new(sat).expect("an amount")
+}

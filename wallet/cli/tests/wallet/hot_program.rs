@@ -1,0 +1,85 @@
+//! The program as a user runs it.
+
+#[path = "../../../cold/tests/program/mod.rs"]
+mod program;
+
+use std::{fs, path::PathBuf};
+
+use assert_cmd::Command;
+use serde_json::Value;
+use synod_wallet_core::bitcoin::{Address, address::NetworkUnchecked};
+
+use crate::double::Double;
+
+/// A directory with a password file, and an explorer double.
+pub(crate) struct HotProgram {
+    pub(crate) directory: tempfile::TempDir,
+    pub(crate) double: Double,
+}
+
+impl HotProgram {
+    pub(crate) fn new() -> Self {
+        let directory = tempfile::tempdir().expect("temporary directory");
+        fs::write(directory.path().join("password"), "right").expect("file");
+        Self {
+            directory,
+            double: Double::start(),
+        }
+    }
+
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    pub(crate) fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
+        fs::write(self.path(name), bytes).expect("file");
+    }
+
+    pub(crate) fn command(&self, words: &[&str]) -> Command {
+        let mut command = Command::cargo_bin("synod-wallet").expect("built");
+        command.env_clear().current_dir(self.directory.path());
+        command
+            .env("SYNOD_EXPLORER", self.double.url())
+            .env("SYNOD_WALLET_DIR", self.path("wallets"));
+        command
+            .env("SYNOD_WALLET_PASSWORD_FILE", self.path("password"))
+            .args(words);
+        command
+    }
+
+    /// Runs with `--json` and returns the exit code and the document.
+    pub(crate) fn run(&self, mut command: Command) -> (i32, Value) {
+        let output = command.arg("--json").output().expect("runs");
+        let document = serde_json::from_slice(&output.stdout);
+        let document = document
+            .unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(&output.stderr)));
+        (output.status.code().expect("ended by itself"), document)
+    }
+
+    pub(crate) fn ok(&self, words: &[&str]) -> Value {
+        program::ok(self.command(words))
+    }
+
+    pub(crate) fn fails(&self, words: &[&str], exit: i32) -> String {
+        program::fails(self.command(words), exit)
+    }
+
+    pub(crate) fn new_address(&self, wallet: &str) -> Address {
+        let data = self.ok(&["address", "new", "-w", wallet]);
+        let text = data["address"].as_str().expect("address").to_owned();
+        text.parse::<Address<NetworkUnchecked>>()
+            .expect("address")
+            .assume_checked()
+    }
+
+    pub(crate) fn funded(amounts: &[u64]) -> Self {
+        let program = Self::new();
+        program.ok(&["create", "shop"]);
+        program.double.fund(&program.new_address("shop"), amounts);
+        program
+    }
+}
+
+pub(crate) fn text(value: &Value) -> String {
+    value.as_str().expect("text").to_owned()
+}

@@ -1,0 +1,95 @@
+//! The wallet service as a program of its own, with all that it can log.
+
+use std::{
+    fs,
+    path::PathBuf,
+    process::{Child, Command, Stdio},
+};
+
+use synod_api::WalletClient;
+
+use crate::hot_program::HotProgram;
+
+/// A running service on the wallets of a desk.
+pub(crate) struct Served {
+    pub(crate) child: Child,
+    pub(crate) log: PathBuf,
+    pub(crate) url: String,
+}
+
+impl Served {
+    /// Starts it with some wallets unlocked.
+    pub(crate) fn start(program: &HotProgram, unlocked: &[&str]) -> Self {
+        let started = Self::start_with(program, unlocked, |_| {});
+        started.expect("it serves")
+    }
+
+    /// Starts it in another environment; `None` when it ended before it was ready.
+    pub(crate) fn start_with(
+        program: &HotProgram,
+        unlocked: &[&str],
+        change: impl FnOnce(&mut Command),
+    ) -> Option<Self> {
+        let log = program.path("log");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_synod-wallet"));
+        command
+            .env_clear()
+            .env("SYNOD_EXPLORER", program.double.url())
+            .env("SYNOD_WALLET_DIR", program.path("wallets"))
+            .current_dir(program.directory.path())
+            .args(["serve", "--listen", "127.0.0.1:0", "--log", "trace"])
+            .stdout(Stdio::null())
+            .stderr(fs::File::create(&log).expect("a log"));
+        for name in unlocked {
+            command.args(["--unlock", &format!("{name}=password")]);
+        }
+        change(&mut command);
+        let mut child = command.spawn().expect("runs");
+        loop {
+            let seen = fs::read_to_string(&log).expect("text");
+            let ready = seen.split_once("the wallet service is ready address=");
+            if let Some((address, _)) = ready.and_then(|(_, rest)| rest.split_once(' ')) {
+                let url = format!("http://{address}");
+                return Some(Self { child, log, url });
+            }
+            if child.try_wait().expect("a child").is_some() {
+                return None;
+            }
+            std::thread::yield_now();
+        }
+    }
+
+    /// Returns a client once the service answers; `None` when it ends before.
+    pub(crate) async fn client(&mut self, program: &HotProgram) -> Option<WalletClient> {
+        let file = program.path("wallets").join("wallet.token");
+        while self.child.try_wait().expect("a child").is_none() {
+            let token = fs::read_to_string(&file).unwrap_or_default();
+            let client = WalletClient::new(&self.url).expect("an address");
+            // The file is there a moment before its content.
+            if !token.is_empty()
+                && let Ok(client) = client.with_token(token.trim())
+                && client.ready().await.is_ok()
+            {
+                return Some(client);
+            }
+            tokio::task::yield_now().await;
+        }
+        None
+    }
+
+    /// Ends it as an operator does.
+    pub(crate) fn stop(mut self) {
+        let id = self.child.id().to_string();
+        let told = Command::new("kill").args(["-TERM", &id]).status();
+        told.expect("kill runs");
+        self.child.wait().expect("ended");
+    }
+}
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        // A test that fails leaves nothing that runs; one that is over has ended it.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
