@@ -1,4 +1,4 @@
-"""What `cargo install` builds brings up a network, far from the checkout. Each way is a whole release build."""
+"""What `cargo install` builds brings up a network, far from the checkout. Each way is a whole build."""
 
 import json
 import os
