@@ -107,6 +107,7 @@ async fn follow_and_serve(
         other_nodes: other_nodes(&config)?,
         lightning: Arc::new(Lightning::new(Arc::clone(&config.lightning))?),
         webhooks: Arc::new(watch::Sender::new(records.webhooks().await?)),
+        listening_webhooks: Arc::default(),
         shutdown: shutdown.child(),
         records,
     };

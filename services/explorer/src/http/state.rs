@@ -44,6 +44,8 @@ pub(crate) struct Explorer {
     pub(crate) lightning: Arc<Lightning>,
     /// The programs that are told what happens.
     pub(crate) webhooks: Arc<watch::Sender<Vec<Webhook>>>,
+    /// Those of them that miss nothing from now on.
+    pub(crate) listening_webhooks: Arc<watch::Sender<Vec<Webhook>>>,
     pub(crate) shutdown: Shutdown,
 }
 

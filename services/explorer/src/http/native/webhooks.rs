@@ -1,5 +1,7 @@
 //! `/v1/webhooks`: programs that are told what happens.
 
+use std::time::Duration;
+
 use axum::Json as Body;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -7,6 +9,7 @@ use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use synod_api::problem::code;
 use synod_service::{ApiError, Json, Path};
+use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use crate::explore::ExploreError;
@@ -17,6 +20,8 @@ use crate::store::Webhook;
 /// Programs that are told, and characters of a secret.
 const MAX_WEBHOOKS: usize = 100;
 const MAX_SECRET: usize = 200;
+/// How long an answer waits for a new webhook to listen; one that is removed meanwhile never does.
+const START_LIMIT: Duration = Duration::from_secs(10);
 
 synod_service::problems! {
     /// Why a webhook is not changed.
@@ -112,6 +117,9 @@ pub(crate) async fn add(
         .reload_webhooks()
         .await
         .map_err(ExploreError::from)?;
+    // Whoever has the answer may pay at once, and is to hear of it.
+    let mut listening = explorer.listening_webhooks.subscribe();
+    let _ = timeout(START_LIMIT, listening.wait_for(|it| it.contains(&webhook))).await;
     Ok(webhook)
 }
 

@@ -1,14 +1,16 @@
 //! What visitors may change: names, webhooks; and the forms for developers.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use axum::Router;
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
 use serde_json::{Value, json};
 use synod_explorer::ExplorerConfig;
 use synod_primitives::hex;
 use tokio::net::TcpListener;
+use tokio::time::timeout;
 
 use super::{page, words};
 use crate::support::{Chain, FakeNode, Running, p2wpkh, pay, start, start_with};
@@ -127,6 +129,36 @@ async fn the_addresses_of_a_wallet_are_found_by_its_key() {
 }
 
 #[tokio::test]
+async fn a_message_that_failed_is_sent_again_although_other_webhooks_come_and_go() {
+    let (sender, mut posted) = tokio::sync::mpsc::unbounded_channel();
+    let refuse = move |axum::Json(body): axum::Json<Value>| async move {
+        let _ = sender.send(body);
+        StatusCode::SERVICE_UNAVAILABLE
+    };
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}/", listener.local_addr().expect("an address"));
+    let router = Router::new().route("/", post(refuse));
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    let node = FakeNode::serve(Chain::genesis()).await;
+    let explorer = start(&node).await;
+    let webhooks = format!("{}/v1/webhooks", explorer.url);
+    let add = async |url: String| {
+        let request = explorer.client.post(&webhooks).json(&json!({ "url": url }));
+        assert_eq!(request.send().await.expect("an answer").status(), 201);
+    };
+    add(url.clone()).await;
+    node.extend(|chain| chain.mine_many(1, &p2wpkh(1)));
+    let next = Duration::from_secs(60);
+    let first = timeout(next, posted.recv()).await.expect("a message");
+    add(format!("{url}other")).await;
+    let removed = explorer.client.delete(format!("{webhooks}/2")).send().await;
+    assert_eq!(removed.expect("an answer").status(), 204);
+    while posted.try_recv().is_ok() {}
+    assert_eq!(timeout(next, posted.recv()).await, Ok(first));
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
 async fn webhooks_are_told_of_blocks_and_payments() {
     let heard: Arc<Mutex<Vec<(String, Value)>>> = Arc::default();
     let notes = heard.clone();
@@ -187,8 +219,6 @@ async fn webhooks_are_told_of_blocks_and_payments() {
             }
         })
     };
-    // A webhook hears of what happens once it listens.
-    tokio::time::sleep(std::time::Duration::from_millis(300)).await;
     node.add_to_mempool(&payment);
     told("", "address-transactions").await;
     node.extend(|chain| {

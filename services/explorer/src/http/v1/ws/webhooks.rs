@@ -8,7 +8,7 @@ use std::time::Duration;
 use reqwest::{Client as Http, StatusCode, Url};
 use serde_json::Value;
 use synod_service::Shutdown;
-use tokio::task::JoinSet;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::client::Client;
 use crate::http::esplora::parse::Subject;
@@ -23,7 +23,7 @@ const RETRIES_S: [u64; 5] = [1, 2, 4, 8, 16];
 /// The header that has the webhook's secret.
 const SECRET: &str = "x-synod-secret";
 
-/// Tells all webhooks until a stop is asked for; begins anew when they change.
+/// Tells all webhooks until a stop is asked for. One that is added or removed leaves the others undisturbed.
 pub(crate) async fn tell(explorer: Explorer) {
     let client = Http::builder()
         .redirect(reqwest::redirect::Policy::none())
@@ -38,12 +38,17 @@ pub(crate) async fn tell(explorer: Explorer) {
         }
     };
     let (stop, mut webhooks) = (explorer.shutdown.clone(), explorer.webhooks.subscribe());
+    let mut running: Vec<(Webhook, AbortOnDropHandle<()>)> = Vec::new();
     loop {
-        // Dropped tasks end.
-        let mut tasks = JoinSet::new();
-        for webhook in webhooks.borrow_and_update().iter().cloned() {
-            tasks.spawn(follow(explorer.clone(), http.clone(), webhook));
+        let wanted = webhooks.borrow_and_update().clone();
+        running.retain(|(webhook, _)| wanted.contains(webhook));
+        for webhook in &wanted {
+            if running.iter().all(|(other, _)| other != webhook) {
+                let task = start(&explorer, &http, webhook.clone()).await;
+                running.push((webhook.clone(), task));
+            }
         }
+        explorer.listening_webhooks.send_replace(wanted);
         tokio::select! {
             () = stop.stopping() => return,
             changed = webhooks.changed() => if changed.is_err() { return },
@@ -51,11 +56,11 @@ pub(crate) async fn tell(explorer: Explorer) {
     }
 }
 
-/// Tells one program what happens to the chain, or to an address.
-async fn follow(explorer: Explorer, http: Http, webhook: Webhook) {
+/// Starts the task that tells one program what happens from now on to the chain, or to an address.
+async fn start(explorer: &Explorer, http: &Http, webhook: Webhook) -> AbortOnDropHandle<()> {
     let mut changes = explorer.snapshots.changes();
-    let stop = explorer.shutdown.clone();
-    let mut client = Client::new(explorer);
+    let (http, stop) = (http.clone(), explorer.shutdown.clone());
+    let mut client = Client::new(explorer.clone());
     if webhook.subject.is_empty() {
         client.topics.blocks = true;
     } else if let Ok(key) = Subject::Address.key(&webhook.subject) {
@@ -63,12 +68,14 @@ async fn follow(explorer: Explorer, http: Http, webhook: Webhook) {
     }
     // The first call only notes the present state.
     let _ = client.news().await;
-    while changes.changed().await.is_ok() {
-        for message in client.news().await {
-            post(&http, &webhook, &message, &stop).await;
+    AbortOnDropHandle::new(tokio::spawn(async move {
+        while changes.changed().await.is_ok() {
+            for message in client.news().await {
+                post(&http, &webhook, &message, &stop).await;
+            }
+            tokio::time::sleep(GAP).await;
         }
-        tokio::time::sleep(GAP).await;
-    }
+    }))
 }
 
 async fn post(http: &Http, webhook: &Webhook, message: &Value, stop: &Shutdown) {
