@@ -2,15 +2,20 @@
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use synod_api::control::{NetworkNode, NodeState};
 use synod_api::endpoints::EndpointsFile;
 use synod_api::{ClientError, ControlClient, ExplorerClient, NodeClient};
+use tokio::time::timeout;
 
 use super::locate::{NetworkArgs, START_ONE};
 use crate::failure::{Exit, Failure};
 use crate::process::{NetworkProcess, Notice};
 use crate::up::ENDPOINTS_FILE;
+
+/// How long a process that ends may take from closing its ports to closing its control socket.
+const CLOSING: Duration = Duration::from_secs(5);
 
 /// A node of the network.
 #[derive(Clone)]
@@ -59,7 +64,15 @@ impl RunningNetwork {
         let endpoints = read_endpoints(&data)?;
         let mut services = Services::new(data, endpoints)
             .map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))?;
-        services.ask_for_states().await?;
+        if let Err(failure) = services.ask_for_states().await {
+            let has_ended = failure.exit() == Exit::Unreachable
+                && timeout(CLOSING, process.ended()).await.is_ok();
+            return Err(if has_ended {
+                stopped(&services.data)
+            } else {
+                failure
+            });
+        }
         Ok(Self { services, process })
     }
 }
