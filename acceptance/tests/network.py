@@ -1,8 +1,11 @@
 """Starts Synod's programs as their users do, and asks them over HTTP."""
 
+import contextlib
+import itertools
 import json
 import os
 import pathlib
+import random
 import re
 import signal
 import socket
@@ -90,10 +93,16 @@ def wait_for(what, condition, patience=PATIENCE_S):
     raise AssertionError(f"waited {patience} s for {what}; last: {last!r}")
 
 
+# Below the ports that the system gives out, so that no other test is given one while its program starts or is down.
+PORTS = itertools.cycle(random.sample(range(20_000, 32_000), 12_000))
+
+
 def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+    """A port that nobody listens on, and that was not given out before."""
+    for port in PORTS:
+        with socket.socket() as listener, contextlib.suppress(OSError):
+            listener.bind(("127.0.0.1", port))
+            return port
 
 
 class Process:

@@ -196,11 +196,11 @@ def test_too_few_members_decide_nothing_and_go_on_when_the_others_return(tmp_pat
     # One more than may fail.
     for node in network.nodes[:2]:
         node.kill()
-    # What was decided before may still be on its way.
-    time.sleep(1)
-    before = network.heights()
-    time.sleep(3)
-    assert network.heights() == before
+    killed = time.time()
+    time.sleep(4)
+    # What was decided before may arrive at any time; the time of a block is a second ahead at most.
+    for node in network.nodes[2:]:
+        assert node.chain()["time"] <= killed + 1
     for node in network.nodes[:2]:
         node.start()
     network.grow(2)
@@ -255,7 +255,7 @@ def test_members_that_propose_at_the_same_time_settle(tmp_path, engine):
         goal = max(it.chain()["height"] for it in others) + 1
         wait_for("a block without the leader", lambda: min(it.chain()["height"] for it in others) > goal)
         if engine != "bft":
-            assert network.members(others[0])["leader"] != key
+            wait_for("another leader", lambda: network.members(others[0]).get("leader") not in (None, key))
         leader.process.child.send_signal(signal.SIGCONT)
         network.grow(1)
     network.agree()

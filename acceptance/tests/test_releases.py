@@ -31,7 +31,7 @@ class Stored:
         """Stops the miner, which goes on with the chain: a block at a time is enough here."""
         miner = self.network.endpoints["miner"]
         height = get(f"{self.network.node()}/v1/chain").json["height"]
-        wait_for("the miner to search", lambda: get(f"{miner['url']}/v1/status").json["height"] == height + 1)
+        wait_for("the miner to search", lambda: (get(f"{miner['url']}/v1/status").json["height"] or 0) > height)
         assert post(f"{miner['url']}/v1/stop", headers=bearer(miner["token"])).status == 200
 
     def confirm(self, *txids):

@@ -56,9 +56,9 @@ def test_validators_seal_from_the_start(sealed):
     for validator in endpoints["validators"]:
         status = wait_for(
             f"{validator['name']} to seal",
-            lambda: (it := get(f"{validator['url']}/v1/status").json)["sealed"] > 0 and it,
+            lambda: (it := get(f"{validator['url']}/v1/status").json)["sealed"] > 0 and it["phase"] == "active" and it,
         )
-        assert status["phase"] == "active" and status["refused"] == 0
+        assert status["refused"] == 0
         assert status["chain_id"] == endpoints["chain_id"]
         assert len(status["nodes"]) == 3
     assert chain(sealed)["engine"] == endpoints["engine"]
@@ -139,15 +139,18 @@ def test_somebody_bonds_seals_and_goes(sealed, person, tmp_path):
     )
     wait_for("the validator to be ready", lambda: get(f"{url}/health/ready").status == 200)
     # A bond of ten coins beside four of fifty is waited for: it has to age, or to be elected.
-    assert get(f"{url}/v1/status").json["phase"] == "active"
+    wait_for("the validator to be active", lambda: get(f"{url}/v1/status").json["phase"] == "active")
     assert process.stop() == 0
     unbonded = person.hot("-w", "alice", "stake", "unbond", row["outpoint"], "--yes").strip()
-    height = sealed.wait_confirmed(unbonded)["block_height"]
-    (row,) = wait_for(
-        "the unbonding",
-        lambda: [it for it in person.json("-w", "alice", "stake", "status")["stake"] if it["kind"] == "unbonding"],
-    )
-    assert row["free_height"] == height + 256 and not row["is_free"]
+
+    def unbonding():
+        # Its block is not final yet: another may take its place.
+        height = sealed.wait_confirmed(unbonded)["block_height"]
+        rows = [it for it in person.json("-w", "alice", "stake", "status")["stake"] if it["kind"] == "unbonding"]
+        return [it.get("free_height") for it in rows] == [height + 256] and rows
+
+    (row,) = wait_for("the unbonding, free 256 blocks after its own", unbonding)
+    assert not row["is_free"]
     person.hot("-w", "alice", "stake", "withdraw", code=3)
     person.hot("-w", "alice", "stake", "withdraw", row["outpoint"], code=5)
 

@@ -96,7 +96,10 @@ fn what_cannot_be_done_has_its_exit_code_and_a_sentence() {
             "does not know",
         ),
     ] {
-        let (code, text) = refused(here, &line);
+        // A short time limit may pass before the network is found.
+        let mut tries = (0..100).map(|_| refused(here, &line));
+        let found = tries.find(|(_, text)| !text.contains("the network is starting"));
+        let (code, text) = found.expect("the network is found in time");
         assert_eq!(code, wanted, "{line}: {text}");
         assert!(text.contains(part), "{line}: {text}");
     }

@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use synod_api::wallet::{CreatePayment, Recipient};
 
 use crate::support::typed::{REFUSED, USAGE, ask, refused, type_in};
-use crate::support::{Network, amount};
+use crate::support::{Network, PATIENCE, amount};
 
 const SOMEBODY: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 /// What the file and three payments lead to, on every machine.
@@ -169,13 +170,19 @@ fn a_load_needs_no_blocks_and_says_what_was_refused() {
     let here = folder.path();
     let network = start(here, &["--preset=regtest", "--nodes=2", "--mine=manual"]);
     // More than the 25 that a mempool takes in a row.
-    let load = ask(here, "load --tps 30 --duration 2s");
+    let load = ask(here, "load --tps 10 --duration 6s");
     assert_eq!((&load["wanted"], &load["blocks"]), (&json!(60), &json!(0)));
     assert_eq!(load["refused"], json!({}));
-    ask(here, "mine");
     let block = tokio::runtime::Runtime::new()
         .expect("a runtime")
         .block_on(async {
+            // Some payments reach the miner's node from the other one.
+            let (first, started) = (&network.nodes()[0], Instant::now());
+            while load["accepted"] != first.mempool().await.expect("it answers").transactions {
+                assert!(started.elapsed() < PATIENCE, "{load}");
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            ask(here, "mine");
             let node = &network.nodes()[1];
             let tip = node.chain().await.expect("it answers").best_block_hash;
             node.block_raw(tip).await.expect("it has it")

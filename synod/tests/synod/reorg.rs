@@ -87,16 +87,21 @@ async fn all_nodes_and_the_explorer_change_to_the_branch_with_more_work() {
     network.stop();
 }
 
-#[test]
-fn a_devnets_blocks_are_replaced_with_the_work_that_they_cost() {
+#[tokio::test]
+async fn a_devnets_blocks_are_replaced_with_the_work_that_they_cost() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = Network::start(&here.join(".synod"), &["--nodes=1"]);
     let mined = ask(here, "mine 2");
+    let last = hashes(&mined["blocks"])[1];
+    let block = network.nodes()[0].block(last).await;
+    let height = u64::from(block.expect("it is known").header.height);
     let answer = ask(here, "reorg --depth 2");
     let (old, new) = (hashes(&answer["replaced"]), hashes(&answer["blocks"]));
-    // The miner goes on meanwhile.
-    assert!(hashes(&mined["blocks"]).iter().any(|it| old.contains(it)));
+    // The miner goes on meanwhile, so the last two blocks may be its own.
+    let fork = answer["fork_height"].as_u64().expect("a height");
+    assert!(old.len() >= 2 && fork + 2 >= height, "{answer}");
+    assert_eq!(old.contains(&last), fork < height, "{answer}");
     assert!(new.len() > old.len());
     network.stop();
 }

@@ -400,12 +400,21 @@ async fn w06_an_address_that_asks_too_often_is_told_when_to_come_back() {
         .routes(routes())
         .build();
     let server = start(app, limits).await;
+    let started = std::time::Instant::now();
     for _ in 0..3 {
         assert_eq!(server.get("/rule").await.status, 422);
     }
     // A forged header is no other address.
     let forged = "x-forwarded-for: 192.0.2.7";
-    let refused = server.send("GET /rule", &[forged], b"").await;
+    let mut served = 0;
+    let refused = loop {
+        let answer = server.send("GET /rule", &[forged], b"").await;
+        if answer.status != 422 {
+            break answer;
+        }
+        served += 1;
+        assert!(served <= started.elapsed().as_secs(), "one a second");
+    };
     assert_eq!(refused.verdict(), (429, "too-many-requests".to_owned()));
     assert_eq!(refused.header("retry-after"), Some("1"));
     assert_eq!(server.get("/health/live").await.status, 200);

@@ -314,11 +314,15 @@ async fn no_reader_sees_a_tip_that_is_not_in_the_best_chain() {
     chain.mine_many(20, &p2wpkh(1));
     let node = FakeNode::serve(chain.clone()).await;
     let explorer = start(&node).await;
+    let (reads, mut reads_so_far) = tokio::sync::watch::channel(0);
     let moving = tokio::spawn({
         let node = node.clone();
         async move {
             let mut chain = chain;
             for round in 0..60u8 {
+                // The reader is not left behind.
+                let is_along = |reads: &u32| *reads >= u32::from(round / 10);
+                reads_so_far.wait_for(is_along).await.expect("it reads on");
                 let back = if round % 3 == 0 { 2 } else { 0 };
                 chain = chain.fork_at(chain.height() - back);
                 chain.mine_many(back + 1, &p2wpkh(round + 2));
@@ -340,6 +344,7 @@ async fn no_reader_sees_a_tip_that_is_not_in_the_best_chain() {
             );
         }
         checked += 1;
+        reads.send_replace(checked);
     }
     assert!(checked > 3);
     let last = moving.await.expect("no panic");

@@ -39,7 +39,7 @@ async fn regtest_begins_with_101_blocks_and_then_mines_for_payments() {
     let (address, _serving) = node.start().await;
     let miner = Miner::start(address, |it| it.given.block_time_ms = Some(HOUR_MS)).await;
     let status = miner
-        .wait_for(|it| it.height == Some(102) && !it.searching)
+        .wait_for(|it| it.height == Some(102) && !it.searching && it.blocks_found >= 101)
         .await;
     assert_eq!(
         (status.policy, status.blocks_found),

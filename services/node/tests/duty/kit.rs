@@ -272,7 +272,7 @@ impl TestNode {
     /// epoch but the first.
     async fn epoch_voted_in(&self, slot: u64) -> Option<u64> {
         let page = self.validators().await;
-        let length = u64::from(page.epoch_slots);
+        let length = page.epoch_slots;
         let epoch = (slot - 1) / length;
         (page.engine == "pos" && epoch > 0 && slot == epoch * length + 2).then_some(epoch)
     }

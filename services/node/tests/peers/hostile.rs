@@ -18,7 +18,7 @@ use synod_gossip::CompactBlock;
 use synod_gossip::wire::StreamMessage;
 use synod_primitives::{Block, Wtxid};
 
-use crate::kit::{OCTETS, boast, serve, start, start_with_peers, trap, until};
+use crate::kit::{OCTETS, boast, serve, start, start_with_peers, trap, until, until_some};
 
 /// What a node says of a peer whose answer to a question for headers is this.
 async fn verdict_on(answer: axum::routing::MethodRouter) -> (String, u64) {
@@ -27,8 +27,12 @@ async fn verdict_on(answer: axum::routing::MethodRouter) -> (String, u64) {
         .route("/p2p/v1/headers", answer);
     let url = serve(router).await;
     let node = start_with_peers(&[&url]).await;
-    until(async || node.peers().await[0]["last_error"].is_string()).await;
-    let peer = node.peers().await.remove(0);
+    // The next handshake clears the reason.
+    let peer = until_some(async || {
+        let peer = node.peers().await.remove(0);
+        peer["last_error"].is_string().then_some(peer)
+    })
+    .await;
     assert_eq!(node.mine(1).await.len(), 1, "the node lives");
     node.stop().await;
     let why = peer["last_error"].as_str().expect("a reason").to_owned();
@@ -215,7 +219,8 @@ async fn warnings_beside(offsets: &[i64]) -> (Vec<String>, String) {
     let node = start_with_peers(&urls).await;
     until(async || {
         let peers = node.peers().await;
-        peers.iter().filter(|it| it["is_connected"] == true).count() == offsets.len()
+        let measured = peers.iter().filter(|it| it["clock_offset_s"].is_i64());
+        measured.filter(|it| it["is_connected"] == true).count() == offsets.len()
     })
     .await;
     let warnings = node.client.chain().await.expect("the chain").warnings;
@@ -229,10 +234,14 @@ async fn warnings_beside(offsets: &[i64]) -> (Vec<String>, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn p20_a_clock_that_most_peers_disagree_with_is_a_warning() {
+    let began = synod_node::clock::now_ms() / 1000;
     let (warnings, metric) = warnings_beside(&[4200, 4200, 0]).await;
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(warnings[0].contains("date and time"), "{warnings:?}");
-    assert_eq!(metric, "synod_peers_clock_offset_seconds 4200");
+    // Each second that begins during a handshake makes the offset one less.
+    let mut offsets = 4200 - (synod_node::clock::now_ms() / 1000 - began)..=4200;
+    let is_shown = |it| metric == format!("synod_peers_clock_offset_seconds {it}");
+    assert!(offsets.any(is_shown), "{metric}");
     let (warnings, _) = warnings_beside(&[-4200, -660, -5]).await;
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     // Within ten minutes, one that is off among three, and two alone are none.

@@ -263,6 +263,13 @@ pub(crate) async fn until<F: Future<Output = bool>>(mut condition: impl FnMut() 
     }
 }
 
+/// Waits for something that may be gone when it is asked for again, and returns it.
+pub(crate) async fn until_some<T>(look: impl AsyncFn() -> Option<T>) -> T {
+    let seen = std::sync::OnceLock::new();
+    until(async || look().await.is_some_and(|it| seen.set(it).is_ok())).await;
+    seen.into_inner().expect("it was seen")
+}
+
 pub(crate) async fn until_at(node: &TestNode, tip: (u32, HashHex)) {
     until(async || node.tip().await == tip).await;
 }

@@ -364,8 +364,8 @@ async fn p23_a_meddler_between_members_changes_nothing_unnoticed() {
             let why = peer.map(|it| it["last_error"].clone()).unwrap_or_default();
             why.as_str().map(str::to_owned)
         };
-        until(async || why().await.is_some()).await;
-        let why = why().await.expect("a reason");
+        // The next handshake clears the reason.
+        let why = crate::kit::until_some(why).await;
         if passes {
             assert!(why.contains("stream ended"), "{route}: {why}");
         } else {

@@ -231,7 +231,13 @@ async fn addresses_are_passed_on_and_kept_for_the_next_start() {
 async fn bytes_and_peers_are_counted() {
     let one = start().await;
     one.mine(10).await;
-    let two = start_with_peers(&[&one.url]).await;
+    // The first cannot call back, so the blocks come by this connection.
+    let two = Starter {
+        peer: vec![one.url.clone()],
+        announce: Some(UNREACHABLE.to_owned()),
+        ..Starter::default()
+    };
+    let two = two.start().await;
     until_at(&two, one.tip().await).await;
     let peers = two.peers().await;
     let peer = peers

@@ -43,7 +43,7 @@ impl Authority {
             cert: path("pem"),
             key: path("key"),
             ca: trusted.ca(),
-            listen: free_address(),
+            listen: SocketAddr::from(([127, 0, 0, 1], 0)),
         }
     }
 }
@@ -66,7 +66,10 @@ async fn start(tls: Tls, peer: Option<SocketAddr>) -> TestNode {
 #[tokio::test]
 async fn peers_with_certificates_of_one_authority_speak_and_others_do_not() {
     let (ours, theirs) = (Authority::new(), Authority::new());
-    let first_files = ours.files("first", &ours);
+    let first_files = Tls {
+        listen: free_address(),
+        ..ours.files("first", &ours)
+    };
     let address = first_files.listen;
     let first = start(first_files, None).await;
     first.mine(3).await;

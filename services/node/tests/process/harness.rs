@@ -177,10 +177,7 @@ impl Process {
     pub(crate) fn ended(mut self) -> (ExitStatus, String) {
         let status = self.child.wait().expect("it ended");
         // The log's thread ends with the pipe.
-        for _ in 0..200 {
-            if Arc::strong_count(&self.log) == 1 {
-                break;
-            }
+        while Arc::strong_count(&self.log) > 1 {
             std::thread::sleep(Duration::from_millis(5));
         }
         (status, self.log())

@@ -98,8 +98,12 @@ async fn peers_that_come_to_be_dropped_cannot_fill_the_log() {
         let answer = request.body(page.clone()).send().await.expect("sent");
         assert!(answer.status().is_success(), "{}", answer.status());
     }
+    let started = Instant::now();
+    while !node.log().contains("dropped a peer for misbehaviour") {
+        assert!(started.elapsed() < PATIENCE, "{}", node.log());
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
     let log = node.log();
-    assert!(log.contains("dropped a peer for misbehaviour"), "{log}");
     let lines = log.lines().count() - before;
     assert!(lines < 200, "300 peers made {lines} lines: {log}");
     node.stop();

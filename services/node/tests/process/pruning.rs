@@ -79,7 +79,7 @@ async fn the_disk_stops_growing_at_the_size_that_is_set() {
         let chain = node.client.chain().await.expect("the chain");
         chain.prune_height.unwrap_or_default()
     };
-    let mut largest = 0;
+    let (mut largest, mut most_kept) = (0, 0);
     for part in blocks.chunks(100) {
         for raw in part {
             let answer = node.post("/v1/blocks", raw.clone()).await;
@@ -90,10 +90,12 @@ async fn the_disk_stops_growing_at_the_size_that_is_set() {
             tokio::time::sleep(LOOK).await;
         }
         largest = largest.max(size());
+        most_kept = most_kept.max(node.height().await - pruned_below().await);
     }
     let pruned_below = pruned_below().await;
-    // It keeps more than it has to, as there is room.
-    assert!((400..712).contains(&pruned_below), "{pruned_below}");
+    // It keeps the last 288 blocks, and more while there is room.
+    assert!((400..=713).contains(&pruned_below), "{pruned_below}");
+    assert!(most_kept > 288 + 50, "{most_kept}");
     assert!(largest < 22_000_000, "{largest}");
     assert_eq!(node.height().await, 1_000);
     node.stop();

@@ -6,7 +6,7 @@ use serde_json::Value;
 use synod_api::node::{Event, EventKind, RemovalReason};
 use tokio::time::{Duration, timeout};
 
-use crate::harness::{Process, SUBSIDY, shown, spend};
+use crate::harness::{Process, SUBSIDY, shown, spend, wait_until};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Nothing is saved at intervals, only at a stop.
@@ -70,9 +70,14 @@ async fn a_reader_goes_on_over_a_stop_and_a_kill_without_a_gap_or_a_repetition()
     let last_seen = seen.last().expect("some").id;
     node.stop();
 
+    let file = data.path().join("mempool.dat");
+    let saved_at = || fs::metadata(&file).and_then(|it| it.modified()).ok();
+    let at_stop = saved_at();
     let node = Process::start(data.path(), &NEVER);
     node.wait_for("/v1/mempool", |it: &Value| it["transactions"] == 1)
         .await;
+    // It is saved once after a start; what is to be lost comes after that.
+    wait_until("the mempool is saved", || saved_at() != at_stop).await;
     assert_eq!(node.post("/v1/transactions", &lost).await.0, 200);
     // Only what was told needs to be taken back.
     let come = format!("+{}", shown(&lost));
