@@ -1,6 +1,7 @@
 //! One decision after the other: what happens between a member and the driver of the current height.
 
 mod own_messages;
+mod proposals;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -25,8 +26,6 @@ use crate::timeouts::Timeouts;
 const REPEAT_MS: u64 = 1_000;
 /// How long a proposer waits for its own block before it asks for another.
 const BUILD_MS: u64 = 1_000;
-/// How far a block's time may be ahead of this member's clock, in seconds.
-const MAX_CLOCK_DIFFERENCE_S: u64 = 10;
 /// How far the time of a block can be ahead of its maker's clock, in seconds.
 const MAX_AHEAD_S: u64 = 1;
 /// Messages of each member for the next height that are kept until then.
@@ -50,6 +49,8 @@ struct Candidate {
 pub struct Tendermint {
     driver: Option<Driver<Types>>,
     has_begun: bool,
+    /// Who proposes in the first round; the driver names proposers only once a round has begun.
+    first_proposer: Option<SealKey>,
     journal: Journal,
     candidates: BTreeMap<BlockHash, Candidate>,
     timeouts: Timeouts,
@@ -74,6 +75,7 @@ impl Tendermint {
         let height = context.chain().tip().height.next();
         self.driver = None;
         self.has_begun = false;
+        self.first_proposer = context.chain().members().proposer(height, 0);
         self.candidates.clear();
         self.timeouts.clear();
         self.building = None;
@@ -234,57 +236,6 @@ impl Tendermint {
         self.timeouts.clear();
         self.building = None;
         self.repeat_at = None;
-    }
-
-    fn receive_proposal(
-        &mut self,
-        context: &mut Context<'_>,
-        (from, round, voted_in): (&SealKey, u32, Round),
-        block: Block,
-    ) {
-        let Some(height) = self.height() else { return };
-        let is_entitled = context.chain().members().proposer(height, round) == Some(*from);
-        if !is_entitled || !self.may_count(from, round) {
-            return;
-        }
-        let proposal = Proposal {
-            height: BlockHeight(height.0),
-            round: Round::new(round),
-            block: BlockId(block.hash()),
-            voted_in,
-            proposer: Member(*from),
-        };
-        let hash = block.hash();
-        if let Some(candidate) = self.candidates.get_mut(&hash) {
-            match candidate.is_valid {
-                Some(is_valid) => self.accept_proposal(context, proposal, is_valid),
-                None => candidate.waiting.push(proposal),
-            }
-            return;
-        }
-        if self.candidates.len() >= MAX_BLOCKS {
-            return;
-        }
-        let latest = context.now.seconds().saturating_add(MAX_CLOCK_DIFFERENCE_S);
-        let is_early = u64::from(block.header().time) > latest;
-        self.candidates.insert(
-            hash,
-            Candidate {
-                block: block.clone(),
-                is_valid: is_early.then_some(false),
-                waiting: vec![proposal.clone()],
-            },
-        );
-        if is_early {
-            self.accept_proposal(context, proposal, false);
-        } else {
-            context.test_block(block);
-        }
-    }
-
-    fn accept_proposal(&mut self, context: &mut Context<'_>, proposal: Proposal, is_valid: bool) {
-        let validity = Validity::from_bool(is_valid);
-        self.process(context, Input::Proposal(signed(proposal), validity));
     }
 
     /// Says whether a message of a round still counts.
@@ -502,10 +453,13 @@ impl Protocol for Tendermint {
 
     fn leadership(&self) -> Leadership {
         let driver = self.driver.as_ref();
-        let proposer = driver.and_then(Driver::proposer_address);
+        let proposer = driver.and_then(|it| {
+            let current = it.proposer_address().map(|member| member.0);
+            current.or(self.first_proposer)
+        });
         Leadership {
             term: self.round().into(),
-            leader: proposer.map(|it| it.0),
+            leader: proposer,
         }
     }
 

@@ -33,6 +33,18 @@ fn a_silent_member_delays_and_nothing_else() {
 }
 
 #[test]
+fn who_proposes_next_is_named_between_blocks_too() {
+    let mut world = world("bft", 4, 1);
+    grow(&mut world, 1, 10_000).expect("a block");
+    for _ in 0..20 {
+        world.run(137);
+        let now = synod_engine::Millis(world.now());
+        let overview = world.node(0).chain().engine().members(now);
+        assert!(overview.expect("members").leader.is_some());
+    }
+}
+
+#[test]
 fn a_leader_that_is_killed_is_replaced_within_a_second_or_so() {
     for engine in ["raft", "paxos"] {
         let mut slowest = 0;
