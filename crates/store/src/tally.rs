@@ -143,10 +143,10 @@ impl Tallies {
 
     fn decode_part(&mut self, part: usize, bytes: &[u8]) {
         let buckets = &mut self.buckets[part * BUCKETS_PER_PART..][..BUCKETS_PER_PART];
-        for (bucket, bytes) in buckets.iter_mut().zip(bytes.chunks_exact(BUCKET_SIZE)) {
-            let (count, sum) = bytes.split_at(4);
-            bucket.count = u32::from_le_bytes(count.try_into().expect("four bytes"));
-            bucket.sum = u64::from_le_bytes(sum.try_into().expect("eight bytes"));
+        let (chunks, _) = bytes.as_chunks::<BUCKET_SIZE>();
+        for (bucket, &[a, b, c, d, sum @ ..]) in buckets.iter_mut().zip(chunks) {
+            bucket.count = u32::from_le_bytes([a, b, c, d]);
+            bucket.sum = u64::from_le_bytes(sum);
         }
     }
 

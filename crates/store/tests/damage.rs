@@ -2,6 +2,7 @@
 
 mod chain;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use bytes::Bytes;
@@ -129,12 +130,14 @@ async fn read_block(reader: &Reader, block: &Block, height: u32, outcome: &mut O
     let made = coins(block);
     let wanted: Vec<OutPoint> = made.iter().map(|(outpoint, _)| *outpoint).collect();
     outcome.take("coins of block", reader.coins_proven(&wanted).await, &made);
+    let by_outpoint: BTreeMap<_, _> = made.iter().cloned().collect();
+    let is_made = |(outpoint, coin): &(_, _)| by_outpoint.get(outpoint) == Some(coin);
     // An unproven read may miss a coin, it may not change one.
     let found = reader.coins(&wanted).await;
-    let subset = found.map(|found| found.iter().all(|coin| made.contains(coin)));
+    let subset = found.map(|found| found.iter().all(is_made));
     outcome.take("unproven coins", subset, &true);
     let here = reader.coin_reader().and_then(|here| here.coins(&wanted));
-    let subset = here.map(|found| found.iter().all(|coin| made.contains(coin)));
+    let subset = here.map(|found| found.iter().all(is_made));
     outcome.take("coins on this thread", subset, &true);
     let (txid, location) = locations(block)[0];
     let read = reader.transaction_location_proven(txid).await;
