@@ -113,8 +113,8 @@ impl App {
 
     /// Returns the router, to be given to [`serve`](crate::serve).
     pub fn build(self) -> Router {
-        let document = docs::complete(self.document);
-        let documents = Documents::new(&document);
+        let document = Arc::new(docs::complete(self.document));
+        let documents = Documents::new(Arc::clone(&document));
         let (own, _) = OpenApiRouter::new()
             .merge(health::routes(self.health))
             .merge(metrics::routes(self.metrics.clone()))

@@ -4,7 +4,7 @@ mod responses;
 mod schemas;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::extract::{Path, State};
@@ -62,31 +62,45 @@ pub fn to_json(document: &OpenApi) -> Result<String, serde_json::Error> {
     Ok(document.to_pretty_json()? + "\n")
 }
 
-/// A document written once, and the settings of its page.
+/// A document, and the settings of its page.
 #[derive(Clone)]
 pub(crate) struct Documents {
-    json: Bytes,
-    etag: String,
+    document: Arc<OpenApi>,
+    /// Few ask for it, so no start waits for it.
+    written: Arc<OnceLock<WrittenDocument>>,
     page: Arc<Config<'static>>,
 }
 
+struct WrittenDocument {
+    json: Bytes,
+    etag: String,
+}
+
 impl Documents {
-    pub(crate) fn new(document: &OpenApi) -> Self {
-        let json = to_json(document).unwrap_or_else(|error| {
-            tracing::error!(%error, "could not serialize the OpenAPI document");
-            "{}\n".to_owned()
-        });
-        let mut hasher = DefaultHasher::new();
-        json.hash(&mut hasher);
-        let etag = format!("\"{:016x}\"", hasher.finish());
+    pub(crate) fn new(document: Arc<OpenApi>) -> Self {
         let page = Config::new(["/openapi.json"])
             .try_it_out_enabled(true)
             .validator_url("none");
         Self {
-            json: json.into(),
-            etag,
+            document,
+            written: Arc::default(),
             page: Arc::new(page),
         }
+    }
+
+    fn written(&self) -> &WrittenDocument {
+        self.written.get_or_init(|| {
+            let json = to_json(&self.document).unwrap_or_else(|error| {
+                tracing::error!(%error, "could not serialize the OpenAPI document");
+                "{}\n".to_owned()
+            });
+            let mut hasher = DefaultHasher::new();
+            json.hash(&mut hasher);
+            WrittenDocument {
+                etag: format!("\"{:016x}\"", hasher.finish()),
+                json: json.into(),
+            }
+        })
     }
 }
 
@@ -100,10 +114,11 @@ pub(crate) fn routes(documents: Documents) -> Router {
 }
 
 async fn document(State(documents): State<Documents>, headers: HeaderMap) -> Response {
-    cache::revalidated(&headers, &documents.etag, || {
+    let written = documents.written();
+    cache::revalidated(&headers, &written.etag, || {
         (
             [(header::CONTENT_TYPE, "application/json")],
-            documents.json.clone(),
+            written.json.clone(),
         )
             .into_response()
     })
@@ -124,7 +139,7 @@ async fn file(
 /// Serves a file of Swagger UI from the program itself.
 fn page(documents: &Documents, file: &str, headers: &HeaderMap) -> Response {
     match utoipa_swagger_ui::serve(file, Arc::clone(&documents.page)) {
-        Ok(Some(found)) => cache::revalidated(headers, &documents.etag, || {
+        Ok(Some(found)) => cache::revalidated(headers, &documents.written().etag, || {
             let fields = [
                 (header::CONTENT_TYPE, found.content_type.as_str()),
                 (header::CONTENT_SECURITY_POLICY, PAGE_POLICY),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use utoipa::openapi::{HttpMethod, OpenApi, Paths};
+use utoipa::openapi::{HttpMethod, OpenApi};
 
 use crate::ApiError;
 
@@ -13,11 +13,11 @@ const UNDOCUMENTED_STATUS: &str = "undocumented-status";
 
 /// The statuses that each operation documents.
 #[derive(Clone)]
-pub(crate) struct DocumentedStatuses(Arc<Paths>);
+pub(crate) struct DocumentedStatuses(Arc<OpenApi>);
 
 impl DocumentedStatuses {
-    pub(crate) fn new(document: OpenApi) -> Self {
-        Self(Arc::new(document.paths))
+    pub(crate) fn new(document: Arc<OpenApi>) -> Self {
+        Self(document)
     }
 
     /// Passes on an answer whose status the route's operation documents; any other one becomes 500, so
@@ -50,6 +50,7 @@ impl DocumentedStatuses {
             _ => return true,
         };
         self.0
+            .paths
             .get_path_operation(route, method)
             .is_none_or(|it| it.responses.responses.contains_key(status.as_str()))
     }
