@@ -14,6 +14,7 @@ pub mod doctor;
 mod duration;
 pub mod failure;
 pub mod health;
+mod layout;
 mod log_file;
 pub mod manuals;
 mod moment;

@@ -25,7 +25,7 @@ use crate::control::faucet::{self, FaucetArgs};
 use crate::control::mine::{self, MineArgs};
 use crate::control::{NetworkArgs, endpoints_of};
 use crate::failure::{Exit, Failure};
-use crate::up::FAUCET_WALLET;
+use crate::layout::FAUCET_WALLET;
 
 /// What the faucet pays unless a request says something else, in bitcoin.
 const USUAL_BTC: f64 = 1.0;

@@ -5,10 +5,11 @@ use synod_primitives::{Block, Header, Height, MerkleRoot, Transaction, merkle};
 use crate::commitment::{has_seal_slot, put_seal};
 use crate::error::SealError;
 use crate::nonce::{SEALED_BITS, canonical_nonce};
-use crate::seal::{Seal, Signature, seal_digest};
+use crate::seal::{Seal, seal_digest};
 use crate::sealed_header::{
     MAX_COINBASE_SIZE, MAX_MERKLE_BRANCH, SealedHeader, coinbase_height, root_of,
 };
+use crate::signature::Signature;
 
 /// A template that is being sealed.
 ///

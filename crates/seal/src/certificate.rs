@@ -7,7 +7,7 @@ use synod_primitives::{BlockHash, Height, Reader, tagged_hash};
 
 use crate::error::SealError;
 use crate::quantity::SealKey;
-use crate::seal::{Signature, is_signature};
+use crate::signature::{Signature, is_signature};
 use crate::wire::decode_with;
 
 /// The most members that can decide together.

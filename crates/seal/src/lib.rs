@@ -41,6 +41,7 @@ mod register;
 mod seal;
 mod sealed_header;
 mod section;
+mod signature;
 mod stake;
 mod stake_codec;
 mod vote;
@@ -58,10 +59,11 @@ pub use nonce::{MAX_NONCE_TRIES, SEALED_BITS, canonical_nonce};
 pub use program::{STAKE_PROGRAM_SIZE, StakeKind, StakeProgram};
 pub use quantity::{DelegateHash, Epoch, OwnerHash, SealKey, Slot};
 pub use register::{Anchor, Candidacy, MAX_CANDIDATE_NAME};
-pub use seal::{MAX_SEAL_SIZE, Mode, SEAL_MAGIC, SEAL_VERSION, Seal, Signature, is_signature};
+pub use seal::{MAX_SEAL_SIZE, Mode, SEAL_MAGIC, SEAL_VERSION, Seal};
 pub use sealed_header::{
     CheckedSeal, MAX_COINBASE_SIZE, MAX_MERKLE_BRANCH, MAX_PROOF_SIZE, SealedHeader,
 };
 pub use section::{MAX_VOTE_GROUPS, MAX_VOTES_PER_SEAL, Sections, VoteGroup};
+pub use signature::{Signature, is_signature};
 pub use stake::{StakeChange, StakeCoin, StakeMismatch, StakeTable, StakeUndo};
 pub use vote::{Checkpoint, Vote, VoteLink};

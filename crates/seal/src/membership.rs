@@ -8,7 +8,7 @@ use synod_primitives::{Reader, tagged_hash};
 use crate::certificate::{read_signatures, write_signatures};
 use crate::error::SealError;
 use crate::quantity::SealKey;
-use crate::seal::{Signature, is_signature};
+use crate::signature::{Signature, is_signature};
 use crate::wire::decode_with;
 
 /// The tag of what members sign.

@@ -17,11 +17,11 @@
 //! | | [`Sections`] |
 
 use synod_primitives::{Header, Height, MerkleRoot, Reader, tagged_hash};
-use synod_sigcheck::{Check, verify};
 
 use crate::error::SealError;
 use crate::quantity::{SealKey, Slot};
 use crate::section::{MAX_SECTIONS_SIZE, Sections};
+use crate::signature::{Signature, is_signature};
 use crate::wire::decode_with;
 
 /// What a seal starts with; another than BIP325's, so that none is taken for signet's.
@@ -34,9 +34,6 @@ const FIXED_SIZE: usize = 4 + 1 + 1 + 8 + 4 + 4 + 4 + 32 + 32 + 64;
 pub const MAX_SEAL_SIZE: usize = FIXED_SIZE + MAX_SECTIONS_SIZE;
 /// The tag of the digest.
 const TAG: &str = "synod/seal/1";
-
-/// 64 bytes of a BIP340 signature.
-pub type Signature = [u8; 64];
 
 /// Under which rules a block was sealed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -205,11 +202,6 @@ impl Seal {
     pub fn is_signed(&self, digest: [u8; 32]) -> bool {
         is_signature(&self.key, &self.signature, digest)
     }
-}
-
-/// Says whether a signature is the key's over the digest (BIP340).
-pub fn is_signature(key: &SealKey, signature: &Signature, digest: [u8; 32]) -> bool {
-    Check::schnorr(&key.0, signature, digest).is_some_and(|check| verify(&check))
 }
 
 /// Computes what a seal signs: everything of the header but its nonce, with `unsigned_root`,

@@ -15,7 +15,7 @@ use crate::certificate::Certificate;
 use crate::error::SealError;
 use crate::membership::ApprovedChange;
 use crate::quantity::SealKey;
-use crate::seal::Signature;
+use crate::signature::Signature;
 use crate::vote::{Vote, VoteLink};
 
 /// The most links that one seal may carry votes for.

@@ -5,7 +5,7 @@ use synod_primitives::{BlockHash, Reader, tagged_hash};
 
 use crate::error::SealError;
 use crate::quantity::{Epoch, SealKey};
-use crate::seal::{Signature, is_signature};
+use crate::signature::{Signature, is_signature};
 use crate::wire::decode_with;
 
 /// The tag of the digest.

@@ -13,7 +13,6 @@ use synod_primitives::{BlockHash, Header, Height};
 use crate::chain;
 use crate::checksum::row_sum;
 use crate::error::StoreError;
-use crate::reader::ActiveBlock;
 use crate::row::Columns;
 use crate::statement::{BulkStatement, chunks, value_rows};
 
@@ -34,6 +33,17 @@ static INSERT: LazyLock<BulkStatement> = LazyLock::new(|| {
         )
     })
 });
+
+/// A block on the active chain.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ActiveBlock {
+    /// Its height.
+    pub height: Height,
+    /// Its hash.
+    pub hash: BlockHash,
+    /// Its bytes.
+    pub raw: Bytes,
+}
 
 /// A part of a block as it goes into the table.
 struct Part<'a> {

@@ -11,10 +11,11 @@ use synod_primitives::OutPoint;
 use synod_storage_port::Coin;
 
 use crate::coins::{coin_key, decode_coins};
+use crate::connection::{BUSY_TIMEOUT, cache_pages};
 use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::StoreError;
 use crate::keyed::{COINS, KeyedRow};
-use crate::open::{BUSY_TIMEOUT, Options, cache_pages};
+use crate::options::Options;
 
 /// A connection of one thread that reads coins and blocks that thread meanwhile.
 #[derive(Debug)]

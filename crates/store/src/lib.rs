@@ -23,6 +23,7 @@ mod changes;
 mod checksum;
 mod coin_reader;
 mod coins;
+mod connection;
 mod directory;
 mod error;
 mod header_row;
@@ -34,6 +35,7 @@ mod mark;
 mod meta;
 mod network;
 mod open;
+mod options;
 mod reader;
 mod rebuild;
 mod recent_transactions;
@@ -48,7 +50,7 @@ mod verify;
 mod verify_report;
 mod writer;
 
-pub use blocks::MAX_BLOCK_SIZE;
+pub use blocks::{ActiveBlock, MAX_BLOCK_SIZE};
 pub use changes::{StoreChanges, TransactionLocation, TransactionsFlush};
 pub use coin_reader::CoinReader;
 pub use directory::DATABASE_FILE;
@@ -58,8 +60,9 @@ pub use maintenance::{CheckpointReport, Maintenance, SizeReport};
 pub use mark::NewerMark;
 pub use meta::MAX_RECORD_SIZE;
 pub use network::{SPEC_RECORD, StoredNetwork, stored_network};
-pub use open::{Options, Store};
-pub use reader::{ActiveBlock, ActiveHeaders, DatabaseStatus, Reader};
+pub use open::Store;
+pub use options::Options;
+pub use reader::{ActiveHeaders, DatabaseStatus, Reader};
 pub use rebuild::{
     REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY, Salvage, backup, has_database, install_rebuilt,
 };

@@ -5,12 +5,14 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use sqlx::{Connection as _, SqliteConnection};
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
 
 use crate::directory::{DATABASE_FILE, DataDirectory, create_private};
 use crate::error::StoreError;
-use crate::open::adopt_copy;
+use crate::mark::MarkFile;
 use crate::row::Columns;
+use crate::state::ChainState;
 use crate::verify;
 use crate::verify_report::{VerifyLevel, VerifyReport};
 
@@ -222,4 +224,18 @@ fn length(path: &Path) -> Result<u64, StoreError> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(0),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Makes a copy of a database a data directory of its own: gives it the mark that fits.
+async fn adopt_copy(directory: &Path) -> Result<(), StoreError> {
+    let path = directory.join(DATABASE_FILE);
+    let options = SqliteConnectOptions::new()
+        .filename(&path)
+        .read_only(true)
+        .disable_statement_logging();
+    let mut connection = options.connect().await?;
+    let state = ChainState::load(&mut connection).await?;
+    connection.close().await?;
+    MarkFile::create(directory, &state.mark())?;
+    Ok(())
 }

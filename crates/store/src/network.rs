@@ -6,11 +6,11 @@ use bytes::Bytes;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _};
 
+use crate::connection::{check_kind, connect};
 use crate::directory::DATABASE_FILE;
 use crate::error::{OpenError, StoreError};
 use crate::identity::{Identity, load_identity};
 use crate::meta;
-use crate::open::{check_kind, connect};
 use crate::rebuild::check_there;
 use crate::state::ChainState;
 

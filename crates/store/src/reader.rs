@@ -12,11 +12,12 @@ use synod_primitives::{BlockHash, Header, Height};
 use synod_storage_port::{BlockStatus, HeaderRecord};
 
 use crate::blocks;
+use crate::blocks::ActiveBlock;
 use crate::coin_reader::CoinReader;
 use crate::directory::DataDirectory;
 use crate::error::StoreError;
 use crate::keyed::COINS;
-use crate::open::Options;
+use crate::options::Options;
 use crate::recent_transactions::RecentTransactions;
 use crate::state::ChainState;
 use crate::{chain, headers, meta, undo};
@@ -38,17 +39,6 @@ pub struct DatabaseStatus {
     pub transactions_tip: Option<BlockHash>,
     /// Blocks and undo data below this height may have been removed.
     pub pruned_below: Height,
-}
-
-/// A block on the active chain.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ActiveBlock {
-    /// Its height.
-    pub height: Height,
-    /// Its hash.
-    pub hash: BlockHash,
-    /// Its bytes.
-    pub raw: Bytes,
 }
 
 /// Headers of the active chain, as of one moment.

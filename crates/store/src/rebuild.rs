@@ -10,11 +10,11 @@ use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
 use synod_primitives::Height;
 
 use crate::blocks;
+use crate::connection::{check_kind, connect};
 use crate::directory::{DATABASE_FILE, DataDirectory, create_private, is_database};
 use crate::error::{OpenError, StoreError};
 use crate::identity::{Identity, load_identity, other_network};
 use crate::mark::{self, MarkFile};
-use crate::open::{check_kind, connect};
 use crate::state::ChainState;
 
 /// Where `--reindex` builds, inside of the data directory.

@@ -2,47 +2,24 @@
 
 use std::sync::Arc;
 
-use synod_api::{ClientError, NodeClient};
+use synod_api::NodeClient;
 use synod_service::{AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, serve};
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, mpsc, watch};
 
 use crate::config::MinerConfig;
+use crate::error::MinerError;
 use crate::follow::Follower;
 use crate::http;
 use crate::kernel::Kernel;
 use crate::metrics::MinerMetrics;
 use crate::miner::{Inputs, Miner};
-use crate::mining_settings::SavedSettingsError;
 use crate::searchers::SearchThreads;
 use crate::state::State;
 use crate::status_line;
 
 /// Places in the queue of solved assignments; there is one assignment at a time.
 const FOUND_QUEUE: usize = 64;
-
-/// Why a miner could not run.
-#[derive(Debug, thiserror::Error)]
-pub enum MinerError {
-    /// The node's URL is not one.
-    #[error("the node: {0}")]
-    Node(#[from] ClientError),
-    /// The URL of a service to wait for is not one.
-    #[error("a service to wait for: {0}")]
-    WaitFor(ClientError),
-    /// The settings saved by an earlier run cannot be read.
-    #[error(transparent)]
-    MiningSettings(#[from] SavedSettingsError),
-    /// The listener failed.
-    #[error("the listener: {0}")]
-    Listener(#[from] std::io::Error),
-    /// The system has no randomness.
-    #[error("no randomness: {0}")]
-    Random(String),
-    /// A task ended by a panic.
-    #[error("a task of the miner broke: {0}")]
-    Task(#[from] tokio::task::JoinError),
-}
 
 /// Mines and serves until a stop is asked for.
 ///

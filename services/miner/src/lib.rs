@@ -15,6 +15,7 @@
 mod app;
 mod awaited_services;
 pub mod config;
+mod error;
 mod follow;
 mod hash_rate;
 mod http;
@@ -30,7 +31,8 @@ mod status_line;
 mod throttle;
 mod work;
 
-pub use app::{MinerError, run};
+pub use app::run;
 pub use config::MinerConfig;
+pub use error::MinerError;
 pub use http::openapi;
 pub use mining_settings::{MiningSettings, SavedSettingsError};

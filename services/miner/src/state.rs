@@ -8,9 +8,9 @@ use synod_api::{HashHex, NodeClient, Payout};
 use synod_service::ApiError;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::app::MinerError;
 use crate::awaited_services::AwaitedServices;
 use crate::config::{BLOCK_TIME, MinerConfig, all_processors};
+use crate::error::MinerError;
 use crate::kernel::Kernel;
 use crate::mining_settings::{EffectiveSettings, MiningSettings};
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::failure::{Exit, Failure};
-use crate::up::{DEFAULT_DATA, SEED_FILE};
+use crate::layout::{DEFAULT_DATA, SEED_FILE};
 
 /// What to do where there is no network.
 pub(super) const START_ONE: &str = "start one with `synod up`";

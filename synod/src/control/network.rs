@@ -11,8 +11,8 @@ use tokio::time::timeout;
 
 use super::locate::{NetworkArgs, START_ONE};
 use crate::failure::{Exit, Failure};
+use crate::layout::ENDPOINTS_FILE;
 use crate::process::{NetworkProcess, Notice};
-use crate::up::ENDPOINTS_FILE;
 
 /// How long a process that ends may take from closing its ports to closing its control socket.
 const CLOSING: Duration = Duration::from_secs(5);

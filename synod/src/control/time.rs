@@ -16,8 +16,9 @@ use super::network::{RunningNetwork, Services, unreadable};
 use crate::answer::Answer;
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
+use crate::layout::SPEC_FILE;
 use crate::moment::Moment;
-use crate::up::{SPEC_FILE, machine_time, save_clock};
+use crate::up::{machine_time, save_clock};
 
 /// How many seconds a block may be ahead of a node's clock (Bitcoin Core's `MAX_FUTURE_BLOCK_TIME`).
 const MAX_FUTURE_S: u32 = 2 * 60 * 60;

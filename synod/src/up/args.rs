@@ -11,10 +11,11 @@ use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_chainspec::EngineKind;
 
 use super::faults::Faults;
+use crate::layout::DEFAULT_DATA;
 use crate::moment::Moment;
 
-/// Where a network's files lie unless something else is said.
-pub const DEFAULT_DATA: &str = ".synod";
+/// The nodes of a new network.
+pub(super) const DEFAULT_NODES: u16 = 3;
 /// The most nodes in one process.
 pub(super) const MAX_NODES: u16 = 32;
 /// The most miners in one process.

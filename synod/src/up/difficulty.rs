@@ -4,7 +4,7 @@ use synod_chainspec::Pow;
 use synod_miner::kernel::Kernel;
 use synod_primitives::CompactTarget;
 
-use super::mining::cpu_share;
+use super::miners::cpu_share;
 
 /// The least work of a block in hashes.
 const MIN_HASHES: u64 = 16;

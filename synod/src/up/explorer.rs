@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 
 use super::group::Group;
 use super::network::Network;
-use super::wallets::FAUCET_WALLET;
+use crate::layout::FAUCET_WALLET;
 
 /// The most that the faucet pays at once: ten coins.
 const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;

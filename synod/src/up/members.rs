@@ -11,8 +11,7 @@ use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, KnownMembers};
 use synod_node::peers::save_member_key;
 use synod_primitives::tagged_hash;
 
-use super::args::UpArgs;
-use super::network::DEFAULT_NODES;
+use super::args::{DEFAULT_NODES, UpArgs};
 use super::sealing::{bootstrap_key, public};
 
 /// The members of a new network under BFT: one of them may lie.

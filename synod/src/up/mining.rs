@@ -1,4 +1,4 @@
-//! How the miners of a network are set up.
+//! Starts the miners of a network.
 
 use std::path::Path;
 
@@ -8,37 +8,10 @@ use synod_miner::{MinerConfig, MiningSettings};
 use synod_service::Token;
 use tokio::net::TcpListener;
 
-use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
-use super::network::count_folders;
-use super::producers::ProducersContext;
-
-/// The data directory of the first miner.
-pub(super) const FIRST_FOLDER: &str = "miner";
-/// The folder of the other miners' data directories.
-pub(super) const OTHERS_FOLDER: &str = "miners";
-/// The part of a processor in hundredths that each of the miner's threads takes: the target follows,
-/// and an idle network costs next to nothing.
-const CPU_SHARE: u8 = 1;
-/// The threads of the miner where nobody says otherwise.
-pub(super) const THREADS: u16 = 1;
-
-/// Returns the part of a processor in hundredths that each thread takes.
-pub(super) fn cpu_share(is_full_speed: bool) -> u8 {
-    if is_full_speed { 100 } else { CPU_SHARE }
-}
-
-/// Returns how many miners there are to be: as many as there were, where nobody says otherwise.
-///
-/// # Errors
-/// The data directory cannot be read.
-pub(super) fn count(args: &UpArgs, data: &Path) -> Result<u16> {
-    match args.miners {
-        Some(miners) => Ok(miners),
-        None => Ok(1 + count_folders(&data.join(OTHERS_FOLDER))?),
-    }
-}
+use super::miners::{FIRST_FOLDER, OTHERS_FOLDER, THREADS, cpu_share};
+use super::producers_context::ProducersContext;
 
 /// Starts a miner for each listener, each at the next node; returns their URLs and tokens.
 ///

@@ -10,6 +10,7 @@ mod bootstrap;
 mod clock;
 mod detach;
 mod difficulty;
+mod endpoints;
 mod explorer;
 mod faults;
 mod file;
@@ -17,6 +18,7 @@ mod group;
 mod lightning;
 mod listeners;
 mod members;
+mod miners;
 mod mining;
 mod network;
 mod node_control;
@@ -24,6 +26,8 @@ mod node_task;
 mod nodes;
 mod payout;
 mod producers;
+mod producers_context;
+mod ready;
 mod screen;
 mod sealing;
 mod secrets;
@@ -34,43 +38,32 @@ mod suite;
 mod validators;
 mod wallets;
 
-use std::io::{ErrorKind, IsTerminal as _, Write as _};
-use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
-use synod_api::HashHex;
-use synod_api::endpoints::{
-    ENDPOINTS_VERSION, EndpointsFile, ExplorerEndpoint, NodeEndpoint, TokenEndpoint,
-};
-use synod_api::file::FileError;
+use synod_api::endpoints::TokenEndpoint;
 use synod_service::{DataDir, Shutdown, Token, logging};
 use tokio::sync::watch;
 
-pub use args::{DEFAULT_DATA, UpArgs};
+pub use args::UpArgs;
 pub(crate) use clock::{machine_time, save_clock};
 pub(crate) use file::with_file;
-pub(crate) use network::SPEC_FILE;
 pub(crate) use node_control::NodeControl;
-pub(crate) use secrets::SEED_FILE;
-pub(crate) use wallets::FAUCET_WALLET;
 
 use clock::restore_clock;
+use endpoints::last_endpoints;
 use listeners::{bind_compat, bind_control, url};
 use network::Network;
-use services::Services;
 use suite::Suite;
 
-use crate::answer::{self, Answer};
 use crate::control::time::reason_for_running_clock;
-use crate::log_file::{self, LOG_FILE};
+use crate::layout::ENDPOINTS_FILE;
+use crate::log_file::{self};
 use crate::moment::Moment;
 use crate::nigiri;
 use crate::process::ControlSocket;
 use crate::rest::{self, ControlState};
 
-/// The file that says where everything answers.
-pub const ENDPOINTS_FILE: &str = "endpoints.json";
 /// The token of the control plane.
 const CONTROL_TOKEN_FILE: &str = "control.token";
 
@@ -179,104 +172,5 @@ fn open_socket(
             tracing::warn!(%error, "no control socket: `synod status`, `synod down` and others will not find the network");
             Ok(None)
         }
-    }
-}
-
-fn save_endpoints(endpoints: &EndpointsFile, data: &DataDir, args: &UpArgs) -> Result<()> {
-    let text = serde_json::to_string_pretty(endpoints)?;
-    secrets::write_private(&data.join(ENDPOINTS_FILE), &text)?;
-    match &args.out {
-        Some(out) => secrets::write_private(out, &text),
-        None => Ok(()),
-    }
-}
-
-/// Says that the network is ready; in the background that is the last word on the terminal.
-fn show_endpoints(endpoints: &EndpointsFile, args: &UpArgs) -> Result<()> {
-    let text = if args.json {
-        let answer = Answer::new(serde_json::to_value(endpoints)?, "");
-        format!("{}\n", answer::document(Some(&answer), None))
-    } else if args.ci {
-        format!("{}\n", serde_json::to_string(endpoints)?)
-    } else {
-        screen::table(endpoints, args, std::io::stdout().is_terminal())
-    };
-    // Whoever waits for it may have gone; the network runs all the same.
-    let _ = std::io::stdout().write_all(text.as_bytes());
-    if args.in_background {
-        detach::leave_terminal(&args.data.join(LOG_FILE))?;
-    }
-    Ok(())
-}
-
-/// Tells people at the terminal why it takes a moment.
-fn say_stopping() {
-    // Whoever reads it may have gone; the services stop in order all the same.
-    let _ = writeln!(std::io::stderr(), "\nStopping.");
-}
-
-/// Reads where the services answered after the last start.
-fn last_endpoints(path: &Path) -> Result<Option<EndpointsFile>> {
-    let text = match std::fs::read_to_string(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        text => text.with_context(|| path.display().to_string())?,
-    };
-    match EndpointsFile::parse(&path.display().to_string(), &text) {
-        Ok(endpoints) => Ok(Some(endpoints)),
-        // It is written anew when everything answers; all that is lost are the ports.
-        Err(error @ FileError::Damaged { .. }) => {
-            tracing::warn!(%error, "the last ports cannot be read; choosing new ones");
-            Ok(None)
-        }
-        Err(error @ FileError::Newer { .. }) => Err(error.into()),
-    }
-}
-
-fn endpoints(
-    network: &Network,
-    services: &Services,
-    (control, nigiri): (&TokenEndpoint, Option<&String>),
-    ready_ms: u64,
-) -> EndpointsFile {
-    let explorer = &services.explorer_url;
-    let named = |name: String, (url, token): &(String, String)| NodeEndpoint {
-        name,
-        url: url.clone(),
-        token: token.clone(),
-    };
-    let nodes = services.nodes.iter().enumerate();
-    let other_miners = (1..).zip(&services.miners).skip(1);
-    let validators = (1..).zip(&services.validators);
-    EndpointsFile {
-        version: ENDPOINTS_VERSION,
-        network: network.spec.name.clone(),
-        engine: network.spec.consensus.engine.name().to_owned(),
-        chain_id: HashHex::from_bytes(network.spec.chain_id().0),
-        nodes: nodes
-            .map(|(index, it)| named(node_control::node_name(index), it))
-            .collect(),
-        miner: services.miners.first().map(|(url, token)| TokenEndpoint {
-            url: url.clone(),
-            token: token.clone(),
-        }),
-        other_miners: other_miners
-            .map(|(number, it)| named(format!("miner-{number}"), it))
-            .collect(),
-        validators: validators
-            .map(|(number, it)| named(sealing::validator_name(number), it))
-            .collect(),
-        explorer: ExplorerEndpoint {
-            url: explorer.clone(),
-            api: format!("{explorer}/api"),
-            esplora_root: services.esplora_url.clone(),
-        },
-        wallet: TokenEndpoint {
-            url: services.wallet.0.clone(),
-            token: services.wallet.1.clone(),
-        },
-        lightning: services.lightning.clone(),
-        control: Some(control.clone()),
-        nigiri: nigiri.cloned(),
-        ready_ms,
     }
 }

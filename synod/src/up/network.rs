@@ -8,20 +8,17 @@ use anyhow::{Context, Result, bail, ensure};
 use synod_chainspec::{ChainSpec, EngineKind, EngineSpec};
 use synod_service::DataDir;
 
-use super::args::{Preset, UpArgs};
+use super::args::{DEFAULT_NODES, Preset, UpArgs};
 use super::clock::machine_time;
 use super::difficulty::start_bits;
 use super::members;
-use super::mining::{self, THREADS};
+use super::miners::{self, THREADS};
 use super::sealing::{self, Choices, Sealing};
 use super::secrets;
+use crate::layout::{SPEC_FILE, count_folders};
 
-/// The file of the chain spec in the data directory.
-pub(crate) const SPEC_FILE: &str = "network.toml";
 /// The folder of the nodes' data directories.
 const NODES: &str = "nodes";
-/// The nodes of a new network.
-pub(super) const DEFAULT_NODES: u16 = 3;
 /// The moment that networks made with `--seed` start at: 2026-01-01.
 const SEEDED_TIME: u32 = 1_767_225_600;
 
@@ -83,7 +80,7 @@ impl Network {
         };
         let miners = match sealing {
             Some(_) => 0,
-            None => mining::count(args, data.path())?,
+            None => miners::count(args, data.path())?,
         };
         Ok(Self {
             spec,
@@ -268,15 +265,4 @@ fn new_spec(preset: Preset, time: u32, args: &UpArgs) -> Result<ChainSpec> {
         bootstrap.time = time - bootstrap.blocks;
     }
     Ok(spec)
-}
-
-/// Counts the data directories in a folder, which may be missing.
-pub(super) fn count_folders(folder: &Path) -> Result<u16> {
-    if !folder.exists() {
-        return Ok(0);
-    }
-    let entries = fs::read_dir(folder)?.filter_map(std::result::Result::ok);
-    Ok(u16::try_from(
-        entries.filter(|entry| entry.path().is_dir()).count(),
-    )?)
 }

@@ -1,33 +1,11 @@
 //! Those who add blocks to a network's chain: its miners, or its validators.
 
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-
 use anyhow::Result;
-use synod_api::Payout;
-use synod_service::DataDir;
 use tokio::net::TcpListener;
 
-use super::args::UpArgs;
 use super::group::{FirstEnded, Group};
-use super::network::Network;
+use super::producers_context::ProducersContext;
 use super::{mining, validators};
-
-/// What a miner and validators need to start.
-pub(super) struct ProducersContext<'a> {
-    pub(super) args: &'a UpArgs,
-    pub(super) data: &'a DataDir,
-    pub(super) network: &'a Network,
-    /// URL and token of each node.
-    pub(super) nodes: &'a [(String, String)],
-    pub(super) explorer_url: &'a str,
-    /// Whom blocks pay.
-    pub(super) payout: &'a Payout,
-    /// Whether there is no block yet but the first ones.
-    pub(super) is_new_chain: bool,
-    /// Set while nodes are parted or their connections are bad.
-    pub(super) has_faults: &'a Arc<AtomicBool>,
-}
 
 /// Miners or validators that run.
 pub(super) struct Producers {

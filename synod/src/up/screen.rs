@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use synod_api::endpoints::EndpointsFile;
 
-use super::ENDPOINTS_FILE;
 use super::args::UpArgs;
+use crate::layout::{DEFAULT_DATA, ENDPOINTS_FILE};
 
 /// Returns the table of endpoints and what to do next.
 pub(super) fn table(endpoints: &EndpointsFile, args: &UpArgs, has_colour: bool) -> String {
@@ -75,7 +75,7 @@ pub(super) fn table(endpoints: &EndpointsFile, args: &UpArgs, has_colour: bool) 
         let _ = writeln!(out, "  {name:<widest$}  {url:<url_width$}  {what}");
     }
     let data = args.data.display();
-    let flag = if args.data.as_os_str() == super::DEFAULT_DATA {
+    let flag = if args.data.as_os_str() == DEFAULT_DATA {
         String::new()
     } else {
         format!(" --data {data}")

@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::{Context, Result, anyhow, ensure};
 use synod_primitives::{hex, tagged_hash};
 
-/// The file of the seed in the data directory.
-pub(crate) const SEED_FILE: &str = "faucet.seed";
+use crate::layout::SEED_FILE;
+
 /// Bytes of a wallet's seed (BIP32 takes 16 to 64).
 const SEED_BYTES: usize = 32;
 

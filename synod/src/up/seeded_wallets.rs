@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;
 use super::services::Services;
-use super::wallets::FAUCET_WALLET;
+use crate::layout::FAUCET_WALLET;
 
 /// The folder with an empty file for each such wallet, so that later starts open it without being told.
 const NAMES: &str = "wallet/seeded";

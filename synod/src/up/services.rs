@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
-use synod_api::sync::StateQuery;
 use synod_api::{ExplorerClient, Payout};
 use synod_service::{DataDir, Shutdown};
 use synod_wallet::service::Wallets;
 use tokio::net::TcpListener;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;
 use super::group::{FirstEnded, Group};
@@ -19,14 +18,12 @@ use super::listeners::{Listeners, url};
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::nodes::{self, Nodes};
-use super::producers::{self, ProducersContext};
-use super::wallets::{FAUCET_WALLET, WalletService};
+use super::producers;
+use super::producers_context::ProducersContext;
+use super::ready::{READY_POLL, stalled, until_ready};
+use super::wallets::WalletService;
 use super::{explorer, payout, seeded_wallets};
-
-/// How often readiness is asked for.
-const READY_POLL: Duration = Duration::from_millis(10);
-/// How often a start checks that the explorer makes progress.
-const STALL_POLL: Duration = Duration::from_secs(1);
+use crate::layout::FAUCET_WALLET;
 
 /// Running services; later ones depend on earlier ones.
 pub(super) struct Services {
@@ -49,27 +46,6 @@ pub(super) struct Services {
     pub(super) wallets: Arc<Wallets>,
     /// Whom blocks pay.
     payout: Payout,
-}
-
-/// Returns when a service is ready; all of them answer this question in the same way.
-pub(super) async fn until_ready(service: &ExplorerClient) {
-    while service.ready().await.is_err() {
-        sleep(READY_POLL).await;
-    }
-}
-
-/// Returns when the explorer has made no progress for some time. Indexing a long chain for the first time takes
-/// minutes, which is no reason to give up.
-async fn stalled(explorer: &ExplorerClient, patience: Duration) {
-    let (mut since, mut shown) = (Instant::now(), None);
-    while since.elapsed() < patience {
-        sleep(STALL_POLL).await;
-        let state = explorer.state(&StateQuery::default()).await;
-        let state = state.ok().map(|answer| answer.state);
-        if state.is_some() && state != shown {
-            (since, shown) = (Instant::now(), state);
-        }
-    }
 }
 
 impl Services {

@@ -13,7 +13,7 @@ use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
 use super::clock::CLOCK_FILE;
 use super::secrets::write_private;
-use super::{lightning, mining};
+use super::{lightning, miners};
 use crate::failure::{Exit, Failure};
 
 /// The folder of the snapshots in the data directory.
@@ -25,8 +25,8 @@ const ABOUT_FILE: &str = "snapshot.json";
 /// Security: those of validators do not. Their keys never change, and the record of what these have signed must never go back.
 const FOLDERS: [&str; 6] = [
     "nodes",
-    mining::FIRST_FOLDER,
-    mining::OTHERS_FOLDER,
+    miners::FIRST_FOLDER,
+    miners::OTHERS_FOLDER,
     "explorer",
     "wallet",
     lightning::FOLDER,

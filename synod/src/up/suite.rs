@@ -1,5 +1,6 @@
 //! The services of a network from start to stop, with short stops between for snapshots.
 
+use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
@@ -11,10 +12,11 @@ use tokio::sync::mpsc;
 
 use super::args::{MAX_NODES, UpArgs};
 use super::clock::restore_clock;
+use super::endpoints::{endpoints, save_endpoints, show_endpoints};
 use super::listeners::{Listeners, bind_node};
 use super::network::Network;
 use super::services::Services;
-use super::{endpoints, save_endpoints, seeded_wallets, show_endpoints, snapshots};
+use super::{seeded_wallets, snapshots};
 use crate::failure::{Exit, Failure};
 use crate::process::ControlSocket;
 use crate::rest::{ControlState, Reply, SnapshotOrder, SuiteOrder};
@@ -146,7 +148,7 @@ impl Suite<'_> {
             }
         };
         if !self.args.is_for_program() && !self.args.in_background {
-            super::say_stopping();
+            say_stopping();
         }
         services.stop().await?;
         match failed {
@@ -227,4 +229,10 @@ impl Suite<'_> {
         }
         Ok(done)
     }
+}
+
+/// Tells people at the terminal why it takes a moment.
+fn say_stopping() {
+    // Whoever reads it may have gone; the services stop in order all the same.
+    let _ = writeln!(std::io::stderr(), "\nStopping.");
 }

@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 
 use super::group::Group;
 use super::listeners::url;
-use super::producers::ProducersContext;
+use super::producers_context::ProducersContext;
 use super::sealing::{Sealing, validator_name};
 use super::secrets;
 

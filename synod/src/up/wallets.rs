@@ -13,10 +13,9 @@ use tokio::net::TcpListener;
 use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
-use super::services::until_ready;
+use super::ready::until_ready;
+use crate::layout::FAUCET_WALLET;
 
-/// The wallet that the faucet pays from and the first blocks pay to.
-pub(crate) const FAUCET_WALLET: &str = "faucet";
 /// How often wallets ask the explorer for news.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -4,6 +4,7 @@
 //! or those of all signers where several have to sign.
 
 mod error;
+mod limits;
 mod read;
 mod shape;
 mod shared;
@@ -25,6 +26,7 @@ use bdk_wallet::{
 
 pub use self::{
     error::DescriptorError,
+    limits::{MAX_DESCRIPTOR_BYTES, MAX_SIGNERS},
     shared::{Multisig, SECURE_SETUP},
     signer::SignerKey,
 };
@@ -37,11 +39,6 @@ use crate::{
     keys::ScriptKind,
     stake::{OWNER_CHAIN, OWNER_INDEX, StakeOwner},
 };
-
-/// Longest descriptor text that is read, in bytes.
-pub const MAX_DESCRIPTOR_BYTES: usize = 4096;
-/// Most signers of one wallet (consensus: 20 keys in OP_CHECKMULTISIG).
-pub const MAX_SIGNERS: usize = 20;
 
 /// The public side of a wallet.
 #[derive(Debug, Clone, PartialEq, Eq)]

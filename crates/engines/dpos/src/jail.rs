@@ -12,8 +12,8 @@ use std::sync::Arc;
 use synod_primitives::{Height, Reader};
 use synod_seal::{DelegateHash, Epoch};
 
+use crate::fields::{put_count, read_delegate, read_height};
 use crate::settings::JailRule;
-use crate::state_record::{put_count, read_delegate, read_height};
 
 /// The most rounds that wait to become final; past it the oldest is never counted.
 pub const MAX_PENDING_ROUNDS: usize = 1024;

@@ -26,6 +26,7 @@ mod chain;
 mod delegates;
 mod duty;
 mod engine;
+mod fields;
 mod jail;
 mod overview;
 mod proof;

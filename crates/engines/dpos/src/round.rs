@@ -5,8 +5,8 @@ use std::sync::Arc;
 use synod_primitives::{Reader, sha256, tagged_hash};
 use synod_seal::{DelegateHash, Epoch, Slot};
 
+use crate::fields::{put_count, read_delegate};
 use crate::settings::Settings;
-use crate::state_record::{put_count, read_delegate};
 
 /// The most seats of a round.
 pub const MAX_SEATS: u32 = 101;

@@ -6,8 +6,7 @@
 
 use bytes::Bytes;
 use synod_engine::FinalBlock;
-use synod_primitives::{Height, Reader};
-use synod_seal::DelegateHash;
+use synod_primitives::Reader;
 
 use crate::chain::ActiveChain;
 use crate::engine::DelegatedStake;
@@ -58,17 +57,4 @@ impl DelegatedStake {
         reader.finish().ok()?;
         Some((block, tree, chain))
     }
-}
-
-pub(crate) fn put_count(out: &mut Vec<u8>, count: usize) {
-    let count = u32::try_from(count).expect("memory holds fewer than 2^32 items");
-    out.extend_from_slice(&count.to_le_bytes());
-}
-
-pub(crate) fn read_delegate(reader: &mut Reader<'_>) -> Option<DelegateHash> {
-    Some(DelegateHash(reader.read_array().ok()?))
-}
-
-pub(crate) fn read_height(reader: &mut Reader<'_>) -> Option<Height> {
-    Some(Height(reader.read_u32().ok()?))
 }

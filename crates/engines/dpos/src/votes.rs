@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use synod_primitives::{Height, Reader};
 use synod_seal::DelegateHash;
 
-use crate::state_record::{put_count, read_delegate};
+use crate::fields::{put_count, read_delegate};
 
 /// A block, as far as votes are concerned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

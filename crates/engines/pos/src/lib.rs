@@ -21,6 +21,7 @@
 
 mod chain;
 mod duties;
+mod fields;
 mod finality;
 mod overview;
 mod questions;

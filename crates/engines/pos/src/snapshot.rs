@@ -6,8 +6,8 @@ use synod_chainspec::Pos;
 use synod_primitives::{BlockHash, OutPoint, Reader, tagged_hash};
 use synod_seal::{DelegateHash, Epoch, Slot};
 
+use crate::fields::read_outpoint;
 use crate::state::ChainState;
-use crate::state_record::read_outpoint;
 
 /// A validator of an epoch.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -10,9 +10,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use synod_engine::FinalBlock;
-use synod_primitives::{BlockHash, OutPoint, Reader, Txid};
+use synod_primitives::{BlockHash, Reader};
 use synod_seal::{Checkpoint, DelegateHash, Epoch, SealKey, StakeTable, VoteLink};
 
+use crate::fields::{put_count, put_outpoint, read_outpoint};
 use crate::record::Finality;
 use crate::snapshot::Snapshot;
 use crate::state::ChainState;
@@ -112,21 +113,6 @@ impl ProofOfStake {
             *last = finality;
         }
     }
-}
-
-fn put_count(out: &mut Vec<u8>, count: usize) {
-    let count = u32::try_from(count).expect("memory holds fewer than 2^32 items");
-    out.extend_from_slice(&count.to_le_bytes());
-}
-
-fn put_outpoint(out: &mut Vec<u8>, outpoint: &OutPoint) {
-    out.extend_from_slice(outpoint.txid.as_bytes());
-    out.extend_from_slice(&outpoint.vout.to_le_bytes());
-}
-
-pub(crate) fn read_outpoint(reader: &mut Reader<'_>) -> Option<OutPoint> {
-    let txid = Txid::from_bytes(reader.read_array().ok()?);
-    Some(OutPoint::new(txid, reader.read_u32().ok()?))
 }
 
 fn put_state(out: &mut Vec<u8>, state: &ChainState) {

@@ -11,7 +11,7 @@ use synod_api::{AmountSat, MinerClient, WalletClient};
 use tokio::time::{sleep, timeout};
 
 use super::{LightningContext, client};
-use crate::up::wallets::FAUCET_WALLET;
+use crate::layout::FAUCET_WALLET;
 
 /// What a channel holds: a tenth of a coin.
 const CHANNEL_SAT: u64 = 10_000_000;

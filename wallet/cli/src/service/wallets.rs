@@ -1,6 +1,7 @@
 //! The wallets that a service has open, with their keys where they are unlocked.
 
 mod attempts;
+mod error;
 mod events;
 mod listeners;
 mod manage;
@@ -19,69 +20,24 @@ use std::{
 use synod_service::{RateLimiter, Shutdown};
 use synod_wallet_cold::{
     commands::read_public_side,
-    exit::Failure,
     home::{Home, WalletKind, WalletName},
 };
-use synod_wallet_core::{
-    descriptors::{DescriptorError, Descriptors},
-    keystore::{Keystore, KeystoreError},
-    mnemonic::MnemonicError,
-};
+use synod_wallet_core::{descriptors::Descriptors, keystore::Keystore};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
 use self::{attempts::PASSPHRASE_ATTEMPTS, listeners::Listeners, unlocked::UnlockedKeys};
 pub use self::{
+    error::WalletsError,
     manage::{CreatedWallet, NewKeys},
     open_wallet::{OpenWallet, SYNC_AGE},
     unlocked::MAX_UNLOCKED,
 };
 
-use crate::{
-    explorer::Explorer,
-    hot::{HotError, HotWallet},
-};
+use crate::{explorer::Explorer, hot::HotWallet};
 
 /// Most wallets that are open at a time.
 pub const MAX_OPEN: usize = 256;
-
-/// Why a wallet could not be opened, made or used.
-#[derive(Debug, thiserror::Error)]
-pub enum WalletsError {
-    /// There is no such wallet, or its name or file is bad.
-    #[error(transparent)]
-    Home(#[from] Failure),
-    /// The keystore refused.
-    #[error(transparent)]
-    Keystore(#[from] KeystoreError),
-    /// Another wallet has the name.
-    #[error("a wallet '{}' exists already", .0.as_str())]
-    NameTaken(WalletName),
-    /// The seed words could not be made.
-    #[error(transparent)]
-    Mnemonic(#[from] MnemonicError),
-    /// The descriptors are not supported.
-    #[error(transparent)]
-    Descriptor(#[from] DescriptorError),
-    /// The wallet refused or failed.
-    #[error(transparent)]
-    HotSession(#[from] HotError),
-    /// The wallet's keys are not unlocked here, or it has none.
-    #[error("the keys of this wallet are not unlocked in this service")]
-    Locked,
-    /// The passphrase was wrong too often of late; with the time until it may be tried again.
-    #[error("the passphrase was wrong too often")]
-    TooManyAttempts(Duration),
-    /// [`MAX_OPEN`] wallets are open.
-    #[error("no further wallet can be opened")]
-    TooMany,
-    /// The wallet holds what would be lost for good.
-    #[error("deleting the wallet loses for good: {}", .0.join("; "))]
-    Unconfirmed(Vec<String>),
-    /// Work on the blocking pool broke.
-    #[error("background work failed: {0}")]
-    Background(String),
-}
 
 /// All wallets of a service.
 #[derive(Debug)]
@@ -89,8 +45,7 @@ pub struct Wallets {
     home: Home,
     explorer: Explorer,
     open: Mutex<BTreeMap<String, Arc<OpenWallet>>>,
-    /// Held while a passphrase is tried: one after the other, whoever asks.
-    /// Passphrases that were tried, by wallet.
+    /// Passphrases that were tried, by wallet. Held while one is tried: one after the other, whoever asks.
     attempts: Mutex<RateLimiter<String>>,
     listeners: Listeners,
 }

@@ -8,10 +8,7 @@ use bdk_wallet::{
 };
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
-use super::{ContractError, Secret, lock};
-
-/// Most branches of one contract.
-pub const MAX_BRANCHES: usize = 100;
+use super::{ContractError, MAX_BRANCHES, Secret, lock};
 
 /// One condition: a key, a hash or a delay.
 type Condition = Policy<DefiniteDescriptorKey>;

@@ -13,11 +13,10 @@ use bdk_wallet::{
     },
 };
 
-use super::{Contract, ContractError, MAX_NAME_BYTES, key::is_private, parse_key};
+use super::{
+    Contract, ContractError, MAX_CONTRACT_TEXT_BYTES, MAX_NAME_BYTES, key::is_private, parse_key,
+};
 use crate::text::{compact, displayable};
-
-/// Longest contract text that is read, in bytes.
-pub const MAX_CONTRACT_TEXT_BYTES: usize = 8192;
 
 /// Beginnings of miniscripts that no policy has; only for the better of two error messages.
 const MINISCRIPT_ONLY: [&str; 9] = [

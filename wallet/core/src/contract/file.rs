@@ -9,11 +9,9 @@ use bdk_wallet::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Contract, ContractError, Template, parse_key, parse_name};
+use super::{Contract, ContractError, MAX_CONTRACT_FILE_BYTES, Template, parse_key, parse_name};
 use crate::{NETWORK, extended_key::on_this_network, text::displayable};
 
-/// Longest contract file that is read, in bytes.
-pub const MAX_CONTRACT_FILE_BYTES: usize = 256 * 1024;
 const FORMAT: &str = "synod-contract";
 const VERSION: u64 = 1;
 

@@ -15,7 +15,7 @@ use bdk_wallet::{
     },
 };
 
-use super::ContractError;
+use super::{ContractError, MAX_NAME_BYTES};
 use crate::{
     descriptors::Descriptors,
     extended_key::{self, on_this_network, test_prefix},
@@ -26,8 +26,6 @@ use crate::{
 pub const CONTRACT_CHAIN: u32 = 3;
 /// Chains whose keys a wallet signs contracts with: contract keys, and those of its addresses.
 const SIGNING_CHAINS: [u32; 3] = [0, 1, CONTRACT_CHAIN];
-/// Longest name of a key, in bytes.
-pub const MAX_NAME_BYTES: usize = 32;
 
 /// Reads a public key of one signer: 66 hex digits, or an extended key with its whole path, with or without
 /// `[fingerprint/path]`.

@@ -8,6 +8,7 @@ mod compile;
 mod error;
 mod file;
 mod key;
+mod limits;
 mod lock;
 mod script;
 mod secret;
@@ -27,20 +28,21 @@ use bdk_wallet::{
 };
 
 pub use self::{
-    branch::{Branch, MAX_BRANCHES},
-    compile::{MAX_CONTRACT_TEXT_BYTES, compile},
+    branch::Branch,
+    compile::compile,
     error::ContractError,
-    file::{ContractFile, MAX_CONTRACT_FILE_BYTES},
-    key::{AccountKey, CONTRACT_CHAIN, MAX_NAME_BYTES, parse_key, parse_name},
+    file::ContractFile,
+    key::{AccountKey, CONTRACT_CHAIN, parse_key, parse_name},
+    limits::{
+        MAX_BRANCHES, MAX_CONTRACT_FILE_BYTES, MAX_CONTRACT_KEYS, MAX_CONTRACT_TEXT_BYTES,
+        MAX_NAME_BYTES,
+    },
     lock::{Clock, Wait, parse_delay},
     secret::{MAX_SECRET_FILE_BYTES, SECRET_BYTES, Secret, hide_secrets},
     spend::{ContractCoin, MAX_CONTRACT_INPUTS, SpendPlan},
     template::{Template, TemplateValues},
 };
 use crate::NETWORK;
-
-/// Most keys of one contract.
-pub const MAX_CONTRACT_KEYS: usize = 20;
 
 /// An output that opens under certain conditions.
 #[derive(Debug, Clone)]

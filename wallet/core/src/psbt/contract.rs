@@ -12,7 +12,7 @@ use bdk_wallet::bitcoin::{
 use bdk_wallet::miniscript::ToPublicKey as _;
 use serde::Serialize;
 
-use super::{Finding, PsbtError, amounts::Coin, review::Context, signature::sign_ecdsa};
+use super::{Finding, PsbtError, amounts::Coin, context::Context, signature::sign_ecdsa};
 use crate::{
     contract::{AccountKey, Contract},
     keys::AccountKeys,

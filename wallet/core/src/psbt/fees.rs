@@ -5,11 +5,12 @@ use bdk_wallet::bitcoin::{Amount, Psbt, TxOut};
 use super::{
     Finding,
     amounts::Coin,
+    context::KeychainPosition,
     limits::{
         MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, WARN_FEE_SHARE_PERCENT,
         exceeds_share,
     },
-    review::{KeychainPosition, OutputView, Role},
+    views::{OutputView, Role},
 };
 use crate::{
     amount::MAX_MONEY_SAT,

@@ -7,6 +7,7 @@
 mod amounts;
 mod codec;
 mod compare;
+mod context;
 mod contract;
 mod fees;
 mod finalize;
@@ -28,10 +29,12 @@ mod stake_tests;
 pub(crate) mod tests;
 mod verify;
 mod version2;
+mod views;
 
 pub use self::{
     codec::{MAX_PSBT_BYTES, decode, encode_base64, encode_binary},
     compare::{Comparison, claimed_signers, combine, compare},
+    context::{Context, KeychainPosition},
     contract::ContractView,
     finalize::finalize,
     finding::{Finding, Severity},
@@ -40,13 +43,11 @@ pub use self::{
         MAX_INDEX_AHEAD, WARN_FEE_SHARE_PERCENT,
     },
     restore::restore_coins,
-    review::{
-        Context, InputView, KeychainPosition, OutputView, Overrides, Permitted, Review, Role,
-        review, spends_from,
-    },
+    review::{Overrides, Permitted, Review, review, spends_from},
     sign::{Signed, Signer},
-    stake::{RegistrationView, StakeView},
+    stake::RegistrationView,
     verify::wrong_signatures,
+    views::{InputView, OutputView, Role, StakeView},
 };
 
 use crate::codes::CodeError;

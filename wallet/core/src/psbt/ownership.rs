@@ -14,10 +14,11 @@ use bdk_wallet::{
 use super::{
     Finding,
     amounts::Coin,
+    context::{Context, KeychainPosition},
     limits::MAX_INDEX_AHEAD,
-    review::{Context, InputView, KeychainPosition, OutputView, Role},
     search::FoundPositions,
     stake::{OwnStake, registration, stake_of},
+    views::{InputView, OutputView, Role},
 };
 use crate::{NETWORK, descriptors::Descriptors, keys::ScriptKind, keystore::Revealed};
 

@@ -1,38 +1,24 @@
 //! What a PSBT really does, computed from what can be proven and nothing else.
 
-use bdk_wallet::{
-    KeychainKind,
-    bitcoin::{OutPoint, Psbt, TxOut, Txid, hex::DisplayHex},
-};
+use bdk_wallet::bitcoin::{Psbt, TxOut, Txid, hex::DisplayHex};
 use serde::Serialize;
 
 use super::{
     Finding, PsbtError, Severity,
     amounts::{Coin, coin},
+    context::{Context, KeychainPosition},
     contract::{ContractView, OwnContract, own_contracts, witness_size_vb},
     fees::{OutputSums, check_fee, expected_size_vb, fee},
     ownership::{check_inputs, input_positions, input_views, output_views},
     search::search,
-    stake::{
-        OwnStake, RegistrationView, StakeView, check_outputs, check_stake, own_stakes, registration,
-    },
+    stake::{OwnStake, RegistrationView, check_outputs, check_stake, own_stakes, registration},
+    views::{InputView, OutputView, Role},
 };
 use crate::{
     descriptors::Descriptors,
     keystore::{Revealed, SignedRecord},
     stake::{StakeTerms, find_terms},
 };
-
-/// What the reviewer knows beside the PSBT.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Context<'a> {
-    /// The wallet's descriptors; without them everything counts as foreign.
-    pub descriptors: Option<&'a Descriptors>,
-    /// What was signed before.
-    pub signed: &'a [SignedRecord],
-    /// How many addresses are known to be in use.
-    pub revealed: Revealed,
-}
 
 /// Refused findings that the user allows by name.
 #[derive(Debug, Clone, Copy, Default)]
@@ -45,79 +31,6 @@ pub struct Overrides {
     pub sighash: bool,
     /// `--allow-replacement`.
     pub replacement: bool,
-}
-
-/// A place in the wallet: which keychain, which index.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeychainPosition {
-    /// Receiving or change.
-    pub keychain: KeychainKind,
-    /// The address index.
-    pub index: u32,
-}
-
-/// Whose an output is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(tag = "role", rename_all = "lowercase")]
-pub enum Role {
-    /// A payment to someone else.
-    Payment,
-    /// Change of this wallet, derived here.
-    Change {
-        /// The change index.
-        index: u32,
-    },
-    /// A receiving address of this wallet, derived here.
-    Own {
-        /// The address index.
-        index: u32,
-    },
-    /// Stake that this wallet's owner key can take out again.
-    Stake,
-    /// What a bond in this transaction says of its key; it carries no coins.
-    Registration,
-}
-
-/// One input.
-#[derive(Debug, Clone, Serialize)]
-pub struct InputView {
-    /// The coin that is spent.
-    pub outpoint: OutPoint,
-    /// Its address, where it has one.
-    pub address: Option<String>,
-    /// Its amount in satoshis; `None` when the PSBT does not tell.
-    pub amount_sat: Option<u64>,
-    /// Whether the amount is proven by the whole previous transaction.
-    pub is_proven: bool,
-    /// Whether the coin is this wallet's.
-    pub is_own: bool,
-    /// The number of signatures on it.
-    pub signatures: usize,
-    /// The number of signatures that it needs, where the coin belongs to several signers of this wallet.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub required_signatures: Option<usize>,
-    /// Whether it is finalized.
-    pub is_final: bool,
-    /// The stake that is spent, where it is this wallet's.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub stake: Option<StakeView>,
-}
-
-/// One output.
-#[derive(Debug, Clone, Serialize)]
-pub struct OutputView {
-    /// The address, whole; `None` where the script has none.
-    pub address: Option<String>,
-    /// The script in hex.
-    pub script: String,
-    /// Satoshis.
-    pub amount_sat: u64,
-    /// Whose it is.
-    #[serde(flatten)]
-    pub role: Role,
-    /// The stake that the output holds, whoever owns it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub stake: Option<StakeView>,
 }
 
 /// What a PSBT does and what speaks against it.

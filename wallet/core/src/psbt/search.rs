@@ -9,8 +9,8 @@ use bdk_wallet::{
 
 use super::{
     amounts::Coin,
+    context::{Context, KeychainPosition},
     limits::MAX_INDEX_AHEAD,
-    review::{Context, KeychainPosition},
     stake::OwnStake,
 };
 

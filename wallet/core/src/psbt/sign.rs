@@ -11,8 +11,8 @@ use bdk_wallet::bitcoin::{
 
 use super::{
     Permitted, PsbtError,
+    context::KeychainPosition,
     contract::sign_contract,
-    review::KeychainPosition,
     signature::{sign_ecdsa, sign_schnorr},
     stake::{OwnStake, stake_message},
 };

@@ -13,7 +13,7 @@ use bdk_wallet::{
 
 use super::{
     Permitted, PsbtError,
-    review::KeychainPosition,
+    context::KeychainPosition,
     sign::{Signed, Signer, is_final},
     signature::{sign_ecdsa, sign_schnorr},
 };

@@ -20,26 +20,13 @@ use serde::Serialize;
 use super::{
     Finding, PsbtError,
     amounts::{Coin, coin},
-    review::{Context, OutputView, Role},
+    context::Context,
+    views::{OutputView, Role, StakeView},
 };
 use crate::stake::{
     Delegate, MAX_LOSS_SAT, REGISTRATION_INDEX, Registration, StakeKind, StakeProgram, StakeTag,
     find_tag,
 };
-
-/// The stake of an output or of a coin that is spent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct StakeView {
-    /// Whether it counts or is on its way out.
-    pub kind: StakeKind,
-    /// Whom it stands for; all zeros for what is left of slashed stake.
-    pub delegate: Delegate,
-    /// Whether it registers a validator or candidate.
-    pub is_registration: bool,
-    /// How it is spent, for an input that says it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub spent_by: Option<StakeTag>,
-}
 
 /// What a bond says beside it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -8,10 +8,10 @@ use synod_primitives::Reader;
 use synod_seal::{Epoch, Slot, StakeTable};
 
 use super::{ActiveChain, RevealState, RoundSchedule};
+use crate::fields::{put_count, read_delegate, read_height};
 use crate::jail::Jail;
 use crate::round::Round;
 use crate::settings::Settings;
-use crate::state_record::{put_count, read_delegate, read_height};
 use crate::tally::Tally;
 use crate::votes::Votes;
 

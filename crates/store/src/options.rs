@@ -1,0 +1,35 @@
+//! The settings of a database.
+
+/// How a database is opened; sizes in bytes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Options {
+    /// The most connections that read at the same time.
+    pub read_connections: u32,
+    /// The writer's page cache. What it writes comes sorted, so it meets a page once.
+    pub writer_cache: u64,
+    /// Each reader's page cache.
+    pub reader_cache: u64,
+    /// How much of the file is mapped into memory.
+    pub mapped: u64,
+    /// The size of the write-ahead log above which a checkpoint resets it.
+    pub log_limit: u64,
+    /// The size that the database file never exceeds: commits that need more fail with
+    /// [`StoreError::DiskFull`] until something is pruned.
+    pub size_limit: u64,
+    /// Opens a database that has lost acknowledged commits, and goes on from what it has.
+    pub accept_older: bool,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            read_connections: 4,
+            writer_cache: 16 << 20,
+            reader_cache: 8 << 20,
+            mapped: 2 << 30,
+            log_limit: 64 << 20,
+            size_limit: u64::MAX,
+            accept_older: false,
+        }
+    }
+}

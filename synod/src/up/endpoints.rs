@@ -1,0 +1,118 @@
+//! Where the services of a network answer: as a file, and on the terminal.
+
+use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use synod_api::HashHex;
+use synod_api::endpoints::{
+    ENDPOINTS_VERSION, EndpointsFile, ExplorerEndpoint, NodeEndpoint, TokenEndpoint,
+};
+use synod_api::file::FileError;
+use synod_service::DataDir;
+
+use super::args::UpArgs;
+use super::network::Network;
+use super::services::Services;
+use super::{detach, node_control, screen, sealing, secrets};
+use crate::answer::{self, Answer};
+use crate::layout::ENDPOINTS_FILE;
+use crate::log_file::LOG_FILE;
+
+/// Lists the services that run, with their tokens.
+pub(super) fn endpoints(
+    network: &Network,
+    services: &Services,
+    (control, nigiri): (&TokenEndpoint, Option<&String>),
+    ready_ms: u64,
+) -> EndpointsFile {
+    let explorer = &services.explorer_url;
+    let named = |name: String, (url, token): &(String, String)| NodeEndpoint {
+        name,
+        url: url.clone(),
+        token: token.clone(),
+    };
+    let nodes = services.nodes.iter().enumerate();
+    let other_miners = (1..).zip(&services.miners).skip(1);
+    let validators = (1..).zip(&services.validators);
+    EndpointsFile {
+        version: ENDPOINTS_VERSION,
+        network: network.spec.name.clone(),
+        engine: network.spec.consensus.engine.name().to_owned(),
+        chain_id: HashHex::from_bytes(network.spec.chain_id().0),
+        nodes: nodes
+            .map(|(index, it)| named(node_control::node_name(index), it))
+            .collect(),
+        miner: services.miners.first().map(|(url, token)| TokenEndpoint {
+            url: url.clone(),
+            token: token.clone(),
+        }),
+        other_miners: other_miners
+            .map(|(number, it)| named(format!("miner-{number}"), it))
+            .collect(),
+        validators: validators
+            .map(|(number, it)| named(sealing::validator_name(number), it))
+            .collect(),
+        explorer: ExplorerEndpoint {
+            url: explorer.clone(),
+            api: format!("{explorer}/api"),
+            esplora_root: services.esplora_url.clone(),
+        },
+        wallet: TokenEndpoint {
+            url: services.wallet.0.clone(),
+            token: services.wallet.1.clone(),
+        },
+        lightning: services.lightning.clone(),
+        control: Some(control.clone()),
+        nigiri: nigiri.cloned(),
+        ready_ms,
+    }
+}
+
+pub(super) fn save_endpoints(
+    endpoints: &EndpointsFile,
+    data: &DataDir,
+    args: &UpArgs,
+) -> Result<()> {
+    let text = serde_json::to_string_pretty(endpoints)?;
+    secrets::write_private(&data.join(ENDPOINTS_FILE), &text)?;
+    match &args.out {
+        Some(out) => secrets::write_private(out, &text),
+        None => Ok(()),
+    }
+}
+
+/// Says that the network is ready; in the background that is the last word on the terminal.
+pub(super) fn show_endpoints(endpoints: &EndpointsFile, args: &UpArgs) -> Result<()> {
+    let text = if args.json {
+        let answer = Answer::new(serde_json::to_value(endpoints)?, "");
+        format!("{}\n", answer::document(Some(&answer), None))
+    } else if args.ci {
+        format!("{}\n", serde_json::to_string(endpoints)?)
+    } else {
+        screen::table(endpoints, args, std::io::stdout().is_terminal())
+    };
+    // Whoever waits for it may have gone; the network runs all the same.
+    let _ = std::io::stdout().write_all(text.as_bytes());
+    if args.in_background {
+        detach::leave_terminal(&args.data.join(LOG_FILE))?;
+    }
+    Ok(())
+}
+
+/// Reads where the services answered after the last start.
+pub(super) fn last_endpoints(path: &Path) -> Result<Option<EndpointsFile>> {
+    let text = match std::fs::read_to_string(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        text => text.with_context(|| path.display().to_string())?,
+    };
+    match EndpointsFile::parse(&path.display().to_string(), &text) {
+        Ok(endpoints) => Ok(Some(endpoints)),
+        // It is written anew when everything answers; all that is lost are the ports.
+        Err(error @ FileError::Damaged { .. }) => {
+            tracing::warn!(%error, "the last ports cannot be read; choosing new ones");
+            Ok(None)
+        }
+        Err(error @ FileError::Newer { .. }) => Err(error.into()),
+    }
+}

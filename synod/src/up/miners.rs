@@ -1,0 +1,34 @@
+//! How many miners a network has, where they lie, and how hard they work.
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::args::UpArgs;
+use crate::layout::count_folders;
+
+/// The data directory of the first miner.
+pub(super) const FIRST_FOLDER: &str = "miner";
+/// The folder of the other miners' data directories.
+pub(super) const OTHERS_FOLDER: &str = "miners";
+/// The part of a processor in hundredths that each of the miner's threads takes: the target follows,
+/// and an idle network costs next to nothing.
+const CPU_SHARE: u8 = 1;
+/// The threads of the miner where nobody says otherwise.
+pub(super) const THREADS: u16 = 1;
+
+/// Returns the part of a processor in hundredths that each thread takes.
+pub(super) fn cpu_share(is_full_speed: bool) -> u8 {
+    if is_full_speed { 100 } else { CPU_SHARE }
+}
+
+/// Returns how many miners there are to be: as many as there were, where nobody says otherwise.
+///
+/// # Errors
+/// The data directory cannot be read.
+pub(super) fn count(args: &UpArgs, data: &Path) -> Result<u16> {
+    match args.miners {
+        Some(miners) => Ok(miners),
+        None => Ok(1 + count_folders(&data.join(OTHERS_FOLDER))?),
+    }
+}

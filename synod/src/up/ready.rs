@@ -1,0 +1,33 @@
+//! Waiting for a service that starts.
+
+use std::time::Duration;
+
+use synod_api::ExplorerClient;
+use synod_api::sync::StateQuery;
+use tokio::time::{Instant, sleep};
+
+/// How often readiness is asked for.
+pub(super) const READY_POLL: Duration = Duration::from_millis(10);
+/// How often a start checks that the explorer makes progress.
+const STALL_POLL: Duration = Duration::from_secs(1);
+
+/// Returns when a service is ready; all of them answer this question in the same way.
+pub(super) async fn until_ready(service: &ExplorerClient) {
+    while service.ready().await.is_err() {
+        sleep(READY_POLL).await;
+    }
+}
+
+/// Returns when the explorer has made no progress for some time. Indexing a long chain for the first time takes
+/// minutes, which is no reason to give up.
+pub(super) async fn stalled(explorer: &ExplorerClient, patience: Duration) {
+    let (mut since, mut shown) = (Instant::now(), None);
+    while since.elapsed() < patience {
+        sleep(STALL_POLL).await;
+        let state = explorer.state(&StateQuery::default()).await;
+        let state = state.ok().map(|answer| answer.state);
+        if state.is_some() && state != shown {
+            (since, shown) = (Instant::now(), state);
+        }
+    }
+}

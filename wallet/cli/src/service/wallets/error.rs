@@ -1,0 +1,48 @@
+//! Why a wallet of the service could not be opened, made or used.
+
+use std::time::Duration;
+
+use synod_wallet_cold::{exit::Failure, home::WalletName};
+use synod_wallet_core::{
+    descriptors::DescriptorError, keystore::KeystoreError, mnemonic::MnemonicError,
+};
+
+use crate::hot::HotError;
+
+/// Why a wallet could not be opened, made or used.
+#[derive(Debug, thiserror::Error)]
+pub enum WalletsError {
+    /// There is no such wallet, or its name or file is bad.
+    #[error(transparent)]
+    Home(#[from] Failure),
+    /// The keystore refused.
+    #[error(transparent)]
+    Keystore(#[from] KeystoreError),
+    /// Another wallet has the name.
+    #[error("a wallet '{}' exists already", .0.as_str())]
+    NameTaken(WalletName),
+    /// The seed words could not be made.
+    #[error(transparent)]
+    Mnemonic(#[from] MnemonicError),
+    /// The descriptors are not supported.
+    #[error(transparent)]
+    Descriptor(#[from] DescriptorError),
+    /// The wallet refused or failed.
+    #[error(transparent)]
+    HotSession(#[from] HotError),
+    /// The wallet's keys are not unlocked here, or it has none.
+    #[error("the keys of this wallet are not unlocked in this service")]
+    Locked,
+    /// The passphrase was wrong too often of late; with the time until it may be tried again.
+    #[error("the passphrase was wrong too often")]
+    TooManyAttempts(Duration),
+    /// [`MAX_OPEN`](super::MAX_OPEN) wallets are open.
+    #[error("no further wallet can be opened")]
+    TooMany,
+    /// The wallet holds what would be lost for good.
+    #[error("deleting the wallet loses for good: {}", .0.join("; "))]
+    Unconfirmed(Vec<String>),
+    /// Work on the blocking pool broke.
+    #[error("background work failed: {0}")]
+    Background(String),
+}

@@ -1,0 +1,84 @@
+//! The inputs and outputs of a PSBT, as a review shows them.
+
+use bdk_wallet::bitcoin::OutPoint;
+use serde::Serialize;
+
+use crate::stake::{Delegate, StakeKind, StakeTag};
+
+/// Whose an output is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(tag = "role", rename_all = "lowercase")]
+pub enum Role {
+    /// A payment to someone else.
+    Payment,
+    /// Change of this wallet, derived here.
+    Change {
+        /// The change index.
+        index: u32,
+    },
+    /// A receiving address of this wallet, derived here.
+    Own {
+        /// The address index.
+        index: u32,
+    },
+    /// Stake that this wallet's owner key can take out again.
+    Stake,
+    /// What a bond in this transaction says of its key; it carries no coins.
+    Registration,
+}
+
+/// One input.
+#[derive(Debug, Clone, Serialize)]
+pub struct InputView {
+    /// The coin that is spent.
+    pub outpoint: OutPoint,
+    /// Its address, where it has one.
+    pub address: Option<String>,
+    /// Its amount in satoshis; `None` when the PSBT does not tell.
+    pub amount_sat: Option<u64>,
+    /// Whether the amount is proven by the whole previous transaction.
+    pub is_proven: bool,
+    /// Whether the coin is this wallet's.
+    pub is_own: bool,
+    /// The number of signatures on it.
+    pub signatures: usize,
+    /// The number of signatures that it needs, where the coin belongs to several signers of this wallet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub required_signatures: Option<usize>,
+    /// Whether it is finalized.
+    pub is_final: bool,
+    /// The stake that is spent, where it is this wallet's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stake: Option<StakeView>,
+}
+
+/// One output.
+#[derive(Debug, Clone, Serialize)]
+pub struct OutputView {
+    /// The address, whole; `None` where the script has none.
+    pub address: Option<String>,
+    /// The script in hex.
+    pub script: String,
+    /// Satoshis.
+    pub amount_sat: u64,
+    /// Whose it is.
+    #[serde(flatten)]
+    pub role: Role,
+    /// The stake that the output holds, whoever owns it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stake: Option<StakeView>,
+}
+
+/// The stake of an output or of a coin that is spent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct StakeView {
+    /// Whether it counts or is on its way out.
+    pub kind: StakeKind,
+    /// Whom it stands for; all zeros for what is left of slashed stake.
+    pub delegate: Delegate,
+    /// Whether it registers a validator or candidate.
+    pub is_registration: bool,
+    /// How it is spent, for an input that says it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub spent_by: Option<StakeTag>,
+}
