@@ -1,0 +1,10 @@
+//! Our code and the referees, asked the same.
+
+mod blocks;
+mod encoding;
+mod limits;
+mod opcodes;
+mod signatures;
+mod spends;
+mod taproot;
+mod text;
