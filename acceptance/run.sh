@@ -2,6 +2,8 @@
 # Runs the acceptance tests: outside clients and real processes over real HTTP.
 #
 #   acceptance/run.sh [PYTEST ARGUMENTS]
+#   acceptance/run.sh tests -n 2          two files of tests at a time
+#   acceptance/run.sh --install           only installs the clients
 #
 # The programs are taken from $SYNOD_BIN, else target/release or target/debug, whichever is
 # newer. Everything runs on loopback, in temporary folders. Where Node.js 18 or later and npm are not installed, the
@@ -21,10 +23,12 @@ if command -v node >/dev/null && command -v npm >/dev/null &&
         cp package-lock.json node_modules/installed.json) ||
         echo "could not install acceptance/node; going on without it" >&2
 fi
+[ "${1:-}" != --install ] || exit 0
 
 report=$(mktemp)
 trap 'rm -f "$report"' EXIT
-"$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -r s --junit-xml "$report" "${@:-tests}"
+"$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -r s --junit-xml "$report" \
+    --dist loadfile --no-loadscope-reorder "${@:-tests}"
 status=$?
 "$venv/bin/python" - "$report" <<'PYTHON'
 import sys

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 
-const AT_ONCE = 4;
+const AT_ONCE = 2;
 const HEIGHT = 900;
 const STANDARD = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
 // What depends on the theme, and what on the width; all the rest is looked at once.
@@ -66,9 +66,19 @@ async function open(page, url, { path, status, fill, press }) {
   return answer.status() === status ? [] : [`status ${answer.status()}`];
 }
 
-async function visit(browser, site, wanted, pictures) {
+/** Leaves the page that a tab shows, and forgets the preferences that it has set: pages keep them in cookies. */
+async function reset(page) {
+  page.removeAllListeners();
+  await page.goto('about:blank');
+  await page.context().clearCookies();
+  const { width, ...media } = LOOKS[0];
+  await page.setViewportSize({ width, height: HEIGHT });
+  await page.emulateMedia(media);
+}
+
+async function visit(page, site, wanted, pictures) {
   const faults = [];
-  const page = await browser.newPage({ reducedMotion: 'reduce', viewport: { width: LOOKS[0].width, height: HEIGHT } });
+  await reset(page);
   listen(page, site.url, wanted.status, faults);
   try {
     faults.push(...await open(page, site.url, wanted));
@@ -89,7 +99,6 @@ async function visit(browser, site, wanted, pictures) {
   } catch (error) {
     faults.push(error.message);
   }
-  await page.close();
   console.log(JSON.stringify({ site: site.name, path: wanted.path, faults }));
 }
 
@@ -103,7 +112,9 @@ const browser = await chromium.launch({
 });
 const waiting = task.sites.flatMap(site => site.pages.map(page => [site, page]));
 const work = async () => {
-  for (let next; (next = waiting.shift());) await visit(browser, ...next, task.pictures);
+  // One tab for all: each new one is a process of its own.
+  const page = await browser.newPage({ reducedMotion: 'reduce' });
+  for (let next; (next = waiting.shift());) await visit(page, ...next, task.pictures);
 };
 await Promise.all(Array.from({ length: AT_ONCE }, work));
 await browser.close();

@@ -89,6 +89,14 @@ class Docker:
             else:
                 shutil.copy(ROOT / name, self.checkout / name)
         (self.checkout / "docker" / "secrets").mkdir(mode=0o700)
+        self.spare_the_processor()
+
+    def spare_the_processor(self):
+        """Gives the miner a twentieth of a core, and a first target that an unoptimised one meets with that."""
+        miner = {"environment": {"SYNOD_MINER_CPU_SHARE": "5"}}
+        (self.checkout / "docker-compose.override.yml").write_text(json.dumps({"services": {"miner": miner}}))
+        with open(self.checkout / "docker" / "devnet.toml", "a") as spec:
+            spec.write('\n[pow]\nstart_bits = "1f03ffff"\n')
 
     def attempt(self, *command, **variables):
         options = {"env": self.environment | variables, "cwd": self.checkout, "stdin": subprocess.DEVNULL}

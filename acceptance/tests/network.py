@@ -93,8 +93,17 @@ def wait_for(what, condition, patience=PATIENCE_S):
     raise AssertionError(f"waited {patience} s for {what}; last: {last!r}")
 
 
-# Below the ports that the system gives out, so that no other test is given one while its program starts or is down.
-PORTS = itertools.cycle(random.sample(range(20_000, 32_000), 12_000))
+def own_ports():
+    """Ports below those that the system gives out, so that no other test is given one while its program starts or is down.
+
+    Where tests run in several processes, each has its own."""
+    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
+    ports = range(20_000 + worker, 32_000, workers)
+    return random.sample(ports, len(ports))
+
+
+PORTS = itertools.cycle(own_ports())
 
 
 def free_port():
