@@ -8,6 +8,9 @@
 set -uo pipefail
 cd "$(dirname "$0")"
 
+# A whole run gains nothing from the compiler's preparing for the next one.
+export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+
 quick=false
 [ "${1:-}" = "--quick" ] && quick=true
 folder=$(mktemp -d)
@@ -56,9 +59,22 @@ show() {
     cat "$folder/$1.log"
 }
 
+# Builds all programs, tests, examples and benchmarks of a workspace.
+build() {
+    cargo build --workspace --all-targets "$@"
+}
+
+# Cargo repeats what was said of a crate when it was compiled; any word of it fails.
+has_no_warnings() {
+    local said
+    said=$(build --quiet --color never "$@" 2>&1) || said+=$'\nthe build has failed'
+    printf '%s' "$said"
+    [ -z "$said" ]
+}
+
 lints() {
     step "formatting" cargo fmt --all --check
-    step "lints" nice -n 19 cargo clippy --workspace --all-targets --locked -- -D warnings
+    step "lints" has_no_warnings --locked
     # The tests hold licences and sources against deny.toml as well; this looks at more.
     if command -v cargo-deny >/dev/null; then
         step "dependencies" cargo deny --offline --locked check bans licenses sources
@@ -69,67 +85,77 @@ lints() {
 # beside ours. REFEREE_ROUNDS multiplies the number of cases; 1 takes about two minutes on two
 # cores, most of them for the build. Its own lock file follows our crates' by itself.
 referee_tests() {
-    export REFEREE_ROUNDS=${REFEREE_ROUNDS:-1}
-    CARGO_TARGET_DIR=${REFEREE_TARGET_DIR:-$PWD/acceptance/target} tests "referees, $REFEREE_ROUNDS round(s)" \
-        nice -n 19 cargo test --no-fail-fast --manifest-path acceptance/consensus/Cargo.toml
-}
-
-referees_and_lints() {
-    referee_tests
-    lints
-}
-
-# The explorer's own tests once more, with its index in PostgreSQL.
-postgres_tests() {
-    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked --test explorer
+    export REFEREE_ROUNDS=${REFEREE_ROUNDS:-1} CARGO_TARGET_DIR=${REFEREE_TARGET_DIR:-$PWD/acceptance/target}
+    local manifest=(--manifest-path acceptance/consensus/Cargo.toml)
+    # It takes only the time that the other tests leave.
+    renice -n 19 -p $BASHPID >/dev/null
+    step "lints of the referees" has_no_warnings "${manifest[@]}"
+    tests "referees, $REFEREE_ROUNDS round(s)" cargo test --no-fail-fast "${manifest[@]}"
 }
 
 acceptance_tests() {
-    # The programs are those that cargo has just built for the black-box tests: every package
-    # with a program has one.
-    SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug} tests "acceptance" acceptance/run.sh tests --durations=10
+    SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug} tests "acceptance" acceptance/run.sh tests -n 2 --durations=10
+    # The explorer's own tests once more, with its index in PostgreSQL.
+    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked --test explorer
 }
 
-# What a machine with Rust alone may lack: a C compiler for SQLite and libsecp256k1 (the
-# wallet's), a C++ compiler for Bitcoin Core's code, Python with venv for the outside clients,
-# PostgreSQL, where Node.js can drive it a browser, and for CI Docker and Prometheus.
 install_packages() {
-    local missing=()
-    command -v cc >/dev/null || missing+=(build-essential)
-    command -v curl >/dev/null || missing+=(curl)
-    if ! $quick; then
-        command -v c++ >/dev/null || missing+=(g++)
-        python3 -c 'import venv, ensurepip' 2>/dev/null || missing+=(python3 python3-venv)
-        [ -d /usr/lib/postgresql ] || missing+=(postgresql)
-        # These two would start system services, which a machine of one's own may not want.
-        if [ -n "${CI:-}" ]; then
-            command -v dockerd >/dev/null || missing+=(docker.io docker-compose iproute2)
-            command -v promtool >/dev/null || missing+=(prometheus)
-        fi
-        ! command -v node >/dev/null || command -v chromium >/dev/null || missing+=(chromium)
-    fi
-    [ ${#missing[@]} -eq 0 ] && return 0
-    local sudo=()
-    [ "$(id -u)" -eq 0 ] || sudo=(sudo)
-    "${sudo[@]}" apt-get update && "${sudo[@]}" apt-get install -y --no-install-recommends "${missing[@]}"
+    [ $# -eq 0 ] && return 0
+    "${as_root[@]}" apt-get update && "${as_root[@]}" apt-get install -y --no-install-recommends "$@" ||
+        echo "could not install $*; going on with what is there"
 }
+
+install_for_acceptance() {
+    install_packages "${for_acceptance[@]}"
+    # What fails here is tried again, and counted, with the tests.
+    acceptance/run.sh --install || true
+}
+
+# What a machine with Rust alone may lack: a C compiler for SQLite and libsecp256k1 (the wallet's), a C++ compiler for
+# Bitcoin Core's code.
+for_build=()
+command -v cc >/dev/null || for_build+=(build-essential)
+command -v curl >/dev/null || for_build+=(curl)
+$quick || command -v c++ >/dev/null || for_build+=(g++)
+# Installed while the build runs: Python with venv for the outside clients, PostgreSQL, where Node.js can drive it a
+# browser, and for CI Docker and Prometheus.
+for_acceptance=()
+if ! $quick; then
+    python3 -c 'import venv, ensurepip' 2>/dev/null || for_acceptance+=(python3 python3-venv)
+    [ -d /usr/lib/postgresql ] || for_acceptance+=(postgresql)
+    # These two would start system services, which a machine of one's own may not want.
+    if [ -n "${CI:-}" ]; then
+        command -v dockerd >/dev/null || for_acceptance+=(docker.io docker-compose iproute2)
+        command -v promtool >/dev/null || for_acceptance+=(prometheus)
+    fi
+    ! command -v node >/dev/null || command -v chromium >/dev/null || for_acceptance+=(chromium)
+fi
+as_root=(env DEBIAN_FRONTEND=noninteractive)
+[ "$(id -u)" -eq 0 ] || as_root=(sudo "${as_root[@]}")
 
 section "packages"
-install_packages || echo "could not install packages; going on with what is there"
+install_packages "${for_build[@]}"
+# A password is asked for now, not amid the compiler's lines.
+[ ${#for_acceptance[@]} -eq 0 ] || "${as_root[@]}" true
+$quick || start install_for_acceptance
 # Some tests look at what would be built on other platforms, whose crates no build here fetches.
 cargo fetch --locked || echo "could not fetch all crates; going on with what is there"
 
-step "build" cargo test --workspace --locked --no-run
-# Tests spend much of their time waiting for blocks and disks. So two sets of them run side by side, and what only
-# computes takes the time that they leave.
-$quick || start acceptance_tests
-$quick || postgres_tests
-$quick || start referees_and_lints
-tests "cargo test" cargo test --no-fail-fast --workspace --locked
-if $quick; then lints; else
-    show acceptance_tests
-    show referees_and_lints
+# Clippy is the compiler with more lints. So it compiles our crates here, and no second pass over all code is needed.
+if clippy-driver --version >/dev/null; then export RUSTC_WORKSPACE_WRAPPER=clippy-driver; else
+    step "Clippy is installed (rustup component add clippy)" false
 fi
+$quick || start referee_tests
+step "build" build --locked
+if ! $quick; then
+    show install_for_acceptance
+    # Tests spend much of their time waiting for blocks and disks, so they run side by side.
+    start acceptance_tests
+fi
+lints
+tests "cargo test" cargo test --no-fail-fast --workspace --locked
+$quick || show acceptance_tests
+$quick || show referee_tests
 
 section "result"
 awk '{ p += $1; f += $2 } END { printf "%d passed, %d failed\n", p, f; exit f > 0 }' "$folder/counts"

@@ -1,5 +1,6 @@
 //! Checks and tasks of the workspace that belong to no single crate.
 
+pub mod assertions;
 pub mod attacks;
 pub mod dist;
 pub mod layers;

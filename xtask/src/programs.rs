@@ -1,7 +1,7 @@
 //! Every program has a black-box test, and users get it.
 //!
-//! `cargo test` builds a package's programs only for tests of their own, and the acceptance tests
-//! use what `cargo test` has built.
+//! `cargo test` builds a package's programs only for tests of their own, and the test of the
+//! release packages takes what `cargo test` has built.
 
 use anyhow::Result;
 use serde_json::Value;
