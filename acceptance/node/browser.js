@@ -108,7 +108,10 @@ const browser = await chromium.launch({
   executablePath: task.chromium,
   // Chromium cannot shut itself in when root starts it.
   chromiumSandbox: !isRoot,
-  args: ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run', '--disable-quic'],
+  args: [
+    '--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run', '--disable-quic',
+    '--disable-gpu',
+  ],
 });
 const waiting = task.sites.flatMap(site => site.pages.map(page => [site, page]));
 const work = async () => {
