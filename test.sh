@@ -8,7 +8,7 @@
 set -uo pipefail
 cd "$(dirname "$0")"
 
-# A whole run gains nothing from the compiler's preparing for the next one.
+# Incremental compilation only slows a build from nothing.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
 quick=false
@@ -64,7 +64,7 @@ build() {
     cargo build --workspace --all-targets "$@"
 }
 
-# Cargo repeats what was said of a crate when it was compiled; any word of it fails.
+# Fails on any warning. Cargo repeats the warnings of crates that are compiled already.
 has_no_warnings() {
     local said
     said=$(build --quiet --color never "$@" 2>&1) || said+=$'\nthe build has failed'
@@ -135,7 +135,7 @@ as_root=(env DEBIAN_FRONTEND=noninteractive)
 
 section "packages"
 install_packages "${for_build[@]}"
-# A password is asked for now, not amid the compiler's lines.
+# Has sudo ask for its password before the build fills the screen.
 [ ${#for_acceptance[@]} -eq 0 ] || "${as_root[@]}" true
 $quick || start install_for_acceptance
 # Some tests look at what would be built on other platforms, whose crates no build here fetches.

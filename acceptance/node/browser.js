@@ -115,7 +115,7 @@ const browser = await chromium.launch({
 });
 const waiting = task.sites.flatMap(site => site.pages.map(page => [site, page]));
 const work = async () => {
-  // One tab for all: each new one is a process of its own.
+  // The tab is reused, since each new one starts a process.
   const page = await browser.newPage({ reducedMotion: 'reduce' });
   for (let next; (next = waiting.shift());) await visit(page, ...next, task.pictures);
 };
