@@ -124,9 +124,19 @@ def configuration():
 def chain_spec():
     crate = ROOT / "crates" / "chainspec"
     rows = [("`base`", "text", "A preset whose values hold where the file says nothing: `devnet`, `regtest` or `sealed`.")]
-    parts = [table(["key", "value", "meaning"], rows + keys("SpecFile", crate / "src", crate / "src"))]
+    rows += keys("SpecFile", crate / "src", crate / "src")
+    engines = ROOT / "crates" / "engines"
+    sealed = ""
+    for name in re.findall(r"^    synod_engine_(\w+)::", (engines / "all/src/lib.rs").read_text(), re.M):
+        own, preset = engines / name / "src/spec.rs", engines / name / "preset.toml"
+        file = own if own.exists() else engines / "members/src/spec.rs"
+        (struct,) = re.findall(r"struct (\w+File) ", file.read_text())
+        rows += [(f"`{name}`", "table", f"The settings of the engine `{name}`."), *keys(struct, file, file, f"{name}.")]
+        sealed += f"\n{preset.read_text()}" if preset.exists() else ""
+    parts = [table(["key", "value", "meaning"], rows)]
     for preset in sorted((crate / "presets").glob("*.toml")):
-        parts += [f"## The preset {preset.stem}", f"```toml\n{preset.read_text()}```"]
+        text = preset.read_text() + (sealed if preset.stem == "sealed" else "")
+        parts += [f"## The preset {preset.stem}", f"```toml\n{text}```"]
     introduction = (
         "The rules of a network, in TOML: `network.toml` in the data directory of `synod up`, and what `synod-node run --network FILE` reads. The chain id is the hash of "
         "the rules. Nodes with another one refuse each other and each other's data, so a changed rule is a new network.\n\n"

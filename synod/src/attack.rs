@@ -161,7 +161,7 @@ pub fn run(command: &AttackCommand) -> Result<Answer, Failure> {
 }
 
 fn kind(name: &str) -> &'static EngineKind {
-    EngineKind::find(name).unwrap_or(EngineKind::ALL[0])
+    synod_engines::find(name).unwrap_or(synod_engines::ALL[0])
 }
 
 fn answer(result: &impl Serialize, published: &Value, text: String) -> Answer {

@@ -43,7 +43,7 @@ pub(crate) fn profiles() -> PossibleValuesParser {
 }
 
 pub(crate) fn engines() -> PossibleValuesParser {
-    PossibleValuesParser::new(EngineKind::ALL.iter().map(|it| it.name))
+    PossibleValuesParser::new(synod_engines::ALL.iter().map(|it| it.name))
 }
 
 /// Finds a profile by a name that [`profiles`] has let through.
@@ -65,8 +65,11 @@ pub fn run(args: &CompareArgs) -> Result<Answer, Failure> {
     let is_wanted = |it: &&&EngineKind| {
         args.engines.is_empty() || args.engines.iter().any(|name| name == it.name)
     };
-    let engines: Vec<&'static EngineKind> =
-        EngineKind::ALL.iter().filter(is_wanted).copied().collect();
+    let engines: Vec<&'static EngineKind> = synod_engines::ALL
+        .iter()
+        .filter(is_wanted)
+        .copied()
+        .collect();
     let columns = what.measure(&engines);
     let mut text = what.table(&columns);
     if let Some(path) = &args.html {

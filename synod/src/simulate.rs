@@ -2,7 +2,6 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use synod_chainspec::EngineKind;
 use synod_sim::{Case, Network, Plan, Profile, literature, search};
 
 use crate::answer::Answer;
@@ -88,7 +87,7 @@ fn find(args: &SearchArgs) -> Result<Answer, Failure> {
     }
     let mut profiles = Profile::NAMED.into_iter().map(|(name, _)| name);
     let start = Case {
-        engine: EngineKind::find(&args.engine).unwrap_or(EngineKind::ALL[0]),
+        engine: synod_engines::find(&args.engine).unwrap_or(synod_engines::ALL[0]),
         nodes: args.nodes,
         liars: args.liars,
         seed: args.seed,

@@ -63,6 +63,10 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "synod-engines",
+        &["synod-chainspec", "synod-engine", ENGINES],
+    ),
+    (
         "synod-node-core",
         &[
             "synod-primitives",
@@ -73,7 +77,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-seal",
             "synod-engine",
             MEMBERS,
-            ENGINES,
+            "synod-engines",
         ],
     ),
     ("synod-keyfile", &[]),
@@ -94,6 +98,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-seal",
             "synod-engine",
             "synod-node-core",
+            "synod-engines",
         ],
     ),
     (
@@ -108,6 +113,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-engine",
             "synod-node-core",
             "synod-testkit",
+            "synod-engines",
         ],
     ),
     (
@@ -121,6 +127,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-ledger",
             "synod-seal",
             "synod-sim",
+            "synod-engines",
         ],
     ),
     ("synod-api", &[]),
@@ -157,6 +164,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-gossip",
             "synod-node",
             "synod-bench",
+            "synod-engines",
         ],
     ),
     ("synod-miner", &["synod-api", "synod-service"]),
@@ -210,6 +218,9 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-wallet",
             "synod-wallet-core",
             "synod-client",
+            "synod-engines",
+            MEMBERS,
+            ENGINES,
         ],
     ),
     (
@@ -230,6 +241,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-service",
             "synod-node",
             "synod-wallet-core",
+            "synod-engines",
         ],
     ),
     ("synod-client", &["synod-api"]),

@@ -1,7 +1,6 @@
 //! The comparison of ways to agree says the same every time, and what the rules say.
 
 use synod_bench::agree::{Plan, Report, play};
-use synod_chainspec::EngineKind;
 
 const PLAN: Plan = Plan {
     nodes: 4,
@@ -10,7 +9,7 @@ const PLAN: Plan = Plan {
 };
 
 fn play_by_name(engine: &str) -> Report {
-    let engine = EngineKind::find(engine).expect("an engine");
+    let engine = synod_engines::find(engine).expect("an engine");
     play(&PLAN, engine, 2).expect("it plays")
 }
 
@@ -21,7 +20,7 @@ fn median(mut values: Vec<u64>) -> u64 {
 
 #[test]
 fn every_payment_becomes_final_and_a_run_repeats_itself() {
-    for engine in EngineKind::ALL.iter().filter(|it| !it.has_members) {
+    for engine in synod_engines::ALL.iter().filter(|it| !it.has_members) {
         let report = play(&PLAN, engine, 1).expect("it plays");
         assert_eq!(report.inclusion_ms.len(), 24, "{engine:?}");
         assert_eq!(report.finality_ms.len(), 24, "{engine:?}");

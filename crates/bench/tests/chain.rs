@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use synod_bench::{Kind, Plan, build, with_transactions};
-use synod_chainspec::ChainSpec;
 use synod_node_core::{
     Accepted, ChainSettings, Durability, MemoryStorage, Node, Placement, PreparedBlock, Refusal,
     Settings,
@@ -37,7 +36,7 @@ fn node() -> Node {
 }
 
 fn node_with(threads: usize) -> Node {
-    let spec = ChainSpec::preset("regtest").expect("a preset");
+    let spec = synod_engines::preset("regtest").expect("a preset");
     let settings = Settings {
         chain: ChainSettings {
             coins_cache_bytes: 1 << 20,

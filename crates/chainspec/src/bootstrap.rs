@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use synod_primitives::hex;
 
-use crate::error::refuse;
+use crate::check::refuse;
 use crate::{SpecError, StakeSettings};
 
 /// The longest name of a candidate in bytes.

@@ -1,14 +1,31 @@
-//! Whether the values of a spec make a chain that can run.
+//! Whether the values of a spec make a chain that can run; engines check their settings with these too.
 
 use synod_primitives::{Amount, Height};
 
-use crate::error::refuse;
 use crate::{Bootstrap, BootstrapSeal, Consensus, SpecError};
 
 /// The longest name of a network, in bytes.
 const MAX_NAME: usize = 64;
 /// The most blocks of a bootstrap.
 const MAX_BOOTSTRAP_BLOCKS: u32 = 10_000;
+
+/// Refuses a spec when the condition holds.
+///
+/// # Errors
+/// The reason.
+pub fn refuse(condition: bool, reason: &'static str) -> Result<(), SpecError> {
+    if condition {
+        Err(SpecError::Value(reason))
+    } else {
+        Ok(())
+    }
+}
+
+/// Says whether a value is less than `least` or more than `most`.
+#[must_use]
+pub fn is_outside(value: u32, least: u32, most: u32) -> bool {
+    !(least..=most).contains(&value)
+}
 
 /// Checks the values of a spec against their ranges and each other.
 pub(crate) fn check(name: &str, consensus: &Consensus) -> Result<(), SpecError> {
@@ -37,7 +54,11 @@ pub(crate) fn check(name: &str, consensus: &Consensus) -> Result<(), SpecError> 
     consensus.engine.settings().check(consensus)
 }
 
-pub(crate) fn check_bootstrap(bootstrap: &Bootstrap) -> Result<(), SpecError> {
+/// Checks the length of a bootstrap.
+///
+/// # Errors
+/// It is too long.
+pub fn check_bootstrap(bootstrap: &Bootstrap) -> Result<(), SpecError> {
     refuse(
         bootstrap.blocks > MAX_BOOTSTRAP_BLOCKS,
         "a bootstrap is at most 10,000 blocks",
@@ -45,7 +66,10 @@ pub(crate) fn check_bootstrap(bootstrap: &Bootstrap) -> Result<(), SpecError> {
 }
 
 /// Checks what holds under every engine whose blocks are sealed; returns who seals the first ones.
-pub(crate) fn check_sealed_start(consensus: &Consensus) -> Result<&BootstrapSeal, SpecError> {
+///
+/// # Errors
+/// Seals need a rule that is not in force, or a bootstrap that is not there.
+pub fn check_sealed_start(consensus: &Consensus) -> Result<&BootstrapSeal, SpecError> {
     let activations = &consensus.activations;
     // A seal lies in the witness commitment and states the height of the coinbase.
     refuse(
@@ -65,7 +89,10 @@ pub(crate) fn check_sealed_start(consensus: &Consensus) -> Result<&BootstrapSeal
 }
 
 /// Checks what holds under every engine with stake.
-pub(crate) fn check_staked(consensus: &Consensus) -> Result<(), SpecError> {
+///
+/// # Errors
+/// As [`check_sealed_start`]; or the bootstrap's bonds are not valid.
+pub fn check_staked(consensus: &Consensus) -> Result<(), SpecError> {
     let is_late = consensus.activations.csv > Height(1);
     refuse(is_late, "stake needs csv from height 1")?;
     let seal = check_sealed_start(consensus)?;

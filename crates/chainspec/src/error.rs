@@ -1,7 +1,5 @@
 //! Why a chain spec cannot be used.
 
-use crate::EngineKind;
-
 /// A spec that cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SpecError {
@@ -23,11 +21,13 @@ pub enum SpecError {
     #[error("not a chain spec: {0}")]
     Syntax(String),
     /// The engine is not known.
-    #[error(
-        "there is no engine {0:?}; this version has {known}",
-        known = EngineKind::list(EngineKind::ALL.iter().copied(), "")
-    )]
-    UnknownEngine(String),
+    #[error("there is no engine {name:?}; this version has {known}")]
+    UnknownEngine {
+        /// What the file names.
+        name: String,
+        /// The names of the engines.
+        known: String,
+    },
     /// The deployment is not known.
     #[error("there is no activation {0:?}; the names are bip34, dersig, cltv, csv and segwit")]
     UnknownActivation(String),
@@ -42,15 +42,8 @@ pub enum SpecError {
     Value(&'static str),
 }
 
-/// Gives the reason when the condition holds.
-pub(crate) fn refuse(condition: bool, reason: &'static str) -> Result<(), SpecError> {
-    if condition {
-        Err(SpecError::Value(reason))
-    } else {
-        Ok(())
+impl From<toml::de::Error> for SpecError {
+    fn from(error: toml::de::Error) -> Self {
+        Self::Syntax(error.to_string())
     }
-}
-
-pub(crate) fn is_outside(value: u32, least: u32, most: u32) -> bool {
-    !(least..=most).contains(&value)
 }

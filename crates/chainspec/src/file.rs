@@ -4,56 +4,40 @@ use serde::{Deserialize, Serialize};
 use synod_primitives::{BlockHash, Height, hex};
 
 use crate::bootstrap::{BondFile, bootstrap_seal};
-use crate::check::check;
-use crate::engines::{DposFile, MembersFile, PosFile, PowFile};
+use crate::check::{check, refuse};
 use crate::{
-    Activations, Bootstrap, ChainSpec, Consensus, EngineKind, EngineSpec, Snapshot, SpecError,
-    Subsidy, Trust,
+    Activations, Bootstrap, ChainSpec, Consensus, EngineKind, EngineSpec, EngineTable, Snapshot,
+    SpecError, Subsidy, Trust,
 };
 
 /// The newest version of spec files that this program knows. A file without one is of the first.
 const VERSION: i64 = 1;
 
-/// The file, with a table for each engine.
-#[derive(Serialize, Deserialize, Default)]
+/// The engines that a file may name.
+type Engines<'a> = &'a [&'static EngineKind];
+
+/// The file without the tables of engines.
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct SpecFile {
+struct SpecFile {
     /// The version of the format: 1.
     #[serde(default = "first_version")]
     version: i64,
     /// What people call the network: 1 to 64 letters, digits, dots, dashes and underscores.
     name: String,
-    /// Who adds blocks: `pow`, `pos`, `dpos`, `bft`, `raft` or `paxos`; the table of this name is in force.
-    pub(crate) engine: String,
+    /// Who adds blocks: the name of one of the tables of engines, which is in force then.
+    engine: String,
     /// The blocks after which the coins of a block can be spent.
     coinbase_maturity: u32,
     /// The new coins of each block.
     subsidy: SubsidyFile,
     /// The heights from which rules hold.
     activation: ActivationFile,
-    /// Proof of work.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) pow: Option<PowFile>,
-    /// Proof of stake.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) pos: Option<PosFile>,
-    /// Delegated proof of stake.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) dpos: Option<DposFile>,
-    /// Known members that vote.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    bft: Option<MembersFile>,
-    /// Known members with an elected leader.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    raft: Option<MembersFile>,
-    /// The same by Paxos.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    paxos: Option<MembersFile>,
     /// The first blocks, which give a new network coins at once; every spec but regtest has them.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing)]
     bootstrap: Option<BootstrapFile>,
     /// What nodes take for granted; no part of the chain id.
-    #[serde(default, skip_serializing_if = "TrustFile::is_empty")]
+    #[serde(default, skip_serializing)]
     trust: TrustFile,
     /// Nodes to connect to, each `http://HOST:PORT`; no part of the chain id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -63,22 +47,18 @@ pub(crate) struct SpecFile {
     members: Vec<String>,
 }
 
-impl SpecFile {
-    /// Returns the table of an engine with known members.
-    pub(crate) fn members_of(&mut self, kind: &EngineKind) -> &mut Option<MembersFile> {
-        match kind.name {
-            "raft" => &mut self.raft,
-            "paxos" => &mut self.paxos,
-            _ => &mut self.bft,
-        }
-    }
+/// What is written after the engine's table.
+#[derive(Serialize)]
+struct LastTables<'a> {
+    bootstrap: Option<&'a BootstrapFile>,
+    trust: Option<&'a TrustFile>,
 }
 
 fn first_version() -> i64 {
     1
 }
 
-#[derive(Serialize, Deserialize, Default)]
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct SubsidyFile {
     /// The satoshis of the first blocks; all subsidies together are 21 million coins at most.
@@ -87,7 +67,7 @@ struct SubsidyFile {
     halving_interval: u32,
 }
 
-#[derive(Serialize, Deserialize, Default)]
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ActivationFile {
     /// The height in the coinbase (BIP34); at most 1 where blocks are sealed.
@@ -244,22 +224,24 @@ impl From<&Snapshot> for SnapshotFile {
     }
 }
 
-fn preset_text(name: &str) -> Result<&'static str, SpecError> {
+fn preset_text(name: &str, engines: Engines) -> Result<String, SpecError> {
     match name {
-        "regtest" => Ok(include_str!("../presets/regtest.toml")),
-        "devnet" => Ok(include_str!("../presets/devnet.toml")),
-        "sealed" => Ok(include_str!("../presets/sealed.toml")),
+        "regtest" => Ok(include_str!("../presets/regtest.toml").to_owned()),
+        "devnet" => Ok(include_str!("../presets/devnet.toml").to_owned()),
+        "sealed" => {
+            let tables: String = engines.iter().map(|kind| kind.preset).collect();
+            Ok(include_str!("../presets/sealed.toml").to_owned() + &tables)
+        }
         other => Err(SpecError::UnknownPreset(other.to_owned())),
     }
 }
 
-pub(crate) fn preset(name: &str) -> Result<ChainSpec, SpecError> {
-    parse(preset_text(name)?)
+pub(crate) fn preset(name: &str, engines: Engines) -> Result<ChainSpec, SpecError> {
+    parse(&preset_text(name, engines)?, engines)
 }
 
-pub(crate) fn parse(text: &str) -> Result<ChainSpec, SpecError> {
-    let syntax = |error: toml::de::Error| SpecError::Syntax(error.to_string());
-    let mut table: toml::Table = toml::from_str(text).map_err(syntax)?;
+pub(crate) fn parse(text: &str, engines: Engines) -> Result<ChainSpec, SpecError> {
+    let mut table: toml::Table = toml::from_str(text)?;
     // The version comes first: what else a newer file holds is not known here.
     let version = table.get("version").and_then(toml::Value::as_integer);
     if let Some(found) = version.filter(|it| *it > VERSION) {
@@ -270,12 +252,45 @@ pub(crate) fn parse(text: &str) -> Result<ChainSpec, SpecError> {
         let name = base
             .as_str()
             .ok_or(SpecError::Value("base is the name of a preset"))?;
-        let mut merged: toml::Table = toml::from_str(preset_text(name)?).map_err(syntax)?;
+        let mut merged: toml::Table = toml::from_str(&preset_text(name, engines)?)?;
         merge(&mut merged, table);
         table = merged;
     }
-    let file: SpecFile = table.try_into().map_err(syntax)?;
-    from_file(file)
+    let tables: Vec<_> = engines
+        .iter()
+        .map(|kind| (*kind, EngineTable::take(&mut table, kind.name)))
+        .collect();
+    let file: SpecFile = table.try_into()?;
+    let engine = read_engine(&file.engine, tables)?;
+    from_file(file, engine)
+}
+
+/// Reads the table of the engine that a file names. Tables of other engines may stand beside it, as the preset `sealed`
+/// has them, if they are well-formed; but no target that is to be followed.
+fn read_engine(
+    name: &str,
+    tables: Vec<(&'static EngineKind, Option<EngineTable>)>,
+) -> Result<EngineSpec, SpecError> {
+    let kinds = || tables.iter().map(|(kind, _)| *kind);
+    let named = kinds().find(|kind| kind.name == name);
+    let named = named.ok_or_else(|| SpecError::UnknownEngine {
+        name: name.to_owned(),
+        known: EngineKind::list(kinds(), ""),
+    })?;
+    let mut found = Err(SpecError::MissingTable(named.name));
+    for (kind, table) in tables {
+        let Some(table) = table else { continue };
+        refuse(
+            named.is_sealed && !kind.is_sealed,
+            "bits are the limit under every engine but pow: there is no [pow], and no retarget",
+        )?;
+        match (kind.read)(kind, table) {
+            Err(error @ SpecError::Syntax(_)) => return Err(error),
+            read if kind == named => found = read,
+            _ => {}
+        }
+    }
+    found
 }
 
 /// Lays the values of `over` on top of `base`, table by table.
@@ -290,13 +305,12 @@ fn merge(base: &mut toml::Table, over: toml::Table) {
     }
 }
 
-fn from_file(mut file: SpecFile) -> Result<ChainSpec, SpecError> {
+fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError> {
     let bootstrap = file.bootstrap.as_ref();
     let key = bootstrap.and_then(|it| it.key.as_deref());
     let bonds = bootstrap.map_or(&[][..], |it| &it.bonds);
     let mut bootstrap_seal = key.map(|key| bootstrap_seal(key, bonds)).transpose()?;
     let has_bonds_alone = bootstrap_seal.is_none() && !bonds.is_empty();
-    let engine = EngineSpec::take_from(&mut file)?;
     // As the tables of other engines, the bonds of a preset may stand beside what is in force.
     if let Some(seal) = bootstrap_seal
         .as_mut()
@@ -333,7 +347,7 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
     let consensus = &spec.consensus;
     let seal = consensus.bootstrap_seal.as_ref();
     let bonds = seal.map_or(&[][..], |it| &it.bonds);
-    let mut file = SpecFile {
+    let file = SpecFile {
         version: VERSION,
         name: spec.name.clone(),
         engine: consensus.engine.name().to_owned(),
@@ -349,8 +363,12 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
         trust: (&spec.trust).into(),
         peers: spec.peers.clone(),
         members: spec.members.clone(),
-        ..SpecFile::default()
     };
-    consensus.engine.put_into(&mut file);
-    toml::to_string(&file).expect("a spec file holds tables, texts and numbers only")
+    let last = EngineTable::format(&LastTables {
+        bootstrap: file.bootstrap.as_ref(),
+        trust: Some(&file.trust).filter(|it| !it.is_empty()),
+    });
+    let (first, engine) = (EngineTable::format(&file), consensus.engine.settings());
+    let text = format!("{first}\n[{}]\n{}\n{last}", file.engine, engine.format());
+    text.trim_end().to_owned() + "\n"
 }

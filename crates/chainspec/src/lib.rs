@@ -5,19 +5,21 @@
 //! file may start from a preset (`base = "devnet"`) and say only what differs. The
 //! consensus part has a [`ChainId`]; names, peers and `[trust]` are outside it.
 //!
+//! Reading takes the engines that a spec may name; `synod-engines` does it with all of them.
+//!
 //! Depends on primitives only; knows no rule, only the numbers that rules use.
 
 mod bootstrap;
 mod chain_id;
-mod check;
-mod engines;
+pub mod check;
+mod engine;
 mod error;
 mod file;
 mod genesis;
 
 pub use bootstrap::{BootstrapBond, BootstrapSeal};
 pub use chain_id::ChainId;
-pub use engines::*;
+pub use engine::*;
 pub use error::SpecError;
 pub use genesis::genesis_block;
 
@@ -160,16 +162,16 @@ impl ChainSpec {
     ///
     /// # Errors
     /// A name that is none of [`ChainSpec::PRESETS`].
-    pub fn preset(name: &str) -> Result<Self, SpecError> {
-        file::preset(name)
+    pub fn preset(name: &str, engines: &[&'static EngineKind]) -> Result<Self, SpecError> {
+        file::preset(name, engines)
     }
 
-    /// Reads a spec file.
+    /// Reads a spec file that names one of these engines.
     ///
     /// # Errors
     /// Text that is no TOML, unknown or missing fields, values that contradict.
-    pub fn parse(text: &str) -> Result<Self, SpecError> {
-        file::parse(text)
+    pub fn parse(text: &str, engines: &[&'static EngineKind]) -> Result<Self, SpecError> {
+        file::parse(text, engines)
     }
 
     /// Writes the spec as a file that [`ChainSpec::parse`] reads back.
@@ -211,6 +213,3 @@ impl ChainSpec {
         )
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -33,9 +33,9 @@ fn specs() -> &'static [ChainSpec] {
                 key = KEY,
                 owner = "11".repeat(20),
             );
-            ChainSpec::parse(&text).expect("a chain spec")
+            synod_engines::parse_spec(&text).expect("a chain spec")
         };
-        EngineKind::sealed().map(spec).collect()
+        synod_engines::sealed().map(spec).collect()
     })
 }
 

@@ -1,6 +1,5 @@
 //! What people write: addresses, chain specs, peers.
 
-use synod_chainspec::ChainSpec;
 use synod_gossip::{PeerUrl, UrlPolicy};
 use synod_script::{Address, Network};
 
@@ -26,12 +25,13 @@ pub(crate) fn chain_spec(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return;
     };
-    if let Ok(spec) = ChainSpec::parse(text) {
-        let again = ChainSpec::parse(&spec.format()).expect("what was written can be read");
+    if let Ok(spec) = synod_engines::parse_spec(text) {
+        let again =
+            synod_engines::parse_spec(&spec.format()).expect("what was written can be read");
         assert_eq!(again.chain_id().0, spec.chain_id().0);
         assert_eq!(again, spec);
     }
-    let mut regtest = ChainSpec::preset("regtest").expect("a preset");
+    let mut regtest = synod_engines::preset("regtest").expect("a preset");
     let _ = regtest.override_activation(text);
 }
 

@@ -162,7 +162,7 @@ mod tests {
 
     #[test]
     fn regtest_is_the_preset_of_that_name() {
-        let preset = ChainSpec::preset("regtest").expect("a preset");
+        let preset = synod_engines::preset("regtest").expect("a preset");
         assert_eq!(Rules::from(&preset), Rules::regtest());
     }
 

@@ -11,7 +11,6 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use synod_api::HashHex;
 use synod_api::hex::NodeIdHex;
-use synod_chainspec::ChainSpec;
 use synod_gossip::member::{SignableRequest, VerifiedRequest};
 use synod_gossip::wire::{write_frame, write_header};
 use synod_gossip::{MemberId, MemberKey, Members};
@@ -82,7 +81,9 @@ pub(crate) fn row(data: &Path, blocks: &[Block]) -> Result<HostilePeers> {
         .iter()
         .flat_map(|it| ["--member".to_owned(), it.to_string()])
         .collect();
-    let chain = ChainSpec::preset("regtest").context("regtest")?.chain_id();
+    let chain = synod_engines::preset("regtest")
+        .context("regtest")?
+        .chain_id();
     let member = |key: &MemberKey| {
         let run = NodeIdHex::from_bytes([7; 16]);
         Members::new(key.clone(), chain.0, run, known.clone()).map(Arc::new)

@@ -43,9 +43,10 @@ pub fn check_certified(
     (block, headers): (BlockHash, &[Header]),
     certificate: &Certificate,
 ) -> Result<(), NotCertified> {
-    let faults = match spec.consensus.engine.name() {
-        "bft" => FaultModel::Byzantine,
-        _ => FaultModel::Crash,
+    let faults = if spec.consensus.engine.kind().tolerates_lies {
+        FaultModel::Byzantine
+    } else {
+        FaultModel::Crash
     };
     let settings = Settings::of_spec(spec, faults).ok_or(NotCertified::NoMembers)?;
     let last = headers.iter().try_fold(block, |parent, header| {

@@ -1,7 +1,7 @@
 //! What a peer's headers may cost: nothing until its chain is worth having.
 
 use bytes::Bytes;
-use synod_chainspec::{ChainSpec, genesis_block};
+use synod_chainspec::genesis_block;
 use synod_mempool::Policy;
 use synod_node_core::{
     Blame, Chain, ChainSettings, Durability, FoundWork, HeaderSync, HeadersProgress, MemoryStorage,
@@ -42,7 +42,7 @@ blocks = 499
 "#;
 
 fn open(spec: &str) -> Node {
-    let spec = ChainSpec::preset(spec).or_else(|_| ChainSpec::parse(spec));
+    let spec = synod_engines::preset(spec).or_else(|_| synod_engines::parse_spec(spec));
     let settings = Settings {
         chain: ChainSettings {
             coins_cache_bytes: 64 << 20,

@@ -1,7 +1,6 @@
 //! The mempool of a node: orphans, refusals that are remembered, reorganisations, and what comes
 //! back after a start.
 
-use synod_chainspec::ChainSpec;
 use synod_mempool::{FeeRate, Options, Policy, Rejected};
 use synod_node_core::{
     Admission, ChainSettings, Durability, Event, FoundWork, MemoryStorage, Node, Settings,
@@ -21,7 +20,7 @@ fn open() -> Node {
 }
 
 fn open_with(policy: Policy) -> Node {
-    let spec = ChainSpec::preset("regtest").expect("a preset");
+    let spec = synod_engines::preset("regtest").expect("a preset");
     let settings = Settings {
         chain: ChainSettings {
             coins_cache_bytes: 64 << 20,

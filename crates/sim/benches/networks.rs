@@ -3,13 +3,12 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use synod_chainspec::EngineKind;
 use synod_sim::{
     Comparison, Ground, Network, Profile, Report, Setup, double_spend, literature, mine_selfishly,
 };
 
 fn ground(engine: &str, signers: u8, coins: u32) -> Arc<Ground> {
-    let engine = EngineKind::find(engine).expect("an engine");
+    let engine = synod_engines::find(engine).expect("an engine");
     Arc::new(Ground::new(engine, signers, coins))
 }
 
@@ -61,7 +60,7 @@ fn comparison() -> String {
         seeds: 5,
         profile: Profile::Lan,
     };
-    let columns = what.measure(EngineKind::ALL);
+    let columns = what.measure(synod_engines::ALL);
     format!("\n{}", what.table(&columns))
 }
 

@@ -84,7 +84,7 @@ impl FromStr for Case {
         let (head, plan) = text.split_once(':').unwrap_or((text, ""));
         let mut words = head.split_whitespace();
         let name = words.next().unwrap_or("").to_ascii_lowercase();
-        let engine = EngineKind::find(&name);
+        let engine = synod_engines::find(&name);
         let engine = engine.ok_or_else(|| NoCase(format!("`{name}` is no way to agree")))?;
         let mut case = Self {
             engine,

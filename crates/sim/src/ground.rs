@@ -136,7 +136,7 @@ impl Maker {
 
 fn spec_of(engine: &'static EngineKind, signers: u8) -> ChainSpec {
     if !engine.is_sealed {
-        return ChainSpec::preset("regtest").expect("a preset");
+        return synod_engines::preset("regtest").expect("a preset");
     }
     if engine.has_members {
         return members_spec(engine, signers);
@@ -172,7 +172,7 @@ fn members_spec(engine: &EngineKind, signers: u8) -> ChainSpec {
         hex::encode(bootstrap_signer().public().0),
         engine = engine.name,
     );
-    ChainSpec::parse(&text).expect("a chain spec")
+    synod_engines::parse_spec(&text).expect("a chain spec")
 }
 
 /// Finds a block on a node's tip, whose target every other nonce meets, and gives it to the node.

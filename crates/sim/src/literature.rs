@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use serde::Serialize;
-use synod_chainspec::EngineKind;
 use synod_engine::{MemberOverview, MemberRole};
 
 use crate::double_spend::double_spend;
@@ -83,7 +82,7 @@ pub fn literature(effort: u32) -> Vec<Finding> {
 }
 
 fn ground(engine: &str, signers: u8, coins: u32) -> Arc<Ground> {
-    let engine = EngineKind::find(engine).expect("an engine");
+    let engine = synod_engines::find(engine).expect("an engine");
     Arc::new(Ground::new(engine, signers, coins))
 }
 

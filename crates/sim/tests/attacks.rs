@@ -6,7 +6,7 @@ use synod_chainspec::EngineKind;
 use synod_sim::{Ground, double_spend, lie, long_range, mine_selfishly, partition, published};
 
 fn engine(name: &str) -> &'static EngineKind {
-    EngineKind::find(name).expect("an engine")
+    synod_engines::find(name).expect("an engine")
 }
 
 fn miners(coins: u32) -> Arc<Ground> {

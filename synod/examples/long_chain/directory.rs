@@ -7,6 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, bail};
 use bytes::Bytes;
 use synod_chainspec::{ChainSpec, EngineSpec};
+use synod_engine_pow::Pow;
 use synod_node::{NodeConfig, app};
 use synod_node_core::Durability;
 use synod_primitives::{Script, hex};
@@ -64,10 +65,13 @@ impl NetworkDirectory {
 
     /// Moves the start of the network back by the time that its blocks take.
     fn new_spec(&self, blocks: u32) -> Result<ChainSpec> {
-        let mut spec = ChainSpec::parse(&fs::read_to_string(self.spec_file())?)?;
+        let mut spec = synod_engines::parse_spec(&fs::read_to_string(self.spec_file())?)?;
         // Easy blocks for ever: the miner then waits between them, so that there is an idle network to look at.
-        if let EngineSpec::Pow(pow) = &mut spec.consensus.engine {
-            pow.retarget = false;
+        if let Some(&pow) = spec.consensus.engine.downcast::<Pow>() {
+            spec.consensus.engine = EngineSpec::new(Pow {
+                retarget: false,
+                ..pow
+            });
         }
         let age = blocks * chain::spacing_s(&spec);
         let bootstrap = spec.consensus.bootstrap.as_mut().context("a bootstrap")?;

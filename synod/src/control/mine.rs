@@ -8,7 +8,6 @@ use futures_util::future::join_all;
 use serde_json::json;
 use synod_api::miner::MAX_MINE_BLOCKS;
 use synod_api::{HashHex, MinerClient, NodeClient};
-use synod_chainspec::EngineKind;
 
 use super::NetworkArgs;
 use super::condition::Condition;
@@ -101,7 +100,7 @@ impl Source {
             .as_deref()
             .map(|it| network.stand_at(it))
             .transpose()?;
-        let engine = EngineKind::find(&network.endpoints.engine);
+        let engine = synod_engines::find(&network.endpoints.engine);
         if engine.is_some_and(|it| it.has_members) {
             if args.to.is_some() {
                 let message = "each member's blocks pay the address that its node has for it";

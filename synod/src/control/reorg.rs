@@ -10,7 +10,6 @@ use clap::Args;
 use serde_json::json;
 use synod_api::node::{BlockTransactions, SubmitStatus, TemplateQuery};
 use synod_api::{ClientError, HashHex, NodeClient};
-use synod_chainspec::EngineKind;
 use synod_primitives::{Amount, Block, BlockHash, CompactTarget, Transaction, TxIn, Txid, Witness};
 
 use super::NetworkArgs;
@@ -82,7 +81,7 @@ pub async fn run(args: &ReorgArgs) -> Result<Answer, Failure> {
 /// Refuses networks whose blocks are not mined.
 fn check_engine(network: &Services) -> Result<(), Failure> {
     let engine = &network.endpoints.engine;
-    if EngineKind::find(engine).is_some_and(|it| !it.is_sealed) {
+    if synod_engines::find(engine).is_some_and(|it| !it.is_sealed) {
         return Ok(());
     }
     let message = format!(

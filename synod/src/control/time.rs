@@ -9,7 +9,8 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::node::DevClock;
-use synod_chainspec::{ChainSpec, EngineSpec};
+use synod_chainspec::ChainSpec;
+use synod_engine_pow::Pow;
 
 use super::NetworkArgs;
 use super::network::{RunningNetwork, Services, unreadable};
@@ -116,13 +117,14 @@ fn later(unix: u32, by: Duration) -> Result<u32, Failure> {
 
 /// Says why a network needs a clock that runs, if it does.
 pub(crate) fn reason_for_running_clock(spec: &ChainSpec) -> Option<&'static str> {
-    match &spec.consensus.engine {
-        EngineSpec::Pow(pow) if !pow.retarget => None,
-        EngineSpec::Pow(_) => Some("the work of its blocks follows their times"),
-        EngineSpec::Members(_) => {
-            Some("its members compare the times of blocks with this machine's clock")
-        }
-        _ => Some("its validators seal by the slots of this machine's clock"),
+    let engine = &spec.consensus.engine;
+    if let Some(pow) = engine.downcast::<Pow>() {
+        pow.retarget
+            .then_some("the work of its blocks follows their times")
+    } else if engine.kind().has_members {
+        Some("its members compare the times of blocks with this machine's clock")
+    } else {
+        Some("its validators seal by the slots of this machine's clock")
     }
 }
 
@@ -130,8 +132,8 @@ pub(crate) fn reason_for_running_clock(spec: &ChainSpec) -> Option<&'static str>
 fn check_rules(network: &Services) -> Result<(), Failure> {
     let path = network.data.join(SPEC_FILE);
     let text = std::fs::read_to_string(&path).map_err(|error| unreadable(&path, &error))?;
-    let spec =
-        ChainSpec::parse(&text).map_err(|error| Failure::new(Exit::Internal, "bad-spec", error))?;
+    let spec = synod_engines::parse_spec(&text)
+        .map_err(|error| Failure::new(Exit::Internal, "bad-spec", error))?;
     let Some(reason) = reason_for_running_clock(&spec) else {
         return Ok(());
     };

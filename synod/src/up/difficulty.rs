@@ -1,6 +1,6 @@
 //! The first target of a new network with real work: blocks come at their pace from the first on.
 
-use synod_chainspec::Pow;
+use synod_engine_pow::Pow;
 use synod_miner::kernel::Kernel;
 use synod_primitives::CompactTarget;
 
@@ -58,16 +58,15 @@ mod tests {
 
     #[test]
     fn the_first_target_is_one_that_a_devnet_may_have() {
-        let mut spec = synod_chainspec::ChainSpec::preset("devnet").expect("a preset");
-        let synod_chainspec::EngineSpec::Pow(pow) = &mut spec.consensus.engine else {
-            panic!("devnet has work");
-        };
+        let mut spec = synod_engines::preset("devnet").expect("a preset");
+        let mut pow: Pow = *spec.consensus.engine.downcast().expect("devnet has work");
         for (threads, is_full_speed) in [(1, false), (256, true)] {
-            pow.start_bits = start_bits(pow, threads, is_full_speed);
+            pow.start_bits = start_bits(&pow, threads, is_full_speed);
             let (start, limit) = (pow.start_bits.to_target(), pow.limit.to_target());
             assert!(start.expect("a target") <= limit.expect("a target"));
         }
+        spec.consensus.engine = synod_chainspec::EngineSpec::new(pow);
         let text = spec.format();
-        assert_eq!(synod_chainspec::ChainSpec::parse(&text), Ok(spec));
+        assert_eq!(synod_engines::parse_spec(&text), Ok(spec));
     }
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context as _, Result};
 use synod_api::{AmountSat, WalletClient};
-use synod_chainspec::EngineSpec;
+use synod_engine_pow::Pow;
 use synod_explorer::{ExplorerConfig, Listeners, Names, Retarget, WalletFaucet};
 use synod_service::DataDir;
 use tokio::net::TcpListener;
@@ -52,9 +52,7 @@ pub(super) fn start(
 }
 
 fn retarget(network: &Network) -> Option<Retarget> {
-    let EngineSpec::Pow(pow) = &network.spec.consensus.engine else {
-        return None;
-    };
+    let pow: &Pow = network.spec.consensus.engine.downcast()?;
     pow.retarget.then_some(Retarget {
         interval: pow.interval,
         spacing_s: pow.spacing_s,

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use k256::schnorr::SigningKey;
-use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, KnownMembers};
+use synod_chainspec::{ChainSpec, EngineKind};
+use synod_engine_members::MembersSpec;
 use synod_node::peers::save_member_key;
 use synod_primitives::tagged_hash;
 
@@ -37,7 +38,7 @@ pub(super) fn new_spec(
     let members: Vec<String> = (0..args.nodes.unwrap_or(default))
         .map(|index| Ok(format!("\"{}\"", public(&key(seed, index)?))))
         .collect::<Result<_>>()?;
-    let blocks = ChainSpec::preset("sealed")?.bootstrap_height().0;
+    let blocks = synod_engines::preset("sealed")?.bootstrap_height().0;
     let block_time = args.block_time.map(whole_seconds).transpose()?;
     let name = engine.name;
     let text = format!(
@@ -48,7 +49,7 @@ pub(super) fn new_spec(
         time - blocks,
         public(&bootstrap_key(seed)?),
     );
-    Ok(ChainSpec::parse(&text)?)
+    Ok(synod_engines::parse_spec(&text)?)
 }
 
 /// Returns how many members the spec lists; `None` under other engines.
@@ -67,11 +68,8 @@ pub(super) fn has_other_block_time(spec: &ChainSpec, args: &UpArgs) -> Result<bo
     Ok(whole_seconds(asked)? != settings.block_time_s)
 }
 
-fn settings(spec: &ChainSpec) -> Option<&KnownMembers> {
-    match &spec.consensus.engine {
-        EngineSpec::Members(settings) => Some(settings),
-        _ => None,
-    }
+fn settings(spec: &ChainSpec) -> Option<&MembersSpec> {
+    spec.consensus.engine.downcast()
 }
 
 fn whole_seconds(time: Duration) -> Result<u32> {

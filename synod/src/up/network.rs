@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use synod_chainspec::{ChainSpec, EngineKind, EngineSpec};
+use synod_engine_pow::Pow;
 use synod_service::DataDir;
 
 use super::args::{DEFAULT_NODES, Preset, UpArgs};
@@ -118,12 +119,12 @@ impl Network {
 fn read_spec(path: &Path) -> Result<ChainSpec> {
     let name = || path.display().to_string();
     let text = fs::read_to_string(path).with_context(name)?;
-    ChainSpec::parse(&text).with_context(name)
+    synod_engines::parse_spec(&text).with_context(name)
 }
 
 /// What the arguments ask for; a new network always has both.
 fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'static EngineKind>)> {
-    let sealed = |prefix| EngineKind::list(EngineKind::sealed(), prefix);
+    let sealed = |prefix| EngineKind::list(synod_engines::sealed(), prefix);
     let (preset, engine) = match (args.wanted_preset(), args.engine) {
         (Some(Preset::Sealed), Some(engine)) if !engine.is_sealed => {
             let sealed = sealed("");
@@ -135,7 +136,7 @@ fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'stati
         }
         (None, Some(engine)) if engine.is_sealed => (Some(Preset::Sealed), Some(engine)),
         (preset, None) if is_new => {
-            let spec = ChainSpec::preset(preset.unwrap_or(Preset::Devnet).name())?;
+            let spec = synod_engines::preset(preset.unwrap_or(Preset::Devnet).name())?;
             (preset, Some(spec.consensus.engine.kind()))
         }
         asked => asked,
@@ -155,7 +156,7 @@ fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'stati
         .iter()
         .find(|(_, is_given)| *is_given && !has_slots)
     {
-        let engines = EngineKind::list(EngineKind::staked(), "--engine ");
+        let engines = EngineKind::list(synod_engines::staked(), "--engine ");
         bail!("{flag} is for {engines}");
     }
     engine.map_or(Ok(()), |engine| check_mining(args, engine))?;
@@ -251,14 +252,15 @@ fn check(
 }
 
 fn new_spec(preset: Preset, time: u32, args: &UpArgs) -> Result<ChainSpec> {
-    let mut spec = ChainSpec::preset(preset.name())?;
+    let mut spec = synod_engines::preset(preset.name())?;
     // A seed gives the same blocks on every machine, so there the preset's target holds.
-    if let EngineSpec::Pow(pow) = &mut spec.consensus.engine
+    if let Some(&pow) = spec.consensus.engine.downcast::<Pow>()
         && pow.retarget
         && args.seed.is_none()
     {
         let threads = args.threads.unwrap_or(THREADS) * args.miners.unwrap_or(1);
-        pow.start_bits = start_bits(pow, threads, args.full_speed);
+        let start_bits = start_bits(&pow, threads, args.full_speed);
+        spec.consensus.engine = EngineSpec::new(Pow { start_bits, ..pow });
     }
     if let Some(bootstrap) = &mut spec.consensus.bootstrap {
         // So the last bootstrap block is as young as the network.

@@ -86,13 +86,13 @@ pub(super) fn new_spec(
     choices: &Choices,
     seed: &[u8; 32],
 ) -> Result<ChainSpec> {
-    let base = ChainSpec::preset("sealed")?.consensus;
+    let base = synod_engines::preset("sealed")?.consensus;
     let blocks = base.bootstrap.map_or(0, |it| it.blocks);
     let validators = choices.validators.unwrap_or(DEFAULT_VALIDATORS);
     let slot_s = choices.slot_s.unwrap_or(DEFAULT_SLOT_S);
     let name = engine.name;
     let epoch_slots = if engine.has_elections {
-        let others = EngineKind::staked().filter(|it| !it.has_elections);
+        let others = synod_engines::staked().filter(|it| !it.has_elections);
         ensure!(
             choices.epoch_slots.is_none(),
             "--epoch-slots is for {}; a round of {name} has a slot for each delegate",
@@ -126,7 +126,7 @@ pub(super) fn new_spec(
             let _ = writeln!(text, "name = \"{}\"", validator_name(number));
         }
     }
-    Ok(ChainSpec::parse(&text)?)
+    Ok(synod_engines::parse_spec(&text)?)
 }
 
 /// Returns the name of a validator, counted from 1.
@@ -171,12 +171,10 @@ fn validator_key(seed: &[u8; 32], number: usize) -> Result<SealingKey> {
 
 #[cfg(test)]
 mod tests {
-    use synod_chainspec::EngineSpec;
-
     use super::*;
 
     fn engine(name: &str) -> &'static EngineKind {
-        EngineKind::find(name).expect("an engine")
+        synod_engines::find(name).expect("an engine")
     }
 
     fn choices() -> Choices {
@@ -191,10 +189,9 @@ mod tests {
     #[test]
     fn a_new_network_has_a_bond_for_every_validator() {
         let pos = new_spec(engine("pos"), &choices(), &[1; 32]).expect("a spec");
-        let EngineSpec::Pos(settings) = &pos.consensus.engine else {
-            panic!("pos was asked for");
-        };
-        assert_eq!((settings.slot_s, settings.epoch_slots), (1, 8));
+        let slots = pos.consensus.engine.settings().slots().expect("slots");
+        assert_eq!(pos.consensus.engine.name(), "pos");
+        assert_eq!((slots.slot_s, slots.per_epoch), (1, 8));
         let bootstrap = pos.consensus.bootstrap.expect("a bootstrap");
         assert_eq!(bootstrap.time + bootstrap.blocks, 1_800_000_000);
         let many = Choices {
@@ -202,10 +199,11 @@ mod tests {
             ..choices()
         };
         let dpos = new_spec(engine("dpos"), &many, &[1; 32]).expect("a spec");
-        let EngineSpec::Dpos(settings) = &dpos.consensus.engine else {
-            panic!("dpos was asked for");
-        };
-        assert_eq!(settings.seats, 32);
+        let slots = dpos.consensus.engine.settings().slots().expect("slots");
+        assert_eq!(
+            (dpos.consensus.engine.name(), slots.per_epoch),
+            ("dpos", 32)
+        );
         let seal = dpos.consensus.bootstrap_seal.as_ref().expect("sealed");
         assert_eq!(seal.bonds.len(), 32);
         assert_eq!(seal.bonds[31].name, "validator-32");

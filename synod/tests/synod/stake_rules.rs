@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use synod_chainspec::ChainSpec;
 use synod_ledger::{Coin, StakeError, StakeRules, check_stake_inputs, check_stake_outputs};
 use synod_primitives::{Height, Script, Transaction, TxOut};
 use synod_seal::{Anchor, Candidacy, DelegateHash, OwnerHash, SealKey};
@@ -37,7 +36,7 @@ fn owner() -> StakeOwner {
 
 fn rules(engine: &str) -> StakeRules {
     let text = format!("base = \"sealed\"\nengine = \"{engine}\"\n");
-    let spec = ChainSpec::parse(&text).expect("a spec");
+    let spec = synod_engines::parse_spec(&text).expect("a spec");
     StakeRules::of_spec(&spec).expect("an engine with stake")
 }
 

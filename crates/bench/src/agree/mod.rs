@@ -52,7 +52,7 @@ pub fn play(plan: &Plan, engine: &'static EngineKind, seed: u64) -> Result<Repor
 pub fn compare(plan: &Plan, seeds: std::ops::RangeInclusive<u64>) -> Result<String> {
     let mut table = Report::head();
     // `synod compare` shows all ways to agree.
-    for engine in EngineKind::ALL.iter().filter(|it| !it.has_members) {
+    for engine in synod_engines::ALL.iter().filter(|it| !it.has_members) {
         let mut all = Report::default();
         for seed in seeds.clone() {
             all.add(play(plan, engine, seed)?);

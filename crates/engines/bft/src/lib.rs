@@ -18,7 +18,16 @@ mod message;
 mod protocol;
 mod timeouts;
 
+use synod_chainspec::EngineKind;
+use synod_engine_members::{KnownMembers, kind_of};
+
 pub use protocol::Tendermint;
 
 /// The engine `bft`.
-pub type Bft = synod_engine_members::KnownMembers<Tendermint>;
+pub type Bft = KnownMembers<Tendermint>;
+
+/// What chain specs say of it.
+pub const KIND: EngineKind = kind_of::<Tendermint>(
+    "Known members vote on each block; final at once, with up to a third of them lying",
+    include_str!("../preset.toml"),
+);

@@ -1,9 +1,11 @@
 //! The numbers of one chain, and its slots and rounds.
 
-use synod_chainspec::{ChainSpec, EngineSpec, genesis_block};
+use synod_chainspec::{ChainSpec, genesis_block};
 use synod_engine::Millis;
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{Epoch, SealKey, Slot};
+
+use crate::spec::Dpos;
 
 /// When a delegate that misses its slots is jailed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,9 +45,7 @@ impl Settings {
     /// Returns the settings of a spec; `None` under another engine.
     #[must_use]
     pub fn of_spec(spec: &ChainSpec) -> Option<Self> {
-        let EngineSpec::Dpos(dpos) = &spec.consensus.engine else {
-            return None;
-        };
+        let dpos: &Dpos = spec.consensus.engine.downcast()?;
         Some(Self {
             chain_id: spec.chain_id().0,
             genesis: genesis_block().hash(),

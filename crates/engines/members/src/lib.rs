@@ -27,6 +27,7 @@ mod message;
 mod overview;
 mod protocol;
 mod settings;
+mod spec;
 mod state_record;
 
 pub use approvals::Approvals;
@@ -38,3 +39,4 @@ pub use member_set::{FaultModel, MemberSet};
 pub use message::{Message, SignedMessage};
 pub use protocol::{Leadership, Protocol};
 pub use settings::Settings;
+pub use spec::{MembersSpec, kind_of};

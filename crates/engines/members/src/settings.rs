@@ -1,10 +1,11 @@
 //! The settings of one chain, as its engine uses them.
 
-use synod_chainspec::{ChainSpec, EngineSpec, genesis_block};
+use synod_chainspec::{ChainSpec, genesis_block};
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{Mode, SealKey};
 
 use crate::member_set::{FaultModel, MemberSet};
+use crate::spec::MembersSpec;
 
 /// The settings of one chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,9 +35,7 @@ impl Settings {
     /// parsed spec of this engine rules out.
     #[must_use]
     pub fn of_spec(spec: &ChainSpec, faults: FaultModel) -> Option<Self> {
-        let EngineSpec::Members(settings) = &spec.consensus.engine else {
-            return None;
-        };
+        let settings: &MembersSpec = spec.consensus.engine.downcast()?;
         let bootstrap = spec.consensus.bootstrap?;
         let keys = settings.members.iter().copied().map(SealKey);
         Some(Self {

@@ -11,7 +11,24 @@
 mod log;
 mod storage;
 
+use synod_chainspec::check::refuse;
+use synod_chainspec::{EngineKind, EngineSpec};
+use synod_engine_members::{KnownMembers, LeaderLog, MembersSpec, kind_of};
+
 pub use log::PaxosLog;
 
 /// The engine `paxos`.
-pub type Paxos = synod_engine_members::KnownMembers<synod_engine_members::LeaderLog<PaxosLog>>;
+pub type Paxos = KnownMembers<LeaderLog<PaxosLog>>;
+
+/// What chain specs say of it.
+pub const KIND: EngineKind = EngineKind {
+    read: |kind, table| {
+        let spec = MembersSpec::read(kind, table)?;
+        refuse(spec.members.len() == 1, "paxos needs at least 2 members")?;
+        Ok(EngineSpec::new(spec))
+    },
+    ..kind_of::<LeaderLog<PaxosLog>>(
+        "As raft, by Paxos: a leader's ballot has to be accepted by more than half of the members",
+        include_str!("../preset.toml"),
+    )
+};

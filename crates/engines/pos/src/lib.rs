@@ -28,6 +28,7 @@ mod questions;
 mod record;
 mod schedule;
 mod snapshot;
+mod spec;
 mod state;
 mod state_record;
 mod tree;
@@ -36,7 +37,7 @@ mod votes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use synod_chainspec::{Bootstrap, ChainSpec, EngineSpec, Pos, genesis_block};
+use synod_chainspec::{Bootstrap, ChainSpec, genesis_block};
 use synod_engine::{FinalBlock, Millis, RecentTurns};
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{Checkpoint, Epoch, SealKey};
@@ -50,6 +51,7 @@ use tree::Tree;
 use votes::Votes;
 
 pub use questions::MAX_BRANCH_LAG;
+pub use spec::{KIND, Pos};
 
 /// Proof of stake under the settings of one chain spec.
 #[derive(Debug)]
@@ -107,9 +109,7 @@ impl ProofOfStake {
     #[must_use]
     pub fn of_spec(spec: &ChainSpec) -> Option<Self> {
         let consensus = &spec.consensus;
-        let EngineSpec::Pos(settings) = consensus.engine else {
-            return None;
-        };
+        let settings: Pos = *consensus.engine.downcast()?;
         let bootstrap = consensus.bootstrap?;
         let chain_id = spec.chain_id().0;
         let genesis = FinalBlock {

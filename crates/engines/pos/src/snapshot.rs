@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use synod_chainspec::Pos;
 use synod_primitives::{BlockHash, OutPoint, Reader, tagged_hash};
 use synod_seal::{DelegateHash, Epoch, Slot};
 
 use crate::fields::read_outpoint;
+use crate::spec::Pos;
 use crate::state::ChainState;
 
 /// A validator of an epoch.

@@ -3,9 +3,13 @@
 //!
 //! Depends on primitives, chainspec and engine; knows nothing of blocks' contents.
 
-use synod_chainspec::{Bootstrap, ChainSpec, EngineSpec, Pow};
+mod spec;
+
+use synod_chainspec::{Bootstrap, ChainSpec};
 use synod_engine::{Ancestry, BranchEnd, Engine, HeaderError};
 use synod_primitives::{CompactTarget, Header, Height, Target, Work};
+
+pub use spec::{KIND, Pow};
 
 /// How many of the active tip's blocks of work a branch may lack and still be stored, so
 /// that a node sees the losers of ordinary races (Core: `GetAntiDoSWorkThreshold`).
@@ -23,10 +27,8 @@ impl ProofOfWork {
     /// Makes the engine of a spec; `None` when the spec has another engine.
     #[must_use]
     pub fn of_spec(spec: &ChainSpec) -> Option<Self> {
-        match spec.consensus.engine {
-            EngineSpec::Pow(settings) => Some(Self::new(settings, spec.consensus.bootstrap)),
-            _ => None,
-        }
+        let settings = spec.consensus.engine.downcast()?;
+        Some(Self::new(*settings, spec.consensus.bootstrap))
     }
 
     /// Makes the engine.

@@ -28,7 +28,7 @@ fn header(time: u32, bits: u32) -> Header {
 }
 
 fn engine(preset: &str) -> ProofOfWork {
-    let spec = ChainSpec::preset(preset).expect("a preset");
+    let spec = ChainSpec::preset(preset, &[&KIND]).expect("a preset");
     ProofOfWork::of_spec(&spec).expect("the preset has proof of work")
 }
 

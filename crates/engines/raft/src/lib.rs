@@ -11,7 +11,16 @@
 
 mod log;
 
+use synod_chainspec::EngineKind;
+use synod_engine_members::{KnownMembers, LeaderLog, kind_of};
+
 pub use log::RaftLog;
 
 /// The engine `raft`.
-pub type Raft = synod_engine_members::KnownMembers<synod_engine_members::LeaderLog<RaftLog>>;
+pub type Raft = KnownMembers<LeaderLog<RaftLog>>;
+
+/// What chain specs say of it.
+pub const KIND: EngineKind = kind_of::<LeaderLog<RaftLog>>(
+    "Known members follow an elected leader; final at once, with up to half of them down",
+    include_str!("../preset.toml"),
+);

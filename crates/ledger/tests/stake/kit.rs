@@ -18,7 +18,7 @@ pub(crate) const BOND: i64 = 5_000_000_000;
 
 pub(crate) fn spec(engine: &str) -> ChainSpec {
     let text = format!("base = \"sealed\"\nengine = \"{engine}\"\n");
-    ChainSpec::parse(&text).expect("a spec")
+    synod_engines::parse_spec(&text).expect("a spec")
 }
 
 pub(crate) fn rules(engine: &str) -> StakeRules {

@@ -2,7 +2,6 @@
 
 use k256::ecdsa::signature::hazmat::PrehashSigner;
 use k256::ecdsa::{Signature, SigningKey};
-use synod_chainspec::ChainSpec;
 use synod_ledger::{Rules, StakeTag};
 use synod_primitives::{Height, OutPoint, Transaction, TxOut, Witness};
 use synod_script::{SpendContext, hash160, segwit_v0_sighash, template};
@@ -15,7 +14,7 @@ const BOND: i64 = 5_000_000_000;
 const UNBONDING: u32 = 256;
 
 fn sealed() -> Chain {
-    let spec = ChainSpec::preset("sealed").expect("a preset");
+    let spec = synod_engines::preset("sealed").expect("a preset");
     let mut chain = Chain::new();
     chain.rules = Rules::from(&spec);
     chain

@@ -114,7 +114,7 @@ pub(crate) fn try_open_on(
     storage: Box<dyn Storage>,
     coins_cache_bytes: usize,
 ) -> Result<Node, StorageError> {
-    let spec = ChainSpec::preset("regtest").expect("a preset");
+    let spec = synod_engines::preset("regtest").expect("a preset");
     Node::open(&spec, storage, settings(coins_cache_bytes), NOW)
 }
 

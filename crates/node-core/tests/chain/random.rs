@@ -66,7 +66,7 @@ struct World {
 }
 
 fn spec() -> ChainSpec {
-    let mut spec = ChainSpec::preset("regtest").expect("a preset");
+    let mut spec = synod_engines::preset("regtest").expect("a preset");
     spec.consensus.coinbase_maturity = MATURITY;
     spec
 }

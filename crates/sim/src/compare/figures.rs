@@ -84,7 +84,7 @@ pub(super) fn notes(what: &Comparison) -> Vec<String> {
 }
 
 fn kind(column: &Column) -> &'static EngineKind {
-    EngineKind::find(column.engine).unwrap_or(EngineKind::ALL[0])
+    synod_engines::find(column.engine).unwrap_or(synod_engines::ALL[0])
 }
 
 fn who_joins(kind: &EngineKind) -> &'static str {

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use super::chart::{Chart, Mark};
 use super::figures::{milliseconds, notes, rows, short};
 use super::{Column, Comparison, Value};
-use synod_chainspec::EngineKind;
 
 const STYLE: &str = include_str!("page.css");
 
@@ -37,7 +36,7 @@ pub(super) fn render(what: &Comparison, columns: &[Column]) -> String {
 fn table(what: &Comparison, columns: &[Column]) -> String {
     let mut table = "<section>\n<h2>All figures</h2>\n<div class=\"plot\" tabindex=\"0\">\n<table>\n<thead><tr><td></td>".to_owned();
     for column in columns {
-        let summary = EngineKind::find(column.engine).map_or("", |it| it.summary);
+        let summary = synod_engines::find(column.engine).map_or("", |it| it.summary);
         let _ = write!(
             table,
             "<th scope=\"col\" title=\"{summary}\">{}</th>",

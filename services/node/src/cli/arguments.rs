@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Parser, Subcommand};
-use synod_chainspec::EngineKind;
 use synod_service::logging;
 
 /// A node of a Synod network: chain, mempool and peers over REST.
@@ -75,7 +74,7 @@ pub(super) enum Command {
         #[command(flatten)]
         node: NodeArgs,
         /// How the members decide.
-        #[arg(long, value_parser = PossibleValuesParser::new(EngineKind::with_members().map(|it| it.name)))]
+        #[arg(long, value_parser = PossibleValuesParser::new(synod_engines::with_members().map(|it| it.name)))]
         engine: String,
         /// What people call the network.
         #[arg(long, default_value = "consortium")]

@@ -275,12 +275,12 @@ fn parse_checkpoint(text: &str) -> Result<(Height, BlockHash)> {
 /// There is no such preset or file, or the file is not a chain spec.
 pub fn resolve_spec(network: &str, activations: &[String]) -> Result<ChainSpec> {
     let spec = if ChainSpec::PRESETS.contains(&network) {
-        ChainSpec::preset(network)?
+        synod_engines::preset(network)?
     } else {
         let text = std::fs::read_to_string(network).with_context(|| {
             format!("{network} is neither a preset (devnet, regtest) nor a file that can be read")
         })?;
-        ChainSpec::parse(&text)?
+        synod_engines::parse_spec(&text)?
     };
     with_activations(spec, activations)
 }

@@ -24,10 +24,10 @@ pub async fn of_directory(data: &Path) -> Result<Option<ChainSpec>> {
     };
     let chain_id = stored.identity.chain_id;
     let text = stored.spec.as_deref().map(std::str::from_utf8);
-    let stored_spec = text.and_then(|it| ChainSpec::parse(it.ok()?).ok());
+    let stored_spec = text.and_then(|it| synod_engines::parse_spec(it.ok()?).ok());
     let presets = ChainSpec::PRESETS
         .iter()
-        .filter_map(|name| ChainSpec::preset(name).ok());
+        .filter_map(|name| synod_engines::preset(name).ok());
     let mut known = stored_spec.into_iter().chain(presets);
     if let Some(spec) = known.find(|it| it.chain_id().0 == chain_id) {
         return Ok(Some(spec));
@@ -85,7 +85,7 @@ mod tests {
     async fn a_directory_without_a_spec_is_a_presets_or_asks_for_one() {
         let nowhere = tempfile::tempdir().expect("a directory");
         assert_eq!(of_directory(nowhere.path()).await.expect("none"), None);
-        let mut spec = ChainSpec::preset("regtest").expect("a preset");
+        let mut spec = synod_engines::preset("regtest").expect("a preset");
         let old = directory_of(&spec).await;
         let found = of_directory(old.path()).await.expect("found");
         assert_eq!(found, Some(spec.clone()));

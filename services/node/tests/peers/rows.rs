@@ -7,7 +7,6 @@ use axum::Json;
 use axum::routing::post;
 use synod_api::HashHex;
 use synod_api::p2p::BlocksRequest;
-use synod_chainspec::ChainSpec;
 use synod_gossip::wire;
 use synod_mempool::Policy;
 use synod_node::mining::mine_up_to;
@@ -27,7 +26,7 @@ const LAST: u32 = 400;
 
 /// A chain without payments, lowest block first, the genesis block left out.
 fn empty_chain() -> Vec<Block> {
-    let spec = ChainSpec::preset("regtest").expect("a preset");
+    let spec = synod_engines::preset("regtest").expect("a preset");
     let settings = Settings {
         chain: ChainSettings {
             coins_cache_bytes: 64 << 20,

@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use synod_chainspec::{ChainSpec, EngineSpec};
+use synod_chainspec::ChainSpec;
 use synod_engine::FinalBlock;
 use synod_primitives::{Amount, Height, Txid};
 use synod_seal::{OwnerHash, StakeChange, StakeCoin, StakeKind, StakeProgram};
@@ -10,11 +10,12 @@ const CHAIN: [u8; 32] = [1; 32];
 const COIN: i64 = 100_000_000;
 
 fn settings() -> Pos {
-    let spec = ChainSpec::preset("sealed").expect("a preset");
-    match spec.consensus.engine {
-        EngineSpec::Pos(pos) => pos,
-        other => panic!("the preset has engine {}", other.name()),
-    }
+    let spec = ChainSpec::preset("sealed", &[&crate::KIND]).expect("a preset");
+    *spec
+        .consensus
+        .engine
+        .downcast()
+        .expect("the preset has pos")
 }
 
 fn outpoint(seed: u8) -> OutPoint {

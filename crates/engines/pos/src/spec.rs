@@ -1,14 +1,14 @@
-//! Proof of stake.
+//! What chain specs say of this engine.
 
 use serde::{Deserialize, Serialize};
+use synod_chainspec::check::{check_staked, is_outside, refuse};
+use synod_chainspec::{
+    Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, MAX_SLOT_S, Slots, SpecError,
+    StakeSettings,
+};
 
-use super::stake::{MAX_SLOT_S, StakeSettings};
-use super::{EngineKind, EngineSettings, Slots};
-use crate::check::check_staked;
-use crate::error::{is_outside, refuse};
-use crate::{Consensus, SpecError};
-
-pub(super) const KIND: EngineKind = EngineKind {
+/// The engine `pos`.
+pub const KIND: EngineKind = EngineKind {
     name: "pos",
     summary: "Proof of stake: one bonded validator a slot; final by votes on checkpoints",
     is_sealed: true,
@@ -17,6 +17,8 @@ pub(super) const KIND: EngineKind = EngineKind {
     epoch_setting: "epoch_slots",
     has_members: false,
     tolerates_lies: true,
+    preset: include_str!("../preset.toml"),
+    read: |_, table| Ok(EngineSpec::new(Pos::from(table.parse::<PosFile>()?))),
 };
 
 /// The most slots of an epoch.
@@ -46,7 +48,7 @@ pub struct Pos {
 /// The table `[pos]`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct PosFile {
+struct PosFile {
     /// The seconds of a slot, 1 to 86,400.
     slot_s: u32,
     /// The slots of an epoch, 2 to 65,536; a block is final after two epochs at best.
@@ -138,6 +140,10 @@ impl EngineSettings for Pos {
         )?;
         self.stake.check()?;
         check_staked(consensus)
+    }
+
+    fn format(&self) -> String {
+        EngineTable::format(&PosFile::from(self))
     }
 
     fn encode(&self) -> Vec<u64> {

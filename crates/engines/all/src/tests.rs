@@ -1,3 +1,6 @@
+use synod_chainspec::{Bootstrap, Snapshot, genesis_block};
+use synod_primitives::{BlockHash, Height};
+
 use super::*;
 
 #[test]
@@ -17,15 +20,15 @@ fn the_genesis_block_is_bitcoins_regtest_genesis() {
 #[test]
 fn every_preset_reads_back_from_its_own_text() {
     for name in ChainSpec::PRESETS {
-        let spec = ChainSpec::preset(name).expect("a preset");
-        assert_eq!(ChainSpec::parse(&spec.format()), Ok(spec));
+        let spec = preset(name).expect("a preset");
+        assert_eq!(parse_spec(&spec.format()), Ok(spec));
     }
-    assert!(ChainSpec::preset("mainnet").is_err());
+    assert!(preset("mainnet").is_err());
 }
 
 #[test]
 fn chain_ids_are_frozen() {
-    let id = |name| ChainSpec::preset(name).map(|spec| spec.chain_id().to_string());
+    let id = |name| preset(name).map(|spec| spec.chain_id().to_string());
     assert_eq!(
         id("regtest").as_deref(),
         Ok("b7717b38dd951f160ea24dad2a7062262b742b8d10df6254d5baa1c00af67cd1")
@@ -38,35 +41,36 @@ fn chain_ids_are_frozen() {
 
 #[test]
 fn the_sealed_presets_ids_are_frozen_under_both_engines() {
-    let pos = ChainSpec::preset("sealed").expect("a preset");
+    let pos = preset("sealed").expect("a preset");
     assert_eq!(
         pos.chain_id().to_string(),
         "d43a10e7b20a38f26ee13bc088ecbd0c1b15471b67a452fa2ba9ab7a09b1f359"
     );
-    let dpos = ChainSpec::parse("base = \"sealed\"\nengine = \"dpos\"\n").expect("a spec");
+    let dpos = parse_spec("base = \"sealed\"\nengine = \"dpos\"\n").expect("a spec");
     assert_eq!(
         dpos.chain_id().to_string(),
         "1ebe78f2e88daf46ac6b37f2e27e042a35c308bac0a9f7466a1ee8fc9bdfb4d9"
     );
-    assert_eq!(ChainSpec::parse(&dpos.format()), Ok(dpos));
+    assert_eq!(parse_spec(&dpos.format()), Ok(dpos));
 }
 
 #[test]
 fn every_engine_that_is_listed_is_found_by_its_name_and_reads_back() {
-    for kind in EngineKind::ALL {
+    for kind in ALL {
         let base = if kind.is_sealed { "sealed" } else { "devnet" };
         let text = format!("base = \"{base}\"\nengine = \"{}\"\n", kind.name);
-        let spec = ChainSpec::parse(&text).expect(kind.name);
+        let spec = parse_spec(&text).expect(kind.name);
         assert_eq!(spec.consensus.engine.kind(), *kind);
-        assert_eq!(ChainSpec::parse(&spec.format()), Ok(spec));
+        assert!(open(&spec).is_some(), "{}", kind.name);
+        assert_eq!(parse_spec(&spec.format()), Ok(spec));
     }
-    let refused = ChainSpec::parse("base = \"sealed\"\nengine = \"dice\"\n").expect_err("dice");
-    let names = EngineKind::list(EngineKind::ALL.iter().copied(), "");
+    let refused = parse_spec("base = \"sealed\"\nengine = \"dice\"\n").expect_err("dice");
+    let names = EngineKind::list(ALL.iter().copied(), "");
     assert!(refused.to_string().ends_with(&names), "{refused}");
-    let bare = ChainSpec::preset("devnet").expect("a preset").format();
+    let bare = preset("devnet").expect("a preset").format();
     let (head, rest) = bare.split_once("[pow]").expect("a table");
     let (_, tail) = rest.split_once("[bootstrap]").expect("another");
-    let refused = ChainSpec::parse(&format!("{head}[bootstrap]{tail}")).expect_err("no table");
+    let refused = parse_spec(&format!("{head}[bootstrap]{tail}")).expect_err("no table");
     assert_eq!(
         refused.to_string(),
         "chain spec: engine pow needs the table [pow]"
@@ -76,7 +80,7 @@ fn every_engine_that_is_listed_is_found_by_its_name_and_reads_back() {
 #[test]
 fn every_setting_of_stake_is_in_the_chain_id() {
     let spec = |text: &str| {
-        ChainSpec::parse(&format!("base = \"sealed\"\n{text}"))
+        parse_spec(&format!("base = \"sealed\"\n{text}"))
             .expect("a spec")
             .chain_id()
     };
@@ -135,7 +139,7 @@ fn dpos_with_bond(changed: &str) -> String {
 #[test]
 fn sealed_specs_that_could_not_run_are_refused_with_the_reason() {
     let refused = |text: &str| {
-        ChainSpec::parse(&format!("base = \"sealed\"\n{text}"))
+        parse_spec(&format!("base = \"sealed\"\n{text}"))
             .expect_err(text)
             .to_string()
     };
@@ -165,18 +169,18 @@ fn sealed_specs_that_could_not_run_are_refused_with_the_reason() {
         .repeat(2);
     assert!(refused(&twice).contains("same delegate"));
     let named = "base = \"devnet\"\n[bootstrap]\nkey = \"KEY\"\n".replace("KEY", &"01".repeat(32));
-    let error = ChainSpec::parse(&named).expect_err("devnet has no seals");
+    let error = parse_spec(&named).expect_err("devnet has no seals");
     assert!(error.to_string().contains("engine pow has none"));
 }
 
 #[test]
 fn the_chain_id_covers_consensus_and_nothing_else() {
-    let spec = ChainSpec::preset("devnet").expect("a preset");
+    let spec = preset("devnet").expect("a preset");
     let mut renamed = spec.clone();
     renamed.name = "other".to_owned();
     renamed.peers.push("http://127.0.0.1:9330".to_owned());
     renamed.trust.checkpoints.push((Height(1), BlockHash::ZERO));
-    renamed.trust.snapshots.push(crate::Snapshot {
+    renamed.trust.snapshots.push(Snapshot {
         height: Height(2),
         hash: BlockHash::ZERO,
         muhash: [3; 32],
@@ -191,7 +195,7 @@ fn the_chain_id_covers_consensus_and_nothing_else() {
 #[test]
 fn a_file_on_a_base_says_only_what_differs() {
     let text = "base = \"devnet\"\nname = \"ours\"\n[bootstrap]\ntime = 1800000000\n";
-    let spec = ChainSpec::parse(text).expect("a spec");
+    let spec = parse_spec(text).expect("a spec");
     assert_eq!(
         spec.consensus.bootstrap,
         Some(Bootstrap {
@@ -204,14 +208,14 @@ fn a_file_on_a_base_says_only_what_differs() {
 
 #[test]
 fn a_spec_file_has_a_version_and_a_newer_one_is_named() {
-    let spec = ChainSpec::preset("devnet").expect("a preset");
+    let spec = preset("devnet").expect("a preset");
     let text = spec.format();
     assert!(text.starts_with("version = 1\n"), "{text}");
     // Files of earlier releases have none.
     let old = text.replace("version = 1\n", "");
-    assert_eq!(ChainSpec::parse(&old), Ok(spec));
+    assert_eq!(parse_spec(&old), Ok(spec));
     let newer = text.replace("version = 1\n", "version = 2\ncolour = \"red\"\n");
-    let refused = ChainSpec::parse(&newer).expect_err("newer").to_string();
+    let refused = parse_spec(&newer).expect_err("newer").to_string();
     assert_eq!(
         refused,
         "the chain spec has version 2, this program knows versions up to 1: \
@@ -221,7 +225,7 @@ fn a_spec_file_has_a_version_and_a_newer_one_is_named() {
 
 #[test]
 fn files_with_unknown_or_contradicting_values_are_refused() {
-    let refused = |text: &str| ChainSpec::parse(text).expect_err("refused").to_string();
+    let refused = |text: &str| parse_spec(text).expect_err("refused").to_string();
     assert!(refused("base = \"devnet\"\ncolour = 1\n").contains("colour"));
     assert!(refused("base = \"devnet\"\nengine = \"dice\"\n").contains("dice"));
     assert!(refused("base = \"devnet\"\n[bootstrap]\nblocks = 142\n").contains("multiple"));
@@ -233,7 +237,7 @@ fn files_with_unknown_or_contradicting_values_are_refused() {
 
 #[test]
 fn activations_are_overridden_by_name_and_height() {
-    let mut spec = ChainSpec::preset("regtest").expect("a preset");
+    let mut spec = preset("regtest").expect("a preset");
     spec.override_activation("bip34@2").expect("a known name");
     assert_eq!(spec.consensus.activations.bip34, Height(2));
     for bad in [
@@ -249,23 +253,44 @@ fn activations_are_overridden_by_name_and_height() {
 
 #[test]
 fn a_trusted_snapshot_is_read_from_the_file_and_written_again() {
-    let snapshot = crate::Snapshot {
+    let snapshot = Snapshot {
         height: Height(120),
         hash: BlockHash::from_bytes([7; 32]),
         muhash: core::array::from_fn(|index| u8::try_from(index).expect("small")),
         engine_state: None,
     };
-    let sealed = crate::Snapshot {
+    let sealed = Snapshot {
         engine_state: Some([9; 32]),
         ..snapshot
     };
     let entries = snapshot.to_toml() + &sealed.to_toml();
     let text = format!("base = \"regtest\"\n\n{entries}");
-    let spec = ChainSpec::parse(&text).expect("a spec");
+    let spec = parse_spec(&text).expect("a spec");
     assert_eq!(spec.trust.snapshots, [snapshot, sealed]);
-    assert_eq!(ChainSpec::parse(&spec.format()), Ok(spec.clone()));
+    assert_eq!(parse_spec(&spec.format()), Ok(spec.clone()));
     let muhash = "muhash = \"1f1e1d1c1b1a191817161514131211100f0e0d0c0b0a09080706050403020100\"";
     assert!(text.contains(muhash), "{text}");
-    let plain = ChainSpec::preset("regtest").expect("a preset");
+    let plain = preset("regtest").expect("a preset");
     assert_eq!(spec.chain_id(), plain.chain_id());
+}
+
+#[test]
+fn a_spec_is_written_in_the_order_of_its_preset() {
+    let text = include_str!("../../../chainspec/presets/devnet.toml").replace('_', "");
+    let lines = text.lines().filter(|line| !line.starts_with('#'));
+    let expected: String = lines.flat_map(|line| [line, "\n"]).collect();
+    let written = preset("devnet").expect("a preset").format();
+    assert_eq!(written.replace('_', ""), format!("version = 1\n{expected}"));
+}
+
+#[test]
+fn a_mistake_names_its_table_also_where_that_engine_is_not_in_force() {
+    let spec = |text: &str| parse_spec(&format!("base = \"sealed\"\n{text}"));
+    let refused = |text| spec(text).expect_err(text).to_string();
+    assert!(refused("[pos]\nslot_s = \"2\"\n").contains("in `pos.slot_s`"));
+    assert!(refused("[raft]\ncolour = 1\n").contains("in `raft`"));
+    let alone = format!("[paxos]\nmembers = [\"{}\"]\n", "01".repeat(32));
+    assert!(spec(&alone).is_ok());
+    let in_force = format!("engine = \"paxos\"\n{alone}");
+    assert!(refused(&in_force).contains("at least 2 members"));
 }

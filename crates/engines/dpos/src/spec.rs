@@ -1,14 +1,16 @@
-//! Delegated proof of stake.
+//! What chain specs say of this engine.
 
 use serde::{Deserialize, Serialize};
+use synod_chainspec::check::{check_staked, is_outside, refuse};
+use synod_chainspec::{
+    Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, MAX_SLOT_S, Slots, SpecError,
+    StakeSettings,
+};
 
-use super::stake::{MAX_SLOT_S, StakeSettings};
-use super::{EngineKind, EngineSettings, Slots};
-use crate::check::check_staked;
-use crate::error::{is_outside, refuse};
-use crate::{Consensus, SpecError};
+use crate::round::MAX_SEATS;
 
-pub(super) const KIND: EngineKind = EngineKind {
+/// The engine `dpos`.
+pub const KIND: EngineKind = EngineKind {
     name: "dpos",
     summary: "Delegated proof of stake: elected delegates in turn; final once two thirds built on it",
     is_sealed: true,
@@ -17,10 +19,10 @@ pub(super) const KIND: EngineKind = EngineKind {
     epoch_setting: "seats",
     has_members: false,
     tolerates_lies: true,
+    preset: include_str!("../preset.toml"),
+    read: |_, table| Ok(EngineSpec::new(Dpos::from(table.parse::<DposFile>()?))),
 };
 
-/// The most seats of a round.
-const MAX_SEATS: u32 = 101;
 /// The most slots that a delegate is jailed by.
 const MAX_JAIL_WINDOW: u32 = 1024;
 
@@ -46,7 +48,7 @@ pub struct Dpos {
 /// The table `[dpos]`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct DposFile {
+struct DposFile {
     /// The seconds of a slot, 1 to 86,400.
     slot_s: u32,
     /// The delegates of a round, and its slots, 1 to 101.
@@ -138,6 +140,10 @@ impl EngineSettings for Dpos {
         refuse(self.jail_rounds == 0, "dpos.jail_rounds is at least 1")?;
         self.stake.check()?;
         check_staked(consensus)
+    }
+
+    fn format(&self) -> String {
+        EngineTable::format(&DposFile::from(self))
     }
 
     fn encode(&self) -> Vec<u64> {

@@ -1,10 +1,10 @@
 //! Settings that all engines with stake share.
 
 use crate::SpecError;
-use crate::error::{is_outside, refuse};
+use crate::check::{is_outside, refuse};
 
 /// The most seconds of a slot: a day.
-pub(super) const MAX_SLOT_S: u32 = 86_400;
+pub const MAX_SLOT_S: u32 = 86_400;
 /// The most blocks that stake takes to unbond.
 const MAX_UNBONDING_BLOCKS: u32 = 10_000_000;
 /// Satoshis of 21 million coins.
@@ -27,7 +27,11 @@ pub struct StakeSettings {
 }
 
 impl StakeSettings {
-    pub(super) fn check(&self) -> Result<(), SpecError> {
+    /// Checks the settings against their ranges and each other.
+    ///
+    /// # Errors
+    /// The first value that is wrong.
+    pub fn check(&self) -> Result<(), SpecError> {
         refuse(
             self.min_bond_sat == 0 || self.min_bond_sat > MAX_MONEY_SAT,
             "min_bond_sat is at least 1 and at most 21 million coins",

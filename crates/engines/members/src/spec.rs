@@ -1,36 +1,29 @@
-//! Agreement among known members: BFT, Raft and Paxos share their settings.
+//! What chain specs say of an engine with known members.
 
 use serde::{Deserialize, Serialize};
+use synod_chainspec::check::{check_sealed_start, is_outside, refuse};
+use synod_chainspec::{Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, SpecError};
 use synod_primitives::hex;
 
-use super::{EngineKind, EngineSettings};
-use crate::check::check_sealed_start;
-use crate::error::{is_outside, refuse};
-use crate::{Consensus, SpecError};
+use crate::member_set::FaultModel;
+use crate::protocol::Protocol;
 
-pub(super) const BFT: EngineKind = EngineKind {
-    name: "bft",
-    summary: "Known members vote on each block; final at once, with up to a third of them lying",
-    is_sealed: true,
-    has_elections: false,
-    has_checkpoint_votes: false,
-    epoch_setting: "",
-    has_members: true,
-    tolerates_lies: true,
-};
-
-pub(super) const RAFT: EngineKind = EngineKind {
-    name: "raft",
-    summary: "Known members follow an elected leader; final at once, with up to half of them down",
-    tolerates_lies: false,
-    ..BFT
-};
-
-pub(super) const PAXOS: EngineKind = EngineKind {
-    name: "paxos",
-    summary: "As raft, by Paxos: a leader's ballot has to be accepted by more than half of the members",
-    ..RAFT
-};
+/// Describes the engine of a protocol; see [`EngineKind`] for `summary` and `preset`.
+#[must_use]
+pub const fn kind_of<P: Protocol>(summary: &'static str, preset: &'static str) -> EngineKind {
+    EngineKind {
+        name: P::NAME,
+        summary,
+        is_sealed: true,
+        has_elections: false,
+        has_checkpoint_votes: false,
+        epoch_setting: "",
+        has_members: true,
+        tolerates_lies: matches!(P::FAULTS, FaultModel::Byzantine),
+        preset,
+        read: |kind, table| MembersSpec::read(kind, table).map(EngineSpec::new),
+    }
+}
 
 /// The most members that can decide together.
 const MAX_MEMBERS: u32 = 128;
@@ -39,7 +32,7 @@ const MAX_BLOCK_TIME_S: u32 = 86_400;
 
 /// Settings of an engine with known members.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct KnownMembers {
+pub struct MembersSpec {
     /// The engine.
     pub kind: &'static EngineKind,
     /// The X-only keys of the members that decide on the first block after the bootstrap; they
@@ -49,18 +42,23 @@ pub struct KnownMembers {
     pub block_time_s: u32,
 }
 
-/// The tables `[bft]`, `[raft]` and `[paxos]`.
+/// The engine's table.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct MembersFile {
+struct MembersFile {
     /// The keys that decide at first, as `synod-node member` prints them: 1 to 128, under `paxos` at least 2.
     members: Vec<String>,
     /// The seconds after which an idle network makes an empty block, 1 to 86,400.
     block_time_s: u32,
 }
 
-impl KnownMembers {
-    pub(super) fn read(kind: &'static EngineKind, file: &MembersFile) -> Result<Self, SpecError> {
+impl MembersSpec {
+    /// Reads the table of an engine.
+    ///
+    /// # Errors
+    /// A field is wrong, or a member is no key.
+    pub fn read(kind: &'static EngineKind, table: EngineTable) -> Result<Self, SpecError> {
+        let file: MembersFile = table.parse()?;
         let key = |text: &String| hex::decode_array(text).ok();
         let members: Option<Vec<_>> = file.members.iter().map(key).collect();
         let mut members = members.ok_or(SpecError::Value(
@@ -75,8 +73,8 @@ impl KnownMembers {
     }
 }
 
-impl From<&KnownMembers> for MembersFile {
-    fn from(settings: &KnownMembers) -> Self {
+impl From<&MembersSpec> for MembersFile {
+    fn from(settings: &MembersSpec) -> Self {
         Self {
             members: settings.members.iter().map(hex::encode).collect(),
             block_time_s: settings.block_time_s,
@@ -84,7 +82,7 @@ impl From<&KnownMembers> for MembersFile {
     }
 }
 
-impl EngineSettings for KnownMembers {
+impl EngineSettings for MembersSpec {
     fn kind(&self) -> &'static EngineKind {
         self.kind
     }
@@ -96,10 +94,6 @@ impl EngineSettings for KnownMembers {
             "a network has 1 to 128 members that decide",
         )?;
         refuse(
-            self.kind.name == PAXOS.name && count < 2,
-            "paxos needs at least 2 members",
-        )?;
-        refuse(
             self.members.windows(2).any(|pair| pair[0] == pair[1]),
             "a member is listed twice",
         )?;
@@ -108,6 +102,10 @@ impl EngineSettings for KnownMembers {
             "block_time_s is 1 to 86,400",
         )?;
         check_sealed_start(consensus).map(drop)
+    }
+
+    fn format(&self) -> String {
+        EngineTable::format(&MembersFile::from(self))
     }
 
     fn encode(&self) -> Vec<u64> {

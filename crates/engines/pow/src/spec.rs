@@ -1,14 +1,12 @@
-//! Proof of work.
+//! What chain specs say of this engine.
 
 use serde::{Deserialize, Serialize};
+use synod_chainspec::check::{check_bootstrap, refuse};
+use synod_chainspec::{Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, SpecError};
 use synod_primitives::CompactTarget;
 
-use super::{EngineKind, EngineSettings};
-use crate::check::check_bootstrap;
-use crate::error::refuse;
-use crate::{Consensus, SpecError};
-
-pub(super) const KIND: EngineKind = EngineKind {
+/// The engine `pow`.
+pub const KIND: EngineKind = EngineKind {
     name: "pow",
     summary: "Proof of work: miners; confirmations",
     is_sealed: false,
@@ -17,6 +15,8 @@ pub(super) const KIND: EngineKind = EngineKind {
     epoch_setting: "",
     has_members: false,
     tolerates_lies: true,
+    preset: "",
+    read: |_, table| Pow::try_from(table.parse::<PowFile>()?).map(EngineSpec::new),
 };
 
 /// Settings of proof of work.
@@ -40,7 +40,7 @@ pub struct Pow {
 /// The table `[pow]`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct PowFile {
+struct PowFile {
     /// The easiest target, as the eight hex digits of `bits`.
     limit: String,
     /// Whether the target follows the miners; else it is `limit` at every height.
@@ -130,6 +130,10 @@ impl EngineSettings for Pow {
                 )
             }
         }
+    }
+
+    fn format(&self) -> String {
+        EngineTable::format(&PowFile::from(self))
     }
 
     fn encode(&self) -> Vec<u64> {

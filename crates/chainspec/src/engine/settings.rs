@@ -1,0 +1,124 @@
+//! The settings of an engine, as the rest of a node sees them.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use synod_primitives::CompactTarget;
+
+use super::{EngineKind, StakeSettings};
+use crate::{Consensus, SpecError};
+
+/// The `bits` of every block under an engine other than proof of work: regtest's limit.
+pub const SEALED_BITS: CompactTarget = CompactTarget(0x207f_ffff);
+
+/// The number of blocks after which BIP94's timewarp rule looks at one, in Bitcoin Core's regtest.
+pub const REGTEST_TIMEWARP_INTERVAL: u32 = 144;
+
+/// The slots of an engine.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Slots {
+    /// Seconds of a slot.
+    pub slot_s: u32,
+    /// Slots of an epoch or round.
+    pub per_epoch: u32,
+}
+
+/// The settings of an engine, as the rest of a node sees them. The defaults are those of an engine
+/// whose blocks are sealed, without slots and without stake.
+pub trait EngineSettings: Any + Debug + Send + Sync {
+    /// Returns what holds whatever the settings are.
+    fn kind(&self) -> &'static EngineKind;
+
+    /// Checks the settings by themselves and against the other parameters.
+    ///
+    /// # Errors
+    /// The first value that is outside its range or contradicts another.
+    fn check(&self, consensus: &Consensus) -> Result<(), SpecError>;
+
+    /// Returns all settings in the order in which the chain id has them, which is frozen.
+    fn encode(&self) -> Vec<u64>;
+
+    /// Returns the lines of its table in a spec file: see [`EngineTable::format`].
+    fn format(&self) -> String;
+
+    /// Returns the slots; `None` where blocks come at any time.
+    fn slots(&self) -> Option<Slots> {
+        None
+    }
+
+    /// Returns the settings of bonds; `None` without stake.
+    fn stake(&self) -> Option<&StakeSettings> {
+        None
+    }
+
+    /// Returns the least satoshis of a bonded output that counts although it registers nobody;
+    /// `None` without stake.
+    fn min_delegation_sat(&self) -> Option<u64> {
+        self.stake().map(|it| it.min_bond_sat)
+    }
+
+    /// Returns the easiest target that `bits` may state.
+    fn limit_bits(&self) -> CompactTarget {
+        SEALED_BITS
+    }
+
+    /// Returns the number of blocks after which BIP94's timewarp rule looks at one; `None` where it
+    /// is not in force.
+    ///
+    /// Sealed blocks keep regtest's, so that Bitcoin Core in regtest accepts them.
+    fn timewarp_interval(&self) -> Option<u32> {
+        Some(REGTEST_TIMEWARP_INTERVAL)
+    }
+}
+
+/// The engine of a chain, and its settings.
+#[derive(Clone, Debug)]
+pub struct EngineSpec(Arc<dyn EngineSettings>);
+
+impl EngineSpec {
+    /// Wraps the settings of an engine.
+    #[must_use]
+    pub fn new(settings: impl EngineSettings) -> Self {
+        Self(Arc::new(settings))
+    }
+
+    /// Returns the settings, as far as others than the engine have to know them.
+    #[must_use]
+    pub fn settings(&self) -> &dyn EngineSettings {
+        &*self.0
+    }
+
+    /// Returns the settings as the engine's own type; `None` under another engine.
+    #[must_use]
+    pub fn downcast<T: EngineSettings>(&self) -> Option<&T> {
+        let settings: &dyn Any = self.settings();
+        settings.downcast_ref()
+    }
+
+    /// Returns what holds for the engine whatever its settings are.
+    #[must_use]
+    pub fn kind(&self) -> &'static EngineKind {
+        self.0.kind()
+    }
+
+    /// Returns the name that spec files use.
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        self.kind().name
+    }
+
+    /// Returns the seconds of a slot; `None` without slots.
+    #[must_use]
+    pub fn slot_s(&self) -> Option<u32> {
+        self.0.slots().map(|it| it.slot_s)
+    }
+}
+
+impl PartialEq for EngineSpec {
+    fn eq(&self, other: &Self) -> bool {
+        self.kind() == other.kind() && self.0.encode() == other.0.encode()
+    }
+}
+
+impl Eq for EngineSpec {}

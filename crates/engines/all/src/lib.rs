@@ -1,0 +1,73 @@
+//! The list of engines: reads chain specs that name them, and opens them.
+//!
+//! An engine is a crate with a constant `KIND` and a type that implements [`Engine`] and has a function `of_spec`.
+//!
+//! May depend on: `synod-chainspec`, `synod-engine`, the engines. Must never know: coins, storage, secret keys.
+
+use synod_chainspec::{ChainSpec, EngineKind, SpecError};
+use synod_engine::Engine;
+
+macro_rules! register {
+    ($($krate:ident::$engine:ident,)+) => {
+        /// All engines, in the order in which people read of them.
+        pub const ALL: &[&EngineKind] = &[$(&$krate::KIND),+];
+
+        /// Makes the engine that a spec names; `None` when the spec lacks what it needs, which a parsed one does not.
+        #[must_use]
+        pub fn open(spec: &ChainSpec) -> Option<Box<dyn Engine>> {
+            $(if *spec.consensus.engine.kind() == $krate::KIND {
+                return Some(Box::new($krate::$engine::of_spec(spec)?));
+            })+
+            None
+        }
+    };
+}
+
+register! {
+    synod_engine_pow::ProofOfWork,
+    synod_engine_pos::ProofOfStake,
+    synod_engine_dpos::DelegatedStake,
+    synod_engine_bft::Bft,
+    synod_engine_raft::Raft,
+    synod_engine_paxos::Paxos,
+}
+
+/// Finds an engine by the name that spec files use.
+#[must_use]
+pub fn find(name: &str) -> Option<&'static EngineKind> {
+    ALL.iter().copied().find(|kind| kind.name == name)
+}
+
+/// Returns the engines whose blocks are sealed.
+pub fn sealed() -> impl Iterator<Item = &'static EngineKind> {
+    ALL.iter().copied().filter(|kind| kind.is_sealed)
+}
+
+/// Returns the engines whose validators hold stake.
+pub fn staked() -> impl Iterator<Item = &'static EngineKind> {
+    sealed().filter(|kind| !kind.has_members)
+}
+
+/// Returns the engines whose known members decide.
+pub fn with_members() -> impl Iterator<Item = &'static EngineKind> {
+    ALL.iter().copied().filter(|kind| kind.has_members)
+}
+
+/// Returns a preset by its name.
+///
+/// # Errors
+/// A name that is none of [`ChainSpec::PRESETS`].
+pub fn preset(name: &str) -> Result<ChainSpec, SpecError> {
+    ChainSpec::preset(name, ALL)
+}
+
+/// Reads a spec file.
+///
+/// # Errors
+/// Text that is no TOML, unknown or missing fields, values that contradict.
+pub fn parse_spec(text: &str) -> Result<ChainSpec, SpecError> {
+    ChainSpec::parse(text, ALL)
+}
+
+#[cfg(test)]
+mod tests;
