@@ -60,7 +60,7 @@ impl LoggedService {
         match target.split("::").next().unwrap_or_default() {
             "synod_miner" => Self::Miner,
             "synod_validator" => Self::Validator,
-            "synod_explorer" => Self::Explorer,
+            "synod_explorer" | "synod_explorer_index" => Self::Explorer,
             "synod_wallet" | "synod_wallet_core" => Self::Wallet,
             "synod_service" | "synod_api" => Self::Synod,
             name if name.starts_with("synod_") => Self::Node,

@@ -180,9 +180,20 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "synod-explorer",
+        "synod-explorer-index",
         &[
             "synod-schema",
+            "synod-primitives",
+            "synod-script",
+            "synod-seal",
+            "synod-api",
+            "synod-service",
+        ],
+    ),
+    (
+        "synod-explorer",
+        &[
+            "synod-explorer-index",
             "synod-primitives",
             "synod-script",
             "synod-seal",

@@ -11,6 +11,13 @@ use axum::Router;
 use axum::routing::any;
 use prometheus_client::metrics::gauge::Gauge;
 use synod_api::NodeClient;
+use synod_explorer_index::clock::Clock;
+use synod_explorer_index::follow::{Follower, Live};
+use synod_explorer_index::index::Indexer;
+use synod_explorer_index::lightning::Lightning;
+use synod_explorer_index::node::Node;
+use synod_explorer_index::snapshot::Snapshots;
+use synod_explorer_index::store::{IndexLocation, Store};
 use synod_service::{
     AccessPolicy, App, DataDir, Health, Metrics, ServiceFuture, Shutdown, ignore_trailing_slash,
     serve,
@@ -20,18 +27,11 @@ use tokio::sync::watch;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::clock::Clock;
 use crate::config::ExplorerConfig;
 use crate::document::Document;
 use crate::error::ExplorerError;
-use crate::follow::{Follower, Live};
 use crate::http::state::Explorer;
 use crate::http::{esplora, native, v1};
-use crate::index::Indexer;
-use crate::lightning::Lightning;
-use crate::node::Node;
-use crate::snapshot::Snapshots;
-use crate::store::{IndexLocation, Store};
 
 /// The file of the index in the data directory.
 const INDEX: &str = "explorer.sqlite";
@@ -84,7 +84,7 @@ async fn follow_and_serve(
         .as_deref()
         .map_or(IndexLocation::File(&file), IndexLocation::Server);
     let (store, writer) = Store::open(place).await?;
-    let live = Live::new();
+    let live = Live::default();
     let snapshots = Snapshots::new(store);
     let mut indexer = Indexer::new(writer, snapshots.clone()).await?;
     let records = indexer.records();

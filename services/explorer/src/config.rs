@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use synod_explorer_index::names::Names;
 use synod_service::{AccessPolicy, Limits};
 
 use crate::faucet::Faucet;
-use crate::names::Names;
 
 /// How the chain changes its difficulty, for display.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

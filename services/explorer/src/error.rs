@@ -1,11 +1,10 @@
 //! Why an explorer cannot run.
 
 use synod_api::ClientError;
+use synod_explorer_index::follow::IdentityError;
+use synod_explorer_index::index::IndexError;
+use synod_explorer_index::store::StoreError;
 use synod_service::DataDirError;
-
-use crate::follow::IdentityError;
-use crate::index::IndexError;
-use crate::store::StoreError;
 
 /// Why an explorer cannot run, as one sentence.
 #[derive(Debug, thiserror::Error)]

@@ -6,35 +6,23 @@
 //! snapshot of index and mempool. On a stop it finishes open requests, closes the index, and
 //! goes on from there at the next start.
 //!
-//! May depend on: `synod-api`, `synod-service`, `synod-primitives`, `synod-script`, `synod-seal`.
+//! May depend on: `synod-explorer-index`, `synod-api`, `synod-service`, `synod-primitives`, `synod-script`, `synod-seal`.
 //! Must never know: the node's database, ledger rules, keys.
 
 mod app;
-mod clock;
 mod config;
 mod document;
 mod error;
-mod explore;
 mod export;
 mod faucet;
-mod follow;
 mod http;
-mod index;
-mod lightning;
-mod names;
-mod node;
 mod pages;
-mod pool;
 mod settings;
-mod snapshot;
-mod store;
-mod text;
 
 pub use app::{Listeners, openapi, run};
 pub use config::{ExplorerConfig, Retarget};
 pub use error::ExplorerError;
 pub use faucet::{Faucet, WalletFaucet};
-pub use follow::{IdentityError, LiveEvent};
-pub use index::Index;
-pub use names::Names;
 pub use settings::Arguments;
+pub use synod_explorer_index::follow::{IdentityError, LiveEvent};
+pub use synod_explorer_index::names::Names;

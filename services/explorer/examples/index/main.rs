@@ -12,7 +12,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use synod_explorer::Index;
+use synod_explorer_index::index::Index;
 
 use crate::maker::Maker;
 

@@ -1,6 +1,6 @@
 //! A chain of payments, always the same.
 
-use synod_explorer::Index;
+use synod_explorer_index::index::Index;
 use synod_primitives::{
     Amount, Block, BlockHash, CompactTarget, Header, MerkleRoot, OutPoint, Script, Transaction,
     TxIn, TxOut, Witness,

@@ -10,11 +10,11 @@ mod tables;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use synod_explorer_index::pool::PoolView;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::{IndexLocation, Store};
 
 use self::tables::Tables;
-use crate::pool::PoolView;
-use crate::snapshot::Snapshot;
-use crate::store::{IndexLocation, Store};
 
 /// Blocks of one partition.
 const PARTITION: u32 = 10_000;

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::store::BlockRecord;
 use synod_primitives::TxOut;
 use synod_script::esplora_type;
 
 use super::sheet::{Column, Kind, Sheet};
-use crate::explore::TxView;
 use crate::http::esplora::body::address_of;
-use crate::store::BlockRecord;
 
 const BLOCKS: [Column; 12] = [
     ("height", Kind::Number),

@@ -8,12 +8,11 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::snapshot::SnapshotError;
+use synod_explorer_index::store::StoreError;
 use utoipa::IntoResponses;
 use utoipa::openapi::{Content, Object, RefOr, Response as OpenApiResponse, Type};
-
-use crate::explore::ExploreError;
-use crate::snapshot::SnapshotError;
-use crate::store::StoreError;
 
 const TEXT: &str = "text/plain";
 const JSON: &str = "application/json";

@@ -3,23 +3,19 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use synod_script::Network as AddressNetwork;
+use synod_explorer_index::clock::Clock;
+use synod_explorer_index::follow::{FollowerHandle, Live};
+use synod_explorer_index::index::Records;
+use synod_explorer_index::lightning::Lightning;
+use synod_explorer_index::names::Names;
+use synod_explorer_index::node::Node;
+use synod_explorer_index::snapshot::{Snapshot, SnapshotError, Snapshots};
+use synod_explorer_index::store::{NamedRef, StoreError, Webhook};
 use synod_service::Shutdown;
 use tokio::sync::watch;
 
-use crate::clock::Clock;
 use crate::config::Retarget;
 use crate::faucet::Faucet;
-use crate::follow::{FollowerHandle, Live};
-use crate::index::Records;
-use crate::lightning::Lightning;
-use crate::names::Names;
-use crate::node::Node;
-use crate::snapshot::{Snapshot, SnapshotError, Snapshots};
-use crate::store::{NamedRef, StoreError, Webhook};
-
-/// The network whose addresses are read and written: all our networks use regtest's prefixes.
-pub(crate) const ADDRESSES: AddressNetwork = AddressNetwork::Regtest;
 
 /// The service as its handlers see it.
 #[derive(Clone)]

@@ -5,6 +5,12 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::ADDRESSES;
+use synod_explorer_index::explore::{ExploreError, ScriptUse, TxStatus};
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::{HistoryRow, TxNumber};
+use synod_explorer_index::text;
 use synod_primitives::hex;
 use synod_script::{Address, Asm};
 
@@ -18,12 +24,7 @@ use super::parts::{Fact, ROWS, fact, mono};
 use super::qr::qr;
 use super::question;
 use super::texts::Texts;
-use crate::explore::{ExploreError, ScriptUse, TxStatus};
-use crate::http::state::{ADDRESSES, Explorer};
-use crate::pool::script_key;
-use crate::snapshot::Snapshot;
-use crate::store::{HistoryRow, TxNumber};
-use crate::text;
+use crate::http::state::Explorer;
 
 /// Rows of history on one page.
 const PAGE: u32 = ROWS as u32;

@@ -1,14 +1,14 @@
 //! What was expected of a block, beside what it has.
 
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
+use synod_explorer_index::text;
 use synod_primitives::Txid;
 
 use super::html::{self, Html};
 use super::parts::ROWS;
 use super::texts::Texts;
-use crate::explore::ExploreError;
-use crate::snapshot::Snapshot;
-use crate::store::BlockRecord;
-use crate::text;
 
 /// A transaction in which a block differs from what the mempool would have made.
 pub(super) struct AuditRow {

@@ -5,6 +5,11 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
+use synod_explorer_index::text;
 use synod_primitives::{BlockHash, hex};
 
 use super::audit::AuditPart;
@@ -16,12 +21,7 @@ use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, Tile, TxRow, depth, fact, legend, mono, rich};
 use super::seal;
 use super::texts::Texts;
-use crate::explore::ExploreError;
 use crate::http::state::Explorer;
-use crate::names::Names;
-use crate::snapshot::Snapshot;
-use crate::store::BlockRecord;
-use crate::text;
 
 /// Transactions on one page, and blocks on one.
 const PAGE: u32 = ROWS as u32;
@@ -213,7 +213,7 @@ async fn map(snapshot: &mut Snapshot, record: &BlockRecord) -> Result<Html, Expl
 
 fn facts(
     record: &BlockRecord,
-    coinbase: &[crate::explore::TxView],
+    coinbase: &[synod_explorer_index::explore::TxView],
     names: &Names,
     now: i64,
     t: &Texts,

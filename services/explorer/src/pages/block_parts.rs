@@ -2,16 +2,16 @@
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
+use synod_explorer_index::text;
 
 use super::block::{ListStart, find};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::page::Visit;
 use super::table::{MAX_ROWS, Table, coins, plain};
-use crate::explore::TxView;
 use crate::http::state::Explorer;
-use crate::snapshot::Snapshot;
-use crate::store::BlockRecord;
-use crate::text;
 
 /// Leads to a transaction, or offers the table of all.
 pub(crate) async fn part(

@@ -1,11 +1,11 @@
 //! The sentence that says what a transaction does to a payment channel.
 
+use synod_explorer_index::explore::{ChannelStep, ExploreError, Outspend};
+use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Transaction;
 
 use super::parts::{Fact, fact};
 use super::texts::Texts;
-use crate::explore::{ChannelStep, ExploreError, Outspend};
-use crate::snapshot::Snapshot;
 
 /// The outputs whose spenders are looked at for a channel that they closed.
 const MAX_FUNDED: usize = 8;

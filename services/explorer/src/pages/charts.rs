@@ -5,6 +5,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::explore::Stretch;
+use synod_explorer_index::store::MempoolSample;
+use synod_explorer_index::text::{self, whole};
 
 use super::chart;
 use super::failure::{PageQuery, PageResult, page_or_error};
@@ -12,11 +15,8 @@ use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::table::{Table, plain};
 use super::texts::Texts;
-use crate::explore::Stretch;
 use crate::http::state::Explorer;
 use crate::http::v1::statistics;
-use crate::store::MempoolSample;
-use crate::text::{self, whole};
 
 /// The stretches of time that are offered, as mempool.space's API names them.
 const SPANS: [&str; 5] = ["24h", "1w", "1m", "1y", "all"];

@@ -1,13 +1,14 @@
 //! The unspent outputs of an address or script, in pages.
 
+use synod_explorer_index::explore::{CoinCursor, ExploreError, ScriptUse, TxStatus, Unspent};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
+
 use super::address::{cursor_of, parse_cursor};
 use super::html::{self, Html};
 use super::inputs_outputs::output_link;
 use super::parts::ROWS;
 use super::texts::Texts;
-use crate::explore::{CoinCursor, ExploreError, ScriptUse, TxStatus, Unspent};
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// An output that no block spends.
 pub(crate) struct CoinRow {
@@ -94,7 +95,7 @@ fn row(snapshot: &Snapshot, coin: &Unspent, t: &Texts) -> CoinRow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::TxNumber;
+    use synod_explorer_index::store::TxNumber;
 
     #[test]
     fn a_place_reads_back_and_garbage_is_none() {

@@ -3,18 +3,19 @@
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use synod_explorer_index::ADDRESSES;
+use synod_explorer_index::explore::{ExploreError, TxStatus};
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::TxNumber;
+use synod_explorer_index::text;
 use synod_primitives::hex;
 use synod_script::Address;
 
 use super::failure::{error_page, not_found_page, refusal_page};
 use super::page::Visit;
 use super::table::{MAX_ROWS, Table, coins, plain};
-use crate::explore::{ExploreError, TxStatus};
-use crate::http::state::{ADDRESSES, Explorer};
-use crate::pool::script_key;
-use crate::snapshot::Snapshot;
-use crate::store::TxNumber;
-use crate::text;
+use crate::http::state::Explorer;
 
 /// Which list.
 #[derive(Clone, Copy)]

@@ -5,6 +5,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::Webhook;
+use synod_explorer_index::text;
 use synod_primitives::{Transaction, hex};
 
 use super::failure::{PageResult, page_or_error};
@@ -20,9 +23,6 @@ use crate::http::esplora::body::address_of;
 use crate::http::esplora::broadcast;
 use crate::http::native::webhooks;
 use crate::http::state::Explorer;
-use crate::snapshot::Snapshot;
-use crate::store::Webhook;
-use crate::text;
 
 /// Blocks that one press of the button mines at most.
 const MAX_BLOCKS: u32 = 100;
@@ -176,7 +176,7 @@ impl Preview {
         snapshot: &mut Snapshot,
         transaction: Transaction,
         t: &Texts,
-    ) -> Result<Self, crate::explore::ExploreError> {
+    ) -> Result<Self, synod_explorer_index::explore::ExploreError> {
         let view = snapshot.preview(transaction).await?;
         let spends = vec![None; view.transaction.outputs().len()];
         let mut outputs = OutputItem::list(&view, &spends, 0, &explorer.names, t);

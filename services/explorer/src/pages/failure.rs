@@ -6,10 +6,10 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::de::DeserializeOwned;
+use synod_explorer_index::explore::ExploreError;
 use synod_service::ApiError;
 
 use super::page::{Page, Visit, respond};
-use crate::explore::ExploreError;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use synod_api::payment_text::{BareNumber, PaymentText, parse_amount};
 use synod_api::{AmountSat, Problem};
+use synod_explorer_index::text;
 use synod_primitives::Txid;
 
 use super::failure::not_found_page;
@@ -16,7 +17,6 @@ use super::page::{Page, Visit, respond};
 use super::texts::Language;
 use crate::http::native::faucet::request_coins;
 use crate::http::state::Explorer;
-use crate::text;
 
 /// What the field holds at first, in coins.
 const USUAL: &str = "1";

@@ -1,11 +1,11 @@
 //! The flow of value through a transaction, as an SVG.
 
 use askama::Template;
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::text;
 
 use super::html::Html;
 use super::texts::Texts;
-use crate::explore::TxView;
-use crate::text;
 
 /// Bands on each side; what is more is one band.
 const MAX_BANDS: usize = 24;

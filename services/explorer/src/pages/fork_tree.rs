@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use askama::Template;
+use synod_explorer_index::store::{ReorgRecord, StaleRef};
 
 use super::html::Html;
 use super::texts::Texts;
-use crate::store::{ReorgRecord, StaleRef};
 
 /// Distances between two blocks of a branch, and between two branches.
 const STEP: usize = 46;

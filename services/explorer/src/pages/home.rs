@@ -4,6 +4,9 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use synod_explorer_index::pool::{PoolView, ProjectedBlock, Projection};
+use synod_explorer_index::store::{BlockRecord, ReorgRecord};
+use synod_explorer_index::text;
 
 use super::failure::{PageResult, page_or_error};
 use super::html::{self, Html};
@@ -13,9 +16,6 @@ use super::reorgs::ReorgRow;
 use super::summary::Progress;
 use super::texts::Texts;
 use crate::http::state::Explorer;
-use crate::pool::{PoolView, ProjectedBlock, Projection};
-use crate::store::{BlockRecord, ReorgRecord};
-use crate::text;
 
 /// Blocks in the strip and in the chart.
 const STRIP: usize = 10;

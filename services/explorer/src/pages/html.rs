@@ -6,9 +6,9 @@ use std::fmt::{self, Display};
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use synod_explorer_index::text;
 
 use super::texts::Texts;
-use crate::text;
 
 /// HTML that a template has made.
 #[derive(Clone, Default, Debug)]

@@ -1,6 +1,9 @@
 //! Inputs and outputs of a transaction as its page shows them.
 
 use askama::Template;
+use synod_explorer_index::explore::{Outspend, TxStatus, TxView};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Script, Transaction, TxIn, TxOut, Txid, hex};
 use synod_script::{Asm, esplora_type};
 use synod_seal::{StakeKind, StakeProgram};
@@ -8,10 +11,7 @@ use synod_seal::{StakeKind, StakeProgram};
 use super::html::{self, Html};
 use super::parts::{Fact, ROWS, fact, mono, rich};
 use super::texts::Texts;
-use crate::explore::{Outspend, TxStatus, TxView};
 use crate::http::esplora::body::{address_of, inner_scripts};
-use crate::names::Names;
-use crate::text;
 
 /// Bytes of a script or data that a page shows; the raw link has the rest.
 const MAX_SHOWN: usize = 2_000;

@@ -6,6 +6,8 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::HashHex;
 use synod_api::node::{MemberBody, MemberRole, MemberStatus, ProposedChange};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::text;
 
 use super::failure::{PageResult, error_page, page_or_error};
 use super::html::{self, Html};
@@ -15,8 +17,6 @@ use super::texts::Texts;
 use super::turns;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::names::Names;
-use crate::text;
 
 /// A member.
 struct Row {

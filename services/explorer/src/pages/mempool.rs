@@ -5,6 +5,10 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::explore::{TxStatus, TxView};
+use synod_explorer_index::pool::PoolView;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
 
 use super::failure::{PageQuery, PageResult, page_or_error};
 use super::home::{ProjectedTile, size};
@@ -12,11 +16,7 @@ use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::{ROWS, TxRow, legend, level};
 use super::texts::Texts;
-use crate::explore::{TxStatus, TxView};
 use crate::http::state::Explorer;
-use crate::pool::PoolView;
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// Transactions listed.
 const LATEST: usize = 16;

@@ -4,6 +4,8 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use synod_explorer_index::store::MinerShare;
+use synod_explorer_index::text;
 
 use super::failure::{PageResult, page_or_error};
 use super::html::{self, Html};
@@ -13,8 +15,6 @@ use super::parts::ROWS;
 use super::table::{Table, coins, plain, words};
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
-use crate::store::MinerShare;
-use crate::text;
 
 /// Blocks that are counted.
 const COUNTED: u32 = 1000;
@@ -45,7 +45,7 @@ pub(crate) async fn miners(State(explorer): State<Explorer>, visit: Visit) -> Re
 
 async fn shares(
     explorer: &Explorer,
-) -> Result<(u32, Vec<MinerShare>), crate::explore::ExploreError> {
+) -> Result<(u32, Vec<MinerShare>), synod_explorer_index::explore::ExploreError> {
     let mut snapshot = explorer.snapshot().await?;
     // The coins of block 0 are nobody's.
     let from = (snapshot.tip.height + 1).saturating_sub(COUNTED).max(1);

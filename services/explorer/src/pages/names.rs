@@ -6,6 +6,8 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
 use serde::Deserialize;
+use synod_explorer_index::names;
+use synod_explorer_index::store::NamedRef;
 
 use super::failure::PageQuery;
 use super::form::Form;
@@ -17,8 +19,6 @@ use super::table::{Table, words};
 use super::texts::Texts;
 use crate::http::native::names::keep;
 use crate::http::state::Explorer;
-use crate::names;
-use crate::store::NamedRef;
 
 /// Which part of the list is asked for.
 #[derive(Deserialize)]

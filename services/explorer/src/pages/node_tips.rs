@@ -3,15 +3,15 @@
 use axum::extract::State;
 use axum::response::Response;
 use futures_util::future::join_all;
+use synod_explorer_index::node::{Node, NodeChain};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::Tip;
+use synod_explorer_index::text;
 
 use super::html::{self, Html};
 use super::table::{Table, plain, words};
 use super::texts::Texts;
 use crate::http::state::Explorer;
-use crate::node::{Node, NodeChain};
-use crate::snapshot::Snapshot;
-use crate::store::Tip;
-use crate::text;
 
 /// A node with its tip.
 pub(super) struct TipRow {

@@ -1,15 +1,15 @@
 //! The parts that several pages show: rows of transactions, tiles of blocks, facts.
 
 use askama::Template;
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::names::Names;
+use synod_explorer_index::store::BlockRecord;
+use synod_explorer_index::text;
 
 use super::html::{self, Html};
 use super::summary;
 use super::texts::Texts;
-use crate::explore::TxView;
 use crate::http::state::Explorer;
-use crate::names::Names;
-use crate::store::BlockRecord;
-use crate::text;
 
 /// Rows on one page of any list.
 pub(crate) const ROWS: usize = 50;

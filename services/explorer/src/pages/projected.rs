@@ -5,6 +5,9 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::pool::PoolView;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
 
 use super::block_map::{self, MappedTransaction};
 use super::block_parts::{add_transaction, transactions_table};
@@ -16,9 +19,6 @@ use super::page::{Page, Visit, respond};
 use super::parts::{ROWS, TxRow};
 use super::table::{MAX_ROWS, plain};
 use crate::http::state::Explorer;
-use crate::pool::PoolView;
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// Digits of an id by which a field of the map leads to its transaction: enough to tell it from others.
 const DIGITS: usize = 12;

@@ -1,9 +1,9 @@
 //! What people type or paste into the search field.
 
+use synod_explorer_index::ADDRESSES;
 use synod_script::{Address, AddressError};
 
 use super::texts::Texts;
-use crate::http::state::ADDRESSES;
 
 /// Characters of a question that are looked at: room for a descriptor of many keys.
 const MAX_QUESTION: usize = 4000;

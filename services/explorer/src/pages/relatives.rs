@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use askama::Template;
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::pool::PoolEntry;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
 
 use super::html::{self, Html};
 use super::parts::level;
 use super::texts::Texts;
-use crate::explore::TxView;
-use crate::pool::PoolEntry;
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// Relatives of each side in the picture, and rows of the table.
 const MAX_SHOWN: usize = 6;

@@ -2,11 +2,11 @@
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use synod_explorer_index::explore::DroppedTxStatus;
 
 use super::failure::{PageResult, not_found_page, page_or_error};
 use super::page::Visit;
 use super::table::{MAX_ROWS, Table, plain};
-use crate::explore::DroppedTxStatus;
 use crate::http::state::Explorer;
 
 /// Offers up to 50,000 of them as a table.

@@ -5,6 +5,10 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::explore::{DroppedTxStatus, ExploreError};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::ReorgRecord;
+use synod_explorer_index::text;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::fork_tree;
@@ -14,11 +18,7 @@ use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
 use super::table::{MAX_ROWS, Table, plain};
 use super::texts::Texts;
-use crate::explore::{DroppedTxStatus, ExploreError};
 use crate::http::state::Explorer;
-use crate::snapshot::Snapshot;
-use crate::store::ReorgRecord;
-use crate::text;
 
 /// Reorganisations on one page, dropped transactions on the page of one, and those that are listed with each of them.
 const PAGE: u32 = ROWS as u32;

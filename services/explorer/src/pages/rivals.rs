@@ -1,10 +1,11 @@
 //! Payments that spend the same coins, of which one at most is confirmed: replacements and double spends.
 
+use synod_explorer_index::explore::{ExploreError, Rival, TxStatus, TxView};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
+
 use super::html::{self, Html};
 use super::texts::Texts;
-use crate::explore::{ExploreError, Rival, TxStatus, TxView};
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// One of them, in the order of time.
 pub(crate) struct RivalRow {

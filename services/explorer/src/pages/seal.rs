@@ -1,12 +1,12 @@
 //! What a block's seal says: who made it, for which slot.
 
+use synod_explorer_index::text;
 use synod_primitives::Transaction;
 use synod_seal::{Mode, Seal, find_seal};
 
 use super::html;
 use super::parts::{Fact, fact, mono, rich};
 use super::texts::Texts;
-use crate::text;
 
 /// Returns the facts of the seal in a block's coinbase; none where there is no seal.
 pub(super) fn facts(coinbase: &Transaction, t: &Texts) -> Vec<Fact> {

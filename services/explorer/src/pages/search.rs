@@ -5,6 +5,10 @@ use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
+use synod_explorer_index::ADDRESSES;
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::NamedRef;
 use synod_primitives::{BlockHash, OutPoint, Txid, hex};
 use synod_script::Address;
 
@@ -15,10 +19,7 @@ use super::preferences::encode;
 use super::question::{self, Part};
 use super::search_by_part::{self, Hit};
 use super::stake;
-use crate::explore::ExploreError;
-use crate::http::state::{ADDRESSES, Explorer};
-use crate::snapshot::Snapshot;
-use crate::store::NamedRef;
+use crate::http::state::Explorer;
 
 /// Names that are listed.
 const MAX_NAMED: usize = 20;

@@ -1,11 +1,11 @@
 //! Finding pages by a part of a hash or address.
 
+use synod_explorer_index::explore::{ExploreError, stretches};
+use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::hex;
 
 use super::question::Part;
-use crate::explore::{ExploreError, stretches};
 use crate::http::esplora::body::address_of;
-use crate::snapshot::Snapshot;
 
 /// Transactions of the mempool that are looked at.
 const MAX_POOL: usize = 50_000;

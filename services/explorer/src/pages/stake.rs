@@ -10,6 +10,7 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::{ClientError, KeyHashHex};
+use synod_explorer_index::text;
 
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
@@ -21,7 +22,6 @@ use super::page::Visit;
 use super::texts::Texts;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::text;
 
 /// What a page about stake could not be made for.
 enum StakeError {

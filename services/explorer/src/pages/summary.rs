@@ -6,16 +6,16 @@
 
 use std::collections::HashSet;
 
+use synod_explorer_index::explore::{TxStatus, TxView};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
 use synod_primitives::TxOut;
 
 use super::html::{self, Html};
 use super::inputs_outputs::owner;
 use super::texts::Texts;
-use crate::explore::{TxStatus, TxView};
 use crate::http::state::Explorer;
-use crate::names::Names;
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// What the state of transactions follows from.
 pub(crate) struct Progress<'s> {

@@ -7,8 +7,7 @@ use std::fmt::{Display, Write};
 
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-
-use crate::text;
+use synod_explorer_index::text;
 
 /// Rows of one table.
 pub(super) const MAX_ROWS: u32 = 50_000;

@@ -5,6 +5,11 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::explore::{ExploreError, Outspend, TxStatus, TxView};
+use synod_explorer_index::pool::is_replaceable;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::Dropped;
+use synod_explorer_index::text;
 use synod_primitives::Txid;
 
 use super::channel;
@@ -19,12 +24,7 @@ use super::relatives::Relatives;
 use super::rivals::Rivals;
 use super::summary::Progress;
 use super::texts::Texts;
-use crate::explore::{ExploreError, Outspend, TxStatus, TxView};
 use crate::http::state::Explorer;
-use crate::pool::is_replaceable;
-use crate::snapshot::Snapshot;
-use crate::store::Dropped;
-use crate::text;
 
 /// Which inputs and outputs are asked for: one of each, which the page then has.
 #[derive(Clone, Copy, Deserialize)]

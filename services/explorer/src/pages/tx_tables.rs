@@ -2,6 +2,9 @@
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
 use synod_primitives::{TxOut, hex};
 
 use super::failure::{PageResult, not_found_page, page_or_error};
@@ -9,11 +12,8 @@ use super::inputs_outputs::op_return_data;
 use super::page::Visit;
 use super::table::{Table, coins, plain, words};
 use super::transaction::find;
-use crate::explore::TxView;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
-use crate::snapshot::Snapshot;
-use crate::text;
 
 /// Offers the inputs or the outputs of a transaction as a table.
 pub(crate) async fn table(
@@ -85,7 +85,7 @@ async fn outputs(
     explorer: &Explorer,
     snapshot: &mut Snapshot,
     view: &TxView,
-) -> Result<Table, crate::explore::ExploreError> {
+) -> Result<Table, synod_explorer_index::explore::ExploreError> {
     let columns = [
         "output",
         "address",

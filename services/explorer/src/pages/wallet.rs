@@ -5,6 +5,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::explore::{WalletAddress, read_wallet};
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::text;
 use synod_primitives::hex;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
@@ -15,11 +18,8 @@ use super::parts::ROWS;
 use super::preferences::encode;
 use super::question;
 use super::table::{Table, coins, plain, words};
-use crate::explore::{WalletAddress, read_wallet};
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
-use crate::pool::script_key;
-use crate::text;
 
 /// Whose addresses, and which of them.
 #[derive(Deserialize)]

@@ -1,13 +1,12 @@
 //! The JSON of the Esplora API; field names and what is left out are exactly Esplora's.
 
 use serde::Serialize;
+use synod_explorer_index::ADDRESSES;
+use synod_explorer_index::explore::{Outspend, ScriptUse, TxStatus, TxView, Unspent};
+use synod_explorer_index::store::{BlockRecord, ScriptStats};
 use synod_primitives::{Transaction, TxIn, TxOut, hex};
 use synod_script::{Address, Asm, esplora_type, is_p2sh, redeem_script, witness_program};
 use utoipa::ToSchema;
-
-use crate::explore::{Outspend, ScriptUse, TxStatus, TxView, Unspent};
-use crate::http::state::ADDRESSES;
-use crate::store::{BlockRecord, ScriptStats};
 
 /// A transaction.
 #[derive(Serialize, ToSchema)]

@@ -2,11 +2,11 @@
 
 use axum::extract::State;
 use serde::Serialize;
+use synod_explorer_index::pool::PoolView;
 use utoipa::ToSchema;
 
 use crate::http::reply::{Answer, CachePolicy, Reply};
 use crate::http::state::Explorer;
-use crate::pool::PoolView;
 
 /// Transactions in one answer.
 const PAGE: usize = 10;

@@ -1,14 +1,14 @@
 //! Reading what stands in paths, with Esplora's refusals.
 
+use synod_explorer_index::ADDRESSES;
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
 use synod_primitives::{BlockHash, Script, Txid, hex};
 use synod_script::{Address, AddressError};
 
-use crate::explore::TxView;
 use crate::http::reply::Refusal;
-use crate::http::state::ADDRESSES;
-use crate::pool::script_key;
-use crate::snapshot::Snapshot;
-use crate::store::BlockRecord;
 
 fn invalid_hex() -> Refusal {
     Refusal::bad("Invalid hex string")

@@ -2,10 +2,10 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::explore::TxStatus;
 use utoipa::ToSchema;
 
 use super::parse::Subject;
-use crate::explore::TxStatus;
 use crate::http::reply::{Answer, CachePolicy, Reply};
 use crate::http::state::Explorer;
 

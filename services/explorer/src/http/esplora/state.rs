@@ -6,11 +6,11 @@ use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::IntoResponse;
 use synod_api::sync::{ExplorerState, MAX_STATE_WAIT_MS, StateQuery};
+use synod_explorer_index::snapshot::SnapshotError;
 use synod_service::{ApiError, Query};
 
-use crate::explore::ExploreError;
+use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::snapshot::SnapshotError;
 
 /// Get the state that the explorer shows
 ///
@@ -43,7 +43,7 @@ pub(crate) async fn state(
         _ => explorer.follower.catch_up().await,
     }
     let state = explorer.snapshots.state();
-    let state = state.ok_or(ExploreError::Snapshot(SnapshotError::Empty))?;
+    let state = state.ok_or(SnapshotError::Empty).map_err(Refusal::from)?;
     let no_store = [(CACHE_CONTROL, "no-store")];
     Ok((no_store, axum::Json(ExplorerState { state })))
 }

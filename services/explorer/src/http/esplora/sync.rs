@@ -9,16 +9,17 @@ use synod_api::sync::{
     ConfirmedTransaction, MAX_KNOWN, MAX_SCRIPTS, PendingTransaction, SyncAnswer, SyncBlock,
     SyncRequest,
 };
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::pool::PoolEntry;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::StoreError;
 use synod_primitives::BlockHash;
 use synod_service::{ApiError, Json, body_limit};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::explore::ExploreError;
+use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::pool::PoolEntry;
-use crate::snapshot::Snapshot;
-use crate::store::StoreError;
 
 /// The most bytes of a request: each list at its limit, with white space.
 const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
@@ -49,8 +50,10 @@ pub(crate) async fn sync(
     Json(request): Json<SyncRequest>,
 ) -> Result<axum::Json<SyncAnswer>, ApiError> {
     check(&request)?;
-    let mut snapshot = explorer.snapshot().await.map_err(ExploreError::from)?;
-    let answer = answer(&mut snapshot, request).await?;
+    let mut snapshot = explorer.snapshot().await.map_err(Refusal::from)?;
+    let answer = answer(&mut snapshot, request)
+        .await
+        .map_err(Refusal::from)?;
     let network = explorer.follower.network();
     Ok(axum::Json(SyncAnswer {
         coinbase_maturity: network.and_then(|network| network.coinbase_maturity),

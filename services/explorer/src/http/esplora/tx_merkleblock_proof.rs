@@ -1,10 +1,10 @@
 //! `GET /tx/{txid}/merkleblock-proof`.
 
 use axum::extract::{Path, State};
+use synod_explorer_index::explore::{TxStatus, merkle_block};
 use synod_primitives::hex;
 
 use super::parse;
-use crate::explore::{TxStatus, merkle_block};
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use futures_util::stream::{self, Stream};
+use synod_explorer_index::follow::LiveEvent;
 use tokio::sync::broadcast::error::RecvError;
 
-use crate::follow::LiveEvent;
 use crate::http::state::Explorer;
 
 /// The longest silence on a stream.

@@ -4,11 +4,12 @@ use axum::extract::State;
 use synod_api::faucet::{FaucetPayment, FaucetRequest};
 use synod_api::problem::code;
 use synod_api::{AmountSat, HashHex};
+use synod_explorer_index::ADDRESSES;
 use synod_primitives::Txid;
 use synod_script::{Address, AddressError};
 use synod_service::{ApiError, Json};
 
-use crate::http::state::{ADDRESSES, Explorer};
+use crate::http::state::Explorer;
 
 synod_service::problems! {
     /// Why the faucet pays nothing.

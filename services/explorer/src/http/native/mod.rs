@@ -7,9 +7,11 @@ pub(crate) mod reorgs;
 pub(crate) mod stake;
 pub(crate) mod webhooks;
 
+use synod_service::ApiError;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use super::reply::Refusal;
 use super::state::Explorer;
 
 /// Routes that answer soon.
@@ -29,4 +31,15 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 /// Routes that stream.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new().routes(routes!(events::stream))
+}
+
+impl From<Refusal> for ApiError {
+    fn from(refusal: Refusal) -> Self {
+        match refusal.status.as_u16() {
+            // The cause is in the log already.
+            500 => Self::internal("see above"),
+            503 => Self::unavailable(refusal.text),
+            _ => Self::bad_request(refusal.text),
+        }
+    }
 }

@@ -3,13 +3,13 @@
 use axum::Json as Body;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
+use synod_explorer_index::names;
+use synod_explorer_index::store::NamedRef;
 use synod_service::{ApiError, Json};
 use utoipa::ToSchema;
 
-use crate::explore::ExploreError;
+use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::names;
-use crate::store::NamedRef;
 
 /// Names in one request.
 const MAX_NAMES: usize = 10_000;
@@ -92,8 +92,5 @@ pub(crate) async fn keep(explorer: &Explorer, names: Vec<NamedRef>) -> Result<()
         let detail = "A request has at most 10,000 names.";
         return Err(NameProblem::BadName.error(detail));
     }
-    Ok(explorer
-        .give_names(names)
-        .await
-        .map_err(ExploreError::from)?)
+    Ok(explorer.give_names(names).await.map_err(Refusal::from)?)
 }

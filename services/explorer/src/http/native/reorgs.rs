@@ -3,13 +3,14 @@
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use synod_api::{HashHex, NumberHex};
+use synod_explorer_index::explore::{DroppedTxStatus, ExploreError};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::ReorgRecord;
 use synod_service::{ApiError, Query};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::explore::{DroppedTxStatus, ExploreError};
+use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::snapshot::Snapshot;
-use crate::store::ReorgRecord;
 
 /// Reorganisations in one answer: unless asked otherwise, and at most.
 const DEFAULT_PAGE: u32 = 50;
@@ -126,17 +127,18 @@ pub(crate) async fn list(
     if !(1..=MAX_PAGE).contains(&limit) {
         return Err(ApiError::bad_request("`limit` is 1 to 100."));
     }
-    let mut snapshot = explorer.snapshot().await.map_err(ExploreError::from)?;
+    let mut snapshot = explorer.snapshot().await.map_err(Refusal::from)?;
     let records = snapshot
         .reader
         .reorgs(query.before, limit)
         .await
-        .map_err(ExploreError::from)?;
+        .map_err(Refusal::from)?;
     let is_full = records.len() == limit as usize;
     let next_before = records.last().map(|record| record.id).filter(|_| is_full);
     let mut items = Vec::with_capacity(records.len());
     for record in records {
-        items.push(body(&mut snapshot, &record).await?);
+        let item = body(&mut snapshot, &record).await;
+        items.push(item.map_err(Refusal::from)?);
     }
     Ok(axum::Json(ReorgPage { items, next_before }))
 }
@@ -184,19 +186,5 @@ impl DroppedTxStatusBody {
             },
             DroppedTxStatus::Gone => Self::Gone,
         }
-    }
-}
-
-impl From<ExploreError> for ApiError {
-    fn from(error: ExploreError) -> Self {
-        let refusal = crate::http::reply::Refusal::from(error);
-        if refusal.status.is_server_error() && refusal.status.as_u16() == 500 {
-            // The cause is in the log already.
-            return Self::internal("see above");
-        }
-        if refusal.status.as_u16() == 503 {
-            return Self::unavailable(refusal.text);
-        }
-        Self::bad_request(refusal.text)
     }
 }

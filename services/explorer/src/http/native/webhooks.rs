@@ -8,14 +8,14 @@ use axum::http::StatusCode;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use synod_api::problem::code;
+use synod_explorer_index::store::Webhook;
 use synod_service::{ApiError, Json, Path};
 use tokio::time::timeout;
 use utoipa::ToSchema;
 
-use crate::explore::ExploreError;
 use crate::http::esplora::parse;
+use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::store::Webhook;
 
 /// Programs that are told, and characters of a secret.
 const MAX_WEBHOOKS: usize = 100;
@@ -112,11 +112,8 @@ pub(crate) async fn add(
         secret,
     };
     let added = explorer.records.add_webhook(webhook.clone()).await;
-    webhook.id = added.map_err(ExploreError::from)?;
-    explorer
-        .reload_webhooks()
-        .await
-        .map_err(ExploreError::from)?;
+    webhook.id = added.map_err(Refusal::from)?;
+    explorer.reload_webhooks().await.map_err(Refusal::from)?;
     // Whoever has the answer may pay at once, and is to hear of it.
     let mut listening = explorer.listening_webhooks.subscribe();
     let _ = timeout(START_LIMIT, listening.wait_for(|it| it.contains(&webhook))).await;
@@ -127,13 +124,10 @@ pub(crate) async fn add(
 pub(crate) async fn remove(explorer: &Explorer, id: i64) -> Result<(), ApiError> {
     check_editable(explorer)?;
     let removed = explorer.records.remove_webhook(id).await;
-    if !removed.map_err(ExploreError::from)? {
+    if !removed.map_err(Refusal::from)? {
         return Err(WebhookProblem::NotFound.error(format!("There is no webhook {id}.")));
     }
-    Ok(explorer
-        .reload_webhooks()
-        .await
-        .map_err(ExploreError::from)?)
+    Ok(explorer.reload_webhooks().await.map_err(Refusal::from)?)
 }
 
 /// List webhooks

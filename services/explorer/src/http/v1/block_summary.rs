@@ -2,13 +2,13 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::index::MissingTx;
 use utoipa::ToSchema;
 
-use crate::explore::TxView;
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::index::MissingTx;
 
 /// A transaction in a few numbers.
 #[derive(Clone, Serialize, ToSchema)]

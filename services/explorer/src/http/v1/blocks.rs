@@ -2,6 +2,10 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::index::Audit;
+use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
 use synod_primitives::hex;
 use utoipa::ToSchema;
 
@@ -10,10 +14,6 @@ use crate::http::esplora::body::{BlockBody, address_of};
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::index::Audit;
-use crate::names::Names;
-use crate::snapshot::Snapshot;
-use crate::store::BlockRecord;
 
 /// Blocks in one answer.
 const PAGE: u32 = 15;
@@ -190,7 +190,7 @@ pub(super) async fn extended(
         avg_fee_rate: record.fees_sat / i64::try_from(virtual_size.max(1)).unwrap_or(i64::MAX),
         coinbase_raw: hex::encode(script.as_bytes()),
         coinbase_address: outputs.find_map(|output| address_of(output.script_pubkey.as_bytes())),
-        coinbase_signature_ascii: crate::text::printable(script.as_bytes()),
+        coinbase_signature_ascii: synod_explorer_index::text::printable(script.as_bytes()),
         virtual_size,
         avg_tx_size: record.size as f64 / f64::from(record.tx_count.max(1)),
         total_output_amt: record.output_sat,

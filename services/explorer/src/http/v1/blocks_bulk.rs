@@ -2,13 +2,13 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::store::BlockRecord;
 use synod_primitives::hex;
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::store::BlockRecord;
 
 /// Blocks in one answer.
 const MAX_BLOCKS: u32 = 100;

@@ -2,13 +2,13 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::pool::{PoolEntry, PoolView};
 use synod_script::{Flags, transaction_sigop_cost};
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::pool::{PoolEntry, PoolView};
 
 /// Virtual bytes that a signature operation counts for at least.
 const VSIZE_BY_SIGOP: u64 = 5;

@@ -2,11 +2,11 @@
 
 use axum::extract::State;
 use serde::Serialize;
+use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::snapshot::Snapshot;
 
 /// Progress between two difficulty adjustments.
 #[derive(Default, Serialize, ToSchema)]

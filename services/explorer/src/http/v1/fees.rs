@@ -2,11 +2,11 @@
 
 use axum::extract::State;
 use serde::Serialize;
+use synod_explorer_index::pool::RecommendedFees;
 use utoipa::ToSchema;
 
 use crate::http::reply::{Answer, CachePolicy, Reply};
 use crate::http::state::Explorer;
-use crate::pool::RecommendedFees;
 
 /// Fee rates to recommend, in whole sat/vB.
 #[derive(Serialize, ToSchema)]
@@ -88,7 +88,7 @@ pub(crate) async fn precise(State(explorer): State<Explorer>) -> Answer {
 
 impl FeesBody {
     pub(super) fn of(fees: &RecommendedFees) -> Self {
-        let whole = |rate: f64| crate::text::whole(rate.ceil());
+        let whole = |rate: f64| synod_explorer_index::text::whole(rate.ceil());
         Self {
             fastest_fee: whole(fees.fastest),
             half_hour_fee: whole(fees.half_hour),

@@ -2,11 +2,11 @@
 
 use axum::extract::State;
 use serde::Serialize;
+use synod_explorer_index::pool::{PoolView, ProjectedBlock};
 use utoipa::ToSchema;
 
 use crate::http::reply::{Answer, CachePolicy, Reply};
 use crate::http::state::Explorer;
-use crate::pool::{PoolView, ProjectedBlock};
 
 /// A block that the mempool would fill.
 #[derive(Serialize, ToSchema)]

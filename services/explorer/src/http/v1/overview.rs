@@ -2,6 +2,8 @@
 
 use axum::extract::State;
 use serde::Serialize;
+use synod_explorer_index::pool::PoolView;
+use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
 use super::backend_info::{self, BackendBody};
@@ -12,8 +14,6 @@ use super::mempool_blocks::MempoolBlockBody;
 use crate::http::esplora::mempool_recent::RecentBody;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::pool::PoolView;
-use crate::snapshot::Snapshot;
 
 /// The lowest fee rate that nodes pass on, which is Bitcoin Core 28's and no setting.
 const MIN_RELAY_SAT_KVB: f64 = 1000.0;

@@ -3,14 +3,14 @@
 use axum::extract::{Path, State};
 use serde::Serialize;
 use serde_json::{Value, json};
+use synod_explorer_index::explore::{TxStatus, TxView};
+use synod_explorer_index::pool::is_replaceable;
+use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
-use crate::explore::{TxStatus, TxView};
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::pool::is_replaceable;
-use crate::snapshot::Snapshot;
 
 /// The replacements around a transaction.
 #[derive(Serialize, ToSchema)]

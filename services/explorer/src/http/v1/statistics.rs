@@ -2,11 +2,11 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::store::MempoolSample;
 use utoipa::ToSchema;
 
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::store::MempoolSample;
 
 const HOUR: i64 = 3600;
 const DAY: i64 = 24 * HOUR;

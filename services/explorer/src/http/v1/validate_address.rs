@@ -2,12 +2,13 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::ADDRESSES;
 use synod_primitives::hex;
 use synod_script::{Address, ScriptType, is_p2sh, witness_program};
 use utoipa::ToSchema;
 
 use crate::http::reply::{Answer, CachePolicy, Reply};
-use crate::http::state::{ADDRESSES, Explorer};
+use crate::http::state::Explorer;
 
 /// The result of a validation, as Core's `validateaddress` reports it.
 #[derive(Serialize, ToSchema)]

@@ -5,15 +5,15 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::node::{Contradiction, EvidenceBody, EvidenceStatus};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::text;
 
 use super::{StakeError, has_validators, node_unreachable_page, validator_link};
 use crate::http::state::Explorer;
-use crate::names::Names;
 use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::table::{Table, plain, words};
 use crate::pages::texts::Texts;
-use crate::text;
 
 /// A piece of evidence.
 struct EvidenceRow {

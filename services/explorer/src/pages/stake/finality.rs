@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::AmountSat;
 use synod_api::node::{BlockRef, CheckpointWithHeight, EpochVotes, FinalityStatus};
+use synod_explorer_index::text;
 
 use super::{StakeError, has_validators, node_unreachable_page, percent, share};
 use crate::http::state::Explorer;
@@ -13,7 +14,6 @@ use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::table::{Table, plain};
 use crate::pages::texts::Texts;
-use crate::text;
 
 /// The votes for a checkpoint.
 struct VoteRow {

@@ -7,6 +7,7 @@ use axum::response::Response;
 use synod_api::KeyHashHex;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 
 use super::validators::{SlotRow, amount, named_validators, standing, turns};
@@ -18,7 +19,6 @@ use crate::pages::inputs_outputs::output_link;
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::parts::{Fact, fact, mono, rich};
 use crate::pages::texts::Texts;
-use crate::text;
 
 /// Pages of the node's list that are looked through for one validator.
 const MAX_PAGES: usize = 20;

@@ -7,12 +7,13 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_api::ClientError;
 use synod_api::node::{DelegateStatus, ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::text;
 
 use super::{
     StakeError, compact, has_validators, node_unreachable_page, percent, share, slot_moment,
     validator_link,
 };
-use crate::explore::ExploreError;
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, error_page};
 use crate::pages::html::{self, Html};
@@ -21,7 +22,6 @@ use crate::pages::preferences::encode;
 use crate::pages::table::{Table, coins, plain, words};
 use crate::pages::texts::Texts;
 use crate::pages::turns as strip;
-use crate::text;
 
 /// Validators on one page.
 const PAGE: u32 = 50;

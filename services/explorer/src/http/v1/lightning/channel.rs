@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use serde::Serialize;
 use synod_api::lightning::ChannelPolicy;
+use synod_explorer_index::explore::{Closing, ClosingKind};
+use synod_explorer_index::lightning::{Channel, ChannelState, Member, Network};
+use synod_explorer_index::text::iso_time;
 use synod_primitives::Txid;
 use utoipa::ToSchema;
 
 use super::Announced;
-use crate::explore::{Closing, ClosingKind};
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::v1::txids::{TxIdsQuery, Txids};
-use crate::lightning::{Channel, ChannelState, Member, Network};
-use crate::text::iso_time;
 
 /// An announced channel.
 #[derive(Serialize, ToSchema)]

@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use synod_explorer_index::lightning::Network;
 use synod_primitives::hex;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::lightning::Network;
 
 /// The routes.
 pub(super) fn routes() -> OpenApiRouter<Explorer> {

@@ -2,12 +2,12 @@
 
 use axum::extract::Path;
 use serde::Serialize;
+use synod_explorer_index::lightning::{ChannelState, Holdings};
 use utoipa::ToSchema;
 
 use super::places::PlaceBody;
 use super::{Announced, check_key};
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
-use crate::lightning::{ChannelState, Holdings};
 
 /// A Lightning node.
 #[derive(Serialize, ToSchema)]

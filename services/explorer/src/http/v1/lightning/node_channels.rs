@@ -5,14 +5,14 @@ use std::cmp::Reverse;
 use axum::extract::Query;
 use axum::response::IntoResponse;
 use serde::{Deserialize, Serialize};
+use synod_explorer_index::lightning::{Channel, ChannelState, Network};
+use synod_explorer_index::text::iso_time;
 use utoipa::{IntoParams, ToSchema};
 
 use super::channel::{reason_number, status_number};
 use super::{Announced, check_key};
 use crate::http::esplora::parse;
 use crate::http::reply::{CachePolicy, Refusal, Reply};
-use crate::lightning::{Channel, ChannelState, Network};
-use crate::text::iso_time;
 
 /// Channels in one answer.
 const PAGE: usize = 10;

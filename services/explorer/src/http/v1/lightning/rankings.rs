@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 
 use serde::Serialize;
+use synod_explorer_index::lightning::{Member, Network};
 use utoipa::ToSchema;
 
 use super::Announced;
 use super::places::PlaceBody;
 use crate::http::reply::{Answer, CachePolicy, Reply};
-use crate::lightning::{Member, Network};
 
 /// Nodes in a ranking.
 const MAX_RANKED: usize = 100;

@@ -2,11 +2,11 @@
 
 use serde::Serialize;
 use serde_json::Value;
+use synod_explorer_index::lightning::{Network, Reach};
 use utoipa::ToSchema;
 
 use super::Announced;
 use crate::http::reply::{Answer, CachePolicy, Reply};
-use crate::lightning::{Network, Reach};
 
 /// Nodes with open channels; a channel counts at both of its ends.
 #[derive(Default, Serialize, ToSchema)]

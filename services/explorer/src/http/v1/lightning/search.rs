@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 
 use axum::extract::Query;
 use serde::{Deserialize, Serialize};
+use synod_explorer_index::lightning::{Channel, Member};
 use utoipa::{IntoParams, ToSchema};
 
 use super::Announced;
 use super::channel::status_number;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
-use crate::lightning::{Channel, Member};
 
 /// Nodes, and channels, in one answer.
 const MAX_HITS: usize = 10;

@@ -2,13 +2,13 @@
 
 use axum::extract::Path;
 use serde::Serialize;
+use synod_explorer_index::lightning::{DAY, Network, Reach, Sums, mean_and_median};
+use synod_explorer_index::text::iso_time;
 use utoipa::ToSchema;
 
 use super::Announced;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::v1::statistics::stretch;
-use crate::lightning::{DAY, Network, Reach, Sums, mean_and_median};
-use crate::text::iso_time;
 
 /// Open channels and their nodes.
 #[derive(Serialize, ToSchema)]

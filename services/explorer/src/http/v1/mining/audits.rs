@@ -2,13 +2,13 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::index::Audit;
 use utoipa::ToSchema;
 
 use super::interval::IntervalPath;
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::index::Audit;
 
 /// Scores in one answer, and points of a history.
 const PAGE: u32 = 15;

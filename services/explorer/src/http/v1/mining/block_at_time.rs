@@ -2,12 +2,12 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::text;
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
 use crate::http::reply::{Answer, CachePolicy, Reply};
 use crate::http::state::Explorer;
-use crate::text;
 
 /// The last block until a moment.
 #[derive(Serialize, ToSchema)]

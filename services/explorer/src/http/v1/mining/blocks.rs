@@ -3,13 +3,13 @@
 use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
 use serde::Serialize;
+use synod_explorer_index::explore::Stretch;
+use synod_explorer_index::text::whole;
 use utoipa::ToSchema;
 
 use super::interval::IntervalPath;
-use crate::explore::Stretch;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::text::whole;
 
 /// Fees of blocks on average.
 #[derive(Serialize, ToSchema)]

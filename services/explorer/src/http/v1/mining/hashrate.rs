@@ -2,10 +2,10 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::explore::{Adjustment, HashRate};
 use utoipa::ToSchema;
 
 use super::interval::IntervalPath;
-use crate::explore::{Adjustment, HashRate};
 use crate::http::reply::{Answer, CachePolicy, Reply};
 use crate::http::state::Explorer;
 

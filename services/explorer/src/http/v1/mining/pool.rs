@@ -2,6 +2,9 @@
 
 use axum::extract::{Path, State};
 use serde::{Deserialize, Serialize};
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::{MinerShare, TxNumber};
 use utoipa::{IntoParams, ToSchema};
 
 use super::pools::{PoolBody, PoolHashrateBody, shares};
@@ -9,9 +12,6 @@ use crate::http::esplora::parse::{self, Subject};
 use crate::http::reply::{Answer, CachePolicy, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
 use crate::http::v1::blocks::{self, ExtendedBody};
-use crate::pool::script_key;
-use crate::snapshot::Snapshot;
-use crate::store::{MinerShare, TxNumber};
 
 /// Blocks of a miner in one answer, and transactions of its address among which they are looked for at once.
 const PAGE: usize = 10;

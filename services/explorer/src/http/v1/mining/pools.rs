@@ -2,6 +2,10 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::names::Names;
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::MinerShare;
 use synod_primitives::{Script, hex};
 use utoipa::ToSchema;
 
@@ -9,10 +13,6 @@ use super::interval::IntervalPath;
 use crate::http::esplora::body::address_of;
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
-use crate::names::Names;
-use crate::pool::script_key;
-use crate::snapshot::Snapshot;
-use crate::store::MinerShare;
 
 /// Blocks that are counted at most, the newest, and miners that are listed.
 const MAX_BLOCKS: u32 = 10_000;

@@ -1,12 +1,12 @@
 //! News from the mempool's chart, which gets a point each minute.
 
 use serde_json::{Value, json};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::MempoolSample;
 
 use super::client::{Client, Fields, put};
 use crate::http::reply::Refusal;
 use crate::http::v1::statistics::StatisticBody;
-use crate::snapshot::Snapshot;
-use crate::store::MempoolSample;
 
 /// Seconds between two points.
 const MINUTE: i64 = 60;

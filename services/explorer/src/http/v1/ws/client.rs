@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::{Map, Value, json};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Txid;
 
 use super::mempool_block::KnownBlock;
@@ -16,8 +18,6 @@ use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 use crate::http::v1::blocks;
 use crate::http::v1::overview::{BLOCKS, OverviewBody};
-use crate::names::Names;
-use crate::snapshot::Snapshot;
 
 /// Addresses that a client may follow at once.
 const MAX_ADDRESSES: usize = 100;

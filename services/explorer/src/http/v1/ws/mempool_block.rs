@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use serde_json::{Value, json};
+use synod_explorer_index::pool::PoolEntry;
+use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Txid;
 
 use super::client::{Client, Fields, put};
 use crate::http::reply::Refusal;
-use crate::pool::PoolEntry;
-use crate::snapshot::Snapshot;
 
 /// A projected block as a client knows it.
 pub(super) struct KnownBlock {

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use synod_explorer_index::pool::{PoolEntry, PoolView};
+use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Txid;
 
 use super::client::{Client, Fields, put};
 use super::news::Seen;
 use crate::http::esplora::body::TxBody;
 use crate::http::reply::Refusal;
-use crate::pool::{PoolEntry, PoolView};
-use crate::snapshot::Snapshot;
 
 /// Blocks, and transactions that enter, in one message. Where more came at once the message is left out, and the gap in
 /// `sequence` tells the client to read the mempool anew.

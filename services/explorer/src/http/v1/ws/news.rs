@@ -3,9 +3,12 @@
 use std::sync::Arc;
 
 use serde_json::Value;
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::pool::PoolView;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::Tip;
 
 use super::client::{Client, Fields, last_blocks, put};
-use crate::explore::ExploreError;
 use crate::http::esplora::mempool_recent::RecentBody;
 use crate::http::reply::Refusal;
 use crate::http::v1::blocks;
@@ -13,9 +16,6 @@ use crate::http::v1::difficulty_adjustment::next_adjustment;
 use crate::http::v1::fees::FeesBody;
 use crate::http::v1::mempool_blocks::MempoolBlockBody;
 use crate::http::v1::overview::{BLOCKS, MempoolInfoBody, TRANSACTIONS};
-use crate::pool::PoolView;
-use crate::snapshot::Snapshot;
-use crate::store::Tip;
 
 /// Stale blocks that are followed back to the active chain; deeper reorganisations are told from there on.
 const MAX_DEPTH: u32 = 100;

@@ -1,11 +1,11 @@
 //! News of transactions that took the place of others.
 
 use serde_json::{Value, json};
+use synod_explorer_index::snapshot::Snapshot;
 
 use super::client::{Client, Fields, put};
 use crate::http::reply::Refusal;
 use crate::http::v1::rbf;
-use crate::snapshot::Snapshot;
 
 /// Replacements in short that a client is told.
 const SUMMARY: usize = 6;

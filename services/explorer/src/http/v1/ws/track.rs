@@ -2,14 +2,14 @@
 
 use serde::Serialize;
 use serde_json::json;
+use synod_explorer_index::explore::{TxStatus, TxView};
+use synod_explorer_index::snapshot::Snapshot;
 
 use super::client::{Client, Fields, put};
 use super::news::Seen;
-use crate::explore::{TxStatus, TxView};
 use crate::http::esplora::body::TxBody;
 use crate::http::reply::Refusal;
 use crate::http::v1::cpfp::CpfpBody;
-use crate::snapshot::Snapshot;
 
 /// Transactions of an address in one message; more of them are read from the other routes.
 const PAGE: u32 = 50;

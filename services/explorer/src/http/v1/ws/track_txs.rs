@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use synod_explorer_index::explore::TxStatus;
+use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Txid;
 
 use super::client::{Client, Fields, put};
-use crate::explore::TxStatus;
 use crate::http::esplora::parse;
 use crate::http::reply::Refusal;
-use crate::snapshot::Snapshot;
 
 /// Transactions that a client may follow at once.
 const MAX_TXS: usize = 100;

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use reqwest::{Client as Http, StatusCode, Url};
 use serde_json::Value;
+use synod_explorer_index::store::Webhook;
 use synod_service::Shutdown;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::client::Client;
 use crate::http::esplora::parse::Subject;
 use crate::http::state::Explorer;
-use crate::store::Webhook;
 
 /// The time between two messages, and that of one request.
 const GAP: Duration = Duration::from_millis(250);

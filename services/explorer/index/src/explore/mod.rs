@@ -1,0 +1,55 @@
+//! Questions about the chain and the mempool, answered from one snapshot.
+//!
+//! What is here knows neither HTTP nor HTML: the Esplora API and the pages show the same answers.
+
+mod address_prefix;
+mod balances;
+mod blocks;
+mod channel_step;
+mod channels;
+mod chart;
+mod company;
+mod dropped_status;
+mod gone;
+mod interval;
+mod proof;
+mod replacements;
+mod scripts;
+mod seals;
+mod stretches;
+mod sync;
+mod transactions;
+mod wallet;
+
+pub use address_prefix::stretches;
+pub use channel_step::ChannelStep;
+pub use channels::{Closing, ClosingKind};
+pub(crate) use channels::{Funding, ShortChannelId};
+pub use chart::{Adjustment, HashRate};
+pub use dropped_status::DroppedTxStatus;
+pub use gone::Rival;
+pub use proof::merkle_block;
+pub use scripts::{CoinCursor, ScriptUse, Unspent};
+pub use stretches::Stretch;
+pub use transactions::{Outspend, TxStatus, TxView};
+pub use wallet::{WalletAddress, read_wallet};
+
+use crate::snapshot::SnapshotError;
+use crate::store::StoreError;
+
+/// Why a question has no answer.
+#[derive(Debug, thiserror::Error)]
+pub enum ExploreError {
+    /// There is no snapshot to answer from.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotError),
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// More rows than one answer may have.
+    #[error("more than {limit} unspent outputs; ask for the history instead")]
+    TooMany {
+        /// The limit.
+        limit: usize,
+    },
+}

@@ -1,0 +1,254 @@
+//! What happened to a locking script: sums, history, unspent outputs.
+
+use std::collections::HashSet;
+
+use synod_primitives::{OutPoint, Txid};
+
+use super::{ExploreError, TxStatus, TxView};
+use crate::snapshot::Snapshot;
+use crate::store::{HistoryRow, ScriptStats, TxNumber};
+
+/// Unspent outputs in one answer; a wallet gets all of them or a refusal, never a part.
+const MAX_UNSPENT: usize = 50_000;
+
+/// The sums of a script over the chain and over the mempool.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct ScriptUse {
+    /// Of confirmed transactions.
+    pub chain: ScriptStats,
+    /// Of unconfirmed ones.
+    pub mempool: ScriptStats,
+}
+
+impl ScriptUse {
+    /// The balance over the chain alone.
+    pub fn confirmed_sat(&self) -> i64 {
+        self.chain.funded_sat - self.chain.spent_sat
+    }
+
+    /// What the mempool would change of it.
+    pub fn pending_sat(&self) -> i64 {
+        self.mempool.funded_sat - self.mempool.spent_sat
+    }
+}
+
+/// An output that nothing spends, not even the mempool.
+#[derive(Clone, Copy, Debug)]
+pub struct Unspent {
+    /// Its transaction and position.
+    pub outpoint: OutPoint,
+    /// Its amount.
+    pub value_sat: i64,
+    /// Where the transaction is.
+    pub status: TxStatus,
+}
+
+/// Where a page of unspent outputs begins; the newest come first, unconfirmed ones before all others.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CoinCursor {
+    /// After so many unconfirmed ones.
+    Unconfirmed(usize),
+    /// After an output of the active chain.
+    Confirmed(TxNumber, u32),
+}
+
+/// What a transaction did to the balance of a script.
+#[derive(Clone, Copy, Debug)]
+pub struct BalanceChange {
+    pub txid: Txid,
+    pub status: TxStatus,
+    pub sat: i64,
+}
+
+impl Snapshot {
+    /// Lists some of a script's outputs that no block spends; the mempool may spend confirmed ones.
+    pub async fn coins(
+        &mut self,
+        script: &[u8; 32],
+        place: CoinCursor,
+        limit: usize,
+    ) -> Result<Vec<Unspent>, ExploreError> {
+        let (mut coins, before) = match place {
+            CoinCursor::Unconfirmed(seen) => {
+                let coins = self.pool_unspent(script).into_iter().rev();
+                (coins.skip(seen).take(limit).collect(), None)
+            }
+            CoinCursor::Confirmed(number, vout) => (Vec::new(), Some((number, vout))),
+        };
+        let missing = u32::try_from(limit - coins.len()).unwrap_or(u32::MAX);
+        if missing > 0 {
+            let rows = self.reader.unspent_before(script, before, missing).await?;
+            let numbers: Vec<TxNumber> = rows.iter().map(|row| row.number).collect();
+            let statuses = self.tx_statuses(&numbers).await?;
+            coins.extend(rows.iter().filter_map(|row| {
+                Some(Unspent {
+                    outpoint: OutPoint::new(row.txid, row.vout),
+                    value_sat: row.value_sat,
+                    status: statuses.get(&row.number).copied()?,
+                })
+            }));
+        }
+        Ok(coins)
+    }
+
+    /// Sums up what happened to a script.
+    pub async fn script_use(&mut self, script: &[u8; 32]) -> Result<ScriptUse, ExploreError> {
+        let chain = self.reader.script_stats(script).await?;
+        let mut mempool = ScriptStats::default();
+        for entry in self.pool.of_script(script) {
+            let (funded, spent) = entry.effect_on(script);
+            mempool.tx_count += 1;
+            mempool.funded_count += funded.count;
+            mempool.funded_sat += funded.sat;
+            mempool.spent_count += spent.count;
+            mempool.spent_sat += spent.sat;
+        }
+        Ok(ScriptUse { chain, mempool })
+    }
+
+    /// Lists a script's transactions in the mempool in the order of arrival.
+    pub fn script_pool_txs(&self, script: &[u8; 32], limit: usize) -> Vec<TxView> {
+        self.pool
+            .of_script(script)
+            .take(limit)
+            .map(|entry| Self::pool_view(entry))
+            .collect()
+    }
+
+    /// Lists those that arrived after one of them; `None` when it is not in the mempool.
+    pub fn script_pool_txs_after(
+        &self,
+        script: &[u8; 32],
+        after: Txid,
+        limit: usize,
+    ) -> Option<Vec<TxView>> {
+        let mut entries = self.pool.of_script(script);
+        entries.find(|entry| entry.transaction.txid() == after)?;
+        let entries = entries.take(limit);
+        Some(entries.map(|entry| Self::pool_view(entry)).collect())
+    }
+
+    /// Lists a script's confirmed transactions after one of them, the newest first.
+    ///
+    /// Nothing when `after` is not one of them: clients hand in ids of the mempool or of blocks
+    /// that are gone, and read an empty page as the end.
+    pub async fn script_chain_txs(
+        &mut self,
+        script: &[u8; 32],
+        after: Option<Txid>,
+        limit: u32,
+    ) -> Result<Vec<TxView>, ExploreError> {
+        let Some(before) = self.place_before(script, after).await? else {
+            return Ok(Vec::new());
+        };
+        let rows = self.reader.script_history(script, before, limit).await?;
+        let numbers: Vec<TxNumber> = rows.iter().map(|row| row.number).collect();
+        self.txs_at(&numbers).await
+    }
+
+    /// Finds where to go on in a script's history after one of its transactions; `None` when it is not one of them.
+    async fn place_before(
+        &mut self,
+        script: &[u8; 32],
+        after: Option<Txid>,
+    ) -> Result<Option<Option<TxNumber>>, ExploreError> {
+        let Some(txid) = after else {
+            return Ok(Some(None));
+        };
+        Ok(match self.reader.number_of(txid).await? {
+            Some(number) if self.reader.is_in_history(script, number).await? => Some(Some(number)),
+            _ => None,
+        })
+    }
+
+    /// Lists how a script's confirmed transactions changed its balance, the newest first.
+    pub async fn script_changes(
+        &mut self,
+        script: &[u8; 32],
+        after: Option<Txid>,
+        limit: u32,
+    ) -> Result<Vec<BalanceChange>, ExploreError> {
+        let Some(before) = self.place_before(script, after).await? else {
+            return Ok(Vec::new());
+        };
+        let rows = self.reader.script_history(script, before, limit).await?;
+        let numbers: Vec<TxNumber> = rows.iter().map(|row| row.number).collect();
+        let (statuses, txids) = (
+            self.tx_statuses(&numbers).await?,
+            self.reader.txids(&numbers).await?,
+        );
+        let change = |row: &HistoryRow| {
+            Some(BalanceChange {
+                txid: *txids.get(&row.number)?,
+                status: *statuses.get(&row.number)?,
+                sat: row.funded_sat - row.spent_sat,
+            })
+        };
+        Ok(rows.iter().filter_map(change).collect())
+    }
+
+    /// Lists what single transactions did to a script, the newest first.
+    pub async fn script_history(
+        &mut self,
+        script: &[u8; 32],
+        before: Option<TxNumber>,
+        limit: u32,
+    ) -> Result<Vec<HistoryRow>, ExploreError> {
+        Ok(self.reader.script_history(script, before, limit).await?)
+    }
+
+    /// Lists a script's outputs that nothing spends: confirmed ones first.
+    ///
+    /// # Errors
+    /// More of them than one answer may have.
+    pub async fn unspent(&mut self, script: &[u8; 32]) -> Result<Vec<Unspent>, ExploreError> {
+        let limit = u32::try_from(MAX_UNSPENT + 1).unwrap_or(u32::MAX);
+        let rows = self.reader.unspent(script, limit).await?;
+        let numbers: HashSet<TxNumber> = rows.iter().map(|row| row.number).collect();
+        let statuses = self
+            .tx_statuses(&numbers.into_iter().collect::<Vec<_>>())
+            .await?;
+        let mut unspent: Vec<Unspent> = rows
+            .iter()
+            .filter_map(|row| {
+                let outpoint = OutPoint::new(row.txid, row.vout);
+                let status = statuses.get(&row.number).copied()?;
+                let is_spent = self.pool.spender(&outpoint).is_some();
+                let value_sat = row.value_sat;
+                (!is_spent).then_some(Unspent {
+                    outpoint,
+                    value_sat,
+                    status,
+                })
+            })
+            .collect();
+        unspent.extend(self.pool_unspent(script));
+        if unspent.len() > MAX_UNSPENT {
+            return Err(ExploreError::TooMany { limit: MAX_UNSPENT });
+        }
+        Ok(unspent)
+    }
+
+    /// Lists a script's outputs of the mempool that nothing spends, in the order of arrival.
+    pub fn pool_unspent(&self, script: &[u8; 32]) -> Vec<Unspent> {
+        let mut unspent = Vec::new();
+        for entry in self.pool.of_script(script) {
+            for (vout, output) in (0..).zip(entry.transaction.outputs()) {
+                let outpoint = entry.transaction.outpoint(vout);
+                let is_own = crate::pool::script_key(&output.script_pubkey) == *script;
+                if is_own && self.pool.spender(&outpoint).is_none() {
+                    let status = TxStatus::Mempool {
+                        seen_at: entry.seen_at,
+                    };
+                    let value_sat = output.value.sat();
+                    unspent.push(Unspent {
+                        outpoint,
+                        value_sat,
+                        status,
+                    });
+                }
+            }
+        }
+        unspent
+    }
+}

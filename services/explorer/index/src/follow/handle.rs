@@ -1,0 +1,213 @@
+//! What the rest of the service sees of the follower.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use synod_primitives::Transaction;
+use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
+use tokio::time::timeout;
+
+use super::identity::Network;
+use crate::node::Node;
+
+/// How long a request waits for its transaction to be shown.
+const SHOW_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A transaction that the node accepted, and who waits for it to be shown.
+pub(super) struct Submitted {
+    pub(super) transaction: Transaction,
+    pub(super) shown: oneshot::Sender<()>,
+}
+
+/// How far the index has followed the node.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Progress {
+    /// Index and mempool have been equal to the node's since the start.
+    pub has_caught_up: bool,
+    /// The node answered the last time it was asked.
+    pub is_connected: bool,
+    /// The node tells its newest event.
+    pub(super) reports_newest_event: bool,
+    /// So many blocks are missing that nobody waits for them.
+    pub(super) is_far_behind: bool,
+    /// The last event of the node whose effect readers see, with all before it.
+    pub(super) event_id: u64,
+}
+
+impl Progress {
+    /// Says whether a read may wait for what the node has just done.
+    fn can_be_awaited(&self) -> bool {
+        self.has_caught_up && self.is_connected && self.reports_newest_event && !self.is_far_behind
+    }
+}
+
+/// What the follower shares with its handles.
+#[derive(Debug)]
+pub(super) struct Shared {
+    pub(super) progress: watch::Sender<Progress>,
+    pub(super) network: ArcSwapOption<Network>,
+    /// The node mines blocks for whoever asks.
+    pub(super) can_mine: AtomicBool,
+    /// The height of the last final block.
+    pub(super) final_height: ArcSwapOption<u32>,
+    /// Somebody found that the node does not answer.
+    pub(super) unreachable: Notify,
+    query: NewestEventQuery,
+}
+
+/// The query for the node's newest event, asked once for all who wait for it.
+#[derive(Debug)]
+struct NewestEventQuery {
+    node: Node,
+    /// Reads that wanted to know until now.
+    reads: AtomicU64,
+    last: Mutex<NewestEventAnswer>,
+}
+
+#[derive(Debug, Default)]
+struct NewestEventAnswer {
+    /// The reads that had come before the node was asked.
+    reads: u64,
+    event_id: Option<u64>,
+}
+
+impl Shared {
+    pub(super) fn new(node: Node) -> Self {
+        Self {
+            progress: watch::Sender::default(),
+            network: ArcSwapOption::default(),
+            can_mine: AtomicBool::new(false),
+            final_height: ArcSwapOption::default(),
+            unreachable: Notify::new(),
+            query: NewestEventQuery {
+                node,
+                reads: AtomicU64::new(0),
+                last: Mutex::default(),
+            },
+        }
+    }
+
+    /// Asks for the node's newest event; `None` when the node does not say.
+    async fn newest_event(&self) -> Option<u64> {
+        let query = &self.query;
+        let read = query.reads.fetch_add(1, Ordering::AcqRel) + 1;
+        let mut last = query.last.lock().await;
+        if last.reads >= read {
+            return last.event_id;
+        }
+        // Correctness: whoever is counted here came before the query, so its answer is good for
+        // them; who comes later asks again.
+        let reads = query.reads.load(Ordering::Acquire);
+        let event_id = match query.node.newest_event().await {
+            Ok(event_id) => event_id,
+            Err(error) => {
+                tracing::debug!(%error, "could not read the node's newest event");
+                if error.status().is_none() {
+                    self.report_unreachable();
+                }
+                None
+            }
+        };
+        *last = NewestEventAnswer { reads, event_id };
+        event_id
+    }
+
+    /// Lets reads go on without the node until the follower has reached it again.
+    fn report_unreachable(&self) {
+        self.progress
+            .send_modify(|progress| progress.is_connected = false);
+        self.unreachable.notify_one();
+    }
+}
+
+/// Speaks to the follower; clones share it.
+#[derive(Clone, Debug)]
+pub struct FollowerHandle {
+    submitted: mpsc::Sender<Submitted>,
+    shared: Arc<Shared>,
+    /// How long a read waits for the node's answer, and then for the index.
+    patience: Duration,
+}
+
+impl FollowerHandle {
+    pub(super) fn new(
+        submitted: mpsc::Sender<Submitted>,
+        shared: Arc<Shared>,
+        patience: Duration,
+    ) -> Self {
+        Self {
+            submitted,
+            shared,
+            patience,
+        }
+    }
+
+    /// Waits until readers see at least what the node had answered or shown to anybody before this
+    /// call.
+    ///
+    /// It waits for no node that is away or of an earlier release, for no index that lacks many
+    /// blocks, and never for long: what is there is shown then.
+    pub async fn catch_up(&self) {
+        let mut progress = self.shared.progress.subscribe();
+        if !progress.borrow().can_be_awaited() {
+            return;
+        }
+        let Ok(newest) = timeout(self.patience, self.shared.newest_event()).await else {
+            self.shared.report_unreachable();
+            return;
+        };
+        if let Some(id) = newest {
+            let seen = progress.wait_for(|it| it.event_id >= id || !it.can_be_awaited());
+            if timeout(self.patience, seen).await.is_err() {
+                tracing::debug!("stopped waiting for the index");
+            }
+        }
+    }
+
+    /// Shows a transaction that the node has accepted; returns when readers see it.
+    pub async fn show(&self, transaction: Transaction) {
+        let (shown, done) = oneshot::channel();
+        if self
+            .submitted
+            .send(Submitted { transaction, shown })
+            .await
+            .is_ok()
+        {
+            // Correctness: the node has the transaction. If the index is busy for longer than
+            // this, its events bring it.
+            let _ = timeout(SHOW_TIMEOUT, done).await;
+        }
+    }
+
+    /// Says whether the index has reached the node's tip since the start.
+    pub fn has_caught_up(&self) -> bool {
+        self.shared.progress.borrow().has_caught_up
+    }
+
+    /// Says whether the node answered the last time it was asked.
+    pub fn is_connected(&self) -> bool {
+        self.shared.progress.borrow().is_connected
+    }
+
+    /// Watches how far the index has followed.
+    pub fn progress(&self) -> watch::Receiver<Progress> {
+        self.shared.progress.subscribe()
+    }
+
+    /// The height of the last final block, as the node said last; `None` where none is final.
+    pub fn final_height(&self) -> Option<u32> {
+        self.shared.final_height.load().as_deref().copied()
+    }
+
+    /// Says whether the node mines blocks for whoever asks.
+    pub fn can_mine(&self) -> bool {
+        self.shared.can_mine.load(Ordering::Relaxed)
+    }
+
+    /// The network, once the node has answered.
+    pub fn network(&self) -> Option<Arc<Network>> {
+        self.shared.network.load_full()
+    }
+}

@@ -1,0 +1,490 @@
+//! The task that owns the writer.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use synod_primitives::Txid;
+use synod_service::Shutdown;
+use tokio::sync::mpsc;
+
+use super::catch_up::{self, PrefetchedBatch, Step};
+use super::events::{self, Change, NodeUpdate};
+use super::handle::{FollowerHandle, Progress, Shared, Submitted};
+use super::identity::{self, FollowError, Network};
+use super::live::{Live, LiveEvent};
+use super::mempool_updates::{MempoolChange, MempoolUpdates};
+use crate::clock::Clock;
+use crate::index::{Adoption, IndexError, Indexer};
+use crate::node::{Node, NodeChain};
+
+/// How often the node is asked although its events say nothing.
+const POLL: Duration = Duration::from_secs(30);
+/// How often the state of the mempool is written down.
+const SAMPLE: Duration = Duration::from_secs(60);
+/// The wait after the node or the database failed.
+const RETRY: Duration = Duration::from_millis(500);
+/// The wait before a node is asked again that has moved on meanwhile.
+const MOVED_RETRY: Duration = Duration::from_millis(10);
+/// Transactions that were accepted through this explorer and wait to be shown.
+const SUBMITTED_QUEUE: usize = 1024;
+/// NodeUpdate taken at once.
+const UPDATE_BATCH: usize = 512;
+/// Blocks between two lines of the log while an index is migrated.
+const MIGRATION_LOG_INTERVAL: u32 = 10_000;
+/// Blocks that reads do not wait for when more of them are missing.
+const FAR_BEHIND: u32 = 1000;
+
+/// The task.
+pub struct Follower {
+    indexer: Indexer,
+    node: Node,
+    live: Live,
+    clock: Clock,
+    shared: Arc<Shared>,
+    submitted: mpsc::Receiver<Submitted>,
+    prefetched: Option<PrefetchedBatch>,
+    /// The index may be behind the node.
+    is_behind: bool,
+    /// The index has reached the node's tip since the start.
+    is_at_tip: bool,
+    /// The view of the mempool may differ from the node's in what no event tells.
+    is_pool_stale: bool,
+    /// The sums of the mempool are to be compared with the node's.
+    is_pool_unchecked: bool,
+    /// Whether the last comparison of the mempools was put off for a new block.
+    was_reconcile_put_off: bool,
+    /// What events told of the mempool and the view does not show yet.
+    mempool_updates: MempoolUpdates,
+    /// The last event that was taken in.
+    event_id: u64,
+}
+
+impl Follower {
+    /// Makes the task and the handle to it; `patience` is how long a read waits for the index.
+    pub fn new(
+        indexer: Indexer,
+        node: Node,
+        live: Live,
+        clock: Clock,
+        patience: Duration,
+    ) -> (Self, FollowerHandle) {
+        let (sender, submitted) = mpsc::channel(SUBMITTED_QUEUE);
+        let shared = Arc::new(Shared::new(node.clone()));
+        let handle = FollowerHandle::new(sender, shared.clone(), patience);
+        let follower = Self {
+            indexer,
+            node,
+            live,
+            clock,
+            shared,
+            submitted,
+            prefetched: None,
+            is_behind: true,
+            is_at_tip: false,
+            is_pool_stale: true,
+            is_pool_unchecked: false,
+            was_reconcile_put_off: false,
+            mempool_updates: MempoolUpdates::default(),
+            event_id: 0,
+        };
+        (follower, handle)
+    }
+
+    /// Follows until a stop is asked for.
+    ///
+    /// # Errors
+    /// The node belongs to another network or was reset.
+    pub async fn run(mut self, shutdown: Shutdown) -> Result<(), identity::IdentityError> {
+        let (sender, mut updates) = mpsc::channel(events::QUEUE);
+        let reader = events::read_events(self.node.clone(), sender, shutdown.clone());
+        let reader = tokio::spawn(reader);
+        self.migrate(&shutdown).await;
+        let result = self.follow(&mut updates, &shutdown).await;
+        drop(updates);
+        reader.abort();
+        self.indexer.close().await;
+        result
+    }
+
+    /// Migrates an index of an earlier schema. It resumes where it was when the service
+    /// was stopped meanwhile.
+    async fn migrate(&mut self, shutdown: &Shutdown) {
+        let mut last_logged = None;
+        while !shutdown.is_stopping() {
+            match self.indexer.migrate(self.clock.now()).await {
+                Ok(false) => return self.rate_blocks(shutdown).await,
+                Ok(true) => {
+                    let height = self.indexer.tip().map_or(0, |tip| tip.height);
+                    if last_logged.is_none_or(|last| height - last >= MIGRATION_LOG_INTERVAL) {
+                        tracing::info!(height, "migrating the index to the current schema");
+                        last_logged = Some(height);
+                    }
+                }
+                Err(error) => self.pause(&error.into(), shutdown).await,
+            }
+        }
+    }
+
+    /// Looks up the fee rates of blocks that an earlier release indexed without them.
+    async fn rate_blocks(&mut self, shutdown: &Shutdown) {
+        let mut next = Some(0);
+        while let Some(height) = next
+            && !shutdown.is_stopping()
+        {
+            match self.indexer.rate_blocks(height).await {
+                Ok(height) => next = height,
+                Err(error) => self.pause(&error.into(), shutdown).await,
+            }
+        }
+    }
+
+    async fn follow(
+        &mut self,
+        updates: &mut mpsc::Receiver<NodeUpdate>,
+        shutdown: &Shutdown,
+    ) -> Result<(), identity::IdentityError> {
+        let mut poll = tokio::time::interval(POLL);
+        poll.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut sample = tokio::time::interval(SAMPLE);
+        sample.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut batch = Vec::with_capacity(UPDATE_BATCH);
+        loop {
+            let result = tokio::select! {
+                biased;
+                () = shutdown.stopping() => return Ok(()),
+                Some(submitted) = self.submitted.recv() => self.show(submitted).await,
+                () = std::future::ready(()), if self.has_work() => self.work().await,
+                count = updates.recv_many(&mut batch, UPDATE_BATCH), if !updates.is_closed() => {
+                    if count == 0 { self.is_behind = true; }
+                    for item in batch.drain(..) { self.handle_update(item); }
+                    Ok(())
+                }
+                () = self.shared.unreachable.notified() => {
+                    self.is_behind = true;
+                    Ok(())
+                }
+                () = self.indexer.overtaken() => {
+                    self.is_behind = true;
+                    Ok(())
+                }
+                _ = sample.tick(), if self.is_at_tip => {
+                    let sampled = self.indexer.sample_mempool(self.clock.now()).await;
+                    sampled.map_err(FollowError::from)
+                }
+                _ = poll.tick() => {
+                    self.is_behind = true;
+                    self.is_pool_unchecked = true;
+                    Ok(())
+                }
+            };
+            match result {
+                Ok(()) => self.publish_progress(),
+                Err(FollowError::Identity(error)) => return Err(error),
+                // Another explorer was quicker: what it wrote is taken over with the next step.
+                Err(FollowError::Index(IndexError::Overtaken)) => self.is_behind = true,
+                Err(error) => self.pause(&error, shutdown).await,
+            }
+        }
+    }
+
+    /// Lets reads go on that wait for the events taken in until now.
+    fn publish_progress(&self) {
+        if self.has_work() {
+            return;
+        }
+        let Progress { has_caught_up, .. } = *self.shared.progress.borrow();
+        let (event_id, is_at_tip) = (self.event_id, self.is_at_tip);
+        self.change_progress(|progress| {
+            progress.event_id = event_id;
+            progress.has_caught_up |= is_at_tip;
+        });
+        if let Some(tip) = self.indexer.tip()
+            && is_at_tip
+            && !has_caught_up
+        {
+            tracing::info!(height = tip.height, "the index has caught up with the node");
+        }
+    }
+
+    fn change_progress(&self, change: impl FnOnce(&mut Progress)) {
+        self.shared.progress.send_if_modified(|progress| {
+            let before = *progress;
+            change(progress);
+            *progress != before
+        });
+    }
+
+    async fn pause(&mut self, error: &FollowError, shutdown: &Shutdown) {
+        let Progress {
+            is_connected: was_connected,
+            has_caught_up,
+            ..
+        } = *self.shared.progress.borrow();
+        self.change_progress(|progress| progress.is_connected = false);
+        if was_connected || !has_caught_up {
+            tracing::warn!(%error, node = self.node.url(), "cannot follow the node; retrying");
+        }
+        self.prefetched = None;
+        self.is_behind = true;
+        self.is_pool_stale = true;
+        tokio::select! {
+            () = shutdown.stopping() => {}
+            () = tokio::time::sleep(RETRY) => {}
+        }
+    }
+
+    fn has_work(&self) -> bool {
+        self.is_behind
+            || self.is_pool_stale
+            || self.is_pool_unchecked
+            || !self.mempool_updates.is_empty()
+    }
+
+    /// Does the next piece of work: blocks first, then the mempool.
+    async fn work(&mut self) -> Result<(), FollowError> {
+        if self.is_behind {
+            self.advance().await
+        } else if self.is_pool_stale {
+            self.reconcile().await
+        } else if self.mempool_updates.is_empty() {
+            self.check_pool().await
+        } else {
+            self.follow_pool().await
+        }
+    }
+
+    async fn advance(&mut self) -> Result<(), FollowError> {
+        let chain = self.node.chain().await?;
+        self.check_identity(&chain).await?;
+        match self.indexer.adopt().await? {
+            Adoption::Nothing => {}
+            Adoption::Advanced => self.announce(Step::Advanced),
+            Adoption::Moved => {
+                self.is_pool_stale = true;
+                self.announce(Step::Advanced);
+            }
+        }
+        let finalized = chain.status.finalized.map(|it| Arc::new(it.height));
+        self.shared.final_height.store(finalized);
+        let height = self.indexer.tip().map_or(0, |tip| tip.height);
+        let missing = chain.tip.height.saturating_sub(height);
+        self.change_progress(|progress| progress.is_far_behind = missing > FAR_BEHIND);
+        if self.indexer.tip() == Some(chain.tip) {
+            self.is_behind = false;
+            self.is_at_tip = true;
+            return Ok(());
+        }
+        let now = self.clock.now();
+        if catch_up::add_newest(&mut self.indexer, &self.node, &chain, now).await? {
+            // Correctness: what has happened since the node was asked is told by an event.
+            self.is_behind = false;
+            self.is_at_tip = true;
+            self.prefetched = None;
+            self.announce(Step::Advanced);
+            return Ok(());
+        }
+        let switch = catch_up::find_reorg(&self.indexer, &self.node, &chain).await?;
+        if let Some(switch) = switch {
+            if chain.status.initial_sync && switch.fork_height == chain.tip.height {
+                // The node was restarted behind us and is fetching what we have already.
+                self.is_behind = false;
+                return Ok(());
+            }
+            if !self.is_at_tip {
+                let node = self.node.url();
+                identity::check_reset(&self.indexer, &chain, switch.fork_height, node)?;
+            }
+            if self.indexer.is_shared() && chain.work <= self.indexer.work() {
+                // Another explorer's node is ahead of ours, or stays on the branch that was first.
+                self.is_behind = false;
+                self.is_at_tip = true;
+                return Ok(());
+            }
+        }
+        let (indexer, node) = (&mut self.indexer, &self.node);
+        let step = catch_up::step(indexer, node, &chain, switch, &mut self.prefetched, now).await?;
+        match step {
+            // The node has moved on since it was asked.
+            Step::AtTip => tokio::time::sleep(MOVED_RETRY).await,
+            // What the node did not take back is in no event.
+            Step::Reorganised { .. } => self.is_pool_stale = true,
+            Step::Advanced => {}
+        }
+        self.announce(step);
+        Ok(())
+    }
+
+    fn announce(&self, step: Step) {
+        if let Step::Reorganised { fork_height, depth } = step {
+            tracing::warn!(fork_height, depth, "chain reorganisation");
+            self.live.announce(LiveEvent::Reorg { fork_height, depth });
+        }
+        if let (Step::Advanced | Step::Reorganised { .. }, Some(tip)) = (step, self.indexer.tip()) {
+            let hash = tip.hash.to_string();
+            self.live.announce(LiveEvent::Tip {
+                height: tip.height,
+                hash,
+            });
+        }
+    }
+
+    async fn check_identity(&mut self, chain: &NodeChain) -> Result<(), FollowError> {
+        if self
+            .shared
+            .network
+            .load()
+            .as_ref()
+            .is_none_or(|known| **known != Network::of(chain))
+        {
+            let url = self.node.url().to_owned();
+            identity::check_network(&self.indexer, chain, &url).await?;
+            let can_mine = self.node.can_mine().await;
+            self.shared.can_mine.store(can_mine, Ordering::Relaxed);
+            self.shared
+                .network
+                .store(Some(Arc::new(Network::of(chain))));
+        }
+        self.change_progress(|progress| progress.is_connected = true);
+        Ok(())
+    }
+
+    /// Compares the mempool's sums with the node's, in case an event was lost.
+    async fn check_pool(&mut self) -> Result<(), FollowError> {
+        let pool = self.indexer.pool();
+        let fees = u64::try_from(pool.fees_sat()).unwrap_or(0);
+        let ours = (pool.len() as u64, pool.vsize(), fees);
+        self.is_pool_stale = self.node.mempool_size().await? != ours;
+        self.is_pool_unchecked = false;
+        Ok(())
+    }
+
+    /// Makes the view of the mempool equal to the node's.
+    async fn reconcile(&mut self) -> Result<(), FollowError> {
+        // What events told until now is in the list that is read now.
+        self.mempool_updates.clear();
+        let pool = self.indexer.pool();
+        let theirs = self.node.mempool().await?;
+        let wanted: HashSet<Txid> = theirs.iter().copied().collect();
+        let gone: Vec<Txid> = pool
+            .entries()
+            .map(|entry| entry.transaction.txid())
+            .filter(|txid| !wanted.contains(txid))
+            .collect();
+        if !gone.is_empty() && self.has_new_block_first().await? {
+            return Ok(());
+        }
+        let missing: Vec<Txid> = theirs
+            .into_iter()
+            .filter(|txid| pool.get(txid).is_none())
+            .collect();
+        (self.is_pool_stale, self.was_reconcile_put_off) = (false, false);
+        if gone.is_empty() && missing.is_empty() {
+            return Ok(());
+        }
+        self.indexer
+            .remove_from_pool(&gone, self.clock.now())
+            .await?;
+        self.fetch(&missing).await
+    }
+
+    /// Says whether a block has to be indexed first: what it took from the mempool would else count as dropped, and be
+    /// missed by its audit. Never twice in a row, since blocks may come faster than the mempool is listed.
+    async fn has_new_block_first(&mut self) -> Result<bool, FollowError> {
+        if self.was_reconcile_put_off {
+            return Ok(false);
+        }
+        let is_new = Some(self.node.chain().await?.tip) != self.indexer.tip();
+        self.is_behind |= is_new;
+        self.was_reconcile_put_off = is_new;
+        Ok(is_new)
+    }
+
+    async fn fetch(&mut self, missing: &[Txid]) -> Result<(), FollowError> {
+        if !missing.is_empty() {
+            let transactions = self.node.transactions(missing).await?;
+            let unknown = self
+                .indexer
+                .add_to_pool(transactions, self.clock.now())
+                .await?;
+            if !unknown.is_empty() {
+                // Their inputs are in a block that the index does not have yet.
+                self.is_behind = true;
+                self.is_pool_stale = true;
+            }
+        }
+        self.announce_pool();
+        Ok(())
+    }
+
+    fn announce_pool(&self) {
+        let pool = self.indexer.pool();
+        let (count, vsize) = (pool.len(), pool.vsize());
+        self.live.announce(LiveEvent::Mempool { count, vsize });
+    }
+
+    /// Takes in what an event says.
+    fn handle_update(&mut self, updates: NodeUpdate) {
+        let (event_id, change) = match updates {
+            NodeUpdate::Connected(newest) => {
+                self.change_progress(|progress| progress.reports_newest_event = newest.is_some());
+                (newest.unwrap_or(0), Change::Unknown)
+            }
+            NodeUpdate::Lost => (self.event_id, Change::Chain),
+            NodeUpdate::Event(id, change) => (self.event_id.max(id), change),
+        };
+        self.event_id = event_id;
+        let is_recorded = match change {
+            Change::Chain => {
+                self.is_behind = true;
+                true
+            }
+            Change::Unknown => {
+                self.is_behind = true;
+                false
+            }
+            Change::Added(txid) => self.mempool_updates.push(txid, MempoolChange::Added),
+            Change::Mined(txid) => self.mempool_updates.push(txid, MempoolChange::Mined),
+            Change::Removed(txid) => self.mempool_updates.push(txid, MempoolChange::Removed),
+        };
+        self.is_pool_stale |= !is_recorded;
+    }
+
+    /// Changes the view of the mempool as the events said. Blocks come first: what they confirm has
+    /// left the view together with them.
+    async fn follow_pool(&mut self) -> Result<(), FollowError> {
+        let changes = self.mempool_updates.take();
+        let now = self.clock.now();
+        self.indexer.remove_from_pool(&changes.removed, now).await?;
+        let pool = self.indexer.pool();
+        let is_new = |txid: &Txid| pool.get(txid).is_none();
+        let missing: Vec<Txid> = changes.added.into_iter().filter(is_new).collect();
+        if missing.is_empty() && changes.removed.is_empty() {
+            return Ok(());
+        }
+        self.fetch(&missing).await
+    }
+
+    /// Shows a transaction that the node accepted through this explorer.
+    async fn show(&mut self, submitted: Submitted) -> Result<(), FollowError> {
+        let Submitted { transaction, shown } = submitted;
+        let now = self.clock.now();
+        let mut unknown = self
+            .indexer
+            .add_to_pool(vec![transaction.clone()], now)
+            .await?;
+        if !unknown.is_empty() {
+            // Its parents came to the node by another way: bring blocks and mempool up to date.
+            self.advance().await?;
+            self.reconcile().await?;
+            unknown = self.indexer.add_to_pool(vec![transaction], now).await?;
+        }
+        if unknown.is_empty() {
+            self.announce_pool();
+        }
+        // Whoever asked may have gone meanwhile.
+        let _ = shown.send(());
+        Ok(())
+    }
+}

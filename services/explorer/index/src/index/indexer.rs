@@ -1,0 +1,389 @@
+//! The one writer of the index: connects blocks, leaves branches, keeps the mempool's view.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
+
+use super::BATCH_BYTES;
+use super::advance::{Advance, End, MEDIAN_SPAN, insert_all};
+use super::audit::Audit;
+use super::records::Records;
+use crate::pool::PoolView;
+use crate::snapshot::Snapshots;
+use crate::store::{Fork, StoreError, Tip, WriteTx, Writer};
+
+/// Why the index could not follow.
+#[derive(Debug, thiserror::Error)]
+pub enum IndexError {
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// A block does not follow on the one before it: the node has moved on meanwhile.
+    #[error("block {0} does not follow on the index: the node moved to another branch meanwhile")]
+    Detached(BlockHash),
+    /// Another explorer has written to the shared index meanwhile.
+    #[error("another explorer has moved the index meanwhile")]
+    Overtaken,
+}
+
+/// The writer with the state that it keeps beside the database.
+#[derive(Debug)]
+pub struct Indexer {
+    /// Used on threads that may block.
+    writer: Arc<Mutex<Writer>>,
+    snapshots: Snapshots,
+    end: Option<End>,
+    /// The virtual bytes that had arrived in the mempool at the last sample.
+    sampled: u64,
+}
+
+/// How far another explorer has moved a shared index.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Adoption {
+    /// Not at all.
+    Nothing,
+    /// By blocks that follow on ours.
+    Advanced,
+    /// To another branch, or by very many blocks.
+    Moved,
+}
+
+/// Blocks of another explorer whose transactions leave the mempool one by one; past that the node is asked.
+const MAX_ADOPTED: u32 = 100;
+
+/// A branch that the active chain leaves for another.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BranchSwitch {
+    /// The height of the last block that stays.
+    pub fork_height: u32,
+    /// Where the other branch ends, as far as is known.
+    pub new_tip: Tip,
+    pub new_work: Work,
+}
+
+impl Indexer {
+    /// Reads where the index stands.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub async fn new(writer: Writer, snapshots: Snapshots) -> Result<Self, IndexError> {
+        let mut indexer = Self {
+            writer: Arc::new(Mutex::new(writer)),
+            snapshots,
+            end: None,
+            sampled: 0,
+        };
+        let blocks = indexer.write(|writer| writer.last_blocks(MEDIAN_SPAN));
+        indexer.end = End::of(&blocks.await?);
+        indexer.snapshots.start_at(indexer.tip());
+        Ok(indexer)
+    }
+
+    /// Writes what people ask for.
+    pub fn records(&self) -> Records {
+        let writer = Arc::downgrade(&self.writer);
+        Records { writer }
+    }
+
+    /// Says whether other explorers write to the same index.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.snapshots.is_shared()
+    }
+
+    /// Returns when a reader has found blocks that another explorer wrote.
+    pub(crate) async fn overtaken(&self) {
+        self.snapshots.overtaken().await;
+    }
+
+    /// Follows a shared index to where another explorer has brought it.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) async fn adopt(&mut self) -> Result<Adoption, IndexError> {
+        let (known, mut view) = (self.tip(), PoolView::clone(&self.snapshots.pool()));
+        let found = self.write(move |writer| {
+            if !writer.is_shared() {
+                return Ok::<_, StoreError>(None);
+            }
+            let tx = writer.begin()?;
+            let Some(end) = End::of(&tx.blocks_down_from(u32::MAX, MEDIAN_SPAN)?) else {
+                return Ok(None);
+            };
+            if Some(end.tip) == known {
+                return Ok(None);
+            }
+            let mut adoption = Adoption::Moved;
+            let lowest = end.tip.height.saturating_sub(MAX_ADOPTED - 1);
+            for height in (lowest..=end.tip.height).rev() {
+                let block = tx.read_block(height)?;
+                block.transactions().iter().for_each(|it| view.confirm(it));
+                if known.is_some_and(|tip| tip.hash == block.header().previous_block_hash) {
+                    adoption = Adoption::Advanced;
+                    break;
+                }
+            }
+            view.move_to(end.tip);
+            Ok(Some((end, view, adoption)))
+        });
+        let Some((end, view, adoption)) = found.await? else {
+            return Ok(Adoption::Nothing);
+        };
+        self.end = Some(end);
+        self.snapshots.adopt(view);
+        Ok(adoption)
+    }
+
+    /// Writes down how the mempool is, once a minute.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) async fn sample_mempool(&mut self, now: i64) -> Result<(), IndexError> {
+        let pool = self.snapshots.pool();
+        let arrived = pool.arrived_vsize().saturating_sub(self.sampled);
+        self.sampled = pool.arrived_vsize();
+        let kept = self.write(move |writer| {
+            let tx = writer.begin()?;
+            tx.keep_sample(&pool.sample(now / 60 * 60, arrived))?;
+            tx.commit()
+        });
+        Ok(kept.await?)
+    }
+
+    /// Holds a new block against the mempool before it, beside everything else.
+    fn audit(&self, pool: Arc<PoolView>, height: u32, block: Block) {
+        let writer = Arc::clone(&self.writer);
+        tokio::task::spawn_blocking(move || {
+            let audit = Audit::of(&pool, height, &block);
+            if audit.is_idle() {
+                return;
+            }
+            let mut writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
+            let kept = writer.begin().and_then(|tx| {
+                tx.keep_audit(&audit)?;
+                tx.commit()
+            });
+            if let Err(error) = kept {
+                tracing::warn!(%error, height, "the audit of a block could not be kept");
+            }
+        });
+    }
+
+    /// Does something with the writer on a thread that may block.
+    async fn write<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Writer) -> T + Send + 'static,
+    ) -> T {
+        let writer = Arc::clone(&self.writer);
+        let done = tokio::task::spawn_blocking(move || {
+            // Correctness: a panic rolls back what was not committed.
+            let mut writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
+            work(&mut writer)
+        });
+        match done.await {
+            Ok(result) => result,
+            Err(error) => std::panic::resume_unwind(error.into_panic()),
+        }
+    }
+
+    /// The last block of the index.
+    pub fn tip(&self) -> Option<Tip> {
+        self.end.as_ref().map(|end| end.tip)
+    }
+
+    /// The work of the index's chain.
+    pub fn work(&self) -> Work {
+        self.end.as_ref().map_or(Work::ZERO, |end| end.work)
+    }
+
+    /// The hashes of the index's chain in a range of heights, by height.
+    pub async fn hashes(
+        &self,
+        from: u32,
+        limit: u32,
+    ) -> Result<HashMap<u32, BlockHash>, IndexError> {
+        Ok(self.write(move |writer| writer.hashes(from, limit)).await?)
+    }
+
+    /// Returns a fact that the index was made for; an index without it takes it from now on.
+    pub(crate) async fn meta_or_set(
+        &self,
+        key: &'static str,
+        value: String,
+    ) -> Result<String, IndexError> {
+        let found = self.write(move |writer| writer.meta_or_set(key, &value));
+        Ok(found.await?)
+    }
+
+    /// Adds blocks to the active chain, after leaving it at a fork if it is said so, all at once.
+    ///
+    /// `now` is in Unix seconds; `is_live` says that the blocks are new and not caught up on.
+    ///
+    /// # Errors
+    /// The database failed, or a block does not follow; nothing is changed then.
+    pub(crate) async fn advance(
+        &mut self,
+        switch: Option<BranchSwitch>,
+        blocks: Vec<Block>,
+        now: i64,
+        is_live: bool,
+    ) -> Result<(), IndexError> {
+        let seen_at = is_live.then_some(now);
+        let new =
+            (is_live && blocks.len() == 1).then(|| (self.snapshots.pool(), blocks[0].clone()));
+        let advance = Advance {
+            end: self.end.clone(),
+            fork: switch.map(|switch| self.fork(switch, now)),
+            blocks: blocks.into_iter().map(|block| (block, seen_at)).collect(),
+            now,
+        };
+        let snapshots = self.snapshots.clone();
+        let end = self
+            .write(move |writer| advance.run(writer.begin()?, &snapshots))
+            .await?;
+        self.end = end.or(self.end.take());
+        if let (Some((pool, block)), Some(tip)) = (new, self.tip()) {
+            self.audit(pool, tip.height, block);
+        }
+        Ok(())
+    }
+
+    /// Indexes some more blocks of an index of the first form; false when none are left.
+    ///
+    /// # Errors
+    /// The database failed, or what it has is damaged; nothing is changed then.
+    pub(crate) async fn migrate(&mut self, now: i64) -> Result<bool, IndexError> {
+        let (end, snapshots) = (self.end.clone(), self.snapshots.clone());
+        let end = self.write(move |writer| {
+            let tx = writer.begin()?;
+            let blocks = tx.take_legacy_blocks(BATCH_BYTES)?;
+            if blocks.is_empty() {
+                tx.drop_legacy_tables()?;
+                tx.note_stale_coinbases()?;
+                tx.commit()?;
+                return Ok::<_, IndexError>(None);
+            }
+            let advance = Advance {
+                end,
+                fork: None,
+                blocks,
+                now,
+            };
+            advance.run(tx, &snapshots)
+        });
+        let end = end.await?;
+        let has_more = end.is_some();
+        self.end = end.or(self.end.take());
+        Ok(has_more)
+    }
+
+    /// Looks up the fee rates of some blocks that an earlier release indexed, from a height on; gives the height to go on
+    /// from, if there are more.
+    ///
+    /// # Errors
+    /// The database failed, or what it has is damaged.
+    pub(crate) async fn rate_blocks(&mut self, from: u32) -> Result<Option<u32>, IndexError> {
+        let rated = self.write(move |writer| {
+            let tx = writer.begin()?;
+            let next = tx.rate_blocks(from)?;
+            tx.commit()?;
+            Ok::<_, StoreError>(next)
+        });
+        Ok(rated.await?)
+    }
+
+    fn fork(&self, switch: BranchSwitch, now: i64) -> Fork {
+        let old = self.tip().unwrap_or(switch.new_tip);
+        Fork {
+            time: now,
+            height: switch.fork_height,
+            old_tip: old.hash,
+            old_height: old.height,
+            old_work: self.work(),
+            new_tip: switch.new_tip.hash,
+            new_height: switch.new_tip.height,
+            new_work: switch.new_work,
+        }
+    }
+
+    /// Adds transactions to the mempool's view, parents first; gives those whose inputs are
+    /// unknown.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) async fn add_to_pool(
+        &mut self,
+        transactions: Vec<Transaction>,
+        now: i64,
+    ) -> Result<Vec<Txid>, IndexError> {
+        let mut view = PoolView::clone(&self.snapshots.pool());
+        let added = self.write(move |writer| {
+            let tx = writer.begin()?;
+            let unknown = insert_all(&tx, &mut view, &transactions, now)?;
+            keep_left(tx, &mut view, now)?;
+            Ok::<_, StoreError>((view, unknown))
+        });
+        let (view, unknown) = added.await?;
+        self.snapshots.publish(Arc::new(view));
+        Ok(unknown)
+    }
+
+    /// Takes transactions out of the mempool's view, and keeps them among those that left.
+    ///
+    /// # Errors
+    /// The database failed; nothing is changed then.
+    pub(crate) async fn remove_from_pool(
+        &mut self,
+        txids: &[Txid],
+        now: i64,
+    ) -> Result<(), IndexError> {
+        let mut view = PoolView::clone(&self.snapshots.pool());
+        let mut is_changed = false;
+        for txid in txids {
+            is_changed |= view.remove(txid);
+        }
+        if !is_changed {
+            return Ok(());
+        }
+        let kept = self.write(move |writer| {
+            keep_left(writer.begin()?, &mut view, now)?;
+            Ok::<_, StoreError>(view)
+        });
+        self.snapshots.publish(Arc::new(kept.await?));
+        Ok(())
+    }
+
+    /// The mempool's view as it is now.
+    pub fn pool(&self) -> Arc<PoolView> {
+        self.snapshots.pool()
+    }
+
+    /// Empties the index.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub async fn clear(&mut self) -> Result<(), IndexError> {
+        self.write(Writer::clear).await?;
+        self.end = None;
+        self.snapshots.publish(Arc::default());
+        Ok(())
+    }
+
+    /// Closes the database.
+    pub async fn close(self) {
+        self.snapshots.close().await;
+        // The last connection folds the log into the file.
+        let writer = self.writer;
+        let _ = tokio::task::spawn_blocking(move || drop(writer)).await;
+    }
+}
+
+/// Writes down what has left the mempool's view, before readers miss it there.
+fn keep_left(tx: WriteTx<'_>, view: &mut PoolView, now: i64) -> Result<(), StoreError> {
+    let left = view.take_left();
+    if left.is_empty() {
+        return Ok(());
+    }
+    tx.keep_left(&left, now)?;
+    tx.commit()
+}

@@ -1,0 +1,23 @@
+//! The explorer's index: follows a node, keeps its chain in a database and its mempool in memory, and answers questions
+//! about both from one snapshot.
+//!
+//! All blocks pass through this crate, so it is optimised for speed; `synod-explorer`, which turns its answers into JSON
+//! and pages, is optimised for size.
+//!
+//! May depend on: `synod-api`, `synod-service`, `synod-schema`, `synod-primitives`, `synod-script`, `synod-seal`.
+//! Must never know: routes and pages, the node's database, ledger rules, keys.
+
+pub mod clock;
+pub mod explore;
+pub mod follow;
+pub mod index;
+pub mod lightning;
+pub mod names;
+pub mod node;
+pub mod pool;
+pub mod snapshot;
+pub mod store;
+pub mod text;
+
+/// The network whose addresses are read and written: all our networks use regtest's prefixes.
+pub const ADDRESSES: synod_script::Network = synod_script::Network::Regtest;

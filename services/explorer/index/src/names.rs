@@ -1,0 +1,179 @@
+//! Names of addresses, transactions and keys: from a file of the operator, and given in the pages. Both are labels as
+//! BIP329 has them.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::{Context, bail};
+use arc_swap::ArcSwap;
+use serde::{Deserialize, Serialize};
+
+use crate::store::NamedRef;
+
+/// Bytes of a file that is read, and characters of a name that are shown.
+const MAX_FILE: u64 = 64 << 20;
+const MAX_NAME: usize = 80;
+/// What names are for here; other labels are for wallets.
+const KINDS: [&str; 3] = ["addr", "tx", "pubkey"];
+
+/// A line of a file of labels; what else it says is for wallets.
+#[derive(Deserialize, Serialize)]
+struct Line {
+    r#type: String,
+    r#ref: String,
+    #[serde(default)]
+    label: Option<String>,
+}
+
+/// The names, by what they are for. One that was given in a page goes before that of the file.
+#[derive(Default, Debug)]
+pub struct Names {
+    file: HashMap<String, NamedRef>,
+    given: ArcSwap<HashMap<String, NamedRef>>,
+}
+
+impl Names {
+    /// Reads a file: one JSON object a line.
+    ///
+    /// # Errors
+    /// A file that cannot be read or is too large, or a line that is no label, which is named.
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
+        let file = path.display();
+        let size = std::fs::metadata(path).map(|it| it.len());
+        if size.with_context(|| format!("the labels {file} cannot be read"))? > MAX_FILE {
+            bail!("the labels {file} have more than {} MiB", MAX_FILE >> 20);
+        }
+        let text = std::fs::read_to_string(path)
+            .with_context(|| format!("the labels {file} cannot be read"))?;
+        let names = parse(&text).with_context(|| format!("the labels {file}"))?;
+        Ok(Self {
+            file: by_reference(names),
+            given: ArcSwap::default(),
+        })
+    }
+
+    /// Finds the name of an address, a transaction's id or a key.
+    pub fn of(&self, what: &str) -> Option<String> {
+        let given = self.given.load();
+        if given.is_empty() && self.file.is_empty() {
+            return None;
+        }
+        let key = key(what);
+        let found = given.get(&key).or_else(|| self.file.get(&key));
+        found.map(|it| it.name.clone())
+    }
+
+    /// Puts what was given in the pages in the place of what was before.
+    pub fn set_given(&self, names: Vec<NamedRef>) {
+        self.given.store(Arc::new(by_reference(names)));
+    }
+
+    /// Lists all names in the order of what they are for.
+    pub fn list(&self) -> Vec<NamedRef> {
+        let given = self.given.load();
+        let all = self.file.iter().chain(given.iter());
+        let all: BTreeMap<_, _> = all.map(|(key, name)| ((&name.kind, key), name)).collect();
+        all.into_values().cloned().collect()
+    }
+
+    /// Finds what has a name that contains a text, whatever the letters' case.
+    pub fn search(&self, text: &str, limit: usize) -> Vec<NamedRef> {
+        let text = text.to_lowercase();
+        let mut found = self.list();
+        found.retain(|it| it.name.to_lowercase().contains(&text));
+        found.truncate(limit);
+        found
+    }
+}
+
+fn by_reference(names: Vec<NamedRef>) -> HashMap<String, NamedRef> {
+    names
+        .into_iter()
+        .map(|it| (key(&it.reference), it))
+        .collect()
+}
+
+/// Makes a name of what people type; `None` for what has no names here.
+pub fn named(kind: &str, reference: &str, name: &str) -> Option<NamedRef> {
+    let is_known = KINDS.contains(&kind) && !reference.trim().is_empty();
+    is_known.then(|| NamedRef {
+        kind: kind.to_owned(),
+        reference: key(reference),
+        name: name.trim().chars().take(MAX_NAME).collect(),
+    })
+}
+
+/// Reads labels.
+///
+/// # Errors
+/// A line that is no label, which is named.
+pub fn parse(text: &str) -> anyhow::Result<Vec<NamedRef>> {
+    let mut names = Vec::new();
+    let lines = text.trim_start_matches('\u{feff}').lines();
+    for (number, line) in (1..).zip(lines).filter(|(_, line)| !line.trim().is_empty()) {
+        let line: Line = serde_json::from_str(line)
+            .with_context(|| format!("line {number} is no label as BIP329 has them"))?;
+        let name = line.label.unwrap_or_default();
+        names.extend(named(&line.r#type, &line.r#ref, &name).filter(|it| !it.name.is_empty()));
+    }
+    Ok(names)
+}
+
+/// Writes names as labels.
+pub fn format(names: &[NamedRef]) -> String {
+    let line = |name: &NamedRef| {
+        let line = Line {
+            r#type: name.kind.clone(),
+            r#ref: name.reference.clone(),
+            label: Some(name.name.clone()),
+        };
+        serde_json::to_string(&line).unwrap_or_default() + "\n"
+    };
+    names.iter().map(line).collect()
+}
+
+/// Hex and bech32 mean the same in upper case; Base58 does not.
+fn key(text: &str) -> String {
+    let text = text.trim();
+    let has_upper = text.bytes().any(|it| it.is_ascii_uppercase());
+    let has_lower = text.bytes().any(|it| it.is_ascii_lowercase());
+    match has_upper && !has_lower {
+        true => text.to_ascii_lowercase(),
+        false => text.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: &str = "\u{feff}{\"type\":\"addr\",\"ref\":\"BCRT1QX\",\"label\":\" Treasury \"}\r\n\n\
+        {\"type\":\"tx\",\"ref\":\"00ff\",\"label\":\"Rent\",\"origin\":\"wpkh\"}\n\
+        {\"type\":\"output\",\"ref\":\"00ff:1\",\"spendable\":false}\n";
+
+    #[test]
+    fn labels_of_other_wallets_are_read_and_a_bad_line_is_named() {
+        let names = Names::default();
+        names.set_given(parse(FILE).expect("labels"));
+        assert_eq!(names.of("bcrt1qx").as_deref(), Some("Treasury"));
+        assert_eq!(names.of("00FF").as_deref(), Some("Rent"));
+        assert_eq!(names.of("00ff:1"), None);
+        let error = parse("{\"type\":\"addr\",\"ref\":\"x\"}\nx").expect_err("refused");
+        assert!(error.to_string().contains("line 2"), "{error}");
+    }
+
+    #[test]
+    fn what_was_given_goes_before_the_file_and_is_written_as_it_was_read() {
+        let names = Names {
+            file: by_reference(parse(FILE).expect("labels")),
+            ..Names::default()
+        };
+        names.set_given(vec![named("addr", "bcrt1qx", "Shop").expect("a name")]);
+        assert_eq!(names.of("bcrt1qx").as_deref(), Some("Shop"));
+        assert_eq!(names.of("00ff").as_deref(), Some("Rent"));
+        assert_eq!(parse(&format(&names.list())).expect("labels"), names.list());
+        assert_eq!(names.search("sho", 9).len(), 1);
+        assert_eq!(named("output", "00ff:1", "x"), None);
+    }
+}

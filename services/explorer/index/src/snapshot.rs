@@ -1,0 +1,268 @@
+//! Consistent reading: one state of the index together with the mempool that belongs to it.
+//!
+//! Correctness: the writer stages the next view before it commits the blocks that it belongs to,
+//! and settles it after. A reader looks at the tip that its own database transaction sees and
+//! takes the view with that tip. So no reader sees blocks without the mempool that they left. One
+//! that the writer overtakes between the two begins again, and soon while nothing is committed.
+
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use tokio::sync::{Notify, RwLock, watch};
+use tokio::time::timeout;
+
+use crate::pool::PoolView;
+use crate::store::{Reader, Store, StoreError, Tip, WriteTx};
+
+/// How often a reader tries beside the writer before it makes the writer wait.
+const FREE_TRIES: usize = 4;
+/// How long a reader waits for this explorer to take over what another one wrote.
+const ADOPTION: Duration = Duration::from_secs(5);
+
+/// Why there is no snapshot.
+#[derive(Debug, thiserror::Error)]
+pub enum SnapshotError {
+    /// Not even the first block is there yet.
+    #[error("the index is empty: the explorer is waiting for its node")]
+    Empty,
+    /// Another explorer has written blocks that this one has not taken over.
+    #[error("this explorer is behind another one that shares its index; try again")]
+    Behind,
+    /// The index ends at a block that the writer did not put there.
+    #[error("the index was changed by another program")]
+    Foreign,
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// The views that readers may need right now.
+#[derive(Clone, Debug)]
+struct Views {
+    previous: Arc<PoolView>,
+    settled: Arc<PoolView>,
+    staged: Option<Arc<PoolView>>,
+}
+
+/// Where readers get their snapshots from and the writer puts its views.
+#[derive(Clone, Debug)]
+pub struct Snapshots {
+    store: Store,
+    views: Arc<ArcSwap<Views>>,
+    /// Held by the writer while it commits, and by readers that it has overtaken too often.
+    commit: Arc<RwLock<()>>,
+    /// The number of the newest view.
+    newest: Arc<watch::Sender<u64>>,
+    /// Tells this run of the service from all others, of whatever index.
+    run: u64,
+    /// A reader has found blocks that another explorer wrote.
+    overtaken: Arc<Notify>,
+}
+
+/// One consistent state. Everything that answers a request comes from one of these.
+#[derive(Debug)]
+pub struct Snapshot {
+    /// The last block.
+    pub tip: Tip,
+    /// The mempool on top of it.
+    pub pool: Arc<PoolView>,
+    /// Reads the index as it was at that block.
+    pub reader: Reader,
+    /// Names what is shown: another one whenever the chain or the mempool changes.
+    pub state: String,
+}
+
+impl Snapshots {
+    /// Starts with an empty mempool on no tip.
+    pub fn new(store: Store) -> Self {
+        let view = Arc::new(PoolView::default());
+        let views = Views {
+            previous: view.clone(),
+            settled: view,
+            staged: None,
+        };
+        Self {
+            store,
+            views: Arc::new(ArcSwap::from_pointee(views)),
+            commit: Arc::default(),
+            newest: Arc::default(),
+            // Every hasher of the standard library has random keys.
+            run: RandomState::new().hash_one("run"),
+            overtaken: Arc::default(),
+        }
+    }
+
+    /// Names what readers see now; `None` while the index is empty.
+    pub fn state(&self) -> Option<String> {
+        let pool = self.pool();
+        pool.tip.map(|_| self.name(&pool))
+    }
+
+    fn name(&self, view: &PoolView) -> String {
+        format!("{:016x}-{}", self.run, view.sequence)
+    }
+
+    /// Watches for changes of what readers see.
+    pub fn changes(&self) -> watch::Receiver<u64> {
+        self.newest.subscribe()
+    }
+
+    /// The newest settled view, for what needs no index.
+    pub fn pool(&self) -> Arc<PoolView> {
+        self.views.load().settled.clone()
+    }
+
+    /// Takes a snapshot.
+    ///
+    /// # Errors
+    /// An empty index, or a database that fails.
+    pub async fn take(&self) -> Result<Snapshot, SnapshotError> {
+        let mut reader = self.store.begin().await?;
+        for _ in 0..FREE_TRIES {
+            if let Some((tip, pool)) = self.look(&mut reader).await? {
+                return Ok(self.snapshot(tip, pool, reader));
+            }
+            reader.restart().await?;
+        }
+        if self.store.is_shared() {
+            let adopted = timeout(ADOPTION, self.wait_adopted(reader)).await;
+            return adopted.map_err(|_| SnapshotError::Behind)?;
+        }
+        // Correctness: nothing is committed while this is held, so the index ends where the settled
+        // view does. Who waits for it is served in turn.
+        let _still = self.commit.read().await;
+        reader.restart().await?;
+        let found = self.look(&mut reader).await?;
+        let (tip, pool) = found.ok_or(SnapshotError::Foreign)?;
+        Ok(self.snapshot(tip, pool, reader))
+    }
+
+    /// Waits until the view has followed what other explorers wrote.
+    async fn wait_adopted(&self, mut reader: Reader) -> Result<Snapshot, SnapshotError> {
+        let mut changes = self.changes();
+        loop {
+            changes.borrow_and_update();
+            reader.restart().await?;
+            if let Some((tip, pool)) = self.look(&mut reader).await? {
+                return Ok(self.snapshot(tip, pool, reader));
+            }
+            self.overtaken.notify_one();
+            changes.changed().await.map_err(|_| SnapshotError::Behind)?;
+        }
+    }
+
+    /// Says whether other explorers write to the same index.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.store.is_shared()
+    }
+
+    /// Returns when a reader has found what another explorer wrote.
+    pub(crate) async fn overtaken(&self) {
+        self.overtaken.notified().await;
+    }
+
+    /// Looks for the view that belongs to what a reader sees.
+    async fn look(
+        &self,
+        reader: &mut Reader,
+    ) -> Result<Option<(Tip, Arc<PoolView>)>, SnapshotError> {
+        let tip = reader.tip().await?.ok_or(SnapshotError::Empty)?;
+        Ok(self.view_at(tip).map(|pool| (tip, pool)))
+    }
+
+    fn snapshot(&self, tip: Tip, pool: Arc<PoolView>, reader: Reader) -> Snapshot {
+        Snapshot {
+            tip,
+            state: self.name(&pool),
+            pool,
+            reader,
+        }
+    }
+
+    fn view_at(&self, tip: Tip) -> Option<Arc<PoolView>> {
+        let views = self.views.load();
+        let candidates = [
+            Some(&views.settled),
+            views.staged.as_ref(),
+            Some(&views.previous),
+        ];
+        candidates
+            .into_iter()
+            .flatten()
+            .find(|view| view.tip == Some(tip))
+            .cloned()
+    }
+
+    /// Replaces the view while the tip stays.
+    pub(crate) fn publish(&self, view: Arc<PoolView>) {
+        let views = self.views.load();
+        let previous = views.previous.clone();
+        self.show(Views {
+            previous,
+            settled: view,
+            staged: None,
+        });
+    }
+
+    /// Shows the view of a tip that another explorer has committed.
+    pub(crate) fn adopt(&self, view: PoolView) {
+        self.stage(Arc::new(view));
+        self.settle(true);
+    }
+
+    fn show(&self, views: Views) {
+        let newest = views.settled.sequence;
+        self.views.store(Arc::new(views));
+        self.newest
+            .send_if_modified(|known| std::mem::replace(known, newest) != newest);
+    }
+
+    /// Shows the view of a tip together with the commit of its blocks, on a thread that may block.
+    ///
+    /// # Errors
+    /// The commit failed; the view is forgotten then.
+    pub(crate) fn commit(&self, view: PoolView, tx: WriteTx<'_>) -> Result<(), StoreError> {
+        let _alone = self.commit.blocking_write();
+        self.stage(Arc::new(view));
+        let committed = tx.commit();
+        self.settle(committed.is_ok());
+        committed
+    }
+
+    fn stage(&self, view: Arc<PoolView>) {
+        let views = Views::clone(&self.views.load());
+        self.views.store(Arc::new(Views {
+            staged: Some(view),
+            ..views
+        }));
+    }
+
+    /// Makes the staged view the newest one after the commit, or forgets it when that failed.
+    fn settle(&self, committed: bool) {
+        let views = Views::clone(&self.views.load());
+        let next = match (committed, views.staged) {
+            (true, Some(staged)) => Views {
+                previous: views.settled,
+                settled: staged,
+                staged: None,
+            },
+            _ => Views {
+                staged: None,
+                ..views
+            },
+        };
+        self.show(next);
+    }
+
+    /// Puts the view on the tip that the index is found at, at the start.
+    pub(crate) fn start_at(&self, tip: Option<Tip>) {
+        self.publish(Arc::new(PoolView::at(tip)));
+    }
+
+    /// Closes the readers' connections.
+    pub async fn close(&self) {
+        self.store.close().await;
+    }
+}

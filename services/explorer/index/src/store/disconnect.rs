@@ -1,0 +1,206 @@
+//! Taking blocks off the active chain; they are kept whole as stale blocks.
+
+use synod_primitives::{Block, BlockHash, OutPoint, Transaction, Txid, Work, sha256};
+
+use super::value::Value;
+use super::{HashPrefix, StoreError, TxNumber, WriteTx};
+
+/// Transactions of stale blocks that are handed back at most, newest block first; the node's
+/// mempool tells of the others.
+const MAX_HANDED_BACK: usize = 20_000;
+
+/// Where the active chain is left, and for what.
+#[derive(Clone, Debug)]
+pub(crate) struct Fork {
+    /// Unix seconds.
+    pub time: i64,
+    /// The height of the last block that stays.
+    pub height: u32,
+    pub old_tip: BlockHash,
+    pub old_height: u32,
+    pub old_work: Work,
+    pub new_tip: BlockHash,
+    pub new_height: u32,
+    pub new_work: Work,
+}
+
+/// The transactions of a block without the coinbase.
+fn payments(block: &Block) -> &[Transaction] {
+    block.transactions().get(1..).unwrap_or_default()
+}
+
+/// The id of the transaction that makes a block's new coins, by which its page is found.
+pub(super) fn coinbase_of(block: &Block) -> Vec<u8> {
+    let coinbase = block.transactions().first();
+    coinbase.map_or_else(Vec::new, |it| it.txid().as_bytes().to_vec())
+}
+
+impl WriteTx<'_> {
+    /// Takes every block above the fork off the active chain, keeps them as stale blocks and
+    /// writes the reorganisation down. Gives their transactions, coinbases apart.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) fn disconnect(&mut self, fork: &Fork) -> Result<Vec<Transaction>, StoreError> {
+        self.changes.is_reorganised = true;
+        let reorg = self.insert_reorg(fork)?;
+        let mut handed_back: Vec<Transaction> = Vec::new();
+        let mut dropped = Vec::new();
+        for height in (fork.height + 1..=fork.old_height).rev() {
+            let block = self.read_block(height)?;
+            self.keep_stale(reorg, height, &block)?;
+            self.undo(height, &block)?;
+            let payments = payments(&block);
+            dropped.extend(payments.iter().map(|tx| (tx.txid(), block.hash())));
+            if handed_back.len() < MAX_HANDED_BACK {
+                // Parents come before children: the block's order, older blocks first.
+                handed_back.splice(0..0, payments.iter().cloned());
+            }
+        }
+        self.insert_dropped(reorg, &dropped)?;
+        for part in &mut self.parts {
+            part.last_height = part.last_height.min(fork.height);
+        }
+        let sql = "UPDATE parts SET last_height = ?1 WHERE last_height > ?1";
+        self.tx.run(sql, &[fork.height.into()])?;
+        Ok(handed_back)
+    }
+
+    fn insert_reorg(&self, fork: &Fork) -> Result<i64, StoreError> {
+        let id = self.tx.first(
+            "INSERT INTO reorgs (time, fork_height, depth, old_tip, old_height, old_work, new_tip,
+             new_height, new_work, dropped) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, 0) RETURNING id",
+            &[
+                fork.time.into(),
+                fork.height.into(),
+                (fork.old_height - fork.height).into(),
+                fork.old_tip.as_bytes()[..].into(),
+                fork.old_height.into(),
+                fork.old_work.to_be_bytes().to_vec().into(),
+                fork.new_tip.as_bytes()[..].into(),
+                fork.new_height.into(),
+                fork.new_work.to_be_bytes().to_vec().into(),
+            ],
+            |row| row.get(0),
+        )?;
+        id.ok_or_else(|| StoreError::bad_row("reorgs", "id", fork.height))
+    }
+
+    /// Puts a block of the active chain together.
+    ///
+    /// # Errors
+    /// The database failed, or there is no such block.
+    pub(crate) fn read_block(&self, height: u32) -> Result<Block, StoreError> {
+        let sql = "SELECT header FROM blocks WHERE height = ?";
+        let header: Option<Vec<u8>> = self.tx.first(sql, &[height.into()], |row| row.get(0))?;
+        let range = [TxNumber::new(height, 0), TxNumber::new(height + 1, 0)].map(Value::from);
+        let sql = "SELECT raw FROM transactions WHERE id >= ? AND id < ? ORDER BY id";
+        let raws: Vec<Vec<u8>> = self.tx.rows(sql, &range, |row| row.get(0))?;
+        let block = header.and_then(|header| super::block_of(header, &raws));
+        block.ok_or_else(|| StoreError::bad_row("blocks", "raw", height))
+    }
+
+    fn keep_stale(&self, reorg: i64, height: u32, block: &Block) -> Result<(), StoreError> {
+        self.tx.run(
+            "INSERT INTO stale_blocks (hash, height, median_time, fees_sat, output_sat,
+             chainwork, seen_at, reorg_id, raw, coinbase)
+             SELECT hash, height, median_time, fees_sat, output_sat, chainwork, seen_at, ?, ?, ?
+             FROM blocks WHERE height = ?
+             ON CONFLICT (hash) DO UPDATE SET reorg_id = excluded.reorg_id",
+            &[
+                reorg.into(),
+                block.raw()[..].into(),
+                coinbase_of(block).into(),
+                height.into(),
+            ],
+        )?;
+        Ok(())
+    }
+
+    /// Takes out all rows of the last block.
+    fn undo(&self, height: u32, block: &Block) -> Result<(), StoreError> {
+        let part = self.part_of(height).map_or(0, |part| part.id);
+        let spent: Vec<OutPoint> = payments(block)
+            .iter()
+            .flat_map(Transaction::inputs)
+            .map(|input| input.prevout)
+            .collect();
+        let spent = self.find_outputs(&spent)?;
+        let first = TxNumber::new(height, 0);
+        let numbered: Vec<_> = (0..).zip(block.transactions()).collect();
+        let mut scripts = Vec::new();
+        // Whoever spends goes before what is spent, which may be in the same block.
+        for (position, transaction) in numbered.into_iter().rev() {
+            let number = TxNumber::new(height, position);
+            let inputs = transaction.inputs().iter();
+            let found = inputs.filter_map(|input| Some((input, spent.get(&input.prevout)?)));
+            let found: Vec<_> = found.collect();
+            self.tx.run_each(
+                "DELETE FROM spends WHERE part = ? AND tx_id = ? AND vout = ?",
+                found.iter().map(|(input, found)| {
+                    [part.into(), found.number.into(), input.prevout.vout.into()]
+                }),
+            )?;
+            self.add_unspent(found.iter().map(|(input, found)| {
+                let place = (found.number, input.prevout.vout);
+                ((found.part, &found.script, place), found.output.value.sat())
+            }))?;
+            scripts.extend(found.iter().map(|(_, found)| found.script));
+            let outputs = transaction.outputs().iter();
+            let own = outputs.map(|it| HashPrefix::of(&sha256(it.script_pubkey.as_bytes())));
+            let own: Vec<HashPrefix> = own.collect();
+            let places = (0..).zip(&own);
+            self.remove_unspent(places.map(|(vout, script)| (part, script, (number, vout))))?;
+            scripts.extend(own);
+        }
+        self.forget_names(part, height, block)?;
+        scripts.sort_unstable();
+        scripts.dedup();
+        self.tx.run_each(
+            "DELETE FROM history WHERE part = ? AND script = ? AND tx_id >= ?",
+            scripts
+                .iter()
+                .map(|script| [part.into(), script.column().into(), first.into()]),
+        )?;
+        self.tx
+            .run("DELETE FROM outputs WHERE tx_id >= ?", &[first.into()])?;
+        self.tx
+            .run("DELETE FROM transactions WHERE id >= ?", &[first.into()])?;
+        self.tx
+            .run("DELETE FROM blocks WHERE height >= ?", &[height.into()])?;
+        Ok(())
+    }
+
+    /// Takes out by what the transactions of the last block are found.
+    fn forget_names(&self, part: i64, height: u32, block: &Block) -> Result<(), StoreError> {
+        let txids = block.transactions().iter();
+        let txids: Vec<HashPrefix> = txids.map(|tx| HashPrefix::of_txid(tx.txid())).collect();
+        let rows = (0..).zip(&txids).map(|(position, txid)| {
+            let number = TxNumber::new(height, position);
+            [part.into(), txid.column().into(), number.into()]
+        });
+        let sql = "DELETE FROM tx_keys WHERE part = ? AND head = ? AND tx_id = ?";
+        self.tx.run_each(sql, rows)?;
+        Ok(())
+    }
+
+    fn insert_dropped(&self, reorg: i64, dropped: &[(Txid, BlockHash)]) -> Result<(), StoreError> {
+        let rows = (0i64..).zip(dropped).map(|(position, (txid, block))| {
+            [
+                reorg.into(),
+                position.into(),
+                txid.as_bytes()[..].into(),
+                block.as_bytes()[..].into(),
+            ]
+        });
+        self.tx.run_each(
+            "INSERT INTO dropped_transactions (reorg_id, position, txid, block)
+             VALUES (?, ?, ?, ?)",
+            rows,
+        )?;
+        let count = i64::try_from(dropped.len()).unwrap_or(i64::MAX);
+        let sql = "UPDATE reorgs SET dropped = ? WHERE id = ?";
+        self.tx.run(sql, &[count.into(), reorg.into()])?;
+        Ok(())
+    }
+}

@@ -1,0 +1,169 @@
+//! Transactions that left the mempool without a block. The node forgets them; their readers do not.
+
+use std::sync::Arc;
+
+use synod_primitives::{OutPoint, Transaction, TxOut, Txid, encode};
+
+use super::query::query;
+use super::rows::{Shape, hash_column};
+use super::value::{Row, Value};
+use super::{Reader, StoreError, WriteTx};
+use crate::pool::PoolEntry;
+
+/// How many are kept, and how many bytes of them.
+const MAX_LEFT: usize = 5_000;
+const MAX_BYTES: i64 = 64_000_000;
+
+/// A transaction that left, without its bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LeftTransaction {
+    /// Grows with each one that leaves.
+    pub id: i64,
+    pub txid: Txid,
+    /// Unix seconds at which it was seen first, and at which it left.
+    pub seen_at: i64,
+    pub left_at: i64,
+    pub fee_sat: i64,
+    pub vsize: i64,
+}
+
+fn left(row: &Row) -> Result<LeftTransaction, StoreError> {
+    Ok(LeftTransaction {
+        id: row.try_get("id")?,
+        txid: Txid::from_bytes(hash_column(row, "left_transactions", "txid")?),
+        seen_at: row.try_get("seen_at")?,
+        left_at: row.try_get("left_at")?,
+        fee_sat: row.try_get("fee_sat")?,
+        vsize: row.try_get("vsize")?,
+    })
+}
+
+impl WriteTx<'_> {
+    /// Keeps transactions that left at a time in Unix seconds, and forgets the oldest for them.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) fn keep_left(&self, left: &[Arc<PoolEntry>], now: i64) -> Result<(), StoreError> {
+        if left.is_empty() {
+            return Ok(());
+        }
+        for entry in &left[left.len().saturating_sub(MAX_LEFT)..] {
+            self.insert_left(entry, now)?;
+        }
+        let most = i64::try_from(MAX_LEFT).unwrap_or(i64::MAX);
+        let last = self.tx.first(
+            "SELECT max(id) FROM (
+                 SELECT id, row_number() OVER newest AS place, sum(size) OVER newest AS bytes
+                 FROM left_transactions WINDOW newest AS (ORDER BY id DESC)) AS kept
+             WHERE place > ? OR bytes > ?",
+            &[most.into(), MAX_BYTES.into()],
+            |row| row.get::<Option<i64>>(0),
+        )?;
+        match last.flatten() {
+            Some(last) => self.forget_left("id <= ?", last.into()),
+            None => Ok(()),
+        }
+    }
+
+    fn insert_left(&self, entry: &PoolEntry, now: i64) -> Result<(), StoreError> {
+        let transaction = &entry.transaction;
+        let txid = transaction.txid();
+        self.forget_left("txid = ?", txid.as_bytes()[..].into())?;
+        let mut prevouts = Vec::new();
+        for output in &entry.prevouts {
+            output.encode_into(&mut prevouts);
+        }
+        let size = transaction.raw().len() + prevouts.len();
+        let id: Option<i64> = self.tx.first(
+            "INSERT INTO left_transactions
+             (txid, size, seen_at, left_at, fee_sat, vsize, raw, prevouts)
+             VALUES (?, ?, ?, ?, ?, ?, ?, ?) RETURNING id",
+            &[
+                txid.as_bytes()[..].into(),
+                i64::try_from(size).unwrap_or(i64::MAX).into(),
+                entry.seen_at.into(),
+                now.into(),
+                entry.fee_sat.into(),
+                i64::try_from(entry.vsize()).unwrap_or(i64::MAX).into(),
+                transaction.raw()[..].into(),
+                prevouts.into(),
+            ],
+            |row| row.get(0),
+        )?;
+        let inputs = transaction.inputs().iter().map(|input| &input.prevout);
+        let rows = inputs
+            .map(|OutPoint { txid, vout }| [txid.as_bytes()[..].into(), (*vout).into(), id.into()]);
+        let sql = "INSERT INTO left_inputs (txid, vout, left_id) VALUES (?, ?, ?)";
+        self.tx.run_each(sql, rows)?;
+        Ok(())
+    }
+
+    fn forget_left(&self, which: &str, value: Value<'_>) -> Result<(), StoreError> {
+        let inputs = format!(
+            "DELETE FROM left_inputs WHERE left_id IN (SELECT id FROM left_transactions WHERE {which})"
+        );
+        let value = [value];
+        self.tx.run(&inputs, &value)?;
+        let row = format!("DELETE FROM left_transactions WHERE {which}");
+        self.tx.run(&row, &value)?;
+        Ok(())
+    }
+}
+
+impl Reader {
+    /// Finds a transaction that left, with its bytes and what its inputs spend.
+    pub(crate) async fn left_transaction(
+        &mut self,
+        txid: Txid,
+    ) -> Result<Option<(LeftTransaction, Transaction, Vec<TxOut>)>, StoreError> {
+        let row = query(
+            "SELECT id, txid, seen_at, left_at, fee_sat, vsize, raw, prevouts
+             FROM left_transactions WHERE txid = ?",
+        )
+        .bind(&txid.as_bytes()[..])
+        .fetch_optional(&mut self.tx)
+        .await?;
+        let Some(row) = row else { return Ok(None) };
+        let raw: Vec<u8> = row.try_get("raw")?;
+        let prevouts: Vec<u8> = row.try_get("prevouts")?;
+        let bad = |column| StoreError::bad_row("left_transactions", column, txid);
+        let transaction = Transaction::decode(&raw.into()).map_err(|_| bad("raw"))?;
+        let prevouts = prevouts.into();
+        let mut reader = encode::Reader::new(&prevouts);
+        let inputs = transaction.inputs().iter();
+        let prevouts: Result<_, _> = inputs.map(|_| TxOut::read(&mut reader)).collect();
+        let prevouts = prevouts.map_err(|_| bad("prevouts"))?;
+        Ok(Some((left(&row)?, transaction, prevouts)))
+    }
+
+    /// Lists the ids of those that left last, the newest first.
+    pub(crate) async fn last_left(&mut self, limit: u32) -> Result<Vec<Txid>, StoreError> {
+        let sql = "SELECT txid FROM left_transactions ORDER BY id DESC LIMIT ?";
+        let rows = query(sql).bind(limit).fetch_all(&mut self.tx).await?;
+        let txid = |row| hash_column(row, "left_transactions", "txid").map(Txid::from_bytes);
+        rows.iter().map(txid).collect()
+    }
+
+    /// Lists those that left and spent one of some outputs, the first to leave first.
+    pub(crate) async fn left_spenders(
+        &mut self,
+        outpoints: &[OutPoint],
+    ) -> Result<Vec<LeftTransaction>, StoreError> {
+        const SPENDERS: Shape = Shape {
+            head: "WITH asked (txid, vout) AS (VALUES",
+            tail: ") SELECT DISTINCT id, left_transactions.txid, seen_at, left_at, fee_sat, vsize
+                   FROM asked CROSS JOIN left_inputs
+                       ON left_inputs.txid = asked.txid AND left_inputs.vout = asked.vout
+                   CROSS JOIN left_transactions ON left_transactions.id = left_inputs.left_id",
+        };
+        let rows = SPENDERS
+            .fetch(&mut self.tx, outpoints, |outpoint| {
+                [outpoint.txid.as_bytes()[..].into(), outpoint.vout.into()]
+            })
+            .await?;
+        let mut found: Vec<LeftTransaction> = rows.iter().map(left).collect::<Result<_, _>>()?;
+        found.sort_unstable_by_key(|left| left.id);
+        found.dedup_by_key(|left| left.id);
+        Ok(found)
+    }
+}

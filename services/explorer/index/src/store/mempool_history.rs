@@ -1,0 +1,84 @@
+//! How the mempool was over time.
+
+use super::query::query;
+use super::value::Row;
+use super::{Reader, StoreError, WriteTx};
+
+/// Seconds after which of the minutes only the full hours are kept, and after which those go too.
+const MINUTES_KEPT: i64 = 7 * 86_400;
+const HOURS_KEPT: i64 = 4 * 365 * 86_400;
+
+/// The mempool at the beginning of a minute.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MempoolSample {
+    /// Unix seconds.
+    pub time: i64,
+    /// How many transactions.
+    pub tx_count: i64,
+    /// Its virtual bytes.
+    pub vsize: i64,
+    /// The fees of all its transactions.
+    pub fees_sat: i64,
+    /// Virtual bytes that arrived in the minute before.
+    pub arrived: i64,
+    /// Virtual bytes by fee rate.
+    pub vsizes: Vec<u32>,
+}
+
+impl WriteTx<'_> {
+    /// Keeps a sample, and forgets what is too old.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) fn keep_sample(&self, sample: &MempoolSample) -> Result<(), StoreError> {
+        let vsizes = sample.vsizes.iter().flat_map(|it| it.to_le_bytes());
+        self.tx.run(
+            "INSERT INTO mempool_history (time, tx_count, vsize, fees_sat, arrived, vsizes)
+             VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
+            &[
+                sample.time.into(),
+                sample.tx_count.into(),
+                sample.vsize.into(),
+                sample.fees_sat.into(),
+                sample.arrived.into(),
+                vsizes.collect::<Vec<u8>>().into(),
+            ],
+        )?;
+        self.tx.run(
+            "DELETE FROM mempool_history WHERE time < ? OR time < ? AND time % 3600 <> 0",
+            &[
+                (sample.time - HOURS_KEPT).into(),
+                (sample.time - MINUTES_KEPT).into(),
+            ],
+        )?;
+        Ok(())
+    }
+}
+
+fn sample(row: &Row) -> Result<MempoolSample, StoreError> {
+    let vsizes: &[u8] = row.try_get("vsizes")?;
+    let vsizes = vsizes.as_chunks::<4>().0.iter();
+    Ok(MempoolSample {
+        time: row.try_get("time")?,
+        tx_count: row.try_get("tx_count")?,
+        vsize: row.try_get("vsize")?,
+        fees_sat: row.try_get("fees_sat")?,
+        arrived: row.try_get("arrived")?,
+        vsizes: vsizes.map(|it| u32::from_le_bytes(*it)).collect(),
+    })
+}
+
+impl Reader {
+    /// Lists the samples since a moment, one for each stretch of so many seconds, the newest first.
+    pub async fn mempool_samples(
+        &mut self,
+        since: i64,
+        every: i64,
+    ) -> Result<Vec<MempoolSample>, StoreError> {
+        let sql = "SELECT time, tx_count, vsize, fees_sat, arrived, vsizes FROM mempool_history
+                   WHERE time >= ? AND time % ? = 0 ORDER BY time DESC LIMIT 3000";
+        let rows = query(sql).bind(since).bind(every);
+        let rows = rows.fetch_all(&mut self.tx).await?;
+        rows.iter().map(sample).collect()
+    }
+}

@@ -1,0 +1,185 @@
+//! All SQL of the explorer's index, over one SQLite file or a database of PostgreSQL.
+//!
+//! One connection writes; a pool of read-only connections reads, each request in one read
+//! transaction, so that it sees one state of the index from its first to its last statement.
+
+mod addresses;
+mod audits;
+mod disconnect;
+mod fee_rates;
+mod find;
+mod hash_prefix;
+mod left_transactions;
+mod legacy_tables;
+mod mempool_history;
+mod open;
+mod postgres;
+mod query;
+mod read_blocks;
+mod read_chart;
+mod read_coins;
+mod read_miners;
+mod read_parts_of_names;
+mod read_reorgs;
+mod read_script_positions;
+mod read_scripts;
+mod read_transactions;
+mod recent;
+mod records;
+mod rows;
+mod transaction;
+mod value;
+mod write;
+mod writer;
+
+pub(crate) use disconnect::Fork;
+pub(crate) use fee_rates::FeeRates;
+pub(crate) use hash_prefix::HashPrefix;
+pub(crate) use left_transactions::LeftTransaction;
+pub(crate) use legacy_tables::SeenBlock;
+pub use mempool_history::MempoolSample;
+pub(crate) use open::Reader;
+pub use open::{IndexLocation, Store};
+pub use read_blocks::{BlockRecord, Tip};
+pub(crate) use read_chart::RewardSums;
+pub(crate) use read_coins::Spender;
+pub use read_miners::MinerShare;
+pub use read_reorgs::{Dropped, ReorgRecord, StaleRef};
+pub(crate) use read_script_positions::PartRef;
+pub use read_scripts::{HistoryRow, ScriptStats};
+pub(crate) use read_transactions::StoredTransaction;
+pub(crate) use recent::UnspentOutput;
+pub use records::{NamedRef, Webhook};
+pub(crate) use write::SpentOutput;
+pub(crate) use writer::{BlockEnd, WriteTx, Writer};
+
+use synod_primitives::Block;
+use synod_primitives::encode::write_count;
+
+/// Why the index could not be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    /// The database failed.
+    #[error("index database: {0}")]
+    Sql(#[from] sqlx::Error),
+    /// The database failed while it was written.
+    #[error("index database: {0}")]
+    Write(#[from] rusqlite::Error),
+    /// The server failed.
+    #[error("index database: {0}")]
+    Postgres(#[from] tokio_postgres::Error),
+    /// All connections to the server are in use.
+    #[error("index database: too many requests at once")]
+    Busy,
+    /// A newer program made the tables.
+    #[error(
+        "the index database has schema {found}, this program knows schemas up to {known}: use the \
+         newer program that made it"
+    )]
+    NewerSchema {
+        /// The schema of the database.
+        found: i64,
+        /// The newest schema that this program knows.
+        known: i64,
+    },
+    /// A statement's value could not be encoded.
+    #[error("index database: {0}")]
+    Encode(Box<dyn std::error::Error + Send + Sync>),
+    /// The schema could not be brought up to date.
+    #[error(transparent)]
+    Schema(#[from] synod_schema::SchemaError),
+    /// A row does not hold what it must.
+    #[error("index database: bad row in {table} at {key}: {column}")]
+    BadRow {
+        /// The table.
+        table: &'static str,
+        /// The column.
+        column: &'static str,
+        /// The row's key, as text.
+        key: String,
+    },
+    /// An input spends an output that the index does not know as unspent.
+    #[error("index: no unspent output {0}; the node's chain does not follow on ours")]
+    MissingCoin(synod_primitives::OutPoint),
+}
+
+impl From<TxNumber> for value::Value<'_> {
+    fn from(number: TxNumber) -> Self {
+        number.0.into()
+    }
+}
+
+impl StoreError {
+    /// Says that a column of a row does not hold what it must.
+    #[expect(
+        clippy::needless_pass_by_value,
+        reason = "callers hand in what they made for it"
+    )]
+    pub fn bad_row(table: &'static str, column: &'static str, key: impl ToString) -> Self {
+        let key = key.to_string();
+        Self::BadRow { table, column, key }
+    }
+}
+
+/// Puts a block together from its header and its transactions' bytes.
+fn block_of(header: Vec<u8>, transactions: &[Vec<u8>]) -> Option<Block> {
+    let mut bytes = header;
+    write_count(&mut bytes, transactions.len());
+    for raw in transactions {
+        bytes.extend_from_slice(raw);
+    }
+    Block::decode(&bytes.into()).ok()
+}
+
+/// The place of a transaction in the active chain: its block's height and its position there.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct TxNumber(i64);
+
+/// Bits for the position in a block; a block of 4,000,000 weight units holds fewer than 2^15.
+const POSITION_BITS: u32 = 20;
+
+impl TxNumber {
+    /// Names the transaction at `position` of the block at `height`.
+    pub const fn new(height: u32, position: u32) -> Self {
+        Self(((height as i64) << POSITION_BITS) | position as i64)
+    }
+
+    /// Takes the number as a column holds it.
+    pub(crate) const fn from_column(number: i64) -> Self {
+        Self(number)
+    }
+
+    /// Gives the number as a column holds it.
+    pub const fn column(self) -> i64 {
+        self.0
+    }
+
+    /// The next number: of the transaction after this one, if the block has more.
+    pub const fn next(self) -> Self {
+        Self(self.0 + 1)
+    }
+
+    /// The block's height.
+    pub fn height(self) -> u32 {
+        u32::try_from(self.0 >> POSITION_BITS).unwrap_or(u32::MAX)
+    }
+
+    /// The position in the block.
+    pub fn position(self) -> u32 {
+        u32::try_from(self.0 & ((1 << POSITION_BITS) - 1)).unwrap_or(u32::MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_gives_back_height_and_position() {
+        for (height, position) in [(0, 0), (0, (1 << 20) - 1), (u32::MAX, 7)] {
+            let number = TxNumber::new(height, position);
+            assert_eq!((number.height(), number.position()), (height, position));
+        }
+        assert!(TxNumber::new(1, 0) > TxNumber::new(0, (1 << 20) - 1));
+    }
+}

@@ -1,0 +1,198 @@
+//! Opening the database: where it is, its schema, readers.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions};
+use sqlx::{ConnectOptions, Connection};
+use synod_schema::Schema;
+
+use super::query::ReadTx;
+use super::{StoreError, Writer, postgres};
+
+static SCHEMA: Schema = Schema::new(
+    "explorer's index",
+    &[
+        (
+            1,
+            "index",
+            include_str!("../../../../../migrations/explorer/0001_index.sql"),
+        ),
+        (
+            2,
+            "parts",
+            include_str!("../../../../../migrations/explorer/0002_parts.sql"),
+        ),
+        (
+            3,
+            "left transactions",
+            include_str!("../../../../../migrations/explorer/0003_left_transactions.sql"),
+        ),
+        (
+            4,
+            "addresses",
+            include_str!("../../../../../migrations/explorer/0004_addresses.sql"),
+        ),
+        (
+            5,
+            "records",
+            include_str!("../../../../../migrations/explorer/0005_records.sql"),
+        ),
+        (
+            6,
+            "keys of transactions",
+            include_str!("../../../../../migrations/explorer/0006_tx_keys.sql"),
+        ),
+    ],
+);
+
+/// Read-only connections, and so requests that read at the same time.
+const READERS: u32 = 8;
+/// How long a request waits for a connection before it is refused: nearly as long as it may take.
+const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(55);
+/// Prepared statements that each connection keeps: ours, in four sizes each.
+const STATEMENTS: usize = 256;
+/// Memory for pages of each connection; the system keeps what all of them read.
+const READER_CACHE: &str = "-4096";
+/// Transactions of one part of the index: few enough that its pages stay in memory while it is
+/// written, so many that a search looks into few parts.
+const PART_TRANSACTIONS: u32 = 1 << 17;
+
+/// The readers of an index database.
+#[derive(Clone, Debug)]
+pub struct Store {
+    readers: Readers,
+}
+
+#[derive(Clone, Debug)]
+enum Readers {
+    Sqlite(SqlitePool),
+    Postgres(Arc<postgres::Pool>),
+}
+
+/// A read transaction: all its statements see one state of the index.
+#[derive(Debug)]
+pub struct Reader {
+    pub(super) tx: ReadTx,
+}
+
+/// Where the index is.
+#[derive(Clone, Copy, Debug)]
+pub enum IndexLocation<'p> {
+    /// In a file of SQLite.
+    File(&'p Path),
+    /// In a database of PostgreSQL, at an address that begins with `postgres://`.
+    Server(&'p str),
+}
+
+fn options(path: &Path) -> SqliteConnectOptions {
+    SqliteConnectOptions::new()
+        .filename(path)
+        .create_if_missing(true)
+        .page_size(16 * 1024)
+        .journal_mode(SqliteJournalMode::Wal)
+        .busy_timeout(Duration::from_secs(10))
+        .statement_cache_capacity(STATEMENTS)
+        .pragma("cache_size", READER_CACHE)
+        .pragma("temp_store", "memory")
+}
+
+impl Store {
+    /// Opens or creates the index and brings its schema up to date.
+    ///
+    /// # Errors
+    /// A file that is no database of ours, or that cannot be written; a server that refuses.
+    pub async fn open(place: IndexLocation<'_>) -> Result<(Self, Writer), StoreError> {
+        Self::open_in_parts(place, PART_TRANSACTIONS).await
+    }
+
+    /// Opens it with parts of another size.
+    ///
+    /// # Errors
+    /// As [`Store::open`].
+    pub(crate) async fn open_in_parts(
+        place: IndexLocation<'_>,
+        part_transactions: u32,
+    ) -> Result<(Self, Writer), StoreError> {
+        let path = match place {
+            IndexLocation::File(path) => path,
+            IndexLocation::Server(url) => {
+                let (pool, writer) = postgres::Pool::open(url).await?;
+                let readers = Readers::Postgres(pool);
+                let writer = Writer::to_postgres(writer, part_transactions);
+                return Ok((Self { readers }, writer));
+            }
+        };
+        let mut connection = options(path).connect().await?;
+        SCHEMA.update(&mut connection).await?;
+        connection.close().await?;
+        let writer = Writer::open(path, part_transactions)?;
+        let readers = Self::read_file(path).await?;
+        Ok((readers, writer))
+    }
+
+    /// Opens a file only to read it.
+    ///
+    /// # Errors
+    /// There is no such file, or it is no database.
+    pub async fn read_file(path: &Path) -> Result<Self, StoreError> {
+        let readers = SqlitePoolOptions::new()
+            .max_connections(READERS)
+            .acquire_timeout(ACQUIRE_TIMEOUT)
+            .connect_with(
+                options(path)
+                    .create_if_missing(false)
+                    .pragma("query_only", "on"),
+            )
+            .await?;
+        let readers = Readers::Sqlite(readers);
+        Ok(Self { readers })
+    }
+
+    /// Says whether other explorers may write to the index.
+    pub(crate) fn is_shared(&self) -> bool {
+        matches!(self.readers, Readers::Postgres(_))
+    }
+
+    /// Begins a read transaction; its snapshot is taken by its first statement.
+    ///
+    /// # Errors
+    /// No connection became free in time.
+    pub fn begin(&self) -> BoxFuture<'_, Result<Reader, StoreError>> {
+        Box::pin(async move {
+            let tx = match &self.readers {
+                Readers::Sqlite(pool) => ReadTx::Sqlite(pool.begin().await?),
+                Readers::Postgres(pool) => ReadTx::Postgres(pool.begin().await?),
+            };
+            Ok(Reader { tx })
+        })
+    }
+
+    /// Closes all connections.
+    pub async fn close(&self) {
+        match &self.readers {
+            Readers::Sqlite(pool) => pool.close().await,
+            Readers::Postgres(pool) => pool.close(),
+        }
+    }
+}
+
+impl Reader {
+    /// Begins anew on the same connection, to see the newest state.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn restart(&mut self) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            match &mut self.tx {
+                ReadTx::Sqlite(tx) => {
+                    sqlx::raw_sql("COMMIT; BEGIN").execute(&mut **tx).await?;
+                }
+                ReadTx::Postgres(tx) => tx.restart().await?,
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,282 @@
+//! Reading what happened to a locking script.
+
+use std::collections::HashMap;
+
+use synod_primitives::{Script, Txid, sha256};
+
+use super::query::query;
+use super::rows::{Shape, hash_column, number_column};
+use super::value::Row;
+use super::{HashPrefix, Reader, StoreError, TxNumber};
+
+/// Sums of a script.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct ScriptStats {
+    /// How many transactions.
+    pub tx_count: i64,
+    /// The outputs that pay the script.
+    pub funded_count: i64,
+    /// What was paid to the script.
+    pub funded_sat: i64,
+    /// Those of them that are spent.
+    pub spent_count: i64,
+    /// What was spent from it.
+    pub spent_sat: i64,
+}
+
+/// What one transaction did to a script.
+#[derive(Clone, Copy, Debug)]
+pub struct HistoryRow {
+    /// The transaction's block and position.
+    pub number: TxNumber,
+    /// What was paid to the script.
+    pub funded_sat: i64,
+    /// What was spent from it.
+    pub spent_sat: i64,
+}
+
+/// An unspent output of a script.
+#[derive(Clone, Copy, Debug)]
+pub struct UnspentRow {
+    pub number: TxNumber,
+    pub txid: Txid,
+    pub vout: u32,
+    pub value_sat: i64,
+}
+
+impl ScriptStats {
+    /// Adds two sums.
+    pub fn plus(self, other: Self) -> Self {
+        Self {
+            tx_count: self.tx_count + other.tx_count,
+            funded_count: self.funded_count + other.funded_count,
+            funded_sat: self.funded_sat + other.funded_sat,
+            spent_count: self.spent_count + other.spent_count,
+            spent_sat: self.spent_sat + other.spent_sat,
+        }
+    }
+}
+
+fn stats(row: &Row) -> Result<ScriptStats, StoreError> {
+    Ok(ScriptStats {
+        tx_count: row.try_get("tx_count")?,
+        funded_count: row.try_get("funded_count")?,
+        funded_sat: row.try_get("funded_sat")?,
+        spent_count: row.try_get("spent_count")?,
+        spent_sat: row.try_get("spent_sat")?,
+    })
+}
+
+fn unspent(row: &Row) -> Result<UnspentRow, StoreError> {
+    Ok(UnspentRow {
+        number: TxNumber::from_column(row.try_get("tx_id")?),
+        txid: Txid::from_bytes(hash_column(row, "transactions", "txid")?),
+        vout: number_column(row, "unspent", "vout")?,
+        value_sat: row.try_get("value_sat")?,
+    })
+}
+
+impl Reader {
+    /// Returns a script's sums over the active chain; zeros for one that was never seen.
+    pub async fn script_stats(&mut self, hash: &[u8; 32]) -> Result<ScriptStats, StoreError> {
+        // The last row of each part has the part's sums.
+        let rows = query(
+            "SELECT history.tx_count, funded_count, funded_sat, spent_count, spent_sat
+             FROM parts CROSS JOIN history ON history.part = parts.id AND history.script = ?1
+             WHERE history.tx_id = (SELECT max(last.tx_id) FROM history AS last
+                                    WHERE last.part = parts.id AND last.script = ?1)",
+        )
+        .bind(HashPrefix::of(hash))
+        .fetch_all(&mut self.tx)
+        .await?;
+        let mut sums = ScriptStats::default();
+        for row in &rows {
+            sums = sums.plus(stats(row)?);
+        }
+        Ok(sums)
+    }
+
+    /// Returns a script by its hash, if it was ever paid to on the active chain.
+    pub async fn script(&mut self, hash: &[u8; 32]) -> Result<Option<Script>, StoreError> {
+        // What touched it first has paid to it.
+        let rows = query(
+            "SELECT outputs.script FROM outputs WHERE tx_id =
+                 (SELECT history.tx_id FROM parts
+                  CROSS JOIN history ON history.part = parts.id AND history.script = ?
+                  ORDER BY parts.id, history.tx_id LIMIT 1)",
+        )
+        .bind(HashPrefix::of(hash))
+        .fetch_all(&mut self.tx)
+        .await?;
+        for row in &rows {
+            let script: &[u8] = row.try_get("script")?;
+            if sha256(script) == *hash {
+                return Ok(Some(Script::new(script.to_vec())));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Lists a script's transactions before a place in the chain, the newest first.
+    pub async fn script_history(
+        &mut self,
+        hash: &[u8; 32],
+        before: Option<TxNumber>,
+        limit: u32,
+    ) -> Result<Vec<HistoryRow>, StoreError> {
+        // One more row than is wanted: a row has sums, and what its transaction did is the difference to
+        // the row before it in the same part.
+        let rows = query(
+            "SELECT parts.id AS part, history.tx_id, funded_sat, spent_sat
+             FROM parts CROSS JOIN history
+                 ON history.part = parts.id AND history.script = ? AND history.tx_id < ?
+             ORDER BY parts.id DESC, history.tx_id DESC LIMIT ?",
+        )
+        .bind(HashPrefix::of(hash))
+        .bind(before.map_or(i64::MAX, TxNumber::column))
+        .bind(i64::from(limit) + 1)
+        .fetch_all(&mut self.tx)
+        .await?;
+        let mut history = Vec::with_capacity(rows.len());
+        for (index, row) in rows.iter().enumerate().take(limit as usize) {
+            let part: i64 = row.try_get("part")?;
+            let earlier = match rows.get(index + 1) {
+                Some(earlier) if earlier.try_get::<i64>("part")? == part => Some(earlier),
+                _ => None,
+            };
+            let change = |column| {
+                let before: i64 = earlier.map_or(Ok(0), |row| row.try_get(column))?;
+                Ok::<i64, StoreError>(row.try_get::<i64>(column)? - before)
+            };
+            history.push(HistoryRow {
+                number: TxNumber::from_column(row.try_get("tx_id")?),
+                funded_sat: change("funded_sat")?,
+                spent_sat: change("spent_sat")?,
+            });
+        }
+        Ok(history)
+    }
+
+    /// Finds the first transaction that touched a script.
+    pub(crate) async fn first_use(
+        &mut self,
+        hash: &[u8; 32],
+    ) -> Result<Option<TxNumber>, StoreError> {
+        let sql = "SELECT history.tx_id FROM parts
+                   CROSS JOIN history ON history.part = parts.id AND history.script = ?
+                   ORDER BY parts.id, history.tx_id LIMIT 1";
+        let row = query(sql).bind(HashPrefix::of(hash));
+        let row = row.fetch_optional(&mut self.tx).await?;
+        row.map(|row| row.try_get("tx_id").map(TxNumber::from_column))
+            .transpose()
+    }
+
+    /// Returns a script's balance before each of some places in the chain, which ascend.
+    pub(crate) async fn balances_before(
+        &mut self,
+        hash: &[u8; 32],
+        places: &[TxNumber],
+    ) -> Result<Vec<i64>, StoreError> {
+        // A row has the sums of its part up to it, so a balance is the last row of each earlier part and one more.
+        let sql = "SELECT parts.id, last_height, (SELECT funded_sat - spent_sat FROM history
+                       WHERE part = parts.id AND script = ? ORDER BY tx_id DESC LIMIT 1) AS sat
+                   FROM parts ORDER BY parts.id";
+        let rows = query(sql).bind(HashPrefix::of(hash));
+        let rows = rows.fetch_all(&mut self.tx).await?;
+        let (mut parts, mut before) = (Vec::with_capacity(rows.len()), 0i64);
+        for row in &rows {
+            let id: i64 = row.try_get("id")?;
+            let last_height: u32 = number_column(row, "parts", "last_height")?;
+            parts.push((id, TxNumber::new(last_height + 1, 0), before));
+            before += row.try_get::<Option<i64>>("sat")?.unwrap_or(0);
+        }
+        let of = |place: &TxNumber| {
+            let part = parts.iter().find(|(_, end, _)| place <= end);
+            part.or(parts.last())
+                .map_or((0, 0), |(id, _, before)| (*id, *before))
+        };
+        const INSIDE: Shape = Shape {
+            head: "WITH asked (part, script, place) AS (VALUES",
+            tail: ") SELECT place, (SELECT funded_sat - spent_sat FROM history
+                       WHERE history.part = asked.part AND history.script = asked.script
+                           AND history.tx_id < asked.place ORDER BY tx_id DESC LIMIT 1) AS sat
+                   FROM asked",
+        };
+        let rows = INSIDE
+            .fetch(&mut self.tx, places, |place| {
+                [
+                    of(place).0.into(),
+                    HashPrefix::of(hash).into(),
+                    (*place).into(),
+                ]
+            })
+            .await?;
+        let mut inside = HashMap::with_capacity(rows.len());
+        for row in &rows {
+            let sat: Option<i64> = row.try_get("sat")?;
+            inside.insert(row.try_get::<i64>("place")?, sat.unwrap_or(0));
+        }
+        let balance = |place: &TxNumber| of(place).1 + inside.get(&place.column()).unwrap_or(&0);
+        Ok(places.iter().map(balance).collect())
+    }
+
+    /// Says whether a transaction is in a script's history.
+    pub(crate) async fn is_in_history(
+        &mut self,
+        hash: &[u8; 32],
+        number: TxNumber,
+    ) -> Result<bool, StoreError> {
+        let row = query(
+            "SELECT 1 FROM parts CROSS JOIN history
+                 ON history.part = parts.id AND history.script = ? AND history.tx_id = ?",
+        )
+        .bind(HashPrefix::of(hash))
+        .bind(number.column())
+        .fetch_optional(&mut self.tx)
+        .await?;
+        Ok(row.is_some())
+    }
+
+    /// Lists a script's unspent outputs, the oldest first.
+    pub async fn unspent(
+        &mut self,
+        hash: &[u8; 32],
+        limit: u32,
+    ) -> Result<Vec<UnspentRow>, StoreError> {
+        let rows = query(
+            "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
+             FROM parts CROSS JOIN unspent ON unspent.part = parts.id AND unspent.script = ?
+             CROSS JOIN transactions ON transactions.id = unspent.tx_id
+             ORDER BY parts.id, unspent.tx_id, unspent.vout LIMIT ?",
+        )
+        .bind(HashPrefix::of(hash))
+        .bind(i64::from(limit))
+        .fetch_all(&mut self.tx)
+        .await?;
+        rows.iter().map(unspent).collect()
+    }
+
+    /// Lists a script's unspent outputs before one of them, the newest first.
+    pub(crate) async fn unspent_before(
+        &mut self,
+        hash: &[u8; 32],
+        before: Option<(TxNumber, u32)>,
+        limit: u32,
+    ) -> Result<Vec<UnspentRow>, StoreError> {
+        let (number, vout) = before.map_or((i64::MAX, 0), |(number, vout)| (number.column(), vout));
+        let rows = query(
+            "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
+             FROM parts CROSS JOIN unspent ON unspent.part = parts.id AND unspent.script = ?
+                 AND (unspent.tx_id, unspent.vout) < (?, ?)
+             CROSS JOIN transactions ON transactions.id = unspent.tx_id
+             ORDER BY parts.id DESC, unspent.tx_id DESC, unspent.vout DESC LIMIT ?",
+        )
+        .bind(HashPrefix::of(hash))
+        .bind(number)
+        .bind(i64::from(vout))
+        .bind(i64::from(limit))
+        .fetch_all(&mut self.tx)
+        .await?;
+        rows.iter().map(unspent).collect()
+    }
+}

@@ -1,0 +1,177 @@
+//! Reading transactions of the active chain.
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+use synod_primitives::{Transaction, Txid};
+
+use super::query::query;
+use super::rows::{Shape, hash_column};
+use super::value::Row;
+use super::{HashPrefix, Reader, StoreError, TxNumber};
+
+/// What a transaction takes of its block and pays for it.
+#[derive(Clone, Copy, Debug)]
+pub struct TxSize {
+    pub fee_sat: i64,
+    /// Bytes with witnesses.
+    pub size: i64,
+}
+
+/// A transaction of the active chain.
+#[derive(Clone, Debug)]
+pub struct StoredTransaction {
+    pub number: TxNumber,
+    pub fee_sat: i64,
+    pub transaction: Transaction,
+}
+
+fn stored(row: &Row) -> Result<StoredTransaction, StoreError> {
+    let number = TxNumber::from_column(row.try_get("id")?);
+    let raw: Vec<u8> = row.try_get("raw")?;
+    let txid = hash_column(row, "transactions", "txid")?;
+    let transaction = Transaction::decode(&Bytes::from(raw))
+        .ok()
+        .filter(|transaction| *transaction.txid().as_bytes() == txid)
+        .ok_or_else(|| StoreError::bad_row("transactions", "raw", number.column()))?;
+    Ok(StoredTransaction {
+        number,
+        fee_sat: row.try_get("fee_sat")?,
+        transaction,
+    })
+}
+
+impl Reader {
+    /// Finds a transaction of the active chain.
+    pub async fn transaction(
+        &mut self,
+        txid: Txid,
+    ) -> Result<Option<StoredTransaction>, StoreError> {
+        let row = query(
+            "SELECT transactions.id, transactions.txid, fee_sat, raw
+             FROM parts CROSS JOIN tx_keys ON tx_keys.part = parts.id AND tx_keys.head = ?
+             CROSS JOIN transactions ON transactions.id = tx_keys.tx_id AND transactions.txid = ?
+             ORDER BY parts.id DESC, tx_keys.tx_id DESC LIMIT 1",
+        )
+        .bind(HashPrefix::of_txid(txid))
+        .bind(&txid.as_bytes()[..])
+        .fetch_optional(&mut self.tx)
+        .await?;
+        row.as_ref().map(stored).transpose()
+    }
+
+    /// Finds the place of a transaction without reading it.
+    pub(crate) async fn number_of(&mut self, txid: Txid) -> Result<Option<TxNumber>, StoreError> {
+        let row = query(
+            "SELECT tx_keys.tx_id FROM parts
+             CROSS JOIN tx_keys ON tx_keys.part = parts.id AND tx_keys.head = ?
+             CROSS JOIN transactions ON transactions.id = tx_keys.tx_id AND transactions.txid = ?
+             ORDER BY parts.id DESC, tx_keys.tx_id DESC LIMIT 1",
+        )
+        .bind(HashPrefix::of_txid(txid))
+        .bind(&txid.as_bytes()[..])
+        .fetch_optional(&mut self.tx)
+        .await?;
+        Ok(row
+            .map(|row| row.try_get("tx_id"))
+            .transpose()?
+            .map(TxNumber::from_column))
+    }
+
+    /// Returns the ids of transactions of the active chain by their places.
+    pub async fn txids(
+        &mut self,
+        numbers: &[TxNumber],
+    ) -> Result<HashMap<TxNumber, Txid>, StoreError> {
+        const TXIDS: Shape = Shape {
+            head: "WITH asked (id) AS (VALUES",
+            tail: ") SELECT transactions.id, txid FROM asked
+                   CROSS JOIN transactions ON transactions.id = asked.id",
+        };
+        let rows = TXIDS
+            .fetch(&mut self.tx, numbers, |number| [number.column().into()])
+            .await?;
+        let txid = |row: &Row| {
+            let txid = Txid::from_bytes(hash_column(row, "transactions", "txid")?);
+            Ok((TxNumber::from_column(row.try_get("id")?), txid))
+        };
+        rows.iter().map(txid).collect()
+    }
+
+    /// Lists how large the transactions of a block are, and what they pay.
+    pub async fn tx_sizes(&mut self, height: u32) -> Result<Vec<TxSize>, StoreError> {
+        let sql = "SELECT fee_sat, CAST(length(raw) AS BIGINT) AS size FROM transactions
+                   WHERE id >= ? AND id < ? ORDER BY id";
+        let rows = query(sql)
+            .bind(TxNumber::new(height, 0).column())
+            .bind(TxNumber::new(height + 1, 0).column());
+        let rows = rows.fetch_all(&mut self.tx).await?;
+        let size = |row: &Row| {
+            Ok(TxSize {
+                fee_sat: row.try_get("fee_sat")?,
+                size: row.try_get("size")?,
+            })
+        };
+        rows.iter().map(size).collect()
+    }
+
+    /// Lists a block's transactions from a position on.
+    pub async fn block_transactions(
+        &mut self,
+        height: u32,
+        from: u32,
+        limit: u32,
+    ) -> Result<Vec<StoredTransaction>, StoreError> {
+        let start = TxNumber::new(height, 0).column();
+        let rows = query(
+            "SELECT id, txid, fee_sat, raw FROM transactions
+             WHERE id >= ? AND id < ? ORDER BY id LIMIT ?",
+        )
+        .bind(start + i64::from(from))
+        .bind(start + (1 << 20))
+        .bind(i64::from(limit))
+        .fetch_all(&mut self.tx)
+        .await?;
+        rows.iter().map(stored).collect()
+    }
+
+    /// Reads the transactions with some numbers, in their order; numbers that are not there are
+    /// left out.
+    pub async fn transactions(
+        &mut self,
+        numbers: &[TxNumber],
+    ) -> Result<Vec<StoredTransaction>, StoreError> {
+        const BY_NUMBER: Shape = Shape {
+            head: "WITH asked (id) AS (VALUES",
+            tail: ") SELECT transactions.id, txid, fee_sat, raw FROM asked
+                   CROSS JOIN transactions ON transactions.id = asked.id",
+        };
+        let rows = BY_NUMBER
+            .fetch(&mut self.tx, numbers, |number| [number.column().into()])
+            .await?;
+        let mut found: Vec<StoredTransaction> =
+            rows.iter().map(stored).collect::<Result<_, _>>()?;
+        let order = |number: TxNumber| numbers.iter().position(|asked| *asked == number);
+        found.sort_by_key(|row| order(row.number));
+        Ok(found)
+    }
+
+    /// Lists the last transactions of the active chain that are no coinbases, the newest first,
+    /// looking back over `heights` blocks.
+    pub(crate) async fn latest_payments(
+        &mut self,
+        tip: u32,
+        heights: u32,
+        limit: u32,
+    ) -> Result<Vec<StoredTransaction>, StoreError> {
+        let rows = query(
+            "SELECT id, txid, fee_sat, raw FROM transactions
+             WHERE id >= ? AND (id & 1048575) > 0 ORDER BY id DESC LIMIT ?",
+        )
+        .bind(TxNumber::new(tip.saturating_sub(heights), 0).column())
+        .bind(i64::from(limit))
+        .fetch_all(&mut self.tx)
+        .await?;
+        rows.iter().map(stored).collect()
+    }
+}
