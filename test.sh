@@ -13,6 +13,8 @@ export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
 quick=false
 [ "${1:-}" = "--quick" ] && quick=true
+referees=(--features synod-referees/bitcoin-core)
+$quick && referees=()
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
@@ -59,44 +61,41 @@ show() {
     cat "$folder/$1.log"
 }
 
-# Builds all programs, tests, examples and benchmarks of a workspace.
+# Builds all programs, tests, examples and benchmarks.
 build() {
-    cargo build --workspace --all-targets "$@"
+    cargo build --workspace --locked --all-targets "${referees[@]}" "$@"
 }
 
 # Fails on any warning. Cargo repeats the warnings of crates that are compiled already.
 has_no_warnings() {
     local said
-    said=$(build --quiet --color never "$@" 2>&1) || said+=$'\nthe build has failed'
+    said=$(build --quiet --color never 2>&1) || said+=$'\nthe build has failed'
     printf '%s' "$said"
     [ -z "$said" ]
 }
 
 lints() {
     step "formatting" cargo fmt --all --check
-    step "lints" has_no_warnings --locked
+    step "lints" has_no_warnings
     # The tests hold licences and sources against deny.toml as well; this looks at more.
     if command -v cargo-deny >/dev/null; then
         step "dependencies" cargo deny --offline --locked check bans licenses sources
     fi
 }
 
-# Random spends, blocks and addresses, judged by Bitcoin Core's own code and by rust-bitcoin
-# beside ours. REFEREE_ROUNDS multiplies the number of cases; 1 takes about two minutes on two
-# cores, most of them for the build. Its own lock file follows our crates' by itself.
-referee_tests() {
-    export REFEREE_ROUNDS=${REFEREE_ROUNDS:-1} CARGO_TARGET_DIR=${REFEREE_TARGET_DIR:-$PWD/acceptance/target}
-    local manifest=(--manifest-path acceptance/consensus/Cargo.toml)
-    # It takes only the time that the other tests leave.
-    renice -n 19 -p $BASHPID >/dev/null
-    step "lints of the referees" has_no_warnings "${manifest[@]}"
-    tests "referees, $REFEREE_ROUNDS round(s)" cargo test --no-fail-fast "${manifest[@]}"
+cargo_test() {
+    cargo test --no-fail-fast --workspace --locked "${referees[@]}" "$@"
+}
+
+unit_tests() {
+    tests "unit tests" cargo_test --lib --bins
+    tests "examples in the documentation" cargo_test --doc
 }
 
 acceptance_tests() {
     SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug} tests "acceptance" acceptance/run.sh tests -n 2 --durations=10
     # The explorer's own tests once more, with its index in PostgreSQL.
-    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked --test explorer
+    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked "${referees[@]}" --test explorer
 }
 
 install_packages() {
@@ -141,21 +140,20 @@ $quick || start install_for_acceptance
 # Some tests look at what would be built on other platforms, whose crates no build here fetches.
 cargo fetch --locked || echo "could not fetch all crates; going on with what is there"
 
-# Clippy is the compiler with more lints. So it compiles our crates here, and no second pass over all code is needed.
-if clippy-driver --version >/dev/null; then export RUSTC_WORKSPACE_WRAPPER=clippy-driver; else
+if clippy-driver --version >/dev/null; then export RUSTC_WORKSPACE_WRAPPER=$PWD/xtask/compile-and-lint.sh; else
     step "Clippy is installed (rustup component add clippy)" false
 fi
-$quick || start referee_tests
-step "build" build --locked
+step "build" build
 if ! $quick; then
     show install_for_acceptance
     # Tests spend much of their time waiting for blocks and disks, so they run side by side.
     start acceptance_tests
 fi
 lints
-tests "cargo test" cargo test --no-fail-fast --workspace --locked
+start unit_tests
+tests "tests from outside, and referees" cargo_test --test '*'
+show unit_tests
 $quick || show acceptance_tests
-$quick || show referee_tests
 
 section "result"
 awk '{ p += $1; f += $2 } END { printf "%d passed, %d failed\n", p, f; exit f > 0 }' "$folder/counts"

@@ -1,8 +1,9 @@
 //! Compiles the shim against the code of Bitcoin Core that the crate `bitcoinconsensus` carries.
 
-use std::path::PathBuf;
-use std::process::Command;
+#[cfg(not(feature = "bitcoin-core"))]
+fn main() {}
 
+#[cfg(feature = "bitcoin-core")]
 fn main() {
     println!("cargo:rerun-if-changed=core/referee.cpp");
     println!("cargo:rerun-if-changed=build.rs");
@@ -26,9 +27,14 @@ fn main() {
 }
 
 /// Finds the sources in the package that cargo downloaded for the dependency.
-fn core_sources() -> PathBuf {
+#[cfg(feature = "bitcoin-core")]
+fn core_sources() -> std::path::PathBuf {
+    use std::path::PathBuf;
+    use std::process::Command;
+
     let output = Command::new(std::env::var_os("CARGO").expect("cargo sets it"))
-        .args(["metadata", "--format-version", "1", "--locked", "--offline"])
+        .args(["metadata", "--format-version", "1", "--locked"])
+        .args(["--features", "bitcoin-core"])
         // Packages of other platforms need not have been downloaded.
         .arg("--filter-platform")
         .arg(std::env::var_os("TARGET").expect("cargo sets it"))

@@ -80,6 +80,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-engines",
         ],
     ),
+    ("synod-allocator", &[]),
     ("synod-keyfile", &[]),
     ("synod-schema", &[]),
     (
@@ -152,6 +153,8 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-api",
             "synod-gossip",
             "synod-service",
+            "synod-engines",
+            "synod-allocator",
         ],
     ),
     (
@@ -257,6 +260,15 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("synod-client", &["synod-api"]),
     ("xtask", &[]),
+    (
+        "synod-referees",
+        &[
+            "synod-primitives",
+            "synod-sigcheck",
+            "synod-script",
+            "synod-ledger",
+        ],
+    ),
 ];
 
 /// Returns the name by which a crate stands in [`ALLOWED`].

@@ -1,7 +1,7 @@
 //! Referees: Bitcoin Core's own script code and rust-bitcoin, asked beside ours.
 //!
-//! This is a workspace of its own, so that ordinary builds need neither a C++ compiler nor these
-//! crates. The tests judge random spends, scripts, encodings and addresses with both sides and
+//! All of it is behind the feature `bitcoin-core`, so that ordinary builds need no C++ compiler.
+//! The tests judge random spends, scripts, encodings and addresses with both sides and
 //! fail on the first difference; seeds are fixed, so every run asks the same. `REFEREE_ROUNDS`
 //! multiplies the number of cases.
 //!
@@ -10,6 +10,8 @@
 //! the same compiled code is also asked with every flag and for its exact error. Since then Core
 //! changed one rule: version 28 lets pay-to-anchor pass where unknown witness programs are
 //! discouraged.
+
+#![cfg(feature = "bitcoin-core")]
 
 pub mod bench;
 pub mod core;

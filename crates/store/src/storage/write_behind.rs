@@ -147,7 +147,7 @@ impl WriteBehind {
     }
 
     fn send(&self, job: Job) -> Result<(), StorageError> {
-        debug_assert!(self.in_flight.is_none(), "one batch at a time");
+        assert!(self.in_flight.is_none(), "one batch at a time");
         let jobs = self.jobs.as_ref().ok_or_else(thread_ended)?;
         jobs.send(job).map_err(|_| thread_ended())
     }

@@ -1,4 +1,4 @@
-//! The allocator of the program.
+//! The allocator of `synod-node`: mimalloc, with huge pages for large tables.
 
 use std::alloc::{GlobalAlloc, Layout};
 
@@ -12,7 +12,7 @@ const HUGE_FROM: usize = HUGE_PAGE;
 
 /// Blocks are made on one thread and dropped on another, in millions of small pieces: mimalloc takes
 /// a third of the time for it that the system's allocator takes.
-pub(crate) struct Allocator;
+pub struct Allocator;
 
 #[expect(
     unsafe_code,
