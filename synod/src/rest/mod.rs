@@ -21,11 +21,10 @@ mod wait;
 use std::time::Duration;
 
 use anyhow::Result;
-use synod_service::{App, Limits, Shutdown, Token, docs, serve};
+use synod_service::{App, Limits, Shutdown, Token, docs, routes, serve};
 use tokio::net::TcpListener;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) use state::{ControlState, Reply, SnapshotOrder, SuiteOrder};
 

@@ -3,11 +3,10 @@
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use synod_api::{AmountSat, HashHex};
-use synod_service::{ApiError, App, Json, Limits, RawOrHex, body_limit};
+use synod_service::{ApiError, App, Json, Limits, RawOrHex, body_limit, routes};
 use utoipa::ToSchema;
 use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::support::{Server, start};
 

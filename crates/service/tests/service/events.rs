@@ -4,12 +4,11 @@ use axum::extract::State;
 use axum::response::Response;
 use synod_api::node::{Event, EventKind, RemovalReason, Topic};
 use synod_api::{ClientError, HashHex, NodeClient};
-use synod_service::{ApiError, App, EventLog, EventRequest, Limits, Shutdown};
+use synod_service::{ApiError, App, EventLog, EventRequest, Limits, Shutdown, routes};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::support::{PATIENCE, Server, start_with};
 

@@ -7,12 +7,11 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use synod_api::HashHex;
 use synod_service::{
-    AccessPolicy, ApiError, App, Health, Limits, Path, Query, Rate, RouteClass, Token,
+    AccessPolicy, ApiError, App, Health, Limits, Path, Query, Rate, RouteClass, Token, routes,
 };
 use tokio::sync::{Notify, mpsc};
 use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::support::{Server, start};
 

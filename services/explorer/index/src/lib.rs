@@ -1,8 +1,7 @@
 //! The explorer's index: follows a node, keeps its chain in a database and its mempool in memory, and answers questions
 //! about both from one snapshot.
 //!
-//! All blocks pass through this crate, so it is optimised for speed; `synod-explorer`, which turns its answers into JSON
-//! and pages, is optimised for size.
+//! `synod-explorer` turns the answers into JSON and pages.
 //!
 //! May depend on: `synod-api`, `synod-service`, `synod-schema`, `synod-primitives`, `synod-script`, `synod-seal`.
 //! Must never know: routes and pages, the node's database, ledger rules, keys.

@@ -52,83 +52,90 @@ mod wallet;
 use axum::Router;
 use axum::middleware::from_fn;
 use axum::routing::{any, get};
+use synod_service::erase;
 
 use crate::http::state::Explorer;
 
 /// The routes of the pages.
 pub(crate) fn routes() -> Router<Explorer> {
     Router::new()
-        .route("/", get(home::home))
-        .route("/block/{name}", get(block::block))
-        .route("/block/{name}/{part}", get(block_parts::part))
-        .route("/blocks", get(block::list))
-        .route("/blocks.csv", get(block_parts::blocks))
-        .route("/charts", get(charts::charts))
-        .route("/charts.csv", get(charts::table))
-        .route("/miners", get(miners::miners))
-        .route("/miners.csv", get(miners::table))
-        .route("/tx/{txid}", get(transaction::transaction))
-        .route("/tx/{txid}/{table}", get(tx_tables::table))
-        .route("/address/{address}", get(address::address))
-        .route("/address/{address}/{table}", get(csv::table))
-        .route("/scripthash/{hash}", get(address::script))
-        .route("/scripthash/{hash}/{table}", get(csv::table))
-        .route("/mempool", get(mempool::mempool))
-        .route("/mempool.csv", get(projected::table))
-        .route("/mempool/block/{index}", get(projected::block))
-        .route("/reorgs", get(reorgs::reorgs))
-        .route("/tips.csv", get(node_tips::table))
-        .route("/reorgs.csv", get(reorgs::table))
-        .route("/reorg/{id}", get(reorgs::reorg))
-        .route("/reorg/{id}/payments.csv", get(reorg_payments::table))
+        .route("/", get(erase(home::home)))
+        .route("/block/{name}", get(erase(block::block)))
+        .route("/block/{name}/{part}", get(erase(block_parts::part)))
+        .route("/blocks", get(erase(block::list)))
+        .route("/blocks.csv", get(erase(block_parts::blocks)))
+        .route("/charts", get(erase(charts::charts)))
+        .route("/charts.csv", get(erase(charts::table)))
+        .route("/miners", get(erase(miners::miners)))
+        .route("/miners.csv", get(erase(miners::table)))
+        .route("/tx/{txid}", get(erase(transaction::transaction)))
+        .route("/tx/{txid}/{table}", get(erase(tx_tables::table)))
+        .route("/address/{address}", get(erase(address::address)))
+        .route("/address/{address}/{table}", get(erase(csv::table)))
+        .route("/scripthash/{hash}", get(erase(address::script)))
+        .route("/scripthash/{hash}/{table}", get(erase(csv::table)))
+        .route("/mempool", get(erase(mempool::mempool)))
+        .route("/mempool.csv", get(erase(projected::table)))
+        .route("/mempool/block/{index}", get(erase(projected::block)))
+        .route("/reorgs", get(erase(reorgs::reorgs)))
+        .route("/tips.csv", get(erase(node_tips::table)))
+        .route("/reorgs.csv", get(erase(reorgs::table)))
+        .route("/reorg/{id}", get(erase(reorgs::reorg)))
+        .route(
+            "/reorg/{id}/payments.csv",
+            get(erase(reorg_payments::table)),
+        )
         .merge(visitor_routes())
         .merge(sealer_routes())
-        .route("/search", get(search::search))
-        .route("/preferences", get(preferences::remember))
-        .route("/assets/{file}", get(assets::asset))
-        .route("/agreement", get(assets::comparison))
-        .route("/favicon.ico", get(assets::icon))
-        .route("/{*rest}", any(failure::no_such_page))
+        .route("/search", get(erase(search::search)))
+        .route("/preferences", get(erase(preferences::remember)))
+        .route("/assets/{file}", get(erase(assets::asset)))
+        .route("/agreement", get(erase(assets::comparison)))
+        .route("/favicon.ico", get(erase(assets::icon)))
+        .route("/{*rest}", any(erase(failure::no_such_page)))
         .layer(from_fn(compress::compress))
 }
 
 /// Pages on which visitors do something.
 fn visitor_routes() -> Router<Explorer> {
     Router::new()
-        .route("/webhooks.csv", get(developer::webhooks_table))
-        .route("/names.csv", get(names::table))
-        .route("/names", get(names::names).post(names::give))
-        .route("/names.jsonl", get(names::file))
-        .route("/wallet", get(wallet::wallet))
-        .route("/wallet.csv", get(wallet::table))
-        .route("/developer", get(developer::developer))
+        .route("/webhooks.csv", get(erase(developer::webhooks_table)))
+        .route("/names.csv", get(erase(names::table)))
+        .route("/names", get(erase(names::names)).post(erase(names::give)))
+        .route("/names.jsonl", get(erase(names::file)))
+        .route("/wallet", get(erase(wallet::wallet)))
+        .route("/wallet.csv", get(erase(wallet::table)))
+        .route("/developer", get(erase(developer::developer)))
         .route(
             "/developer/transaction",
-            get(developer::form).post(developer::transaction),
+            get(erase(developer::form)).post(erase(developer::transaction)),
         )
         .route(
             "/developer/mine",
-            get(developer::form).post(developer::mine),
+            get(erase(developer::form)).post(erase(developer::mine)),
         )
         .route(
             "/developer/webhooks",
-            get(developer::form).post(developer::webhook),
+            get(erase(developer::form)).post(erase(developer::webhook)),
         )
-        .route("/faucet", get(faucet::form))
-        .route("/faucet/send", get(faucet::back).post(faucet::send))
+        .route("/faucet", get(erase(faucet::form)))
+        .route(
+            "/faucet/send",
+            get(erase(faucet::back)).post(erase(faucet::send)),
+        )
 }
 
 /// Pages about those who seal blocks.
 fn sealer_routes() -> Router<Explorer> {
     Router::new()
-        .route("/validators", get(stake::validators))
-        .route("/validators.csv", get(stake::validators_table))
-        .route("/validator/{delegate}", get(stake::validator))
-        .route("/finality", get(stake::finality))
-        .route("/slots.csv", get(stake::slots_table))
-        .route("/finality.csv", get(stake::finality_table))
-        .route("/evidence", get(stake::evidence))
-        .route("/evidence.csv", get(stake::evidence_table))
-        .route("/members", get(members::members))
-        .route("/members.csv", get(members::table))
+        .route("/validators", get(erase(stake::validators)))
+        .route("/validators.csv", get(erase(stake::validators_table)))
+        .route("/validator/{delegate}", get(erase(stake::validator)))
+        .route("/finality", get(erase(stake::finality)))
+        .route("/slots.csv", get(erase(stake::slots_table)))
+        .route("/finality.csv", get(erase(stake::finality_table)))
+        .route("/evidence", get(erase(stake::evidence)))
+        .route("/evidence.csv", get(erase(stake::evidence_table)))
+        .route("/members", get(erase(members::members)))
+        .route("/members.csv", get(erase(members::table)))
 }

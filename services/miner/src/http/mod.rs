@@ -12,10 +12,9 @@ mod unset_payout;
 mod unset_policy;
 mod unset_threads;
 
-use synod_service::{Token, docs};
+use synod_service::{Token, docs, routes};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::State;
 

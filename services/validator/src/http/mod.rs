@@ -8,10 +8,9 @@ mod start;
 mod status;
 mod stop;
 
-use synod_service::{Token, docs};
+use synod_service::{Token, docs, routes};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::signer::LocalSigner;
 use crate::state::State;

@@ -15,10 +15,10 @@ mod signers;
 mod wallets;
 
 use serde::Deserialize;
-use synod_service::body_limit;
+use synod_service::{body_limit, routes};
 use synod_wallet_core::labels::MAX_LABEL_FILE_BYTES;
 use utoipa::IntoParams;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::router::OpenApiRouter;
 
 use super::AppState;
 

@@ -44,8 +44,8 @@ pub(crate) mod txs_outspends;
 
 use axum::http::{StatusCode, Uri};
 use axum::response::IntoResponse;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::documented::revalidated;
 use super::reply::Refusal;

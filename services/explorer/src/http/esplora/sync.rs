@@ -14,9 +14,8 @@ use synod_explorer_index::pool::PoolEntry;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::StoreError;
 use synod_primitives::BlockHash;
-use synod_service::{ApiError, Json, body_limit};
+use synod_service::{ApiError, Json, body_limit, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;

@@ -7,9 +7,8 @@ pub(crate) mod reorgs;
 pub(crate) mod stake;
 pub(crate) mod webhooks;
 
-use synod_service::ApiError;
+use synod_service::{ApiError, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::reply::Refusal;
 use super::state::Explorer;

@@ -4,9 +4,9 @@
 //! something or needs an account is refused.
 
 use serde::Serialize;
+use synod_service::routes;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::http::reply::{Answer, CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;

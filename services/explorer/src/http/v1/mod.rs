@@ -26,8 +26,8 @@ mod ws;
 
 pub(crate) use self::accelerations::nothing_is_sold;
 pub(crate) use self::ws::tell_webhooks;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::documented::revalidated;
 use super::state::Explorer;

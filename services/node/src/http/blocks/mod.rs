@@ -11,8 +11,8 @@ mod show;
 mod transaction_offsets;
 
 use axum::Extension;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 use json::Renderers;

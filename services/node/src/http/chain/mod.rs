@@ -5,8 +5,8 @@ mod show;
 mod state;
 mod tips;
 
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub(crate) use show::is_syncing;
 

@@ -10,8 +10,8 @@ use axum::extract::{ConnectInfo, Request};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use synod_service::docs::with_problems;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::http::problems::LoopbackProblem;
 use crate::state::AppState;

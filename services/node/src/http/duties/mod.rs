@@ -3,8 +3,8 @@
 mod list;
 mod vote;
 
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

@@ -5,9 +5,8 @@ mod newest;
 use axum::extract::State;
 use axum::response::Response;
 use synod_api::node::Event;
-use synod_service::{ApiError, EventRequest};
+use synod_service::{ApiError, EventRequest, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

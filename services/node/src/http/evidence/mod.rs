@@ -4,9 +4,8 @@ mod list;
 mod submit;
 
 use synod_api::node::evidence::MAX_STATEMENT_BYTES;
-use synod_service::body_limit;
+use synod_service::{body_limit, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

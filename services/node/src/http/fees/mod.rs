@@ -4,8 +4,8 @@ mod estimator;
 mod show;
 
 use axum::Extension;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 use estimator::Estimator;

@@ -9,8 +9,8 @@ mod show;
 use std::sync::RwLockReadGuard;
 
 use synod_mempool::Mempool;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::locks;
 use crate::state::AppState;

@@ -17,9 +17,8 @@ mod transactions;
 mod upload_limit;
 
 use synod_api::p2p::{MAX_BINARY_BYTES, MAX_JSON_BYTES};
-use synod_service::body_limit;
+use synod_service::{body_limit, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

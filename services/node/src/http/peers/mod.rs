@@ -4,8 +4,8 @@ mod add;
 mod list;
 mod remove;
 
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

@@ -7,9 +7,8 @@ mod transaction;
 
 pub(crate) use block::submit as submit_assembled;
 use synod_api::node::{MAX_BLOCK_BYTES, MAX_PACKAGE, MAX_TRANSACTION_BYTES};
-use synod_service::body_limit;
+use synod_service::{body_limit, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

@@ -5,8 +5,8 @@ mod raw;
 mod show;
 mod unconfirmed;
 
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::state::AppState;
 

@@ -2,9 +2,8 @@
 
 mod list;
 
-use synod_service::ApiError;
+use synod_service::{ApiError, routes};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::http::problems::StakeProblem;
 use crate::stake::SlotSchedule;

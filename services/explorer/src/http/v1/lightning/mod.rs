@@ -15,8 +15,8 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use synod_explorer_index::lightning::Network;
 use synod_primitives::hex;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;

@@ -10,8 +10,8 @@ mod pool;
 pub(super) mod pools;
 mod reward_stats;
 
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::http::state::Explorer;
 

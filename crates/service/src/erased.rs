@@ -1,0 +1,55 @@
+//! Handlers of one type.
+//!
+//! axum compiles its routers, services and futures anew for each type of handler, and each function is a type of its
+//! own. Behind [`ErasedHandler`] they are compiled once for each service.
+
+use axum::extract::Request;
+use axum::handler::Handler;
+use axum::response::Response;
+use futures_util::future::BoxFuture;
+
+type Answer = BoxFuture<'static, Response>;
+
+/// Any function that handles requests with the state `S`.
+pub struct ErasedHandler<S: 'static>(&'static (dyn Fn(Request, S) -> Answer + Send + Sync));
+
+impl<S> Clone for ErasedHandler<S> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<S> Copy for ErasedHandler<S> {}
+
+impl<S> Handler<(), S> for ErasedHandler<S> {
+    type Future = Answer;
+
+    fn call(self, request: Request, state: S) -> Answer {
+        (self.0)(request, state)
+    }
+}
+
+/// Hides the type of a function that handles requests.
+pub fn erase<H, T, S>(handler: H) -> ErasedHandler<S>
+where
+    H: Handler<T, S, Future = Answer>,
+{
+    // A function has no bytes, so nothing is allocated, and nothing leaks.
+    const { assert!(size_of::<H>() == 0) };
+    let call = move |request, state| handler.clone().call(request, state);
+    ErasedHandler(Box::leak(Box::new(call)))
+}
+
+/// As `utoipa_axum::routes!`, with each handler behind [`erase`].
+#[macro_export]
+macro_rules! routes {
+    ($($module:ident::$handler:ident),+ $(,)?) => {{
+        // With a handler comes its description, which utoipa finds by the handler's name.
+        $(#[allow(unused_imports, reason = "a module may have two of the handlers")] use $module::*;)+
+        $crate::routes!($($handler),+)
+    }};
+    ($($handler:ident),+ $(,)?) => {{
+        $(let $handler = $crate::erase($handler);)+
+        utoipa_axum::routes!($($handler),+)
+    }};
+}
