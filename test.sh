@@ -87,8 +87,9 @@ cargo_test() {
     cargo test --no-fail-fast --workspace --locked "${referees[@]}" "$@"
 }
 
+# The tests in the folders `tests` are split by their first letter, so that the runs side by side end at about the same time.
 unit_tests() {
-    tests "unit tests" cargo_test --lib --bins
+    tests "unit tests, and tests/r*" cargo_test --lib --bins --test 'r*'
     tests "examples in the documentation" cargo_test --doc
 }
 
@@ -151,7 +152,7 @@ if ! $quick; then
 fi
 lints
 start unit_tests
-tests "tests from outside, and referees" cargo_test --test '*'
+tests "tests/[!r]*" cargo_test --test '[!r]*'
 show unit_tests
 $quick || show acceptance_tests
 
