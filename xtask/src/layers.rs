@@ -170,7 +170,11 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-engines",
         ],
     ),
-    ("synod-miner", &["synod-api", "synod-service"]),
+    ("synod-miner-kernel", &[]),
+    (
+        "synod-miner",
+        &["synod-api", "synod-service", "synod-miner-kernel"],
+    ),
     (
         "synod-validator",
         &[

@@ -9,7 +9,7 @@
 //! tasks. On a stop the threads end at their next chunk, a block that was found is still
 //! submitted, and open requests end.
 //!
-//! May depend on: `synod-api`, `synod-service`, `synod-primitives`. Must never know: coins,
+//! May depend on: `synod-api`, `synod-service`, `synod-miner-kernel`. Must never know: coins,
 //! rules, how a node stores.
 
 mod app;
@@ -19,7 +19,6 @@ mod error;
 mod follow;
 mod hash_rate;
 mod http;
-pub mod kernel;
 mod metrics;
 mod miner;
 mod mining_settings;
@@ -36,3 +35,4 @@ pub use config::MinerConfig;
 pub use error::MinerError;
 pub use http::openapi;
 pub use mining_settings::{MiningSettings, SavedSettingsError};
+pub use synod_miner_kernel as kernel;

@@ -5,7 +5,7 @@ use std::hint::black_box;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use sha2::{Digest, Sha256};
-use synod_miner::kernel::{Job, Kernel, Target};
+use synod_miner_kernel::{Job, Kernel, Target};
 
 const HASHES: u32 = 1 << 16;
 

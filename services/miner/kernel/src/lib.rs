@@ -3,6 +3,8 @@
 //! A header has 80 bytes. The first 64 are hashed once per job (the *midstate*); each nonce then
 //! costs two compressions: the rest of the header, and the hash of the hash. The kernels differ
 //! in how many nonces they take at once and agree on every result, which the tests compare.
+//!
+//! A crate of its own, since it alone of the miner is optimised for speed.
 
 #[cfg(target_arch = "x86_64")]
 mod avx2;
@@ -260,8 +262,8 @@ mod tests {
         let merkle = "3ba3edfd7a7b12b27ac72c3e67768f617fc81bc3888a51323a9fb8aa4b1e5e4a";
         let mut header = [0; 80];
         header[0] = 1;
-        let merkle: synod_api::HexBytes = merkle.parse().expect("hex");
-        header[36..68].copy_from_slice(merkle.as_bytes());
+        let merkle: [u8; 32] = synod_primitives::hex::decode_array(merkle).expect("hex");
+        header[36..68].copy_from_slice(&merkle);
         header[68..72].copy_from_slice(&1_231_006_505_u32.to_le_bytes());
         header[72..76].copy_from_slice(&0x1d00_ffff_u32.to_le_bytes());
         let job = Job::new(&header, target(32));
