@@ -14,7 +14,7 @@ cd "$(dirname "$0")"
 venv=${SYNOD_VENV:-.venv}
 # A copy of the list shows what is installed.
 if ! cmp --silent requirements.txt "$venv/requirements.txt" || ! "$venv/bin/python" -c 'import pytest'; then
-    python3 -m venv "$venv" && "$venv/bin/pip" install --quiet --no-compile --requirement requirements.txt || exit 1
+    python3 -m venv "$venv" && "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement requirements.txt || exit 1
     cp requirements.txt "$venv/requirements.txt"
 fi
 if command -v node >/dev/null && command -v npm >/dev/null &&

@@ -111,6 +111,8 @@ const browser = await chromium.launch({
   args: [
     '--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run', '--disable-quic',
     '--disable-gpu',
+    // No page lives long enough to earn back the optimising compiler, or frequent collections of garbage.
+    '--js-flags=--no-opt --min-semi-space-size=64 --max-semi-space-size=64',
   ],
 });
 const waiting = task.sites.flatMap(site => site.pages.map(page => [site, page]));

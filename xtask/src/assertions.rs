@@ -46,12 +46,15 @@ pub fn violations() -> Result<Vec<String>> {
     Ok(found)
 }
 
-/// Finds the Rust files at or below a path that have one of the words.
+/// Finds the Rust files at or below a path that have one of the words, but for those of other packages.
 fn uses(path: &Path) -> Result<Vec<(PathBuf, &'static str)>> {
     let mut found = Vec::new();
     if path.is_dir() {
         for entry in fs::read_dir(path)? {
-            found.extend(uses(&entry?.path())?);
+            let below = entry?.path();
+            if !below.join("Cargo.toml").exists() {
+                found.extend(uses(&below)?);
+            }
         }
     } else if path.extension().is_some_and(|it| it == "rs") {
         let text = fs::read_to_string(path)?;
@@ -66,12 +69,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_assertion_is_found_in_any_folder_and_a_method_of_that_name_is_none() {
+    fn an_assertion_is_found_in_any_folder_of_the_package_and_a_method_of_that_name_is_none() {
         let folder = tempfile::tempdir().expect("a folder");
         let inner = folder.path().join("src/inner");
         fs::create_dir_all(&inner).expect("made");
         fs::write(inner.join("a.rs"), "debug_assert_eq!(1, 1);").expect("written");
         fs::write(inner.join("b.rs"), "command.debug_assert();").expect("written");
+        let package = folder.path().join("package");
+        fs::create_dir(&package).expect("made");
+        fs::write(package.join("Cargo.toml"), "").expect("written");
+        fs::write(package.join("c.rs"), "debug_assert!(true);").expect("written");
         let found = uses(folder.path()).expect("read");
         assert_eq!(found, [(inner.join("a.rs"), "debug_assert_eq!")]);
     }
