@@ -1,5 +1,7 @@
 //! Our code and the referees, asked the same.
 
+#![cfg(feature = "bitcoin-core")]
+
 mod blocks;
 mod encoding;
 mod limits;
