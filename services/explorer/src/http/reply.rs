@@ -175,12 +175,10 @@ impl From<SnapshotError> for Refusal {
 
 impl From<StoreError> for Refusal {
     fn from(error: StoreError) -> Self {
-        match error {
-            StoreError::Busy
-            | StoreError::Sql(sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed) => {
-                Self::unavailable("too many requests at once")
-            }
-            error => Self::internal(error),
+        if error.is_busy() {
+            Self::unavailable("too many requests at once")
+        } else {
+            Self::internal(error)
         }
     }
 }

@@ -110,6 +110,14 @@ impl From<TxNumber> for value::Value<'_> {
 }
 
 impl StoreError {
+    /// Says whether no connection was to be had, so that asking again may help.
+    pub fn is_busy(&self) -> bool {
+        matches!(
+            self,
+            Self::Busy | Self::Sql(sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed)
+        )
+    }
+
     /// Says that a column of a row does not hold what it must.
     #[expect(
         clippy::needless_pass_by_value,
