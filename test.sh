@@ -87,16 +87,30 @@ cargo_test() {
     cargo test --no-fail-fast --workspace --locked "${referees[@]}" "$@"
 }
 
-# The tests in the folders `tests` are split by their first letter, so that the runs side by side end at about the same time.
-unit_tests() {
-    tests "unit tests, and tests/r*" cargo_test --lib --bins --test 'r*'
+# Runs a command with its temporary files in memory, where there is room and programs may be started. The tests start
+# hundreds of networks, which spend an eighth of their time on a disk's syncs.
+in_memory() {
+    local free
+    free=$(findmnt --noheadings --bytes --output AVAIL --options nonoexec /dev/shm 2>/dev/null | tail -1)
+    if [ -z "${TMPDIR:-}" ] && [ "${free:-0}" -ge $((6 << 30)) ]; then TMPDIR=/dev/shm "$@"; else "$@"; fi
+}
+
+# The tests in the folders `tests` are split by their first letter. These have those that kill programs while they write, or
+# damage their files (consensus, crash, damage, open, process, wallet), and always run on the disk.
+on_disk=cdopw
+
+other_tests() {
+    tests "unit tests" cargo_test --lib --bins
     tests "examples in the documentation" cargo_test --doc
+    in_memory tests "tests/[!$on_disk]*" cargo_test --test "[!$on_disk]*"
+    # The explorer's own tests once more, with its index in PostgreSQL.
+    $quick || in_memory tests "explorer on PostgreSQL" \
+        acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked "${referees[@]}" --test explorer
 }
 
 acceptance_tests() {
-    SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug} tests "acceptance" acceptance/run.sh tests -n 2 --durations=10
-    # The explorer's own tests once more, with its index in PostgreSQL.
-    tests "explorer on PostgreSQL" acceptance/postgres.sh cargo test --no-fail-fast --workspace --locked "${referees[@]}" --test explorer
+    export SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug}
+    in_memory tests "acceptance" acceptance/run.sh tests -n 2 --durations=10
 }
 
 install_packages() {
@@ -105,8 +119,11 @@ install_packages() {
         echo "could not install $*; going on with what is there"
 }
 
+lacks_browser() { command -v node >/dev/null && ! command -v chromium-headless-shell chromium >/dev/null; }
+
 install_for_acceptance() {
     install_packages "${for_acceptance[@]}"
+    lacks_browser && install_packages chromium
     # What fails here is tried again, and counted, with the tests.
     acceptance/run.sh --install || true
 }
@@ -128,7 +145,8 @@ if ! $quick; then
         command -v dockerd >/dev/null || for_acceptance+=(docker.io docker-compose iproute2)
         command -v promtool >/dev/null || for_acceptance+=(prometheus)
     fi
-    ! command -v node >/dev/null || command -v chromium >/dev/null || for_acceptance+=(chromium)
+    # Chromium without windows is quicker. As a pattern it lets apt go on where there is no such package.
+    lacks_browser && for_acceptance+=('?exact-name(chromium-headless-shell)')
 fi
 as_root=(env DEBIAN_FRONTEND=noninteractive)
 [ "$(id -u)" -eq 0 ] || as_root=(sudo "${as_root[@]}")
@@ -151,9 +169,9 @@ if ! $quick; then
     start acceptance_tests
 fi
 lints
-start unit_tests
-tests "tests/[!r]*" cargo_test --test '[!r]*'
-show unit_tests
+start other_tests
+tests "tests/[$on_disk]*" cargo_test --test "[$on_disk]*"
+show other_tests
 $quick || show acceptance_tests
 
 section "result"

@@ -11,6 +11,9 @@
 set -uo pipefail
 cd "$(dirname "$0")"
 
+# Many images of Python set this. Every client that a test starts would compile all of its libraries again.
+unset PYTHONDONTWRITEBYTECODE
+
 venv=${SYNOD_VENV:-.venv}
 # A copy of the list shows what is installed.
 if ! cmp --silent requirements.txt "$venv/requirements.txt" || ! "$venv/bin/python" -c 'import pytest'; then

@@ -23,7 +23,7 @@ SITES = [browsed.Busy, browsed.Empty, browsed.Sealed, browsed.Members]
 
 
 def find_chromium():
-    names = ("chromium", "chromium-browser", "google-chrome")
+    names = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
     return os.environ.get("SYNOD_CHROMIUM") or next(filter(None, map(shutil.which, names)), None)
 
 
