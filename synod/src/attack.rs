@@ -12,7 +12,7 @@ use synod_sim::{
 };
 
 use crate::answer::Answer;
-use crate::compare::engines;
+use crate::compare::{engines, names};
 use crate::failure::{Exit, Failure};
 
 /// The most payments that one run tries to take back.
@@ -95,7 +95,7 @@ pub struct PartitionArgs {
 #[derive(Args)]
 pub struct EquivocateArgs {
     /// The way to agree.
-    #[arg(long, value_name = "ENGINE", default_value = "pos", value_parser = ["pos", "dpos"])]
+    #[arg(long, value_name = "ENGINE", default_value = "pos", value_parser = names(synod_engines::staked()))]
     engine: String,
     #[command(flatten)]
     liars: LiarArgs,
@@ -105,7 +105,7 @@ pub struct EquivocateArgs {
 #[derive(Args)]
 pub struct LongRangeArgs {
     /// The way to agree.
-    #[arg(long, value_name = "ENGINE", default_value = "pos", value_parser = ["pos", "dpos"])]
+    #[arg(long, value_name = "ENGINE", default_value = "pos", value_parser = names(synod_engines::staked()))]
     engine: String,
     #[command(flatten)]
     common: Common,
@@ -115,7 +115,7 @@ pub struct LongRangeArgs {
 #[derive(Args)]
 pub struct LyingArgs {
     /// The way to agree.
-    #[arg(long, value_name = "ENGINE", default_value = "bft", value_parser = ["bft", "raft", "paxos"])]
+    #[arg(long, value_name = "ENGINE", default_value = "bft", value_parser = names(synod_engines::with_members()))]
     engine: String,
     #[command(flatten)]
     liars: LiarArgs,
@@ -267,7 +267,7 @@ fn cut(args: &PartitionArgs) -> Result<Answer, Failure> {
 }
 
 fn sides(engine: &EngineKind, result: &Partition) -> String {
-    let settled = if engine.is_sealed {
+    let settled = if engine.is_sealed() {
         "final"
     } else {
         "with 6 confirmations"
@@ -294,7 +294,7 @@ fn verdict_on_partition(engine: &EngineKind, result: &Partition) -> String {
              thirds) waits, and nothing has to be taken back."
                 .to_owned()
         }
-        it if it.is_sealed => {
+        it if it.is_sealed() => {
             "Both sides go on, but a block is final only with two thirds: what was final stayed, and only blocks that nobody should \
              have relied on were left."
                 .to_owned()
@@ -359,7 +359,7 @@ fn tolerated(engine: &EngineKind, nodes: u32) -> u32 {
 fn limits(engine: &EngineKind, nodes: u32) -> String {
     let tolerated = tolerated(engine, nodes);
     match engine {
-        it if it.has_members && it.name != "bft" => format!(
+        it if it.has_members && !it.tolerates_lies => format!(
             "{} expects members to stop, never to lie: {} of {nodes} are enough to contradict it. Where members do not trust each other, \
              take bft.",
             it.name,

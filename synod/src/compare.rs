@@ -43,7 +43,12 @@ pub(crate) fn profiles() -> PossibleValuesParser {
 }
 
 pub(crate) fn engines() -> PossibleValuesParser {
-    PossibleValuesParser::new(synod_engines::ALL.iter().map(|it| it.name))
+    names(synod_engines::ALL.iter().copied())
+}
+
+/// Lets the names of these engines through.
+pub(crate) fn names(engines: impl Iterator<Item = &'static EngineKind>) -> PossibleValuesParser {
+    PossibleValuesParser::new(engines.map(|it| it.name))
 }
 
 /// Finds a profile by a name that [`profiles`] has let through.

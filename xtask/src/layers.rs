@@ -18,9 +18,9 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ("synod-primitives", &[]),
     ("synod-sigcheck", &[]),
     ("synod-script", &["synod-primitives", "synod-sigcheck"]),
-    ("synod-chainspec", &["synod-primitives"]),
     ("synod-blockfile", &["synod-primitives"]),
     ("synod-seal", &["synod-primitives", "synod-sigcheck"]),
+    ("synod-chainspec", &["synod-primitives", "synod-seal"]),
     (
         "synod-ledger",
         &[

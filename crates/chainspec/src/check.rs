@@ -48,7 +48,7 @@ pub(crate) fn check(name: &str, consensus: &Consensus) -> Result<(), SpecError> 
         "the subsidies add up to more than 21 million coins",
     )?;
     refuse(
-        consensus.is_core_regtest && consensus.engine.kind().is_sealed,
+        consensus.is_core_regtest && consensus.engine.kind().is_sealed(),
         "regtest has engine pow; give the network a name of its own",
     )?;
     consensus.engine.settings().check(consensus)

@@ -225,15 +225,14 @@ impl From<&Snapshot> for SnapshotFile {
 }
 
 fn preset_text(name: &str, engines: Engines) -> Result<String, SpecError> {
-    match name {
-        "regtest" => Ok(include_str!("../presets/regtest.toml").to_owned()),
-        "devnet" => Ok(include_str!("../presets/devnet.toml").to_owned()),
-        "sealed" => {
-            let tables: String = engines.iter().map(|kind| kind.preset).collect();
-            Ok(include_str!("../presets/sealed.toml").to_owned() + &tables)
-        }
-        other => Err(SpecError::UnknownPreset(other.to_owned())),
-    }
+    let (text, is_sealed) = match name {
+        "regtest" => (include_str!("../presets/regtest.toml"), false),
+        "devnet" => (include_str!("../presets/devnet.toml"), false),
+        "sealed" => (include_str!("../presets/sealed.toml"), true),
+        other => return Err(SpecError::UnknownPreset(other.to_owned())),
+    };
+    let fitting = engines.iter().filter(|kind| kind.is_sealed() == is_sealed);
+    Ok(fitting.fold(text.to_owned(), |text, kind| text + kind.preset))
 }
 
 pub(crate) fn preset(name: &str, engines: Engines) -> Result<ChainSpec, SpecError> {
@@ -281,7 +280,7 @@ fn read_engine(
     for (kind, table) in tables {
         let Some(table) = table else { continue };
         refuse(
-            named.is_sealed && !kind.is_sealed,
+            named.is_sealed() && !kind.is_sealed(),
             "bits are the limit under every engine but pow: there is no [pow], and no retarget",
         )?;
         match (kind.read)(kind, table) {

@@ -7,7 +7,7 @@
 //!
 //! Reading takes the engines that a spec may name; `synod-engines` does it with all of them.
 //!
-//! Depends on primitives only; knows no rule, only the numbers that rules use.
+//! Depends on primitives, and on seal for the modes of seals; knows no rule, only the numbers that rules use.
 
 mod bootstrap;
 mod chain_id;

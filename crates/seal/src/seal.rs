@@ -73,20 +73,6 @@ impl Mode {
         }
     }
 
-    /// Returns the mode of the blocks past the bootstrap under an engine, by the name that chain specs
-    /// use; `None` under proof of work and unknown engines.
-    #[must_use]
-    pub fn of_engine(name: &str) -> Option<Self> {
-        match name {
-            "pos" => Some(Self::Pos),
-            "dpos" => Some(Self::Dpos),
-            "bft" => Some(Self::Bft),
-            "raft" => Some(Self::Raft),
-            "paxos" => Some(Self::Paxos),
-            _ => None,
-        }
-    }
-
     /// Says whether seals state the heights that Lisk-BFT's rule compares: how high the key has sealed,
     /// and up to where the blocks below have a quorum of prevotes.
     #[must_use]

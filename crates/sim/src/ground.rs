@@ -135,8 +135,8 @@ impl Maker {
 }
 
 fn spec_of(engine: &'static EngineKind, signers: u8) -> ChainSpec {
-    if !engine.is_sealed {
-        return synod_engines::preset("regtest").expect("a preset");
+    if !engine.is_sealed() {
+        return synod_engines::preset_with("regtest", engine).expect("a preset");
     }
     if engine.has_members {
         return members_spec(engine, signers);

@@ -86,7 +86,7 @@ impl Machine {
                     MemberDuties::new(counting_signer(*key, signatures), vec![payout])
                 }
             })
-        } else if kind.is_sealed {
+        } else if kind.is_sealed() {
             let payout = keys.first().copied().unwrap_or(0);
             let author = Author::new(ground.spec.clone(), keys);
             Duties::Validator(Box::new(author.paying(payout)))

@@ -39,7 +39,7 @@ pub fn tolerance(engine: &'static EngineKind, nodes: u8, seed: u64) -> Tolerance
     let ground = Arc::new(Ground::new(engine, nodes, PAYMENTS));
     let survives_silence = |faulty: &u32| is_final_with_silent(&ground, nodes, *faulty, seed);
     let survives_lies = |faulty: &u32| {
-        if engine.is_sealed {
+        if engine.is_sealed() {
             agrees_with_liars(&ground, nodes, *faulty, seed)
         } else {
             let ground = Arc::new(Ground::new(engine, nodes, ATTEMPTS));

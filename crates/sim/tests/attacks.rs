@@ -51,7 +51,7 @@ fn a_partition_reverts_work_and_no_final_block() {
         assert!(result.agrees, "{}", kind.name);
         assert_eq!(
             result.undone > 0,
-            !kind.is_sealed,
+            !kind.is_sealed(),
             "only pow takes settled payments back"
         );
         assert_eq!(

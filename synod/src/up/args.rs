@@ -181,7 +181,7 @@ pub struct UpArgs {
 impl UpArgs {
     /// Returns the rules that are asked for.
     pub(super) fn wanted_preset(&self) -> Option<Preset> {
-        let has_other_rules = self.engine.is_some_and(|engine| engine.is_sealed);
+        let has_other_rules = self.engine.is_some_and(EngineKind::is_sealed);
         let of_compat = self.compat.filter(|_| !has_other_rules);
         self.preset
             .or(of_compat.map(|Compat::Nigiri| Preset::Regtest))

@@ -59,10 +59,10 @@ impl Network {
                 Some(engine) if engine.has_members => {
                     members::new_spec(engine, args, machine_time()?, &faucet_seed)?
                 }
-                Some(engine) if engine.is_sealed => {
+                Some(engine) if engine.is_sealed() => {
                     sealing::new_spec(engine, &choices(args, machine_time()?)?, &faucet_seed)?
                 }
-                _ => new_spec(preset.unwrap_or(Preset::Devnet), start_time, args)?,
+                _ => new_spec(preset.unwrap_or(Preset::Devnet), engine, start_time, args)?,
             };
             secrets::write_private(&spec_file, &spec.format())?;
         }
@@ -126,15 +126,15 @@ fn read_spec(path: &Path) -> Result<ChainSpec> {
 fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'static EngineKind>)> {
     let sealed = |prefix| EngineKind::list(synod_engines::sealed(), prefix);
     let (preset, engine) = match (args.wanted_preset(), args.engine) {
-        (Some(Preset::Sealed), Some(engine)) if !engine.is_sealed => {
+        (Some(Preset::Sealed), Some(engine)) if !engine.is_sealed() => {
             let sealed = sealed("");
             bail!("the preset sealed is for {sealed}; pow has devnet and regtest")
         }
-        (Some(preset @ (Preset::Devnet | Preset::Regtest)), Some(engine)) if engine.is_sealed => {
+        (Some(preset @ (Preset::Devnet | Preset::Regtest)), Some(engine)) if engine.is_sealed() => {
             let (name, sealed) = (preset.name(), sealed(""));
             bail!("the preset {name} has the engine pow; {sealed} have the preset sealed")
         }
-        (None, Some(engine)) if engine.is_sealed => (Some(Preset::Sealed), Some(engine)),
+        (None, Some(engine)) if engine.is_sealed() => (Some(Preset::Sealed), Some(engine)),
         (preset, None) if is_new => {
             let spec = synod_engines::preset(preset.unwrap_or(Preset::Devnet).name())?;
             (preset, Some(spec.consensus.engine.kind()))
@@ -142,7 +142,7 @@ fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'stati
         asked => asked,
     };
     let has_slots = match (is_new, engine) {
-        (_, Some(engine)) => engine.is_sealed && !engine.has_members,
+        (_, Some(engine)) => engine.is_sealed() && !engine.has_members,
         // What the directory holds decides, see `check`.
         (false, None) => true,
         (true, None) => false,
@@ -171,7 +171,7 @@ fn check_mining(args: &UpArgs, engine: &EngineKind) -> Result<()> {
     ] {
         let name = engine.name;
         ensure!(
-            !(is_given && engine.is_sealed),
+            !(is_given && engine.is_sealed()),
             "{flag} is for --engine pow; nobody mines under {name}"
         );
     }
@@ -251,8 +251,16 @@ fn check(
     Ok(())
 }
 
-fn new_spec(preset: Preset, time: u32, args: &UpArgs) -> Result<ChainSpec> {
-    let mut spec = synod_engines::preset(preset.name())?;
+fn new_spec(
+    preset: Preset,
+    engine: Option<&EngineKind>,
+    time: u32,
+    args: &UpArgs,
+) -> Result<ChainSpec> {
+    let mut spec = match engine {
+        Some(engine) => synod_engines::preset_with(preset.name(), engine)?,
+        None => synod_engines::preset(preset.name())?,
+    };
     // A seed gives the same blocks on every machine, so there the preset's target holds.
     if let Some(&pow) = spec.consensus.engine.downcast::<Pow>()
         && pow.retarget

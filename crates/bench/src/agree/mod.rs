@@ -57,7 +57,7 @@ pub fn compare(plan: &Plan, seeds: std::ops::RangeInclusive<u64>) -> Result<Stri
         for seed in seeds.clone() {
             all.add(play(plan, engine, seed)?);
         }
-        let name = if engine.is_sealed {
+        let name = if engine.is_sealed() {
             engine.name.to_owned()
         } else {
             format!("{}, {CONFIRMATIONS} confirmations", engine.name)

@@ -1,5 +1,7 @@
 //! What holds for an engine whatever its settings are.
 
+use synod_seal::Mode;
+
 use super::{EngineSpec, EngineTable};
 use crate::SpecError;
 
@@ -10,8 +12,8 @@ pub struct EngineKind {
     pub name: &'static str,
     /// Who adds blocks and when they are final, in one line for command lines.
     pub summary: &'static str,
-    /// Validators or members seal blocks; else miners search for them.
-    pub is_sealed: bool,
+    /// The mode of the seals past the bootstrap; `None` where miners search for blocks.
+    pub seal_mode: Option<Mode>,
     /// Holders of coins elect named candidates. Their votes are never slashed and can be withdrawn
     /// at any time, and a round has one slot for each delegate.
     pub has_elections: bool,
@@ -23,13 +25,20 @@ pub struct EngineKind {
     pub has_members: bool,
     /// Those who add blocks may lie, as long as they are few; else one that lies can break the chain.
     pub tolerates_lies: bool,
-    /// Its table in the preset `sealed`, as TOML; empty where blocks are not sealed.
+    /// Its table, as TOML, in the preset `sealed`, or where blocks are mined in `devnet` and `regtest`; empty where the
+    /// presets have it themselves.
     pub preset: &'static str,
     /// Reads its table of a spec file.
     pub read: fn(&'static Self, EngineTable) -> Result<EngineSpec, SpecError>,
 }
 
 impl EngineKind {
+    /// Says whether validators or members seal blocks; else miners search for them.
+    #[must_use]
+    pub const fn is_sealed(&self) -> bool {
+        self.seal_mode.is_some()
+    }
+
     /// Lists the names of engines, each after a prefix, as a sentence has them: `pow, pos and dpos`.
     #[must_use]
     pub fn list(kinds: impl Iterator<Item = &'static Self>, prefix: &str) -> String {

@@ -40,7 +40,7 @@ pub fn find(name: &str) -> Option<&'static EngineKind> {
 
 /// Returns the engines whose blocks are sealed.
 pub fn sealed() -> impl Iterator<Item = &'static EngineKind> {
-    ALL.iter().copied().filter(|kind| kind.is_sealed)
+    ALL.iter().copied().filter(|kind| kind.is_sealed())
 }
 
 /// Returns the engines whose validators hold stake.
@@ -59,6 +59,17 @@ pub fn with_members() -> impl Iterator<Item = &'static EngineKind> {
 /// A name that is none of [`ChainSpec::PRESETS`].
 pub fn preset(name: &str) -> Result<ChainSpec, SpecError> {
     ChainSpec::preset(name, ALL)
+}
+
+/// Returns a preset with this engine in the place of its own.
+///
+/// # Errors
+/// There is no such preset, or it has no table for the engine.
+pub fn preset_with(name: &str, engine: &EngineKind) -> Result<ChainSpec, SpecError> {
+    parse_spec(&format!(
+        "base = \"{name}\"\nengine = \"{}\"\n",
+        engine.name
+    ))
 }
 
 /// Reads a spec file.

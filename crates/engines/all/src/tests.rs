@@ -27,6 +27,29 @@ fn every_preset_reads_back_from_its_own_text() {
 }
 
 #[test]
+fn a_preset_with_its_own_engine_is_the_preset() {
+    for name in ChainSpec::PRESETS {
+        let spec = preset(name).expect("a preset");
+        assert_eq!(preset_with(name, spec.consensus.engine.kind()), Ok(spec));
+    }
+}
+
+#[test]
+fn a_further_engine_of_miners_has_its_table_in_their_presets_alone() {
+    const OTHER: EngineKind = EngineKind {
+        name: "other",
+        preset: "[other]\nlimit = \"2000ffff\"\nretarget = false\ninterval = 2\nspacing_s = 1\ntimewarp_rule = false\n",
+        ..synod_engine_pow::KIND
+    };
+    let engines = [ALL, &[&OTHER]].concat().leak();
+    let spec = ChainSpec::parse("base = \"devnet\"\nengine = \"other\"", engines).expect("a spec");
+    assert_eq!(spec.consensus.engine.settings().limit_bits().0, 0x2000_ffff);
+    for name in ChainSpec::PRESETS {
+        assert_eq!(ChainSpec::preset(name, engines), preset(name));
+    }
+}
+
+#[test]
 fn chain_ids_are_frozen() {
     let id = |name| preset(name).map(|spec| spec.chain_id().to_string());
     assert_eq!(
@@ -57,9 +80,8 @@ fn the_sealed_presets_ids_are_frozen_under_both_engines() {
 #[test]
 fn every_engine_that_is_listed_is_found_by_its_name_and_reads_back() {
     for kind in ALL {
-        let base = if kind.is_sealed { "sealed" } else { "devnet" };
-        let text = format!("base = \"{base}\"\nengine = \"{}\"\n", kind.name);
-        let spec = parse_spec(&text).expect(kind.name);
+        let base = if kind.is_sealed() { "sealed" } else { "devnet" };
+        let spec = preset_with(base, kind).expect(kind.name);
         assert_eq!(spec.consensus.engine.kind(), *kind);
         assert!(open(&spec).is_some(), "{}", kind.name);
         assert_eq!(parse_spec(&spec.format()), Ok(spec));

@@ -15,7 +15,7 @@ use synod_engine_members::{
     Context, FaultModel, Leadership, MemberSet, Protocol, choose_signatures,
 };
 use synod_primitives::{Block, BlockHash, Height};
-use synod_seal::{Certificate, SealKey, Signature};
+use synod_seal::{Certificate, Mode, SealKey, Signature};
 
 use crate::context::{BlockHeight, BlockId, Member, Members, Proposal, Types, Vote};
 use crate::journal::{Journal, Lock, PROPOSED};
@@ -311,6 +311,7 @@ fn is_signed(vote: &Vote, signature: &Signature, chain_id: &[u8; 32]) -> bool {
 
 impl Protocol for Tendermint {
     const NAME: &'static str = "bft";
+    const MODE: Mode = Mode::Bft;
     const FAULTS: FaultModel = FaultModel::Byzantine;
 
     fn sealer(members: &MemberSet, height: Height, round: u32) -> Option<SealKey> {

@@ -6,6 +6,7 @@ use synod_chainspec::{
     Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, MAX_SLOT_S, Slots, SpecError,
     StakeSettings,
 };
+use synod_seal::Mode;
 
 use crate::round::MAX_SEATS;
 
@@ -13,7 +14,7 @@ use crate::round::MAX_SEATS;
 pub const KIND: EngineKind = EngineKind {
     name: "dpos",
     summary: "Delegated proof of stake: elected delegates in turn; final once two thirds built on it",
-    is_sealed: true,
+    seal_mode: Some(Mode::Dpos),
     has_elections: true,
     has_checkpoint_votes: false,
     epoch_setting: "seats",

@@ -10,7 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use bytes::Bytes;
 use synod_engine::{FinalBlock, Millis, Record, RecordKey};
 use synod_primitives::{Block, BlockHash};
-use synod_seal::{SealKey, SealedHeader};
+use synod_seal::{Mode, SealKey, SealedHeader};
 
 use crate::context::Context;
 use crate::member_set::{FaultModel, MemberSet};
@@ -52,6 +52,8 @@ impl LogProgress {
 pub trait ReplicatedLog: Sized + Send + Sync {
     /// The name that chain specs use.
     const NAME: &'static str;
+    /// The mode of its seals.
+    const MODE: Mode;
 
     /// Opens the log of a member; `saved` is its last [`LogProgress::state`], if it has one.
     ///
@@ -253,6 +255,7 @@ impl<L: ReplicatedLog> LeaderLog<L> {
 
 impl<L: ReplicatedLog> Protocol for LeaderLog<L> {
     const NAME: &'static str = L::NAME;
+    const MODE: Mode = L::MODE;
     const FAULTS: FaultModel = FaultModel::Crash;
 
     fn restore(&mut self, records: &[Record]) {

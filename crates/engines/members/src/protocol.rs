@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use synod_engine::{Millis, Record};
 use synod_primitives::{Block, BlockHash, Height};
-use synod_seal::SealKey;
+use synod_seal::{Mode, SealKey};
 
 use crate::context::Context;
 use crate::member_set::{FaultModel, MemberSet};
@@ -24,6 +24,8 @@ pub struct Leadership {
 pub trait Protocol: Default + Send + Sync {
     /// The name that chain specs use.
     const NAME: &'static str;
+    /// The mode of its seals.
+    const MODE: Mode;
     /// What members may do at worst.
     const FAULTS: FaultModel;
 

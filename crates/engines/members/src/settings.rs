@@ -40,7 +40,7 @@ impl Settings {
         let keys = settings.members.iter().copied().map(SealKey);
         Some(Self {
             name: settings.kind.name,
-            mode: Mode::of_engine(settings.kind.name)?,
+            mode: settings.kind.seal_mode?,
             chain_id: spec.chain_id().0,
             genesis: genesis_block().hash(),
             bootstrap_height: spec.bootstrap_height(),

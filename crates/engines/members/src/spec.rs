@@ -14,7 +14,7 @@ pub const fn kind_of<P: Protocol>(summary: &'static str, preset: &'static str) -
     EngineKind {
         name: P::NAME,
         summary,
-        is_sealed: true,
+        seal_mode: Some(P::MODE),
         has_elections: false,
         has_checkpoint_votes: false,
         epoch_setting: "",

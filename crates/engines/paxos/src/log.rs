@@ -9,7 +9,7 @@ use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::util::{LogEntry, NodeId};
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use synod_engine_members::{Leadership, LogProgress, MemberSet, ReplicatedLog};
-use synod_seal::SealKey;
+use synod_seal::{Mode, SealKey};
 
 use crate::storage::{BlockEntry, LastBlock, LogStorage, Saved};
 
@@ -80,6 +80,7 @@ fn is_sound(message: &Message<BlockEntry>) -> bool {
 
 impl ReplicatedLog for PaxosLog {
     const NAME: &'static str = "paxos";
+    const MODE: Mode = Mode::Paxos;
 
     fn open(members: &MemberSet, own: &SealKey, saved: Option<&Bytes>) -> Option<Self> {
         let pid = Self::id(members, own)?;

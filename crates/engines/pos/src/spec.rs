@@ -6,12 +6,13 @@ use synod_chainspec::{
     Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, MAX_SLOT_S, Slots, SpecError,
     StakeSettings,
 };
+use synod_seal::Mode;
 
 /// The engine `pos`.
 pub const KIND: EngineKind = EngineKind {
     name: "pos",
     summary: "Proof of stake: one bonded validator a slot; final by votes on checkpoints",
-    is_sealed: true,
+    seal_mode: Some(Mode::Pos),
     has_elections: false,
     has_checkpoint_votes: true,
     epoch_setting: "epoch_slots",

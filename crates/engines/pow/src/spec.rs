@@ -9,7 +9,7 @@ use synod_primitives::CompactTarget;
 pub const KIND: EngineKind = EngineKind {
     name: "pow",
     summary: "Proof of work: miners; confirmations",
-    is_sealed: false,
+    seal_mode: None,
     has_elections: false,
     has_checkpoint_votes: false,
     epoch_setting: "",

@@ -11,7 +11,7 @@ use raft::storage::MemStorage;
 use raft::{Config, RawNode, StateRole, Storage as _};
 use synod_engine_members::{Leadership, LogProgress, MemberSet, ReplicatedLog};
 use synod_primitives::{Reader, tagged_hash};
-use synod_seal::SealKey;
+use synod_seal::{Mode, SealKey};
 
 /// Ticks between two heartbeats of a leader.
 const HEARTBEAT_TICKS: usize = 2;
@@ -179,6 +179,7 @@ fn decode_state(bytes: &Bytes) -> Option<Saved> {
 
 impl ReplicatedLog for RaftLog {
     const NAME: &'static str = "raft";
+    const MODE: Mode = Mode::Raft;
 
     fn open(members: &MemberSet, own: &SealKey, saved: Option<&Bytes>) -> Option<Self> {
         let id = Self::id(members, own)?;

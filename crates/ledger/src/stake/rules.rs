@@ -55,7 +55,7 @@ impl StakeRules {
         let time = consensus.bootstrap.map_or(0, |it| it.time);
         Some(Self {
             chain_id: spec.chain_id().0,
-            mode: Mode::of_engine(engine.kind().name)?,
+            mode: engine.kind().seal_mode?,
             bootstrap_height,
             start_time: time.saturating_add(bootstrap_height.0),
             slot_s: engine.slots()?.slot_s,

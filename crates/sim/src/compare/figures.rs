@@ -91,17 +91,17 @@ fn who_joins(kind: &EngineKind) -> &'static str {
     match kind {
         it if it.has_members => "whom members admit",
         it if it.has_elections => "who is elected",
-        it if it.is_sealed => "who bonds coins",
+        it if it.is_sealed() => "who bonds coins",
         _ => "anybody",
     }
 }
 
 fn trusted(kind: &EngineKind) -> &'static str {
     match kind {
-        it if it.has_members && it.name == "bft" => "over 2/3 of members",
+        it if it.has_members && it.tolerates_lies => "over 2/3 of members",
         it if it.has_members => "that no member lies",
         it if it.has_elections => "over 2/3 of delegates",
-        it if it.is_sealed => "over 2/3 of stake",
+        it if it.is_sealed() => "over 2/3 of stake",
         _ => "over 1/2 of power",
     }
 }

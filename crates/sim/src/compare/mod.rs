@@ -179,7 +179,7 @@ pub fn measure(engine: &'static EngineKind, what: &Comparison) -> Column {
         bytes: over_runs(&bytes),
         bytes_of_twice: bytes(&larger),
         signatures: over_runs(&|run| per(run.signatures, run.payments.len() as u64)),
-        hashes: if engine.is_sealed {
+        hashes: if engine.is_sealed() {
             0.0
         } else {
             hashes_per_payment(&runs, what)

@@ -42,7 +42,7 @@ impl Network {
     /// Returns the height up to which blocks are final for a node, or have their confirmations.
     #[must_use]
     pub fn settled_height(&self, at: u32) -> u32 {
-        if self.ground.spec.consensus.engine.kind().is_sealed {
+        if self.ground.spec.consensus.engine.kind().is_sealed() {
             let finalized = self.node(at).and_then(|it| it.view().finalized);
             finalized.map_or(0, |it| it.height.0)
         } else {

@@ -121,7 +121,7 @@ impl Network {
         for at in 0..self.count() {
             self.introduce(at);
         }
-        if !self.ground.spec.consensus.engine.kind().is_sealed {
+        if !self.ground.spec.consensus.engine.kind().is_sealed() {
             let first = self.random.exponential(self.setup.block_time);
             self.queue.add(first, Event::BlockFound);
         }

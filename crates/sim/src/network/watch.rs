@@ -36,7 +36,7 @@ impl Network {
                 final_at: None,
             });
         }
-        if !self.ground.spec.consensus.engine.kind().is_sealed {
+        if !self.ground.spec.consensus.engine.kind().is_sealed() {
             self.note_payments(at, hash, height);
             let deep = height.0.saturating_sub(CONFIRMATIONS - 1);
             return self.settle_payments(at, Height(deep));

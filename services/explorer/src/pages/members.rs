@@ -130,11 +130,13 @@ impl Rule {
         let (rule, term_name) = match status.engine.as_str() {
             "raft" => (t.rule_raft, t.term),
             "paxos" => (t.rule_paxos, t.ballot),
-            _ => (t.rule_bft, t.round),
+            "bft" => (t.rule_bft, t.round),
+            _ => (t.rule_members, t.round),
         };
-        let (leads, follows) = match status.engine.as_str() {
-            "raft" | "paxos" => (t.leads, t.follows),
-            _ => (t.proposer, t.voter),
+        let (leads, follows) = if status.tolerates_lies {
+            (t.proposer, t.voter)
+        } else {
+            (t.leads, t.follows)
         };
         let height = text::grouped(u64::from(status.tip.height));
         Self {

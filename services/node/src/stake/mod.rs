@@ -141,7 +141,7 @@ pub fn connect(
         duties: Arc::new(PendingDuties::new(now_ms)),
         evidence: Arc::new(EvidencePool::restore(spec.chain_id().0, saved)),
         slots: SlotSchedule::of_spec(spec),
-        has_messages: spec.consensus.engine.kind().is_sealed,
+        has_messages: spec.consensus.engine.kind().is_sealed(),
         peer_messages: Arc::default(),
         outgoing,
     };

@@ -95,7 +95,9 @@ pub(super) fn check_reset(
 impl Network {
     /// Says whether known members decide on the blocks.
     pub fn has_members(&self) -> bool {
-        matches!(self.engine.as_str(), "bft" | "raft" | "paxos")
+        // Nodes of earlier releases do not tell the terms of stake.
+        let has_stake = self.stake.is_some() || matches!(self.engine.as_str(), "pos" | "dpos");
+        self.is_sealed && !has_stake
     }
 
     /// Says whether validators with stake seal the blocks.
@@ -128,4 +130,30 @@ pub(crate) enum FollowError {
     /// The node is not the one that the index belongs to.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn members_decide_where_blocks_are_sealed_without_stake() {
+        for (engine, is_sealed, has_members) in [
+            ("pow", false, false),
+            ("pos", true, false),
+            ("dpos", true, false),
+            ("raft", true, true),
+            ("other", true, true),
+        ] {
+            let network = Network {
+                name: String::new(),
+                chain_id: String::new(),
+                engine: engine.to_owned(),
+                is_sealed,
+                coinbase_maturity: None,
+                stake: None,
+            };
+            assert_eq!(network.has_members(), has_members, "{engine}");
+        }
+    }
 }

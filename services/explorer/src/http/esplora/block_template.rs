@@ -93,7 +93,7 @@ pub(crate) async fn block_template(State(explorer): State<Explorer>) -> Answer {
         return Err(Refusal::forbidden("mining REST endpoints are disabled"));
     }
     let network = explorer.follower.network();
-    if network.is_some_and(|it| it.engine != "pow") {
+    if network.is_some_and(|it| it.is_sealed) {
         return Err(Refusal::forbidden(
             "the blocks of this chain are sealed, not mined",
         ));

@@ -12,7 +12,8 @@ async fn members_are_shown_with_their_parts_under_each_engine() {
     let (_, html) = page(&explorer, "/members").await;
     assert!(words(&html).contains("No known members decide"));
     let (leader, silent) = ("ab".repeat(32), "cd".repeat(32));
-    for (engine, words_of_leader) in [("raft", "Leader"), ("bft", "Proposer")] {
+    for (engine, words_of_leader) in [("raft", "Leader"), ("bft", "Proposer"), ("other", "Leader")]
+    {
         node.set_members(json!({
             "engine": engine, "tip": { "height": 0, "hash": node.chain().hash(0).to_string() },
             "term": 7, "leader": leader, "quorum": 2, "tolerated": 1,
@@ -41,6 +42,10 @@ async fn members_are_shown_with_their_parts_under_each_engine() {
         let told = explorer.json("/v1/members").await;
         assert!(html.contains("href=\"/v1/members\"") && told["members"][0]["key"] == leader);
         assert_eq!(shown.contains("has lost its disk"), engine == "bft");
+        assert_eq!(
+            shown.contains("Known members decide on each block before"),
+            engine == "other"
+        );
     }
     explorer.stop().await.expect("a clean stop");
 }

@@ -63,7 +63,7 @@ fn status(state: &AppState) -> ChainStatus {
         network: state.spec.name.clone(),
         chain_id: HashHex::from_bytes(state.spec.chain_id().0),
         engine: engine.name.to_owned(),
-        block_production: Some(if engine.is_sealed {
+        block_production: Some(if engine.is_sealed() {
             BlockProduction::Sealing
         } else {
             BlockProduction::Mining
