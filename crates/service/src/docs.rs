@@ -4,6 +4,7 @@ mod responses;
 mod schemas;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::{self, Read};
 use std::sync::{Arc, OnceLock};
 
 use axum::Router;
@@ -12,10 +13,11 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use bytes::Bytes;
+use flate2::read::GzDecoder;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{Components, OpenApi, Server};
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_swagger_ui::Config;
+use utoipa_swagger_ui::{Config, SwaggerFile};
 
 pub(crate) use self::responses::problem_response;
 pub use self::responses::with_problems;
@@ -144,9 +146,22 @@ fn page(documents: &Documents, file: &str, headers: &HeaderMap) -> Response {
                 (header::CONTENT_TYPE, found.content_type.as_str()),
                 (header::CONTENT_SECURITY_POLICY, PAGE_POLICY),
             ];
-            (fields, found.bytes.into_owned()).into_response()
+            unpack(&found)
+                .map(|bytes| (fields, bytes))
+                .map_err(ApiError::internal)
+                .into_response()
         }),
         Ok(None) => ApiError::not_found("There is no such page.").into_response(),
         Err(error) => ApiError::internal(error).into_response(),
     }
+}
+
+/// Programs hold these files compressed, which saves 3 MB.
+fn unpack(file: &SwaggerFile) -> io::Result<Vec<u8>> {
+    if !file.gzpipped {
+        return Ok(file.bytes.to_vec());
+    }
+    let mut bytes = Vec::new();
+    GzDecoder::new(&*file.bytes).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }

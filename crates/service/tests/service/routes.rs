@@ -538,13 +538,16 @@ async fn the_pages_of_the_document_load_nothing_from_outside() {
         text.contains("swagger-ui-bundle.js") && !text.contains("//cdn"),
         "{text}"
     );
-    for file in [
-        "swagger-ui-bundle.js",
-        "swagger-ui.css",
-        "swagger-initializer.js",
+    for (file, word) in [
+        ("swagger-ui-bundle.js", "SwaggerUIBundle"),
+        ("swagger-ui.css", ".swagger-ui"),
+        ("swagger-initializer.js", "SwaggerUIBundle"),
     ] {
         let answer = server.get(&format!("/docs/{file}")).await;
-        assert!(answer.status == 200 && !answer.body.is_empty(), "{file}");
+        assert!(
+            answer.status == 200 && answer.text().contains(word),
+            "{file}"
+        );
     }
     let script = server.get("/docs/swagger-initializer.js").await.text();
     assert!(
