@@ -156,6 +156,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-registry",
         ],
     ),
+    ("synod-rpc", &["synod-api", "synod-service"]),
     ("synod-miner-kernel", &[]),
     (
         "synod-miner",
