@@ -3,7 +3,7 @@
 //! Tasks: the follower, which owns the index's writer and a reader of the node's events; a
 //! watcher that updates the health checks and gauges; one that polls the health of consensus; one
 //! that refreshes fee estimates; one for webhooks, and one for each webhook with pending messages;
-//! one that watches a database server; one server for each listener.
+//! one that watches a database server; one server for each listener, and one task for each Electrum session.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
@@ -34,7 +34,7 @@ use crate::error::ExplorerError;
 use crate::fees::{self, FeeCache};
 use crate::http::state::Explorer;
 use crate::http::{esplora, native, v1};
-use crate::{consensus_health, proxy, shared_database, webhooks};
+use crate::{consensus_health, electrum, proxy, shared_database, webhooks};
 
 /// The file of the index in the data directory.
 const INDEX: &str = "explorer.sqlite";
@@ -61,6 +61,8 @@ pub struct Listeners {
     pub main: TcpListener,
     /// The Esplora API at the bare root; `None` to leave it out.
     pub esplora_root: Option<TcpListener>,
+    /// The Electrum protocol; `None` to leave it out.
+    pub electrum: Option<TcpListener>,
 }
 
 /// Runs an explorer until shutdown.
@@ -123,8 +125,13 @@ async fn follow_and_serve(
     explorer.names.set_given(explorer.records.names().await?);
     let stop = explorer.shutdown.clone();
     let (health, metrics) = (Health::default(), Metrics::default());
-    let tasks = spawn_tasks(&explorer, &config, &health, &metrics);
+    let mut tasks = spawn_tasks(&explorer, &config, &health, &metrics);
+    if let Some(listener) = listeners.electrum {
+        let server = electrum::serve(listener, explorer.clone(), config.electrum.clone());
+        tasks.push(tokio::spawn(server));
+    }
     let limits = config.limits.clone();
+    let awaited = config.esplora_waits_for_index.then(|| explorer.clone());
     let kit = Kit {
         config,
         health,
@@ -133,9 +140,15 @@ async fn follow_and_serve(
     let main = ignore_trailing_slash(kit.main(&explorer));
     let root = ignore_trailing_slash(kit.root(&explorer));
     let main = tokio::spawn(serve(listeners.main, main, stop.clone(), limits.clone()));
-    let root = listeners
-        .esplora_root
-        .map(|listener| tokio::spawn(serve(listener, root, stop.clone(), limits)));
+    let root = listeners.esplora_root.map(|listener| {
+        let server = serve(listener, root, stop.clone(), limits);
+        tokio::spawn(async move {
+            if let Some(explorer) = awaited {
+                explorer.first_catch_up().await;
+            }
+            server.await
+        })
+    });
     let followed = follower.run(stop.clone()).await;
     // The follower ends at shutdown, or if the node is the wrong one.
     stop.begin();

@@ -10,6 +10,7 @@ use synod_explorer_index::names::Names;
 use synod_service::{AccessPolicy, Limits};
 use tokio::sync::watch;
 
+use crate::electrum::ElectrumConfig;
 use crate::faucet::Faucet;
 
 /// What an explorer needs to run.
@@ -45,6 +46,10 @@ pub struct ExplorerConfig {
     pub limits: Limits,
     /// How long a read waits for the node's newest event, and then for the index to reach it.
     pub catch_up_timeout: Duration,
+    /// True to accept connections to the bare Esplora API only once the index has reached the node's tip.
+    pub esplora_waits_for_index: bool,
+    /// The settings of the Electrum listener.
+    pub electrum: ElectrumConfig,
 }
 
 /// Requests handled at once: as many as there are connections, so that they wait for the index and
@@ -75,6 +80,8 @@ impl ExplorerConfig {
                 ..Limits::default()
             },
             catch_up_timeout: CATCH_UP_TIMEOUT,
+            esplora_waits_for_index: false,
+            electrum: ElectrumConfig::default(),
         }
     }
 }

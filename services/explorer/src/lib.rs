@@ -2,9 +2,9 @@
 //!
 //! [`run`] follows one node over REST alone, keeps an index of its chain in `explorer.sqlite` in
 //! the data directory and its mempool in memory, and serves both on two listeners: everything on
-//! the first, the Esplora API at the bare root on the second. Every response comes from one
-//! snapshot of index and mempool. At shutdown it finishes open requests and closes the index;
-//! the next start resumes from there.
+//! the first, the Esplora API at the bare root on the second. An optional third one serves the
+//! Electrum protocol. Every response comes from one snapshot of index and mempool. At shutdown it
+//! finishes open requests and closes the index; the next start resumes from there.
 //!
 //! May depend on: `synod-explorer-index`, `synod-api`, `synod-service`, `synod-primitives`, `synod-script`, `synod-seal`.
 //! Must never know: the node's database, ledger rules, keys.
@@ -13,6 +13,7 @@ mod app;
 mod config;
 mod consensus_health;
 mod document;
+mod electrum;
 mod error;
 mod export;
 mod faucet;
@@ -26,6 +27,7 @@ mod webhooks;
 
 pub use app::{Listeners, openapi, run};
 pub use config::ExplorerConfig;
+pub use electrum::ElectrumConfig;
 pub use error::ExplorerError;
 pub use faucet::{Faucet, WalletFaucet};
 pub use settings::Arguments;

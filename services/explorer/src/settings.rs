@@ -61,6 +61,9 @@ pub struct Arguments {
     /// Listen address that serves the Esplora API without the `/api` prefix [default: 127.0.0.1:9335].
     #[arg(long, value_name = "ADDR")]
     esplora_listen: Option<String>,
+    /// Listen address that serves the Electrum protocol over TCP [default: not served].
+    #[arg(long, value_name = "ADDR")]
+    electrum_listen: Option<String>,
     /// Host header to accept in addition to loopback names; repeatable.
     #[arg(long = "allowed-host", value_name = "HOST")]
     allowed_hosts: Vec<String>,
@@ -113,6 +116,8 @@ struct Settings {
     listen: SocketAddr,
     /// The listen address that serves the Esplora API without the `/api` prefix.
     esplora_listen: SocketAddr,
+    /// The listen address that serves the Electrum protocol over TCP.
+    electrum_listen: Option<SocketAddr>,
     /// Host headers to accept in addition to loopback names.
     allowed_hosts: Vec<String>,
     /// The base URL of the wallet service that funds the faucet.
@@ -150,6 +155,7 @@ impl Default for Settings {
             node: format!("http://127.0.0.1:{NODE_PORT}"),
             listen: local(EXPLORER_PORT),
             esplora_listen: local(ESPLORA_PORT),
+            electrum_listen: None,
             allowed_hosts: Vec::new(),
             faucet_url: None,
             faucet_token_file: None,
@@ -176,6 +182,7 @@ impl Arguments {
             ("lightning", &self.lightning),
             ("listen", &self.listen),
             ("esplora_listen", &self.esplora_listen),
+            ("electrum_listen", &self.electrum_listen),
             ("faucet_url", &self.faucet_url),
             ("faucet_token_file", &self.faucet_token_file),
             ("labels", &self.labels),
@@ -226,6 +233,10 @@ impl Arguments {
         let listeners = Listeners {
             main: bind(settings.listen).await?,
             esplora_root: Some(bind(settings.esplora_listen).await?),
+            electrum: match settings.electrum_listen {
+                Some(address) => Some(bind(address).await?),
+                None => None,
+            },
         };
         let shutdown = Shutdown::new();
         shutdown.listen_for_signals()?;

@@ -44,6 +44,7 @@ pub(super) fn start(
     let listeners = Listeners {
         main,
         esplora_root: Some(esplora),
+        electrum: None,
     };
     let (stop, lightning) = (group.stop.clone(), Arc::clone(&config.lightning));
     group.spawn(async move { Ok(synod_explorer::run(config, listeners, stop).await?) });

@@ -18,7 +18,7 @@ mod fee_estimates;
 mod mempool;
 pub(crate) mod mempool_recent;
 mod mempool_txids;
-mod package;
+pub(crate) mod package;
 pub(crate) mod parse;
 mod script_stats;
 mod script_summary;

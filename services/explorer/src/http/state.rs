@@ -91,6 +91,15 @@ impl Explorer {
         })
     }
 
+    /// Waits until the index has reached the node's tip once, or until shutdown.
+    pub(crate) async fn first_catch_up(&self) {
+        let mut progress = self.follower.progress();
+        tokio::select! {
+            _ = progress.wait_for(|it| it.has_caught_up) => {}
+            () = self.shutdown.stopping() => {}
+        }
+    }
+
     /// Stores names; an empty one removes the name.
     ///
     /// # Errors

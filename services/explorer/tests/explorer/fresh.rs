@@ -114,7 +114,7 @@ pub(crate) fn payout(mark: u8) -> Script {
 }
 
 /// Moves an output of mark 1 to another one, for a fee.
-fn move_on(coin: OutPoint, sat: i64) -> Transaction {
+pub(crate) fn move_on(coin: OutPoint, sat: i64) -> Transaction {
     let input = TxIn {
         prevout: coin,
         script_sig: Script::default(),

@@ -32,6 +32,7 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct Running {
     pub(crate) url: String,
     pub(crate) root_url: String,
+    pub(crate) electrum: std::net::SocketAddr,
     pub(crate) client: Client,
     shutdown: Shutdown,
     task: JoinHandle<Result<(), ExplorerError>>,
@@ -63,10 +64,13 @@ pub(crate) async fn start_with(mut config: ExplorerConfig) -> Running {
     let (main, root) = (bind().await, bind().await);
     let url = format!("http://{}", main.local_addr().expect("an address"));
     let root_url = format!("http://{}", root.local_addr().expect("an address"));
+    let electrum_listener = bind().await;
+    let electrum = electrum_listener.local_addr().expect("an address");
     let shutdown = Shutdown::new();
     let listeners = Listeners {
         main,
         esplora_root: Some(root),
+        electrum: Some(electrum_listener),
     };
     let task = tokio::spawn(run(config, listeners, shutdown.clone()));
     let client = Client::builder()
@@ -76,6 +80,7 @@ pub(crate) async fn start_with(mut config: ExplorerConfig) -> Running {
     Running {
         url,
         root_url,
+        electrum,
         client,
         shutdown,
         task,

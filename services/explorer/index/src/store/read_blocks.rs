@@ -180,6 +180,22 @@ impl Reader {
         rows.iter().map(record).collect()
     }
 
+    /// Lists up to `limit` headers of the active chain from `height` up.
+    pub async fn headers_from(
+        &mut self,
+        height: u32,
+        limit: u32,
+    ) -> Result<Vec<Header>, StoreError> {
+        let rows = query("SELECT header FROM blocks WHERE height >= $1 ORDER BY height LIMIT $2")
+            .bind(i64::from(height))
+            .bind(i64::from(limit))
+            .fetch_all(&mut self.tx)
+            .await?;
+        rows.iter()
+            .map(|row| Ok(Header::decode(&bytes_column(row, "blocks", "header")?)))
+            .collect()
+    }
+
     /// Returns the hash and time of the blocks at some heights of the active chain.
     pub async fn stamps(
         &mut self,

@@ -96,14 +96,24 @@ pub(crate) async fn package(
     if let Some(max_rate) = max_rate {
         check_rates(&explorer, &transactions, max_rate).await?;
     }
-    let submitted = explorer.node.submit_package(&texts).await;
+    let result = submit(&explorer, &texts, transactions).await?;
+    Reply::json(&PackageBody::of(&result), CachePolicy::NoStore)
+}
+
+/// Submits a package, given in hex and decoded, to the node, and shows what it accepts at once.
+pub(crate) async fn submit(
+    explorer: &Explorer,
+    texts: &[String],
+    transactions: Vec<Transaction>,
+) -> Result<PackageResult, Refusal> {
+    let submitted = explorer.node.submit_package(texts).await;
     let result = submitted.map_err(|error| broadcast::refusal("submitpackage", &error))?;
     for (transaction, result) in transactions.into_iter().zip(&result.transactions) {
         if result.accepted {
             explorer.follower.show(transaction).await;
         }
     }
-    Reply::json(&PackageBody::of(&result), CachePolicy::NoStore)
+    Ok(result)
 }
 
 fn limit(text: Option<&str>, refusal: &str) -> Result<Option<f64>, Refusal> {
@@ -126,7 +136,7 @@ fn sat_per_vb(rate: f64) -> f64 {
 }
 
 /// Reads a JSON array of transactions in hex.
-pub(super) fn parse(body: &[u8]) -> Result<(Vec<String>, Vec<Transaction>), Refusal> {
+pub(crate) fn parse(body: &[u8]) -> Result<(Vec<String>, Vec<Transaction>), Refusal> {
     let texts: Vec<String> = serde_json::from_slice(body)
         .map_err(|_| Refusal::bad("Invalid package: a JSON array of hex is expected"))?;
     if texts.len() > MAX_TRANSACTIONS {
@@ -189,7 +199,7 @@ async fn check_rates(
 }
 
 impl PackageBody {
-    fn of(result: &PackageResult) -> Self {
+    pub(crate) fn of(result: &PackageResult) -> Self {
         let message = if result.accepted {
             "success"
         } else {
