@@ -12,22 +12,24 @@ use axum::http::{
 use axum::response::Response;
 use synod_api::problem::code;
 
-use crate::ApiError;
 use crate::server::LocalAddress;
+use crate::{ApiError, WebOrigin};
 
 /// How long a browser may cache a preflight response, in seconds.
 const PREFLIGHT_MAX_AGE: &str = "600";
-/// The headers allowed in cross-origin requests. `authorization` is not among them, so no other site
-/// can use a token.
-const ALLOWED_HEADERS: &str = "accept, content-type, if-none-match, last-event-id, x-request-id";
+/// The headers that any origin may send to public routes. `authorization` is not among them, so no
+/// other site can use a token.
+const PUBLIC_HEADERS: &str = "accept, content-type, if-none-match, last-event-id, x-request-id";
+/// The methods that an allowed origin may use.
+const ALL_METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 
 /// Which hosts and origins a service accepts.
 #[derive(Debug, Clone)]
 pub struct AccessPolicy {
     /// Host names besides loopback ones and the connection's own address; `*` allows any.
     pub allowed_hosts: Vec<String>,
-    /// Origins besides the service's own that may write, such as `http://localhost:3000`.
-    pub allowed_origins: Vec<String>,
+    /// Origins besides the service's own whose pages may use every route, and send a token.
+    pub allowed_origins: Vec<WebOrigin>,
     /// Whether any origin may read the routes that need no token.
     pub is_publicly_readable: bool,
     /// Paths that any origin may post to (they need no token and spend no coins).
@@ -102,10 +104,17 @@ impl AccessPolicy {
             (Some(bare), Some(host)) => bare.eq_ignore_ascii_case(host),
             _ => false,
         };
-        if is_own || self.allowed_origins.iter().any(|it| it == origin) {
+        if is_own || self.allowed_origin(headers).is_some() {
             return Ok(());
         }
         Err(forbidden_origin())
+    }
+
+    /// Returns the request's `Origin` if it is one of the allowed origins.
+    pub(crate) fn allowed_origin<'a>(&self, headers: &'a HeaderMap) -> Option<&'a HeaderValue> {
+        let mut allowed = self.allowed_origins.iter();
+        let origin = headers.get(header::ORIGIN);
+        origin.filter(|origin| allowed.any(|it| *origin == it.as_str()))
     }
 
     fn is_public_write(&self, method: &Method, path: &str) -> bool {
@@ -127,40 +136,48 @@ impl AccessPolicy {
             return None;
         }
         let method = Method::from_bytes(wanted.as_bytes()).unwrap_or(Method::CONNECT);
-        if !self.is_public(&method, request.uri().path()) {
+        let text = HeaderValue::from_static;
+        let (origin, methods, names) = if let Some(origin) = self.allowed_origin(headers) {
+            let names = headers.get(header::ACCESS_CONTROL_REQUEST_HEADERS).cloned();
+            (
+                origin.clone(),
+                ALL_METHODS,
+                names.unwrap_or(text(PUBLIC_HEADERS)),
+            )
+        } else if !self.is_public(&method, request.uri().path()) {
             return Some(Err(forbidden_origin()));
-        }
+        } else if method == Method::POST {
+            (text("*"), "POST", text(PUBLIC_HEADERS))
+        } else {
+            (text("*"), "GET, HEAD", text(PUBLIC_HEADERS))
+        };
         let mut response = Response::default();
         *response.status_mut() = StatusCode::NO_CONTENT;
-        let methods = if method == Method::POST {
-            "POST"
-        } else {
-            "GET, HEAD"
-        };
-        for (name, value) in [
-            (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
-            (header::ACCESS_CONTROL_ALLOW_METHODS, methods),
-            (header::ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS),
-            (header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_MAX_AGE),
-        ] {
-            response
-                .headers_mut()
-                .insert(name, HeaderValue::from_static(value));
-        }
+        response.headers_mut().extend([
+            (header::ACCESS_CONTROL_ALLOW_ORIGIN, origin),
+            (header::ACCESS_CONTROL_ALLOW_METHODS, text(methods)),
+            (header::ACCESS_CONTROL_ALLOW_HEADERS, names),
+            (header::ACCESS_CONTROL_MAX_AGE, text(PREFLIGHT_MAX_AGE)),
+        ]);
         Some(Ok(response))
     }
 
-    /// Adds the CORS headers to the response of a public route.
+    /// Adds the CORS headers to the response of a public route, or to one for an allowed origin.
     pub(crate) fn add_response_headers(
         &self,
         method: &Method,
         path: &str,
+        allowed_origin: Option<HeaderValue>,
         headers: &mut HeaderMap,
     ) {
-        if self.is_public(method, path) {
-            let any = HeaderValue::from_static("*");
-            headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, any.clone());
+        let any = HeaderValue::from_static("*");
+        let public = self.is_public(method, path).then(|| any.clone());
+        if let Some(origin) = allowed_origin.or(public) {
+            headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
             headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, any);
+        }
+        if !self.allowed_origins.is_empty() {
+            headers.append(header::VARY, HeaderValue::from_static("origin"));
         }
         let nosniff = HeaderName::from_static("x-content-type-options");
         headers
@@ -172,6 +189,7 @@ impl AccessPolicy {
 fn forbidden_origin() -> ApiError {
     let detail = "This cross-origin request is not allowed.";
     ApiError::new(StatusCode::FORBIDDEN, code::FORBIDDEN_ORIGIN, detail)
+        .with_hint("Start the service, or `synod up`, with --allowed-origin to allow this origin.")
 }
 
 /// Returns the request's host; it may be absent only before HTTP/1.1.

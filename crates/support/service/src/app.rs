@@ -1,5 +1,5 @@
-//! The router builder, which adds the shared middleware and the health, metrics and documentation
-//! routes.
+//! The router builder, which adds the shared middleware and the index, health, metrics and
+//! documentation routes.
 
 use std::sync::Arc;
 
@@ -131,7 +131,9 @@ impl App {
             access: Arc::new(self.access),
             metrics: self.metrics,
             telemetry: Telemetry::from_environment(&document.info.title),
-            documented: cfg!(debug_assertions).then(|| DocumentedStatuses::new(document)),
+            documented: cfg!(debug_assertions)
+                .then(|| DocumentedStatuses::new(Arc::clone(&document))),
+            document,
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,
         };

@@ -12,6 +12,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use subtle::ConstantTimeEq;
 use synod_api::problem::code;
+use synod_atomic_file::Mode;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::ApiError;
@@ -52,6 +53,8 @@ pub enum TokenError {
 #[derive(Clone)]
 pub struct Token {
     secret: Arc<str>,
+    /// A second secret that is accepted: see [`Token::share`].
+    shared: Option<Arc<str>>,
     /// The name of the file that holds it, without the directory.
     file: Option<Arc<str>>,
 }
@@ -73,6 +76,7 @@ impl Token {
         getrandom::fill(&mut bytes).map_err(|error| TokenError::Random(error.to_string()))?;
         Ok(Self {
             secret: const_hex::encode(bytes).into(),
+            shared: None,
             file: None,
         })
     }
@@ -85,19 +89,48 @@ impl Token {
             && text.bytes().all(|it| it.is_ascii_graphic());
         is_good.then(|| Self {
             secret: text.into(),
+            shared: None,
             file: None,
         })
     }
 
-    /// Reads the token from a file, which is created with mode 0600 if it is missing.
+    /// Reads the token from a file, which is created with mode 0600 if it is missing. A token that
+    /// was shared with that file ([`Token::share`]) is accepted too.
     ///
     /// # Errors
     /// The file is readable by others, holds no token, or cannot be read or made.
     pub fn load_or_create(path: &Path) -> Result<Self, TokenError> {
         Ok(Self {
+            shared: Self::load(&shared_file(path))?.map(|it| it.secret),
             file: path.file_name().map(|it| it.to_string_lossy().into()),
             ..Self::load_or_generate(path)?
         })
+    }
+
+    /// Makes the service whose token file is `path` accept this token from its next start, and returns
+    /// that service's token.
+    ///
+    /// A missing file gets this token. A file with another token stays valid, and this one is stored
+    /// beside it with the suffix `.shared`.
+    ///
+    /// # Errors
+    /// As [`Token::load_or_create`].
+    pub fn share(&self, path: &Path) -> Result<Self, TokenError> {
+        if !path.exists() {
+            create_secret(path, self.reveal())?;
+        }
+        let own = Self::load_or_create(path)?;
+        if own.shared.as_ref().unwrap_or(&own.secret) == &self.secret {
+            return Ok(own);
+        }
+        let (shared, line) = (shared_file(path), format!("{}\n", self.secret));
+        synod_atomic_file::replace(&shared, line.as_bytes(), Mode::Private).map_err(|error| {
+            TokenError::Io {
+                path: shared,
+                error,
+            }
+        })?;
+        Self::load_or_create(path)
     }
 
     fn load_or_generate(path: &Path) -> Result<Self, TokenError> {
@@ -154,7 +187,8 @@ impl Token {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case(b"bearer ") => rest,
             _ => b"",
         };
-        if bool::from(secret.ct_eq(self.secret.as_bytes())) {
+        let mut accepted = std::iter::once(&self.secret).chain(&self.shared);
+        if accepted.any(|it| secret.ct_eq(it.as_bytes()).into()) {
             return Ok(());
         }
         let fault = if secret.is_empty() {
@@ -183,6 +217,12 @@ impl Token {
     ) -> OpenApiRouter<S> {
         routes.route_layer(middleware::from_fn_with_state(self.clone(), guard))
     }
+}
+
+fn shared_file(token_file: &Path) -> PathBuf {
+    let mut path = token_file.as_os_str().to_owned();
+    path.push(".shared");
+    path.into()
 }
 
 async fn guard(State(token): State<Token>, request: Request, next: Next) -> Response {
@@ -268,6 +308,26 @@ mod tests {
             assert!(token.check(&sent(bad)).is_err(), "{bad:?}");
         }
         assert!(token.check(&sent(&[&good, &good])).is_err());
+    }
+
+    #[test]
+    fn a_shared_token_is_accepted_beside_the_own_one_until_another_is_shared() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("token");
+        let [first, second, third] = [(); 3].map(|()| Token::generate().expect("randomness"));
+        let accepted_after = |shared: &Token| {
+            assert_eq!(
+                shared.share(&path).expect("shared").reveal(),
+                first.reveal()
+            );
+            let service = Token::load_or_create(&path).expect("read");
+            let header = |it: &Token| sent(&[&format!("Bearer {}", it.reveal())]);
+            [&first, &second, &third].map(|it| service.check(&header(it)).is_ok())
+        };
+        assert_eq!(accepted_after(&first), [true, false, false]);
+        assert_eq!(accepted_after(&second), [true, true, false]);
+        assert_eq!(accepted_after(&third), [true, false, true]);
+        assert_eq!(accepted_after(&first), [true, false, false]);
     }
 
     #[cfg(unix)]

@@ -1,5 +1,6 @@
 //! Serves the OpenAPI document at `/openapi.json` and a bundled Swagger UI at `/docs`.
 
+mod conventions;
 mod responses;
 mod schemas;
 
@@ -42,11 +43,13 @@ pub fn complete(mut document: OpenApi) -> OpenApi {
     responses::complete(&mut own, false);
     document.merge(own);
     schemas::correct(&mut document);
+    conventions::complete(&mut document);
     document.servers = Some(vec![Server::new("/")]);
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)
         .description(Some(
-            "The operator's token from the 0600 file in the data directory.",
+            "The operator's token from the 0600 file in the data directory. Under `synod up`, \
+             `synod env` prints one that works on every service.",
         ))
         .build();
     document

@@ -1,8 +1,11 @@
 //! Extractors for paths, queries and bodies that reject invalid requests with problem documents.
 
+use std::error::Error as _;
+use std::iter::successors;
 use std::time::Duration;
 
 use axum::body::Body;
+use axum::extract::rejection::QueryRejection;
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -11,11 +14,14 @@ use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_path_to_error::Error as FieldError;
 use synod_api::problem::code;
 
 use crate::ApiError;
 use crate::stack::{BodyLimit, BodyTimeout};
 
+/// The media type that command-line tools send by default.
+const FORM: &str = "application/x-www-form-urlencoded";
 /// The limit on a body where no layer has set one.
 const DEFAULT_LIMIT: usize = 1024 * 1024;
 /// The time for a body where no layer has set one.
@@ -26,7 +32,7 @@ const DRAIN_BYTES: usize = 64 * 1024 * 1024;
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
 /// A JSON body: `application/json`, one document, the type's fields and no others (where the type
-/// denies unknown fields), nesting to 127.
+/// denies unknown fields), nesting to 127. A missing or empty body is `{}`.
 ///
 /// As a response it writes JSON.
 #[derive(Debug, Clone, Copy)]
@@ -36,17 +42,12 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Json<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
-        let kind = media_type(request.headers());
-        let is_json = kind.as_deref().is_some_and(|it| {
-            it == "application/json" || (it.starts_with("application/") && it.ends_with("+json"))
-        });
-        if !is_json {
-            return Err(unsupported("The Content-Type must be application/json."));
-        }
-        let body = read_body(request).await?;
-        serde_json::from_slice(&body)
-            .map(Self)
-            .map_err(|error| json_error(&error))
+        let body = read_json(request).await?;
+        let mut json = serde_json::Deserializer::from_slice(or_empty_object(&body));
+        let value = serde_path_to_error::deserialize(&mut json);
+        let value = value.map_err(|error| body_error(&error, body.is_empty()))?;
+        json.end().map_err(|error| syntax_error(&error))?;
+        Ok(Self(value))
     }
 }
 
@@ -56,13 +57,75 @@ impl<T: Serialize> axum::response::IntoResponse for Json<T> {
     }
 }
 
-fn json_error(error: &serde_json::Error) -> ApiError {
-    if error.is_data() {
-        let detail = format!("The body does not match the schema: {error}.");
-        ApiError::unprocessable(code::BAD_BODY, detail)
-    } else {
-        let detail = format!("The body is not valid JSON: {error}.");
-        ApiError::new(StatusCode::BAD_REQUEST, code::BAD_JSON, detail)
+/// Reads a body that is empty or declared as JSON.
+fn read_json(request: Request) -> BoxFuture<'static, Result<Bytes, ApiError>> {
+    let kind = media_type(request.headers()).unwrap_or_default();
+    let is_json =
+        kind == "application/json" || (kind.starts_with("application/") && kind.ends_with("+json"));
+    // Security: `curl -d` declares a form, and so does a form on any web page. Only a browser sends `Origin`.
+    let is_curl = kind == FORM && !request.headers().contains_key(header::ORIGIN);
+    Box::pin(async move {
+        let body = read_body(request).await?;
+        let looks_like_json = matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
+        if is_json || body.is_empty() || (is_curl && looks_like_json) {
+            return Ok(body);
+        }
+        let error = unsupported("The Content-Type must be application/json.");
+        Err(error.with_hint("Send JSON with the header `Content-Type: application/json`."))
+    })
+}
+
+/// Returns the body, or `{}` in place of an empty one.
+pub(crate) fn or_empty_object(body: &[u8]) -> &[u8] {
+    if body.is_empty() { b"{}" } else { body }
+}
+
+fn syntax_error(error: &serde_json::Error) -> ApiError {
+    let detail = format!("The body is not valid JSON: {error}.");
+    ApiError::new(StatusCode::BAD_REQUEST, code::BAD_JSON, detail)
+}
+
+fn body_error(error: &FieldError<serde_json::Error>, is_empty: bool) -> ApiError {
+    let cause = error.inner();
+    if !cause.is_data() {
+        return syntax_error(cause);
+    }
+    let field = field_of(error);
+    let detail = match &field {
+        Some(field) if is_empty => format!("The request needs a JSON body with `{field}`."),
+        None if is_empty => "The request needs a JSON body.".to_owned(),
+        Some(field) => format!("The body does not match the schema at `{field}`: {cause}."),
+        None => format!("The body does not match the schema: {cause}."),
+    };
+    let error = ApiError::unprocessable(code::BAD_BODY, detail);
+    match field {
+        Some(field) => error.with("field", field),
+        None => error,
+    }
+}
+
+fn query_error(rejection: &QueryRejection) -> ApiError {
+    let mut causes = successors(rejection.source(), |&it| it.source());
+    let error = causes.find_map(|it| it.downcast_ref::<FieldError<serde::de::value::Error>>());
+    match error.and_then(|it| Some((field_of(it)?, it.inner()))) {
+        Some((field, cause)) => {
+            let detail = format!("The query parameter `{field}` is invalid: {cause}.");
+            ApiError::bad_request(detail).with("field", field)
+        }
+        None => ApiError::bad_request(rejection.body_text()),
+    }
+}
+
+/// Returns the path of the field that an error is about, such as `recipients[0].amount_sat`.
+fn field_of(error: &FieldError<impl ToString>) -> Option<String> {
+    let path = error.path().iter().next().map(|_| error.path().to_string());
+    // serde reports these two at the enclosing object, and has the name only in its message.
+    let message = error.inner().to_string();
+    let mut prefixes = ["missing field `", "duplicate field `"].into_iter();
+    let name = prefixes.find_map(|it| message.strip_prefix(it)?.split('`').next());
+    match (path, name) {
+        (Some(path), Some(name)) => Some(format!("{path}.{name}")),
+        (path, name) => path.or(name.map(str::to_owned)),
     }
 }
 
@@ -94,7 +157,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for Query<T> {
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
         match axum::extract::Query::<T>::from_request_parts(parts, state).await {
             Ok(axum::extract::Query(value)) => Ok(Self(value)),
-            Err(rejection) => Err(ApiError::bad_request(rejection.body_text())),
+            Err(rejection) => Err(query_error(&rejection)),
         }
     }
 }
@@ -116,7 +179,7 @@ impl<S: Send + Sync> FromRequest<S> for RawOrHex {
             Some("application/octet-stream") => read_body(request).await?,
             Some("text/plain") => decode_hex(&read_body(request).await?)
                 .ok_or_else(|| ApiError::bad_request("The body is not hex."))?,
-            None | Some("application/x-www-form-urlencoded") => {
+            None | Some(FORM) => {
                 let body = read_body(request).await?;
                 decode_hex(&body).unwrap_or(body)
             }

@@ -6,6 +6,7 @@
 //!   overload refusals, time limits, problem documents for every error, health, metrics, OpenAPI.
 //! * [`problems!`] defines a handler's errors and their OpenAPI descriptions in one place.
 //! * [`extract`] reads paths, queries and bodies and refuses with problem documents.
+//! * [`page`] paginates lists, and [`idempotent`] makes a route accept `Idempotency-Key`.
 //! * [`Token`], [`DataDir`], [`config`], [`logging`], [`EventLog`] and [`cache`] cover the rest.
 //!
 //! A service has the shape `pub fn run(config, listener, shutdown) -> ServiceFuture<Result<()>>`: it gets
@@ -29,10 +30,14 @@ mod event_journal;
 mod event_log;
 pub mod extract;
 pub mod health;
+mod idempotency;
+mod index;
 mod limits;
 mod log_once;
 pub mod logging;
 mod metrics;
+mod origin;
+pub mod page;
 mod per_address;
 mod problem_kind;
 mod rate;
@@ -58,9 +63,11 @@ pub use event_journal::{NewerJournal, PastEvent};
 pub use event_log::{EventLog, EventRequest};
 pub use extract::{Json, Path, Query, RawOrHex};
 pub use health::{Check, Health};
+pub use idempotency::{IdempotencyKeys, idempotent};
 pub use limits::{Limits, RouteClass};
 pub use log_once::LogOnce;
 pub use metrics::Metrics;
+pub use origin::{InvalidOrigin, WebOrigin};
 pub use problem_kind::{ProblemKind, document_problems};
 pub use rate::{Rate, RateLimiter};
 pub use request_id::RequestId;

@@ -16,6 +16,7 @@ use synod_api::client::RequestContext;
 use synod_api::problem::code;
 use tokio::sync::Semaphore;
 use tracing::Instrument;
+use utoipa::openapi::OpenApi;
 
 use crate::documented::DocumentedStatuses;
 use crate::error::{ProblemMark, problem_body};
@@ -23,7 +24,7 @@ use crate::per_address::{AddressSlot, AddressSlots, RequestRates};
 use crate::request_id::{self, RequestId};
 use crate::slots::Slots;
 use crate::telemetry::{RequestSpan, Telemetry};
-use crate::{AccessPolicy, ApiError, Limits, Metrics, RouteClass};
+use crate::{AccessPolicy, ApiError, IdempotencyKeys, Limits, Metrics, RouteClass, index};
 
 /// A route's maximum request body size in bytes, in the request's extensions.
 #[derive(Debug, Clone, Copy)]
@@ -48,6 +49,7 @@ pub(crate) struct Stack {
     pub(crate) telemetry: Option<Telemetry>,
     /// What responses are checked against, in debug builds.
     pub(crate) documented: Option<DocumentedStatuses>,
+    pub(crate) document: Arc<OpenApi>,
     pub(crate) body_timeout: Duration,
     pub(crate) max_body_bytes: usize,
 }
@@ -61,6 +63,7 @@ impl Stack {
             .layer(axum::extract::DefaultBodyLimit::max(self.max_body_bytes))
             .layer(body_limit(self.max_body_bytes))
             .layer(Extension(BodyTimeout(self.body_timeout)))
+            .layer(Extension(IdempotencyKeys::default()))
             .layer(middleware::from_fn_with_state(self, handle_request))
     }
 }
@@ -84,6 +87,7 @@ async fn handle_request(State(stack): State<Stack>, mut request: Request, next: 
     request.extensions_mut().insert(id.clone());
     let method = request.method().clone();
     let path = request.uri().path().to_owned();
+    let origin = stack.access.allowed_origin(request.headers()).cloned();
     let route = request
         .extensions()
         .get::<MatchedPath>()
@@ -102,7 +106,11 @@ async fn handle_request(State(stack): State<Stack>, mut request: Request, next: 
     }
     stack
         .access
-        .add_response_headers(&method, &path, response.headers_mut());
+        .add_response_headers(&method, &path, origin, response.headers_mut());
+    if path == "/" {
+        let accept = HeaderValue::from_static("accept");
+        response.headers_mut().append(header::VARY, accept);
+    }
     write_id(&mut response, &id, &path);
     disable_proxy_buffering(&mut response);
     let status = response.status();
@@ -136,6 +144,9 @@ async fn respond(stack: &Stack, request: Request, next: Next) -> Response {
     }
     if let Some(preflight) = stack.access.preflight(&request) {
         return preflight.into_response();
+    }
+    if index::is_requested(&request) {
+        return index::respond(&stack.document);
     }
     // Correctness: a panic in a handler ends that request only. Locks that it held are poisoned
     // and refused, never used half-changed.

@@ -85,7 +85,8 @@ const LAYER_RESPONSES: [LayerResponse; 12] = [
     LayerResponse {
         status: "422",
         name: "BadBody",
-        description: "The body is valid JSON but does not match the schema (`bad-body`).",
+        description: "The body is valid JSON but does not match the schema (`bad-body`); `field` \
+                      names the field.",
         applies: |it| it.has_json_body,
     },
     LayerResponse {

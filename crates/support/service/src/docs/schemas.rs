@@ -23,7 +23,7 @@ pub(super) fn correct(document: &mut OpenApi) {
     paths.flat_map(operations).for_each(correct_operation);
 }
 
-fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
+pub(super) fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
     let methods = [
         &mut item.get,
         &mut item.post,

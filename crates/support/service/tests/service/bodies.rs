@@ -145,7 +145,7 @@ async fn json_is_read_in_one_form_only() {
     }
     let lone = "{\"amount\":1,\"block\":\"\\ud800\"}".as_bytes();
     let cases: [(&[u8], u16); 23] = [
-        (b"", 400),
+        (b"", 422),
         (b"{", 400),
         (b"nonsense", 400),
         (b"{\"amount\":1} x", 400),
@@ -232,8 +232,9 @@ async fn other_media_types_and_compression_are_refused() {
         "?",
     ] {
         let header = format!("Content-Type: {kind}");
+        let from_page = [&header, "Origin: http://localhost"];
         assert_eq!(
-            server.send("POST /json", &[&header], body).await.verdict(),
+            server.send("POST /json", &from_page, body).await.verdict(),
             refused,
             "{kind}"
         );

@@ -2,6 +2,7 @@
 
 mod bodies;
 mod connections;
+mod conventions;
 mod events;
 mod routes;
 mod smuggling;
