@@ -1,7 +1,7 @@
 //! The layout of a network's data directory: `synod up` writes it, and the other commands find it there.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
@@ -13,8 +13,22 @@ pub(crate) const ENDPOINTS_FILE: &str = "endpoints.json";
 pub(crate) const SPEC_FILE: &str = "network.toml";
 /// The file of the seed in the data directory.
 pub(crate) const SEED_FILE: &str = "faucet.seed";
+/// The token of the control plane.
+pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
+/// The folder, or the link to one, that holds all files of an ephemeral network.
+pub(crate) const EPHEMERAL_FOLDER: &str = "ephemeral-network";
 /// The wallet that the faucet pays from and the first blocks pay to.
 pub(crate) const FAUCET_WALLET: &str = "faucet";
+
+/// Returns the folder that holds the files of a data directory's network.
+pub(crate) fn files_of(data: &Path) -> PathBuf {
+    let ephemeral = data.join(EPHEMERAL_FOLDER);
+    if data.join(SEED_FILE).is_symlink() && ephemeral.is_dir() {
+        ephemeral
+    } else {
+        data.to_owned()
+    }
+}
 
 /// Counts the data directories in a folder, which may be missing.
 pub(crate) fn count_folders(folder: &Path) -> Result<u16> {

@@ -11,6 +11,7 @@ mod clock;
 mod detach;
 mod difficulty;
 mod endpoints;
+mod ephemeral;
 mod explorer;
 mod faults;
 mod file;
@@ -53,18 +54,16 @@ pub(crate) use node_control::NodeControl;
 
 use clock::restore_clock;
 use endpoints::last_endpoints;
+use ephemeral::NetworkFiles;
 use listeners::{bind_compat, bind_control, url};
 use network::Network;
 use suite::Suite;
 
-use crate::layout::ENDPOINTS_FILE;
+use crate::layout::{CONTROL_TOKEN_FILE, ENDPOINTS_FILE};
 use crate::log_file::{self};
 use crate::nigiri;
 use crate::process::ControlSocket;
 use crate::rest::{self, ControlState};
-
-/// The token of the control plane.
-const CONTROL_TOKEN_FILE: &str = "control.token";
 
 /// Starts a network and runs it until shutdown; with `--detach` another process does that.
 ///
@@ -75,20 +74,22 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         return detach::start(args.json);
     }
     let started = Instant::now();
-    let data = DataDir::open(&args.data)?;
+    args.apply_test_defaults();
+    let files = NetworkFiles::open(&args.data, args.ephemeral)?;
+    let data = files.data();
     remembered::restore(&mut args, data.path())?;
     lightning::check(&args, data.path())?;
     let logged = watch::Sender::new(());
-    start_logging(&args, &data, &logged)?;
+    start_logging(&args, data, &logged)?;
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;
     if args.until_input_ends {
         stop_with_input(&shutdown)?;
     }
-    let socket = open_socket(&args, &data, logged, &shutdown)?;
+    let socket = open_socket(&args, data, logged, &shutdown)?;
     snapshots::finish_revert(data.path())?;
     restore_clock(data.path())?;
-    let network = Network::open(&data, &args)?;
+    let network = Network::open(data, &args)?;
     let last = last_endpoints(&data.join(ENDPOINTS_FILE))?;
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;
@@ -105,7 +106,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         .map(|listener| tokio::spawn(nigiri::run(data.path().into(), listener, stop.clone())));
     let suite = Suite {
         args: &args,
-        data: &data,
+        data,
         network,
         shutdown: &shutdown,
         socket,

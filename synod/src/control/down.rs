@@ -29,6 +29,8 @@ pub struct DownArgs {
 pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
     let data = args.network.data_directory()?;
     let mut process = connect(&data).await?;
+    // An ephemeral network deletes the file when it ends.
+    let endpoints = read_endpoints(&data);
     // One that fails has ended by now.
     let _ = process.stop().await;
     let ending = timeout(args.timeout, process.ended()).await;
@@ -44,7 +46,7 @@ pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
         return Err(Failure::new(Exit::Timeout, "timeout", message));
     }
     // A network that was stopped before it was ready for the first time has no such file.
-    let Ok(ends) = read_endpoints(&data) else {
+    let Ok(ends) = endpoints else {
         let text = format!("stopped the network in {place}");
         return Ok(CommandOutput::new(
             json!({"data": data, "services": []}),

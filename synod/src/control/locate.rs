@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::failure::{Exit, Failure};
-use crate::layout::{DEFAULT_DATA, SEED_FILE};
+use crate::layout::{DEFAULT_DATA, SEED_FILE, files_of};
 
 /// What to do where there is no network.
 pub(super) const START_ONE: &str = "start one with `synod up`";
@@ -60,13 +60,13 @@ impl NetworkArgs {
     /// None was named, and there is none here or above.
     pub(crate) fn data_directory(&self) -> Result<PathBuf, Failure> {
         if let Some(data) = &self.data {
-            return Ok(data.clone());
+            return Ok(files_of(data));
         }
         let here = std::env::current_dir().map_err(|error| {
             let message = format!("the current directory cannot be read: {error}");
             Failure::new(Exit::Internal, "no-directory", message)
         })?;
-        nearest(&here, rustix::process::geteuid().as_raw())
+        nearest(&here, rustix::process::geteuid().as_raw()).map(|data| files_of(&data))
     }
 }
 

@@ -100,6 +100,15 @@ pub struct UpArgs {
     /// The data directory; created if it is missing, otherwise its network is resumed.
     #[arg(long, env = "SYNOD_DATA", default_value = DEFAULT_DATA)]
     pub data: PathBuf,
+    /// Use the defaults for tests: --ephemeral, --ports auto, --mine manual, and under pow --preset regtest. Each is replaced by giving that option.
+    #[arg(long)]
+    pub test: bool,
+    /// Keep nothing: the network's files are in memory where possible, and are deleted when it stops.
+    #[arg(long)]
+    pub ephemeral: bool,
+    /// Keep the network in its data directory, despite --test or --ephemeral.
+    #[arg(long)]
+    pub no_ephemeral: bool,
     /// Return when the network is ready and leave it running; `synod down` stops it.
     #[arg(long)]
     pub detach: bool,
@@ -191,10 +200,25 @@ pub struct UpArgs {
 }
 
 impl UpArgs {
-    /// Returns the requested rules. `--compat` and `--time` imply those of a new network.
+    /// Sets the options that `--test` implies and that are not given.
+    pub(super) fn apply_test_defaults(&mut self) {
+        self.ephemeral = (self.ephemeral || self.test) && !self.no_ephemeral;
+        if !self.test {
+            return;
+        }
+        self.ports.get_or_insert(Ports::Auto);
+        let is_sealed =
+            self.engine.is_some_and(EngineKind::is_sealed) || self.preset == Some(Preset::Sealed);
+        if self.mining_policy().is_none() && !is_sealed {
+            self.mine = Some(Mine::Manual);
+        }
+    }
+
+    /// Returns the requested rules. `--test`, `--compat` and `--time` imply those of a new network.
     pub(super) fn wanted_preset(&self, is_new: bool) -> Option<Preset> {
         let has_other_rules = self.engine.is_some_and(EngineKind::is_sealed);
-        let is_implied = is_new && !has_other_rules && (self.is_nigiri() || self.time.is_some());
+        let wants_regtest = self.test || self.is_nigiri() || self.time.is_some();
+        let is_implied = is_new && !has_other_rules && wants_regtest;
         self.preset.or(is_implied.then_some(Preset::Regtest))
     }
 
@@ -283,6 +307,31 @@ mod tests {
         assert_eq!(parsed, ("shop".to_owned(), PathBuf::from("a=b")));
         for bad in ["", "shop", "shop=", "=file"] {
             assert!(parse_unlock(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn each_default_for_tests_is_replaced_by_its_own_option_alone() {
+        use clap::FromArgMatches as _;
+        let read = |line: &str| {
+            let command = UpArgs::augment_args(clap::Command::new("up"));
+            let matches = command.get_matches_from(format!("up --test {line}").split_whitespace());
+            let mut args = UpArgs::from_arg_matches(&matches).expect(line);
+            args.apply_test_defaults();
+            let preset = args.wanted_preset(true);
+            (preset, args.mining_policy(), args.ports(), args.ephemeral)
+        };
+        let (regtest, manual) = (Some(Preset::Regtest), Some(MiningPolicy::Manual));
+        let (devnet, interval) = (Some(Preset::Devnet), Some(MiningPolicy::Interval));
+        for (line, wanted) in [
+            ("--wallet shop=1btc", (regtest, manual, Ports::Auto, true)),
+            ("--engine pow", (regtest, manual, Ports::Auto, true)),
+            ("--preset devnet", (devnet, manual, Ports::Auto, true)),
+            ("--block-time 1s", (regtest, interval, Ports::Auto, true)),
+            ("--ports default", (regtest, manual, Ports::Default, true)),
+            ("--no-ephemeral", (regtest, manual, Ports::Auto, false)),
+        ] {
+            assert_eq!(read(line), wanted, "{line}");
         }
     }
 

@@ -15,7 +15,7 @@ use super::args::UpArgs;
 use super::network::Network;
 use super::services::Services;
 use super::{detach, node_control, screen, sealing, secrets};
-use crate::layout::ENDPOINTS_FILE;
+use crate::layout::{ENDPOINTS_FILE, files_of};
 use crate::log_file::LOG_FILE;
 use crate::output::{self, CommandOutput};
 
@@ -95,7 +95,7 @@ pub(super) fn show_endpoints(endpoints: &EndpointsFile, args: &UpArgs) -> Result
     // Standard output may be closed; the network keeps running.
     let _ = std::io::stdout().write_all(text.as_bytes());
     if args.in_background {
-        detach::leave_terminal(&args.data.join(LOG_FILE))?;
+        detach::leave_terminal(&files_of(&args.data).join(LOG_FILE))?;
     }
     Ok(())
 }

@@ -94,9 +94,11 @@ pub(super) fn table(endpoints: &EndpointsFile, args: &UpArgs, has_colour: bool) 
     } else {
         "Ctrl-C".to_owned()
     };
-    let _ = writeln!(
-        out,
-        "  stop           {stop}; the next `synod up{flag}` continues from here\n"
-    );
+    let then = if args.ephemeral {
+        "nothing is kept".to_owned()
+    } else {
+        format!("the next `synod up{flag}` continues from here")
+    };
+    let _ = writeln!(out, "  stop           {stop}; {then}\n");
     out
 }

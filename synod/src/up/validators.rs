@@ -53,6 +53,7 @@ pub(super) async fn start(
             key: key.clone(),
             passphrase: passphrase.clone(),
             is_new_chain: context.is_new_chain,
+            is_ephemeral: context.args.ephemeral,
         };
         opening.push(tokio::spawn(files.open(Arc::clone(&permits))));
     }
@@ -113,6 +114,8 @@ struct ValidatorFiles {
     key: SealingKey,
     passphrase: Passphrase,
     is_new_chain: bool,
+    /// Whether no key file is written, which saves the key derivation: the key follows from the seed.
+    is_ephemeral: bool,
 }
 
 impl ValidatorFiles {
@@ -125,10 +128,11 @@ impl ValidatorFiles {
         let paths = ProtectionPaths::of_data(data.path());
         let files = KeyFile::read_all(&folder)?;
         let is_new = files.is_empty();
+        let has_key = !is_new || self.is_ephemeral;
         // Security: once slots were sealed, keys without the record of what they signed could sign
         // it again.
         ensure!(
-            self.is_new_chain || (!is_new && Protection::chain_of(&paths)?.is_some()),
+            self.is_new_chain || (has_key && Protection::chain_of(&paths)?.is_some()),
             "its key or its protection is gone from {}; restore both, or start a new network",
             data.path().display()
         );
@@ -144,7 +148,9 @@ impl ValidatorFiles {
         let (own, passphrase) = (self.key, self.passphrase);
         let keys = tokio::task::spawn_blocking(move || -> Result<Vec<SealingKey>> {
             if is_new {
-                KeyFile::create(&folder, &own, &passphrase)?;
+                if !has_key {
+                    KeyFile::create(&folder, &own, &passphrase)?;
+                }
                 return Ok(vec![own]);
             }
             let is_own = |file: &KeyFile| file.header().public() == own.public();

@@ -8,6 +8,7 @@ mod control;
 mod declared;
 mod detached;
 mod doctor;
+mod ephemeral;
 mod failover;
 mod faucet;
 mod faults;

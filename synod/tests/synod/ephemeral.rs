@@ -1,0 +1,103 @@
+//! `synod up --ephemeral` and `synod up --test`.
+
+use std::fs;
+use std::path::Path;
+
+use synod_api::endpoints::EndpointsFile;
+use synod_api::miner::MiningPolicy;
+use synod_api::{MinerClient, NodeClient};
+
+use crate::support::Network;
+use crate::support::typed::{FAILED, NOT_RUNNING, StopAtEnd, ask, refused, type_in};
+
+/// The folder with the files of an ephemeral network, wherever it is.
+fn storage(data: &Path) -> std::path::PathBuf {
+    let folder = data.join("ephemeral-network").canonicalize();
+    folder.expect("the network has a folder")
+}
+
+#[tokio::test]
+async fn a_test_network_keeps_its_defaults_beside_other_options_and_leaves_nothing() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (here, data) = (folder.path(), folder.path().join(".synod"));
+    let _end = StopAtEnd(here);
+    ask(here, "up --detach --test --nodes 1 --wallet shop=1btc");
+    let file = fs::read_to_string(data.join("endpoints.json")).expect("where clients look");
+    let endpoints = EndpointsFile::parse("endpoints.json", &file).expect("it is ready");
+    let token = fs::read_to_string(data.join("control.token")).expect("where scripts look");
+    assert_eq!(
+        token.trim(),
+        endpoints.control.expect("a control plane").token
+    );
+    assert_eq!(endpoints.network, "regtest");
+    assert!(!endpoints.nodes[0].url.ends_with(":9330"));
+    let miner = MinerClient::new(&endpoints.miner.expect("a miner").url).expect("a root");
+    assert_eq!(
+        miner.status().await.expect("it runs").policy,
+        MiningPolicy::Manual
+    );
+
+    let node = NodeClient::new(&endpoints.nodes[0].url).expect("a root");
+    let saved = ask(here, "snapshot save before")["height"].clone();
+    assert_eq!(saved, 102);
+    ask(here, "mine 20");
+    assert_eq!(node.chain().await.expect("it runs").height, 122);
+    ask(here, "snapshot revert before");
+    assert_eq!(ask(here, "wait --synced")["height"], saved);
+    let log = type_in(here, "logs explorer").stdout;
+    assert!(String::from_utf8_lossy(&log).contains("caught up"));
+
+    let storage = storage(&data);
+    assert_eq!(ask(here, "down")["network"], "regtest");
+    assert!(!storage.exists());
+    assert_eq!(fs::read_dir(here).expect("listed").count(), 0);
+}
+
+#[tokio::test]
+async fn nothing_of_a_killed_ephemeral_network_is_resumed_and_a_durable_one_is_never_replaced() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (here, data) = (folder.path(), folder.path().join(".synod"));
+    let options = ["--test", "--nodes", "1", "--mine", "on-tx"];
+    let killed = Network::start(&data, &options);
+    let policy = killed.miner().status().await.expect("it runs").policy;
+    assert_eq!(policy, MiningPolicy::OnTx);
+    ask(here, "mine");
+    let seed = fs::read(data.join("faucet.seed")).expect("written");
+    let abandoned = storage(&data);
+    killed.kill();
+    assert_eq!(refused(here, "status").0, NOT_RUNNING);
+
+    let durable = Network::start(&data, &[&options[..], &["--no-ephemeral"]].concat());
+    assert_eq!(
+        durable.nodes()[0].chain().await.expect("it runs").height,
+        101
+    );
+    durable.stop();
+    let kept = fs::read(data.join("faucet.seed")).expect("it is durable");
+    assert_ne!(kept, seed);
+    let (code, text) = refused(here, "up --test");
+    assert!(
+        code == FAILED && text.contains("holds a durable network"),
+        "{text}"
+    );
+    assert_eq!(fs::read(data.join("faucet.seed")).expect("kept"), kept);
+    assert!(data.join("nodes/1/node.sqlite").exists());
+
+    // Any ephemeral network frees the memory. Validators start without key files, so without key stretching.
+    let other = here.join("other");
+    let options = [
+        "--ephemeral",
+        "--nodes",
+        "1",
+        "--engine",
+        "pos",
+        "--validators",
+        "1",
+    ];
+    let staked = Network::start(&other, &options);
+    assert!(!abandoned.exists());
+    assert!(!storage(&other).join("validators/1/keys").exists());
+    ask(here, "snapshot save restart --data other");
+    staked.stop();
+    assert!(!other.exists());
+}
