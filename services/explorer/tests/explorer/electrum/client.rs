@@ -103,6 +103,13 @@ impl Client {
         error.unwrap_or_else(|| panic!("{method}: {response}"))
     }
 
+    /// Waits, without sending anything, to be notified of a tip.
+    pub(super) async fn expect_tip(&mut self, tip: Value) {
+        while self.headers.last() != Some(&tip) {
+            self.read().await.expect("an open connection");
+        }
+    }
+
     /// Waits, without sending anything, to be notified of a history; then the server must return that history.
     pub(super) async fn expect(&mut self, script: &Script, history: Value) {
         let (hash, status) = (script_hash(script), status_of(&history));

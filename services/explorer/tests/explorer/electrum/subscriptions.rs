@@ -61,17 +61,26 @@ async fn a_status_follows_replacement_eviction_confirmation_and_reorganization()
     let both = json!([mined(&child, 5), mined(&first, 6)]);
     client.expect(&shop, both).await;
 
-    // Another branch of the same length, and then a shorter chain.
     let mut branch = node.chain().fork_at(4);
     branch.mine(p2wpkh(4), vec![bumped.clone()]);
     branch.mine(p2wpkh(4), vec![child.clone()]);
+    branch.mine(p2wpkh(4), Vec::new());
     node.set_chain(branch.clone());
     let swapped = json!([mined(&bumped, 5), mined(&child, 6)]);
     client.expect(&shop, swapped).await;
-    assert_eq!(client.headers.last(), Some(&tip(&branch)));
-    node.set_chain(branch.fork_at(5));
-    client.expect(&shop, json!([mined(&bumped, 5)])).await;
-    assert_eq!(client.headers.last(), Some(&tip(&branch.fork_at(5))));
+    client.expect_tip(tip(&branch)).await;
+    // An index on PostgreSQL may be shared, and so follows only branches with more work.
+    if std::env::var_os("SYNOD_POSTGRES").is_none() {
+        let mut shorter = branch.fork_at(5);
+        node.set_chain(shorter.clone());
+        client.expect(&shop, json!([mined(&bumped, 5)])).await;
+        client.expect_tip(tip(&shorter)).await;
+        shorter = shorter.fork_at(4);
+        shorter.mine(p2wpkh(5), vec![first.clone()]);
+        node.set_chain(shorter.clone());
+        client.expect(&shop, json!([mined(&first, 5)])).await;
+        client.expect_tip(tip(&shorter)).await;
+    }
     assert!(client.statuses.is_empty(), "an unused script is quiet");
 
     explorer.stop().await.expect("a clean stop");
