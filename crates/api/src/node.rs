@@ -1,18 +1,23 @@
 //! The node's request and response bodies, one module per resource.
 
+pub mod admission;
 pub mod block;
 pub mod chain;
+pub mod coins;
 pub mod dev;
+pub mod dev_block;
 pub mod duty;
 pub mod event;
 pub mod evidence;
 pub mod finality;
 pub mod members;
 pub mod mempool;
+pub mod mempool_lookup;
 pub mod mining;
 pub mod output;
 pub mod parameters;
 mod peer;
+pub mod status;
 pub mod transaction;
 pub mod validator;
 

@@ -94,6 +94,7 @@ async fn share_state(
         coin_stats: CoinStatsIndex::new(opened.reader.clone(), &config.data),
         snapshot: validate_snapshot::load(&opened.reader).await?,
         reader: opened.reader,
+        database: config.data.join(synod_sqlite::DATABASE_FILE),
         spec: opened.spec,
         chain: opened.chain,
         peers: peers.network(),

@@ -4,6 +4,7 @@ pub(crate) mod block_preparer;
 mod bulk_import;
 mod handle;
 mod publisher;
+mod recent_transactions;
 mod request;
 mod start;
 mod thread;

@@ -65,6 +65,7 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
         .merge(duties::vote_routes())
         .merge(members::operator_routes())
         .merge(mempool::operator_routes())
+        .merge(outputs::operator_routes())
         .merge(events::routes())
         .merge(mining::template_routes())
         .merge(p2p::stream_routes(None))
@@ -128,6 +129,7 @@ pub fn router(state: &AppState, wiring: Wiring) -> Router {
     let operator = wiring.classes.operator();
     let protected = peers::routes()
         .merge(mempool::operator_routes())
+        .merge(outputs::operator_routes())
         .merge(members::operator_routes())
         .merge(duties::vote_routes());
     let protected = state.token.protect(protected);

@@ -26,10 +26,8 @@ pub fn mine(
     now: u64,
 ) -> Result<Result<Vec<BlockHash>, Refusal>, StorageError> {
     // Only the first block can be known, as after it was invalidated: the others have a new parent.
-    let (template, tree) = (node.template(script.clone(), now), node.chain().tree());
-    let mut blocks = (0..=tree.len() as u64)
-        .map(|skipped| search_from(&template, extra_nonce.wrapping_add(skipped)));
-    let first = Cell::new(blocks.find(|block| tree.find(block.hash()).is_none()));
+    let template = node.template(script.clone(), now);
+    let first = Cell::new(search_unknown(node, &template, extra_nonce));
     let make = |template: &BlockTemplate| {
         first
             .take()
@@ -89,6 +87,18 @@ pub fn submit_blocks(
 #[must_use]
 pub fn search(template: &BlockTemplate) -> Block {
     search_from(template, 0)
+}
+
+/// Searches for a block that the node does not know yet.
+pub(crate) fn search_unknown(
+    node: &Node,
+    template: &BlockTemplate,
+    extra_nonce: u64,
+) -> Option<Block> {
+    let tree = node.chain().tree();
+    (0..=tree.len() as u64)
+        .map(|skipped| search_from(template, extra_nonce.wrapping_add(skipped)))
+        .find(|block| tree.find(block.hash()).is_none())
 }
 
 fn search_from(template: &BlockTemplate, extra_nonce: u64) -> Block {

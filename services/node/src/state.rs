@@ -29,6 +29,8 @@ pub struct Parts {
     pub chain: ChainHandle,
     /// Reads blocks, headers and transactions without the chain thread.
     pub reader: Reader,
+    /// The database's file.
+    pub database: std::path::PathBuf,
     /// Number, sum and hash of all coins.
     pub coin_stats: CoinStatsIndex,
     /// Peers.

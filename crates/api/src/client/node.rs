@@ -1,5 +1,7 @@
 //! The node's client.
 
+mod inspection;
+
 use std::time::Duration;
 
 use bytes::Bytes;

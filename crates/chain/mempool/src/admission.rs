@@ -226,6 +226,7 @@ impl Mempool {
             transaction: Arc::clone(&candidate.transaction),
             cost: candidate.cost,
             facts: candidate.facts,
+            tip_height: candidate.tip_height,
             verified: flags,
         };
         let arrival = Arrival {

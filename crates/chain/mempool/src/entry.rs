@@ -139,6 +139,7 @@ pub(crate) struct Content {
     pub(crate) transaction: Arc<Transaction>,
     pub(crate) cost: Cost,
     pub(crate) facts: ChainFacts,
+    pub(crate) tip_height: Height,
     /// The flags of blocks that its scripts were verified with; none while they are not.
     pub(crate) verified: Flags,
 }
@@ -172,6 +173,12 @@ impl Entry {
     #[must_use]
     pub fn arrival(&self) -> Arrival {
         self.arrival
+    }
+
+    /// Returns the height of the tip when it was admitted, or restored at startup.
+    #[must_use]
+    pub fn tip_height(&self) -> Height {
+        self.content.tip_height
     }
 
     /// Returns the sums over it and its ancestors in the mempool.

@@ -4,7 +4,7 @@ use std::sync::{Arc, PoisonError};
 
 use synod_ledger::{MAX_TIMEWARP_S, Rules};
 use synod_mempool::TemplateLimits;
-use synod_primitives::{Height, Script};
+use synod_primitives::{Height, Script, Transaction};
 
 use crate::chain::ChainView;
 use crate::node::{Node, read, write};
@@ -32,6 +32,20 @@ impl Node {
             // While witnesses are not in force a block with one could not commit to it.
             Arc::default()
         };
+        let clock = u32::try_from(now).unwrap_or(u32::MAX);
+        BlockTemplate::new(self.template_parts(payout, clock, chosen))
+    }
+
+    /// Builds a template on the tip with exactly these transactions, which are not validated. The coinbase pays
+    /// only the subsidy.
+    #[must_use]
+    pub fn template_with(
+        &self,
+        payout: Script,
+        transactions: Vec<Transaction>,
+        now: u64,
+    ) -> BlockTemplate {
+        let chosen = Arc::new(ChosenTransactions::given(transactions));
         let clock = u32::try_from(now).unwrap_or(u32::MAX);
         BlockTemplate::new(self.template_parts(payout, clock, chosen))
     }

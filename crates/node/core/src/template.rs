@@ -64,6 +64,27 @@ pub struct ChosenTransactions {
     pub(crate) witness_root: [u8; 32],
 }
 
+impl ChosenTransactions {
+    /// Keeps transactions in the given order. Their fees are unknown, so the coinbase does not claim them.
+    pub(crate) fn given(transactions: Vec<Transaction>) -> Self {
+        let leaves = |id: fn(&Transaction) -> [u8; 32]| {
+            let ids = transactions.iter().map(id);
+            std::iter::once([0; 32]).chain(ids).collect()
+        };
+        let entry = |transaction| TemplateEntry {
+            transaction: Arc::new(transaction),
+            fee: Amount::ZERO,
+        };
+        Self {
+            fees: Amount::ZERO,
+            weight: transactions.iter().map(|it| it.weight().0).sum(),
+            merkle_branch: merkle::branch(leaves(|it| it.txid().to_bytes()), 0),
+            witness_root: merkle::root(leaves(|it| it.wtxid().to_bytes())).hash,
+            transactions: transactions.into_iter().map(entry).collect(),
+        }
+    }
+}
+
 /// The transactions that were chosen last, with the Merkle trees over them: those that are chosen next
 /// cost what follows the first difference.
 #[derive(Clone, Debug, Default)]

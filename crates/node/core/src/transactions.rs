@@ -161,6 +161,21 @@ impl Node {
         Ok(read(&self.mempool).test_accept(transaction, &context, options))
     }
 
+    /// Checks transactions that may depend on each other, parents first, and changes nothing.
+    ///
+    /// # Errors
+    /// Storage failed; the node must then be opened again.
+    pub fn test_package(
+        &mut self,
+        transactions: &[Transaction],
+        options: Options,
+        now: u64,
+    ) -> Result<mempool::PackageResult, StorageError> {
+        self.fetch_coins_of(transactions.iter())?;
+        let context = context(&self.chain, now);
+        Ok(read(&self.mempool).test_package(transactions, &context, options))
+    }
+
     /// Submits a package: parents and the child that pays for them.
     ///
     /// # Errors

@@ -62,6 +62,8 @@ pub(super) struct SharedFlags {
     pub(super) pruned_below: Arc<AtomicU32>,
     /// The members that decide on blocks, as of about a second ago.
     pub(super) members: Arc<ArcSwapOption<MemberOverview>>,
+    /// The transactions that entered the mempool last.
+    pub(super) recent: super::recent_transactions::RecentTransactions,
 }
 
 impl ChainHandle {

@@ -121,6 +121,7 @@ impl ChainThread {
         }
         let events = self.run_engine()?;
         let refusal = self.write_journal(&events)?;
+        self.flags.recent.record(&events, &self.node);
         let pruned_below = self.node.chain().pruned_below().0;
         self.flags
             .pruned_below

@@ -8,6 +8,7 @@ pub(crate) mod load;
 pub(crate) mod lookup;
 mod raw;
 mod show;
+mod spent;
 mod transaction_offsets;
 
 use axum::Extension;
@@ -21,6 +22,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(show::get_block))
         .routes(routes!(raw::get_raw_block))
+        .routes(routes!(spent::get_spent_coins))
         .routes(routes!(finality::get_finality))
         .routes(routes!(at::get_block_at))
         .layer(Extension(Renderers::default()))

@@ -1,6 +1,7 @@
 //! The active chain.
 
 mod headers;
+mod node;
 mod parameters;
 mod show;
 mod state;
@@ -17,6 +18,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(show::get_chain))
         .routes(routes!(parameters::get_parameters))
+        .routes(routes!(node::get_node))
         .routes(routes!(state::get_state))
         .routes(routes!(tips::get_tips))
         .routes(routes!(headers::get_headers))

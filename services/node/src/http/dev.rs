@@ -1,5 +1,6 @@
 //! Routes for tests, which exist with `--dev` only and are served on loopback only.
 
+mod block;
 mod chain;
 mod mine;
 mod time;
@@ -20,6 +21,7 @@ use crate::state::AppState;
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     let routes = OpenApiRouter::new()
         .routes(routes!(mine::mine_blocks))
+        .routes(routes!(block::mine_block))
         .routes(routes!(time::get_time, time::set_time));
     on_loopback(routes.merge(chain_routes()))
 }

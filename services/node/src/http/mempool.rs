@@ -3,8 +3,11 @@
 mod cursor;
 mod entries;
 mod entry;
+mod lookup;
 mod prioritise;
+mod recent;
 mod show;
+mod txids;
 
 use std::sync::RwLockReadGuard;
 
@@ -19,11 +22,15 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(show::get_mempool))
         .routes(routes!(entry::get_mempool_entry))
+        .routes(routes!(recent::get_recent_transaction))
 }
 
 /// The list of all entries, of which a page has a thousand.
 pub(crate) fn entries_routes() -> OpenApiRouter<AppState> {
-    OpenApiRouter::new().routes(routes!(entries::get_mempool_entries))
+    OpenApiRouter::new()
+        .routes(routes!(entries::get_mempool_entries))
+        .routes(routes!(txids::get_mempool_txids))
+        .routes(routes!(lookup::look_up_entries))
 }
 
 /// What the operator decides.

@@ -15,6 +15,18 @@ synod_service::problems! {
         Pruned = 410 => "block-pruned",
     }
 
+    /// Why the coins that a stored block spent are not known.
+    SpentProblem {
+        /// The block was never connected
+        NotConnected = 409 => "block-not-connected",
+    }
+
+    /// Why a scan of the coins has no result.
+    ScanProblem {
+        /// More than 100,000 coins match
+        TooMany = 422 => "too-many-coins",
+    }
+
     /// Why there is no proof that a block is final.
     ProofProblem {
         /// The block is not known

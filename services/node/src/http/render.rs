@@ -58,6 +58,16 @@ pub(crate) fn prevout(value: Amount, script: &[u8]) -> PrevoutBody {
     }
 }
 
+/// Converts a coin.
+pub(crate) fn coin(coin: &synod_ledger::Coin) -> synod_api::node::coins::UtxoBody {
+    synod_api::node::coins::UtxoBody {
+        value_sat: amount(coin.value),
+        script_pubkey: HexBytes::from(coin.script_pubkey.as_bytes()),
+        height: coin.height.0,
+        is_coinbase: coin.is_coinbase,
+    }
+}
+
 /// Returns the last final block; `None` under an engine without finality.
 pub(crate) fn finalized(view: &ChainView) -> Option<Finalized> {
     view.finalized.as_ref().map(block_ref)

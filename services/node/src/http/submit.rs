@@ -1,5 +1,6 @@
 //! Submitting blocks and transactions.
 
+mod admission;
 mod block;
 mod package;
 mod test_transaction;
@@ -8,6 +9,7 @@ mod transaction;
 pub(crate) use block::submit as submit_assembled;
 use synod_api::node::{MAX_BLOCK_BYTES, MAX_PACKAGE, MAX_TRANSACTION_BYTES};
 use synod_service::{body_limit, routes};
+pub(crate) use transaction::decode as decode_transaction;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::AppState;
@@ -26,6 +28,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .layer(hex(MAX_TRANSACTION_BYTES));
     let packages = OpenApiRouter::new()
         .routes(routes!(package::submit_package))
+        .routes(routes!(admission::admit_transactions))
         .layer(body_limit(2 * MAX_PACKAGE * 101_000 + 4 * MAX_PACKAGE));
     blocks.merge(transactions).merge(packages)
 }

@@ -11,6 +11,7 @@ fn openapi_document_is_committed() {
 fn every_operation_is_described_and_the_operators_want_the_token() {
     let guarded = [
         "/v1/peers",
+        "/v1/outputs/scan",
         "/v1/duties",
         "/v1/votes",
         "/v1/members/changes",

@@ -7,7 +7,7 @@ use synod_ledger::{
     Coin, StakeError, TransactionError, check_inputs, check_stake_inputs, check_stake_outputs,
     check_transaction, is_final_transaction, sequence_locks, stake_lock, stake_sigop_cost,
 };
-use synod_primitives::{Amount, OutPoint, Transaction, TxOut, Txid, Weight};
+use synod_primitives::{Amount, Height, OutPoint, Transaction, TxOut, Txid, Weight};
 use synod_script::{Flags, transaction_sigop_cost};
 
 use super::standard::check_standard;
@@ -35,6 +35,8 @@ pub(crate) struct Candidate {
     pub(crate) spent_outputs: Vec<TxOut>,
     pub(crate) cost: Cost,
     pub(crate) facts: ChainFacts,
+    /// The height of the tip that it was checked on.
+    pub(crate) tip_height: Height,
     pub(crate) ancestors: Slots,
     /// Entries that spend what it spends, and a sibling that is to go.
     pub(crate) conflicts: Slots,
@@ -102,6 +104,7 @@ impl AdmissionContext<'_> {
             // Security: a small transaction must not keep a large body of many in memory.
             transaction: transaction.detach().into(),
             spent_outputs,
+            tip_height: Height(self.context.next_height.0.saturating_sub(1)),
             cost,
             facts: spent.facts,
             ancestors: Slots::new(),

@@ -204,7 +204,9 @@ fn already_known(entry: &Entry, wtxid: Wtxid) -> MemberResult {
 }
 
 impl MemberResult {
-    pub(super) fn alone(accepted: Accepted) -> Self {
+    /// Returns the result of a transaction that pays for itself.
+    #[must_use]
+    pub fn alone(accepted: Accepted) -> Self {
         Self::Accepted {
             effective_fee_rate: FeeRate::of(i128::from(accepted.fee.sat()), accepted.vsize),
             effective_includes: vec![accepted.wtxid],

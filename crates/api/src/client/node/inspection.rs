@@ -1,0 +1,77 @@
+//! The node's routes for tools that need Bitcoin Core's level of detail.
+
+use bytes::Bytes;
+
+use super::NodeClient;
+use crate::client::SLOW_TIMEOUT;
+use crate::node::admission::{Admit, Admitted};
+use crate::node::coins::{CoinScan, ScanCoins, SpentCoins};
+use crate::node::dev_block::{DevBlock, DevBlockMined};
+use crate::node::mempool_lookup::{FoundEntries, LookUpEntries, MempoolTxids};
+use crate::node::status::NodeStatus;
+use crate::node::{Prioritise, Priority};
+use crate::{ClientError, HashHex};
+
+/// # Errors
+/// Each request fails with the service's problem document, or with a transport error.
+impl NodeClient {
+    /// Reads `GET /v1/node`.
+    pub async fn node_status(&self) -> Result<NodeStatus, ClientError> {
+        self.http.json(self.http.get(&["v1", "node"], &[])).await
+    }
+
+    /// Reads `GET /v1/blocks/{hash}/spent`.
+    pub async fn spent_coins(&self, hash: HashHex) -> Result<SpentCoins, ClientError> {
+        let path = ["v1", "blocks", &hash.to_string(), "spent"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Searches the UTXO set by `POST /v1/outputs/scan` (token).
+    pub async fn scan_coins(&self, scan: &ScanCoins) -> Result<CoinScan, ClientError> {
+        let request = self.http.post(&["v1", "outputs", "scan"], scan);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Reads `GET /v1/mempool/txids`.
+    pub async fn mempool_txids(&self) -> Result<MempoolTxids, ClientError> {
+        let request = self.http.get(&["v1", "mempool", "txids"], &[]);
+        self.http.json(request).await
+    }
+
+    /// Looks up entries by `POST /v1/mempool/lookup`.
+    pub async fn look_up_entries(&self, txids: &[HashHex]) -> Result<FoundEntries, ClientError> {
+        let txids = txids.to_vec();
+        let path = ["v1", "mempool", "lookup"];
+        let request = self.http.post(&path, &LookUpEntries { txids });
+        self.http.json(request).await
+    }
+
+    /// Reads `GET /v1/mempool/recent/{txid}`.
+    pub async fn recent_transaction(&self, txid: HashHex) -> Result<Bytes, ClientError> {
+        let path = ["v1", "mempool", "recent", &txid.to_string()];
+        self.http.bytes(self.http.get(&path, &[])).await
+    }
+
+    /// Tests or submits transactions by `POST /v1/mempool/admit`.
+    pub async fn admit(&self, admit: &Admit) -> Result<Admitted, ClientError> {
+        let request = self.http.post(&["v1", "mempool", "admit"], admit);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Adds to a transaction's fee delta by `POST /v1/mempool/{txid}/priority` (token).
+    pub async fn add_fee_delta(
+        &self,
+        txid: HashHex,
+        fee_delta_sat: i64,
+    ) -> Result<Priority, ClientError> {
+        let path = ["v1", "mempool", &txid.to_string(), "priority"];
+        let request = self.http.post(&path, &Prioritise { fee_delta_sat });
+        self.http.json(request).await
+    }
+
+    /// Mines one block by `POST /dev/v1/blocks`.
+    pub async fn dev_block(&self, block: &DevBlock) -> Result<DevBlockMined, ClientError> {
+        let request = self.http.post(&["dev", "v1", "blocks"], block);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+}

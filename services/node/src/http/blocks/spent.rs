@@ -1,0 +1,39 @@
+//! `GET /v1/blocks/{hash}/spent`.
+
+use axum::extract::State;
+use synod_api::HashHex;
+use synod_api::node::coins::SpentCoins;
+use synod_service::{ApiError, Json, Path};
+
+use super::load;
+use crate::http::problems::{BlockProblem, SpentProblem};
+use crate::http::render;
+use crate::state::AppState;
+
+/// Returns the coins that a block spent.
+#[utoipa::path(
+    get, path = "/v1/blocks/{hash}/spent", tag = "blocks", operation_id = "getSpentCoins",
+    summary = "List the coins that a block spent",
+    description = "The outputs that the inputs of a block spend, with the heights at which they \
+                   were created: the block's undo data.",
+    params(("hash" = HashHex, Path, description = "The block's hash", example = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206")),
+    responses(
+        (status = 200, description = "The coins", body = SpentCoins, example = json!({"coins": []})),
+        BlockProblem,
+        SpentProblem,
+    )
+)]
+pub(crate) async fn get_spent_coins(
+    State(state): State<AppState>,
+    Path(hash): Path<HashHex>,
+) -> Result<Json<SpentCoins>, ApiError> {
+    let located = load::by_hash(&state, hash).await?;
+    let Some(undo) = load::undo(&state, &located).await? else {
+        // A block that is missing or pruned has an error of its own.
+        load::raw(&state, located.record.hash).await?;
+        let detail = format!("Block {hash} was never connected, so its inputs are not known.");
+        return Err(SpentProblem::NotConnected.error(detail));
+    };
+    let coins = undo.coins().iter().map(render::coin).collect();
+    Ok(Json(SpentCoins { coins }))
+}
