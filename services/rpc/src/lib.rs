@@ -1,3 +1,33 @@
-//! Bitcoin Core's JSON-RPC and ZMQ interfaces, translated to the REST APIs of a node and a wallet service.
+//! The JSON-RPC service: Bitcoin Core 28.1's RPC and ZMQ interfaces over Synod's REST APIs.
 //!
-//! May depend on: `synod-api`, `synod-service`. Must never know: ledger rules, chain state.
+//! A request passes through `http` (authentication, limits), `envelope` (the two JSON-RPC dialects,
+//! batches), `table` (the method and its parameters) and a handler in `methods` or `wallet`, which
+//! calls the node or the wallet service. Port 18443 by default.
+//!
+//! May depend on: `synod-api`, `synod-service`. Must never know: rules, chain state, how a node stores.
+
+mod amount;
+mod app;
+mod auth;
+mod call;
+mod config;
+mod context;
+mod descriptor;
+mod envelope;
+mod error;
+mod http;
+mod json;
+mod methods;
+mod render;
+mod settings;
+mod table;
+mod wallet;
+mod zmq;
+
+pub use app::run;
+pub use auth::{Credential, CredentialError};
+pub use config::{Config, RPC_PORT};
+pub use error::ServiceError;
+pub use settings::{Arguments, Settings};
+pub use table::{Method, find_method};
+pub use zmq::{ZmqEndpoint, ZmqTopic};

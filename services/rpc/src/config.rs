@@ -1,0 +1,59 @@
+//! What the service needs to run.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use synod_api::{ControlClient, ExplorerClient, NodeClient, WalletClient};
+use synod_service::Shutdown;
+
+use crate::{Credential, ZmqEndpoint};
+
+/// Bitcoin Core's RPC port in regtest.
+pub const RPC_PORT: u16 = 18443;
+/// Bitcoin Core's default for `-rpcservertimeout`.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// What [`run`](crate::run) needs. Each client carries its service's token.
+#[derive(Debug)]
+pub struct Config {
+    /// The node. The methods that mine or set the clock need its `/dev` routes.
+    pub node: NodeClient,
+    /// The wallet service; without it the wallet methods are not found.
+    pub wallet: Option<WalletClient>,
+    /// The explorer that the wallet service reads from.
+    pub explorer: Option<ExplorerClient>,
+    /// The control API of `synod up`, which sets the clock of all nodes, and seals blocks where the engine
+    /// has no proof of work.
+    pub control: Option<ControlClient>,
+    /// The accepted users, besides the cookie.
+    pub credentials: Vec<Credential>,
+    /// The file that holds a new cookie while the service runs.
+    pub cookie_file: Option<PathBuf>,
+    /// The ZMQ publishers.
+    pub zmq: Vec<ZmqEndpoint>,
+    /// The signal that the method `stop` fires; without it, `stop` ends this service alone.
+    pub on_stop: Option<Shutdown>,
+    /// Accepted host names besides loopback ones; `*` accepts any.
+    pub allowed_hosts: Vec<String>,
+    /// How long an idle connection stays open.
+    pub idle_timeout: Duration,
+}
+
+impl Config {
+    /// Serves the methods of a node, to no user yet.
+    #[must_use]
+    pub fn new(node: NodeClient) -> Self {
+        Self {
+            node,
+            wallet: None,
+            explorer: None,
+            control: None,
+            credentials: Vec::new(),
+            cookie_file: None,
+            zmq: Vec::new(),
+            on_stop: None,
+            allowed_hosts: Vec::new(),
+            idle_timeout: IDLE_TIMEOUT,
+        }
+    }
+}

@@ -1,0 +1,19 @@
+//! `synod-rpc`: loads the configuration and serves until it is stopped.
+
+use anyhow::Result;
+use clap::Parser;
+use synod_rpc::Arguments;
+use synod_service::{DataDir, Shutdown, bind, logging};
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let settings = Arguments::parse().settings()?;
+    logging::init(settings.log_format, &settings.log)?;
+    let data = DataDir::open(&settings.data)?;
+    let config = settings.config(&data).await?;
+    let listener = bind(settings.listen).await?;
+    tracing::info!(listen = %listener.local_addr()?, node = settings.node, "serving JSON-RPC");
+    let shutdown = Shutdown::new();
+    shutdown.listen_for_signals()?;
+    Ok(synod_rpc::run(config, listener, shutdown).await?)
+}

@@ -1,0 +1,117 @@
+//! The node's methods, under the headings of `help`.
+
+mod admission;
+mod block_filter;
+mod block_stats;
+mod blocks;
+mod chain;
+mod control;
+mod create_transaction;
+mod generate;
+mod mempool;
+mod mining;
+mod network;
+mod outputs;
+mod transactions;
+
+use self::admission::*;
+use self::block_filter::getblockfilter;
+use self::block_stats::getblockstats;
+use self::blocks::*;
+use self::chain::*;
+use self::control::*;
+use self::create_transaction::createrawtransaction;
+use self::generate::*;
+use self::mempool::*;
+use self::mining::*;
+use self::network::*;
+use self::outputs::*;
+use self::transactions::*;
+use crate::table::{Method, Param, method};
+
+pub(crate) use block_filter::FilterHeaders;
+
+const fn text(names: &'static str) -> Param {
+    Param::text(names)
+}
+
+const fn json(names: &'static str) -> Param {
+    Param::json(names)
+}
+
+#[rustfmt::skip]
+pub(crate) const BLOCKCHAIN: &[Method] = &[
+    method!(getbestblockhash, [], "Returns the hash of the tip."),
+    method!(getblock, [text("blockhash"), json("verbosity|verbose").optional()],
+        "Returns a block of any branch: in hex (0), with transaction ids (1), with transactions (2), or also with the outputs that they spend (3)."),
+    method!(getblockchaininfo, [], "Returns the state of the active chain."),
+    method!(getblockcount, [], "Returns the height of the tip."),
+    method!(getblockfilter, [text("blockhash"), text("filtertype").optional()], "Returns a block's BIP158 filter and its header."),
+    method!(getblockhash, [json("height")], "Returns the hash of the active chain's block at a height."),
+    method!(getblockheader, [text("blockhash"), json("verbose").optional()], "Returns a block's header, decoded or in hex."),
+    method!(getblockstats, [json("hash_or_height"), json("stats").optional()], "Returns statistics of a block; amounts are in satoshis."),
+    method!(getchaintips, [], "Returns the tips of up to 100 branches, the latest to arrive."),
+    method!(getdeploymentinfo, [text("blockhash").optional()], "Returns the state of the soft forks after a block, by default the tip."),
+    method!(getmempoolancestors, [text("txid"), json("verbose").optional()], "Returns the unconfirmed ancestors of a transaction in the mempool."),
+    method!(getmempooldescendants, [text("txid"), json("verbose").optional()], "Returns the descendants of a transaction in the mempool."),
+    method!(getmempoolentry, [text("txid")], "Returns the mempool entry of a transaction."),
+    method!(getmempoolinfo, [], "Returns the size and the fee policy of the mempool."),
+    method!(getrawmempool, [json("verbose").optional(), json("mempool_sequence").optional()], "Returns the transaction ids or the entries of the mempool."),
+    method!(gettxout, [text("txid"), json("n"), json("include_mempool").optional()], "Returns an unspent output, or null."),
+    method!(gettxspendingprevout, [json("outputs")], "Finds the transactions in the mempool that spend outputs."),
+    method!(invalidateblock, [text("blockhash")], "Marks a block as invalid. A final block cannot be invalidated."),
+    method!(reconsiderblock, [text("blockhash")], "Reverts invalidateblock."),
+    method!(scantxoutset, [text("action"), json("scanobjects").optional()], "Searches the UTXO set for the scripts of descriptors. The only action is start."),
+];
+
+#[rustfmt::skip]
+pub(crate) const CONTROL: &[Method] = &[
+    method!(getzmqnotifications, [], "Returns the topics that are published by ZMQ, and their addresses."),
+    method!(help, [text("command").optional()], "Lists all methods, or describes one."),
+    method!(setmocktime, [json("timestamp")], "Stops the clock at a Unix time; 0 lets it run again."),
+    method!(stop, [json("wait").optional()], "Requests a graceful shutdown."),
+    method!(uptime, [], "Returns the seconds since the service started."),
+];
+
+#[rustfmt::skip]
+pub(crate) const GENERATING: &[Method] = &[
+    method!(generateblock, [text("output"), json("transactions"), json("submit").optional()],
+        "Mines a block that pays to an address or descriptor, with exactly these transactions: ids of the mempool, or hex."),
+    method!(generatetoaddress, [json("nblocks"), text("address"), json("maxtries").optional()], "Mines blocks that pay to an address."),
+    method!(generatetodescriptor, [json("num_blocks"), text("descriptor"), json("maxtries").optional()], "Mines blocks that pay to a descriptor."),
+];
+
+#[rustfmt::skip]
+pub(crate) const MINING: &[Method] = &[
+    method!(getblocktemplate, [json("template_request")], "Returns a block template (BIP22, BIP145), with long polling."),
+    method!(getmininginfo, [], "Returns the difficulty, and the hash rate over the last 120 blocks."),
+    method!(prioritisetransaction, [text("txid"), json("dummy").optional(), json("fee_delta")],
+        "Adds satoshis to the fee with which a transaction competes for blocks."),
+    method!(submitblock, [text("hexdata"), text("dummy").optional()], "Submits a block; returns null, or why it is not on the active chain (BIP22)."),
+];
+
+#[rustfmt::skip]
+pub(crate) const NETWORK: &[Method] = &[
+    method!(getnetworkinfo, [], "Returns the version, the number of peers and the relay fees."),
+    method!(getpeerinfo, [], "Returns the connected peers."),
+];
+
+#[rustfmt::skip]
+pub(crate) const RAW_TRANSACTIONS: &[Method] = &[
+    method!(createrawtransaction, [json("inputs"), json("outputs"), json("locktime").optional(), json("replaceable").optional()],
+        "Returns an unsigned transaction in hex."),
+    method!(decoderawtransaction, [text("hexstring"), json("iswitness").optional()], "Decodes a transaction."),
+    method!(getrawtransaction, [text("txid"), json("verbosity|verbose").optional(), text("blockhash").optional()],
+        "Returns a transaction: in hex (0), decoded (1), or also with its fee and the outputs that it spends (2)."),
+    method!(sendrawtransaction, [text("hexstring"), json("maxfeerate").optional(), json("maxburnamount").optional()], "Submits a transaction to the mempool."),
+    method!(submitpackage, [json("package"), json("maxfeerate").optional(), json("maxburnamount").optional()], "Submits a child with its unconfirmed parents, parents first."),
+    method!(testmempoolaccept, [json("rawtxs"), json("maxfeerate").optional()], "Returns whether the mempool would accept transactions, parents first."),
+];
+
+#[rustfmt::skip]
+pub(crate) const UTIL: &[Method] = &[
+    method!(estimatesmartfee, [json("conf_target"), text("estimate_mode").optional()],
+        "Returns the fee rate in BTC/kvB to confirm within a number of blocks, estimated from the mempool."),
+    method!(getindexinfo, [text("index_name").optional()], "Returns the state of the transaction index."),
+    method!(validateaddress, [text("address")], "Decodes an address."),
+];

@@ -1,0 +1,84 @@
+//! `getblockfilter`: BIP158 filters, computed on request.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bitcoin::bip158::{BlockFilter, BlockFilterWriter, FilterHash, FilterHeader};
+use bitcoin::hashes::Hash;
+use serde_json::{Value, json};
+use synod_api::{HashHex, NodeClient};
+
+use super::blocks::FullBlock;
+use crate::call::Call;
+use crate::error::{Code, Result};
+use crate::render::hash_hex;
+
+/// The most filter headers that are cached; at the limit the cache is emptied.
+const MAX_CACHED: usize = 100_000;
+
+/// Filter headers by block. A header depends on all filters before it, and never changes.
+#[derive(Default)]
+pub(crate) struct FilterHeaders(Mutex<HashMap<HashHex, FilterHeader>>);
+
+impl FilterHeaders {
+    fn lock(&self) -> MutexGuard<'_, HashMap<HashHex, FilterHeader>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the filter header of a block, going back to a cached one or to the genesis block.
+    async fn of(&self, node: &NodeClient, mut hash: HashHex) -> Result<FilterHeader> {
+        let mut missing = Vec::new();
+        let mut header = loop {
+            if hash == HashHex::from_bytes([0; 32]) {
+                break FilterHeader::all_zeros();
+            }
+            if let Some(header) = self.lock().get(&hash) {
+                break *header;
+            }
+            let (filter, parent) = filter_and_parent(node, hash).await?;
+            missing.push((hash, FilterHash::hash(&filter.content)));
+            hash = parent;
+        };
+        for (hash, filter_hash) in missing.into_iter().rev() {
+            header = filter_hash.filter_header(&header);
+            self.insert(hash, header);
+        }
+        Ok(header)
+    }
+
+    fn insert(&self, hash: HashHex, header: FilterHeader) {
+        let mut cached = self.lock();
+        if cached.len() >= MAX_CACHED {
+            cached.clear();
+        }
+        cached.insert(hash, header);
+    }
+}
+
+pub(super) async fn getblockfilter(call: Call) -> Result<Value> {
+    let (context, hash) = (&call.context, call.get("blockhash")?);
+    if call.get_or("filtertype", "basic".to_owned())? != "basic" {
+        return Err(Code::INVALID_ADDRESS_OR_KEY.error("Unknown filtertype"));
+    }
+    let (filter, parent) = filter_and_parent(&context.node, hash).await?;
+    let header = filter.filter_header(&context.filter_headers.of(&context.node, parent).await?);
+    context.filter_headers.insert(hash, header);
+    Ok(json!({ "filter": const_hex::encode(filter.content), "header": header.to_string() }))
+}
+
+async fn filter_and_parent(node: &NodeClient, hash: HashHex) -> Result<(BlockFilter, HashHex)> {
+    let full = FullBlock::load(node, hash).await?;
+    if !full.is_connected() {
+        let message = "Filter not found. Block was not connected to active chain.";
+        return Err(Code::INVALID_ADDRESS_OR_KEY.error(message));
+    }
+    let spent = full.transactions().flat_map(|(_, spent)| spent);
+    let mut content = Vec::new();
+    let mut writer = BlockFilterWriter::new(&mut content, &full.block);
+    writer.add_output_scripts();
+    spent.for_each(|it| writer.add_element(it.script_pubkey.as_bytes()));
+    let finished = writer.finish();
+    finished.map_err(|error| Code::INTERNAL.error(error.to_string()))?;
+    let parent = hash_hex(full.block.header.prev_blockhash);
+    Ok((BlockFilter { content }, parent))
+}

@@ -1,0 +1,47 @@
+//! Methods about the service itself.
+
+use serde_json::{Value, json};
+
+use crate::call::Call;
+use crate::error::Result;
+use crate::table::{self, Method};
+
+pub(super) async fn getzmqnotifications(call: Call) -> Result<Value> {
+    let notifications = call.context.zmq.iter().map(|(topic, address)| {
+        json!({
+            "type": format!("pub{}", topic.name()),
+            "address": format!("tcp://{address}"),
+            // In ZMQ 0 means that the number of queued messages has no limit. Their size has one.
+            "hwm": 0,
+        })
+    });
+    Ok(notifications.collect())
+}
+
+pub(super) async fn help(call: Call) -> Result<Value> {
+    let has_wallet = call.context.wallet.is_some();
+    let name = call.get_or("command", String::new())?;
+    if !name.is_empty() {
+        let unknown = || format!("help: unknown command: {name}");
+        let method = table::find(&name, has_wallet);
+        return Ok(method.map_or_else(unknown, Method::help).into());
+    }
+    let sections = table::categories(has_wallet).map(|(heading, methods)| {
+        let mut lines: Vec<_> = methods.iter().map(Method::usage).collect();
+        lines.sort();
+        format!("== {heading} ==\n{}", lines.join("\n"))
+    });
+    Ok(sections.collect::<Vec<_>>().join("\n\n").into())
+}
+
+/// `wait` delays the response by milliseconds; Core's test framework always passes it.
+pub(super) async fn stop(call: Call) -> Result<Value> {
+    let wait = std::time::Duration::from_millis(call.get_or("wait", 0_u32)?.into());
+    call.context.on_stop.begin();
+    tokio::time::sleep(wait).await;
+    Ok("Synod stopping".into())
+}
+
+pub(super) async fn uptime(call: Call) -> Result<Value> {
+    Ok(call.context.started.elapsed().as_secs().into())
+}

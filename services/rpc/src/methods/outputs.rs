@@ -1,0 +1,189 @@
+//! Unspent outputs and addresses.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use bitcoin::{AddressType, Script, ScriptBuf};
+use serde_json::{Value, json};
+use synod_api::node::coins::ScanCoins;
+use synod_api::node::{OutputBody, OutputStatus};
+use synod_api::{HashHex, HexBytes, NodeClient};
+
+use crate::amount::btc;
+use crate::call::Call;
+use crate::descriptor::Descriptor;
+use crate::error::{Code, Found, Result};
+use crate::json::{Json, Object, parse_address};
+use crate::render::{is_unspendable, script_pubkey, without_nulls};
+
+/// The indexes that are scanned of a ranged descriptor, by default.
+const DEFAULT_RANGE: RangeInclusive<u32> = 0..=1000;
+/// The most scripts of one scan.
+const MAX_SCANNED_SCRIPTS: usize = 100_000;
+
+/// Returns whether an output is in the UTXO set of the tip, whatever the mempool spends.
+pub(super) fn is_coin(output: &OutputBody) -> bool {
+    let script = output.script_pubkey.as_ref();
+    output.status != OutputStatus::Spent
+        && output.height.is_some_and(|it| it > 0)
+        && script.is_some_and(|it| !is_unspendable(Script::from_bytes(&it.0)))
+}
+
+pub(super) async fn gettxout(call: Call) -> Result<Value> {
+    let (node, txid, vout) = (&call.context.node, call.get("txid")?, call.get("n")?);
+    let includes_mempool = call.get_or("include_mempool", true)?;
+    let output = node.output(txid, vout).await.found()?.filter(|it| {
+        if includes_mempool {
+            it.status == OutputStatus::Unspent && (it.height.is_none() || is_coin(it))
+        } else {
+            is_coin(it)
+        }
+    });
+    let Some(output) = output else {
+        return Ok(Value::Null);
+    };
+    let script = output.script_pubkey.as_ref();
+    Ok(json!({
+        "bestblock": tip_of(node, &output).await?,
+        "confirmations": output.confirmations,
+        "value": output.value_sat.map(btc),
+        "scriptPubKey": script.map(|it| script_pubkey(Script::from_bytes(&it.0))),
+        "coinbase": output.is_coinbase,
+    }))
+}
+
+/// Returns the block that an output's confirmations were counted to, which a new one may have followed.
+async fn tip_of(node: &NodeClient, output: &OutputBody) -> Result<HashHex> {
+    if let Some(height) = output.height {
+        let tip = (height + output.confirmations).saturating_sub(1);
+        if let Some(header) = node.headers(tip, 1).await?.items.first() {
+            return Ok(header.hash);
+        }
+    }
+    Ok(node.chain().await?.best_block_hash)
+}
+
+pub(super) async fn gettxspendingprevout(call: Call) -> Result<Value> {
+    let outputs: Vec<Object> = call.get("outputs")?;
+    if outputs.is_empty() {
+        return Err(Code::INVALID_PARAMETER.error("Invalid parameter, outputs are missing"));
+    }
+    let mut results = Vec::new();
+    for output in &outputs {
+        let (txid, vout) = outpoint(output)?;
+        let found = call.context.node.output(txid, vout).await.found()?;
+        let spender = found.and_then(|it| it.spender).map(|it| it.txid);
+        let result = json!({ "txid": txid, "vout": vout, "spendingtxid": spender });
+        results.push(without_nulls(result));
+    }
+    Ok(results.into())
+}
+
+/// Reads the members `txid` and `vout`.
+pub(super) fn outpoint(object: &Object<'_>) -> Result<(HashHex, u32)> {
+    let invalid = |reason| Code::INVALID_PARAMETER.error(format!("Invalid parameter, {reason}"));
+    let (txid, vout) = (object.get("txid")?, object.get::<Json>("vout")?);
+    match vout.kind() {
+        "number" if vout.get::<i64>()? < 0 => Err(invalid("vout cannot be negative")),
+        "number" => Ok((txid, vout.get()?)),
+        _ => Err(invalid("missing vout key")),
+    }
+}
+
+pub(super) async fn scantxoutset(call: Call) -> Result<Value> {
+    let action: String = call.get("action")?;
+    if action != "start" {
+        let message = format!("Invalid action '{action}': only 'start' is supported");
+        return Err(Code::INVALID_PARAMETER.error(message));
+    }
+    let missing = || Code::MISC.error("scanobjects argument is required for the start action");
+    let objects = call.get::<Option<Vec<Json>>>("scanobjects")?;
+    let objects = objects.ok_or_else(missing)?.into_iter().map(scan_object);
+    let objects = objects.collect::<Result<Vec<_>>>()?;
+    let derived = tokio::task::spawn_blocking(move || derive(objects)).await;
+    let descriptors = derived.map_err(|error| Code::INTERNAL.error(error.to_string()))??;
+    let scripts = descriptors.keys().map(|it| HexBytes(it.to_bytes()));
+    let request = ScanCoins {
+        scripts: scripts.collect(),
+    };
+    let scan = call.context.node.scan_coins(&request).await?;
+    let unspents = scan.coins.iter().map(|found| {
+        json!({
+            "txid": found.txid,
+            "vout": found.vout,
+            "scriptPubKey": found.coin.script_pubkey,
+            "desc": descriptors.get(Script::from_bytes(&found.coin.script_pubkey.0)),
+            "amount": btc(found.coin.value_sat),
+            "coinbase": found.coin.is_coinbase,
+            "height": found.coin.height,
+            "blockhash": found.block_hash,
+            "confirmations": scan.tip.height.saturating_sub(found.coin.height) + 1,
+        })
+    });
+    let total: u64 = scan.coins.iter().map(|it| it.coin.value_sat.to_sat()).sum();
+    Ok(json!({
+        "success": true,
+        "txouts": scan.scanned,
+        "height": scan.tip.height,
+        "bestblock": scan.tip.hash,
+        "unspents": unspents.collect::<Value>(),
+        "total_amount": btc(total),
+    }))
+}
+
+/// Reads a descriptor, or `{"desc": ..., "range": END or [BEGIN, END]}`.
+fn scan_object(json: Json<'_>) -> Result<(String, RangeInclusive<u32>)> {
+    if json.kind() == "string" {
+        return Ok((json.get()?, DEFAULT_RANGE));
+    }
+    let object: Object = json.get()?;
+    let range: Json = object.get("range")?;
+    let bounds: Vec<i64> = match range.kind() {
+        "null" => return Ok((object.get("desc")?, DEFAULT_RANGE)),
+        "number" => vec![0, range.get()?],
+        _ => range.get()?,
+    };
+    let index = |bound: i64| i32::try_from(bound).ok()?.try_into().ok();
+    match bounds.into_iter().map(index).collect::<Vec<_>>()[..] {
+        [Some(begin), Some(end)] if begin <= end => Ok((object.get("desc")?, begin..=end)),
+        _ => Err(Code::INVALID_PARAMETER
+            .error("Range must be END or [BEGIN, END], with 0 <= BEGIN <= END < 2^31")),
+    }
+}
+
+/// Returns the scripts with their descriptors.
+fn derive(objects: Vec<(String, RangeInclusive<u32>)>) -> Result<BTreeMap<ScriptBuf, String>> {
+    let (mut scripts, mut count) = (BTreeMap::new(), 0);
+    for (text, range) in objects {
+        let descriptor = Descriptor::parse(&text)?;
+        let range = if descriptor.is_ranged() { range } else { 0..=0 };
+        count += range.size_hint().0 * descriptor.scripts_at(*range.start())?.len();
+        if count > MAX_SCANNED_SCRIPTS {
+            let message =
+                format!("Range is too large: a scan has at most {MAX_SCANNED_SCRIPTS} scripts");
+            return Err(Code::INVALID_PARAMETER.error(message));
+        }
+        for index in range {
+            scripts.extend(descriptor.scripts_at(index)?);
+        }
+    }
+    Ok(scripts)
+}
+
+pub(super) async fn validateaddress(call: Call) -> Result<Value> {
+    let Some(address) = parse_address(&call.get::<String>("address")?) else {
+        let error = "Invalid or unsupported Segwit (Bech32) or Base58 encoding.";
+        return Ok(json!({ "isvalid": false, "error": error, "error_locations": [] }));
+    };
+    let program = address.witness_program();
+    let is_script = |kind| !matches!(kind, AddressType::P2pkh | AddressType::P2wpkh);
+    Ok(without_nulls(json!({
+        "isvalid": true,
+        "address": address.to_string(),
+        "scriptPubKey": address.script_pubkey().to_hex_string(),
+        "isscript": address.address_type().map(is_script),
+        "iswitness": program.is_some(),
+        "witness_version": program.map(|it| it.version().to_num()),
+        "witness_program": program.map(|it| const_hex::encode(it.program())),
+    })))
+}

@@ -1,0 +1,226 @@
+//! The configuration and command line of `synod-rpc`.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+use clap::Parser;
+use serde::{Deserialize, Serialize};
+use synod_api::{ExplorerClient, NODE_PORT, NodeClient, WalletClient};
+use synod_service::config::Sources;
+use synod_service::logging::LogFormat;
+use synod_service::{DataDir, bind, read_secret};
+
+use crate::{Config, Credential, RPC_PORT, ZmqEndpoint, ZmqTopic};
+
+/// The cookie's name in the data directory.
+const COOKIE_FILE: &str = ".cookie";
+/// The longest token or password in a file.
+const MAX_SECRET_BYTES: usize = 1024;
+
+/// The configuration file and the variables `SYNOD_RPC_...`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Settings {
+    /// The address to listen on.
+    pub listen: SocketAddr,
+    /// The node's base URL.
+    pub node: String,
+    /// The file with the node's token.
+    pub node_token_file: Option<PathBuf>,
+    /// The wallet service's base URL; without it there are no wallet methods.
+    pub wallet: Option<String>,
+    /// The file with the wallet service's token.
+    pub wallet_token_file: Option<PathBuf>,
+    /// The base URL of the wallet service's explorer.
+    pub explorer: Option<String>,
+    /// A file with one line `USER:PASSWORD`, which only its owner may read.
+    pub password_file: Option<PathBuf>,
+    /// Users as `USER:SALT$HASH`, like Bitcoin Core's `rpcauth`.
+    pub rpcauth: Vec<String>,
+    /// The address that publishes the ZMQ topic `hashblock`.
+    pub zmq_hashblock: Option<SocketAddr>,
+    /// The address that publishes the ZMQ topic `hashtx`.
+    pub zmq_hashtx: Option<SocketAddr>,
+    /// The address that publishes the ZMQ topic `rawblock`.
+    pub zmq_rawblock: Option<SocketAddr>,
+    /// The address that publishes the ZMQ topic `rawtx`.
+    pub zmq_rawtx: Option<SocketAddr>,
+    /// The data directory.
+    pub data: PathBuf,
+    /// Accepted host names besides loopback ones.
+    pub allowed_hosts: Vec<String>,
+    /// The log level or filter.
+    pub log: String,
+    /// The log format.
+    pub log_format: LogFormat,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            listen: SocketAddr::from(([127, 0, 0, 1], RPC_PORT)),
+            node: format!("http://127.0.0.1:{NODE_PORT}"),
+            node_token_file: None,
+            wallet: None,
+            wallet_token_file: None,
+            explorer: None,
+            password_file: None,
+            rpcauth: Vec::new(),
+            zmq_hashblock: None,
+            zmq_hashtx: None,
+            zmq_rawblock: None,
+            zmq_rawtx: None,
+            data: PathBuf::from(".synod-rpc"),
+            allowed_hosts: Vec::new(),
+            log: "info".to_owned(),
+            log_format: LogFormat::Text,
+        }
+    }
+}
+
+impl Settings {
+    /// Reads the secrets and binds the ZMQ addresses.
+    ///
+    /// # Errors
+    /// A URL or a user is malformed, a file cannot be read, or an address is in use.
+    pub async fn config(&self, data: &DataDir) -> Result<Config> {
+        let mut node = NodeClient::new(&self.node)?;
+        if let Some(file) = &self.node_token_file {
+            node = node.with_token(&secret(file)?)?;
+        }
+        let mut config = Config::new(node);
+        if let Some(url) = &self.wallet {
+            let file = self.wallet_token_file.as_ref();
+            let file =
+                file.context("the wallet service needs its token; set --wallet-token-file")?;
+            config.wallet = Some(WalletClient::new(url)?.with_token(&secret(file)?)?);
+        }
+        config.explorer = self
+            .explorer
+            .as_deref()
+            .map(ExplorerClient::new)
+            .transpose()?;
+        config.credentials = self.credentials()?;
+        config.cookie_file = Some(data.join(COOKIE_FILE));
+        config.zmq = self.bind_zmq().await?;
+        config.allowed_hosts.clone_from(&self.allowed_hosts);
+        Ok(config)
+    }
+
+    fn credentials(&self) -> Result<Vec<Credential>> {
+        let hashed = self.rpcauth.iter().map(|it| Credential::from_rpcauth(it));
+        let mut credentials = hashed.collect::<Result<Vec<_>, _>>()?;
+        if let Some(file) = &self.password_file {
+            let line = secret(file)?;
+            let malformed = || format!("the file {} must hold USER:PASSWORD", file.display());
+            let parts = line.split_once(':').filter(|it| !it.1.is_empty());
+            let (user, password) = parts.with_context(malformed)?;
+            credentials.push(Credential::password(user, password));
+        }
+        Ok(credentials)
+    }
+
+    /// Topics with the same address share a socket.
+    async fn bind_zmq(&self) -> Result<Vec<ZmqEndpoint>> {
+        let mut by_address = BTreeMap::<_, Vec<_>>::new();
+        for (topic, address) in [
+            (ZmqTopic::HashBlock, self.zmq_hashblock),
+            (ZmqTopic::HashTx, self.zmq_hashtx),
+            (ZmqTopic::RawBlock, self.zmq_rawblock),
+            (ZmqTopic::RawTx, self.zmq_rawtx),
+        ] {
+            if let Some(address) = address {
+                by_address.entry(address).or_default().push(topic);
+            }
+        }
+        let mut endpoints = Vec::new();
+        for (address, topics) in by_address {
+            let listener = bind(address).await?;
+            endpoints.push(ZmqEndpoint { listener, topics });
+        }
+        Ok(endpoints)
+    }
+}
+
+fn secret(file: &Path) -> Result<String> {
+    let missing = || format!("the file {} does not exist", file.display());
+    read_secret(file, MAX_SECRET_BYTES)?.with_context(missing)
+}
+
+/// Serves Bitcoin Core's JSON-RPC and ZMQ interfaces for a Synod node.
+#[derive(Debug, Parser, Serialize)]
+#[command(name = "synod-rpc", version)]
+pub struct Arguments {
+    /// The configuration file (TOML); flags and SYNOD_RPC_... variables override it
+    #[arg(long, value_name = "FILE")]
+    #[serde(skip)]
+    config: Option<PathBuf>,
+    /// The data directory, for the cookie file .cookie [default: .synod-rpc]
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
+    /// The address to listen on [default: 127.0.0.1:18443]
+    #[arg(long, value_name = "ADDR")]
+    listen: Option<SocketAddr>,
+    /// The node's base URL [default: http://127.0.0.1:9330]
+    #[arg(long, value_name = "URL")]
+    node: Option<String>,
+    /// The file with the node's token, which getnetworkinfo, getpeerinfo, prioritisetransaction and
+    /// scantxoutset need
+    #[arg(long, value_name = "FILE")]
+    node_token_file: Option<PathBuf>,
+    /// The wallet service's base URL; without it there are no wallet methods
+    #[arg(long, value_name = "URL")]
+    wallet: Option<String>,
+    /// The file with the wallet service's token
+    #[arg(long, value_name = "FILE")]
+    wallet_token_file: Option<PathBuf>,
+    /// The base URL of the wallet service's explorer
+    #[arg(long, value_name = "URL")]
+    explorer: Option<String>,
+    /// A file with one line USER:PASSWORD, which only its owner may read
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// A user with a hashed password, like Bitcoin Core's rpcauth; may be repeated
+    #[arg(long, value_name = "USER:SALT$HASH")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    rpcauth: Vec<String>,
+    /// Publish the ZMQ topic hashblock on this address; topics may share one
+    #[arg(long, value_name = "ADDR")]
+    zmq_hashblock: Option<SocketAddr>,
+    /// Publish the ZMQ topic hashtx on this address
+    #[arg(long, value_name = "ADDR")]
+    zmq_hashtx: Option<SocketAddr>,
+    /// Publish the ZMQ topic rawblock on this address
+    #[arg(long, value_name = "ADDR")]
+    zmq_rawblock: Option<SocketAddr>,
+    /// Publish the ZMQ topic rawtx on this address
+    #[arg(long, value_name = "ADDR")]
+    zmq_rawtx: Option<SocketAddr>,
+    /// An additional host name to accept; may be repeated
+    #[arg(long = "allowed-host", value_name = "HOST")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    allowed_hosts: Vec<String>,
+    /// The log level or filter [default: info]
+    #[arg(long, value_name = "FILTER")]
+    log: Option<String>,
+    /// The log format: text or json [default: text]
+    #[arg(long, value_name = "FORM")]
+    log_format: Option<String>,
+}
+
+impl Arguments {
+    /// Merges flags, variables and the configuration file.
+    ///
+    /// # Errors
+    /// A setting is unknown or has a wrong value.
+    pub fn settings(&self) -> Result<Settings> {
+        let sources = Sources {
+            file: self.config.as_deref(),
+            flags: toml::Table::try_from(self)?,
+            ..Sources::default()
+        };
+        Ok(sources.with_environment("SYNOD_RPC_").load()?)
+    }
+}

@@ -1,0 +1,5 @@
+//! The wallet's methods.
+
+use crate::table::Method;
+
+pub(crate) const METHODS: &[Method] = &[];

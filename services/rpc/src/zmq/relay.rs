@@ -1,0 +1,143 @@
+//! Connects subscribers to the PUB socket, and enforces the limits that the `zeromq` crate lacks.
+//!
+//! A subscriber that exceeds one is disconnected. ZMQ clients reconnect by themselves, and the sequence numbers
+//! show what they missed.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Semaphore, mpsc};
+use tokio::task::JoinSet;
+
+/// The most subscribers of one address; further ones are closed at once.
+const MAX_SUBSCRIBERS: usize = 32;
+/// The most bytes that wait for one subscriber: four full blocks with their transactions.
+const MAX_BACKLOG_BYTES: usize = 32 << 20;
+/// The most bytes that a subscriber may send, for its handshake and all its subscriptions.
+const MAX_INBOUND_BYTES: u64 = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
+/// What a queued chunk costs besides its content.
+const CHUNK_OVERHEAD_BYTES: usize = 64;
+/// The size of ZMTP's greeting, after which frames follow.
+const GREETING_BYTES: u64 = 64;
+/// The flag of a frame whose length has eight bytes instead of one.
+const LONG_FRAME: u8 = 0b10;
+/// The pause after a failure to accept, such as a lack of file descriptors.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Accepts subscribers until it is dropped.
+pub(super) async fn serve(listener: TcpListener, socket: SocketAddr) {
+    let mut relays = JoinSet::new();
+    loop {
+        let Ok((subscriber, address)) = listener.accept().await else {
+            tokio::time::sleep(ACCEPT_PAUSE).await;
+            continue;
+        };
+        while relays.try_join_next().is_some() {}
+        if relays.len() >= MAX_SUBSCRIBERS {
+            tracing::debug!(%address, "too many ZMQ subscribers");
+            continue;
+        }
+        relays.spawn(async move {
+            if let Err(error) = relay(subscriber, socket).await {
+                tracing::debug!(%address, %error, "a ZMQ subscriber is disconnected");
+            }
+        });
+    }
+}
+
+async fn relay(mut subscriber: TcpStream, socket: SocketAddr) -> io::Result<()> {
+    let mut socket = TcpStream::connect(socket).await?;
+    subscriber.set_nodelay(true)?;
+    socket.set_nodelay(true)?;
+    let (from_subscriber, to_subscriber) = subscriber.split();
+    let (from_socket, to_socket) = socket.split();
+    tokio::select! {
+        ended = pass_subscriptions(from_subscriber.take(MAX_INBOUND_BYTES), to_socket) => ended,
+        ended = pass_messages(from_socket, to_subscriber, MAX_BACKLOG_BYTES) => ended,
+    }
+}
+
+/// Security: the crate allocates whatever length a frame claims, so only short frames pass.
+async fn pass_subscriptions(
+    mut from: impl AsyncRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
+) -> io::Result<()> {
+    // Peers exchange the greeting in parts, so each is passed on at once.
+    tokio::io::copy(&mut (&mut from).take(GREETING_BYTES), &mut to).await?;
+    let mut frame = [0; 2 + u8::MAX as usize];
+    loop {
+        from.read_exact(&mut frame[..2]).await?;
+        if frame[0] & LONG_FRAME != 0 {
+            return Err(io::Error::other("it sent a frame of more than 255 bytes"));
+        }
+        let end = 2 + usize::from(frame[1]);
+        from.read_exact(&mut frame[2..end]).await?;
+        to.write_all(&frame[..end]).await?;
+    }
+}
+
+/// Reads without waiting for the writer, until the backlog exceeds its limit.
+async fn pass_messages(
+    mut from: impl AsyncRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
+    max_backlog_bytes: usize,
+) -> io::Result<()> {
+    let capacity = Arc::new(Semaphore::new(max_backlog_bytes));
+    let (queue, mut backlog) = mpsc::channel(max_backlog_bytes / CHUNK_OVERHEAD_BYTES);
+    let read = async {
+        let mut chunk = vec![0; CHUNK_BYTES];
+        while let length @ 1.. = from.read(&mut chunk).await? {
+            let cost = u32::try_from(length + CHUNK_OVERHEAD_BYTES).unwrap_or(u32::MAX);
+            let share = Arc::clone(&capacity).try_acquire_many_owned(cost).ok();
+            if share.is_none_or(|it| queue.try_send((chunk[..length].to_vec(), it)).is_err()) {
+                tracing::warn!("a ZMQ subscriber does not keep up, and is disconnected");
+                return Err(io::Error::other("its backlog is too large"));
+            }
+        }
+        Ok(())
+    };
+    let write = async {
+        while let Some((chunk, _share)) = backlog.recv().await {
+            to.write_all(&chunk).await?;
+        }
+        Ok(())
+    };
+    tokio::select! {
+        ended = read => ended,
+        ended = write => ended,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_subscriber_that_does_not_read_is_disconnected_at_the_limit() {
+        const LIMIT: usize = 1 << 20;
+        let (to_subscriber, _not_reading) = tokio::io::duplex(1);
+        let mut endless = tokio::io::repeat(7).take(u64::MAX);
+        let ended = pass_messages(&mut endless, to_subscriber, LIMIT).await;
+        assert_eq!(
+            ended.expect_err("refused").to_string(),
+            "its backlog is too large"
+        );
+        let read = usize::try_from(u64::MAX - endless.limit()).expect("a size");
+        assert!((LIMIT..=LIMIT + CHUNK_BYTES).contains(&read), "{read}");
+    }
+
+    #[tokio::test]
+    async fn a_long_frame_does_not_reach_the_socket() {
+        let allowed = [&[0xff; 64][..], &[0, 255], &[1; 255]].concat();
+        let sent = [&allowed[..], &[LONG_FRAME], &(1_u64 << 40).to_be_bytes()].concat();
+        let mut passed = Vec::new();
+        let ended = pass_subscriptions(&sent[..], &mut passed).await;
+        assert_eq!(ended.expect_err("refused").kind(), io::ErrorKind::Other);
+        assert_eq!(passed, allowed);
+    }
+}
