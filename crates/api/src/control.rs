@@ -93,6 +93,7 @@ pub struct NetworkNodes {
 /// Sets a node's run state: `PUT /control/v1/nodes/{name}/state`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"state": "running"})))]
 pub struct SetNodeState {
     /// The new state.
     pub state: NodeState,
@@ -104,6 +105,7 @@ pub struct SetNodeState {
 /// Sets a node's latency and message loss: `PUT /control/v1/nodes/{name}/link`. Omitted fields are unchanged.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"delay_ms": 50})))]
 pub struct SetNodeLink {
     /// The added latency in milliseconds, in each direction; 2000 at most.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -118,6 +120,7 @@ pub struct SetNodeLink {
 /// A network partition: `PUT /control/v1/partition`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"sides": [["node-1"], ["node-2"]]})))]
 pub struct Partition {
     /// The names of the nodes of each side; nodes that are not named are a side of their own.
     pub sides: Vec<Vec<String>>,
@@ -126,6 +129,7 @@ pub struct Partition {
 /// Blocks to mine: `POST /control/v1/mine`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"blocks": 1})))]
 pub struct MineNetworkBlocks {
     /// The number of blocks, up to 10,000.
     #[serde(default = "one")]
@@ -152,6 +156,7 @@ pub struct NetworkBlocks {
 /// A payment by the faucet: `POST /control/v1/faucet`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"address": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "amount_sat": 100_000})))]
 pub struct FaucetPayment {
     /// The recipient's address.
     pub address: String,
@@ -174,6 +179,7 @@ pub struct FaucetPaid {
 /// explorer have the same tip.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"height": 1})))]
 pub struct WaitFor {
     /// A chain of at least this height.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -214,6 +220,7 @@ pub struct Reached {
 /// A competing branch to make: `POST /control/v1/reorg`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"depth": 1})))]
 pub struct ReplaceBlocks {
     /// How many of the last blocks are replaced, 1 to 100.
     pub depth: u32,
@@ -241,6 +248,7 @@ pub struct ReplacedBlocks {
 /// The time of a network: `PUT /control/v1/time`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"unix": null})))]
 pub struct SetNetworkTime {
     /// The time at which the clock is stopped, in Unix seconds; null lets it run with the machine's.
     pub unix: Option<u32>,
@@ -260,6 +268,7 @@ pub struct NetworkTime {
 /// The name of a new snapshot: `POST /control/v1/snapshots`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"name": "before-the-sale"})))]
 pub struct SaveSnapshot {
     /// Letters, digits, `-`, `_` and `.`; at most 64.
     pub name: String,
@@ -304,6 +313,7 @@ pub struct LogLine {
 /// Payments to send at a steady rate: `POST /control/v1/load`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"tps": 10, "duration_ms": 1000})))]
 pub struct SendLoad {
     /// Payments per second, over all nodes.
     #[schema(minimum = 1, maximum = 20_000)]

@@ -8,6 +8,7 @@ use crate::{AmountSat, HashHex};
 /// Requests coins of a test network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"address": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "amount": 100_000})))]
 pub struct FaucetRequest {
     /// The address to pay.
     #[schema(examples("bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"))]

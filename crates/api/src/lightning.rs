@@ -179,6 +179,7 @@ pub struct OpenChannel {
 /// Creates an invoice: `POST /v1/invoices`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"amount_msat": 21_000, "description": "A coffee"})))]
 pub struct CreateInvoice {
     /// The amount; the payer chooses, when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -293,6 +294,7 @@ pub struct OnchainAddress {
 /// Pays on the chain: `POST /v1/onchain/payments`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"address": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "amount_sat": 10_000})))]
 pub struct OnchainPayment {
     /// The recipient's address.
     #[schema(max_length = 100)]

@@ -94,6 +94,7 @@ pub struct MinedBlock {
 /// Sets the number of threads: `PUT /v1/threads`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"threads": 1})))]
 pub struct SetThreads {
     /// Threads that search, 1 to 1024.
     #[schema(minimum = 1, maximum = 1024)]
@@ -103,6 +104,7 @@ pub struct SetThreads {
 /// Sets the address that blocks pay: `PUT /v1/payout`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"address": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"})))]
 pub struct SetPayout {
     /// An address of the node's network.
     pub address: String,
@@ -111,6 +113,7 @@ pub struct SetPayout {
 /// Sets when to search: `PUT /v1/policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"policy": "manual"})))]
 pub struct SetPolicy {
     /// When to search.
     pub policy: MiningPolicy,
@@ -123,6 +126,7 @@ pub struct SetPolicy {
 /// Requests blocks: `POST /v1/mine`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"blocks": 1})))]
 pub struct MineBlocks {
     /// The number of blocks, 1 to 10000.
     #[schema(minimum = 1, maximum = 10_000)]

@@ -41,6 +41,7 @@ pub struct ExplorerState {
 /// Requests what is new on the scripts of a wallet: `POST /api/scripthashes/sync`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"scripthashes": ["0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206"]})))]
 pub struct SyncRequest {
     /// SHA-256 of each script, as in `/scripthash/{hash}`.
     #[schema(max_items = 20000)]

@@ -31,6 +31,7 @@ pub struct ClientVerdict {
 /// Steps to run on a live network: `POST /control/v1/scenario`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"steps": [{"run": "mine 2"}]})))]
 pub struct RunScenario {
     /// The name of the test suite in the report.
     #[serde(default)]

@@ -11,6 +11,7 @@ pub const MAX_DEV_BLOCKS: u32 = 10_000;
 /// Mines at once: `POST /dev/v1/mine`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"blocks": 1, "payout": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"})))]
 pub struct DevMine {
     /// How many blocks, 1 to 10000.
     #[schema(minimum = 1, maximum = 10_000)]
@@ -29,6 +30,7 @@ pub struct DevMined {
 /// Sets the node's clock: `POST /dev/v1/time`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"unix": null})))]
 pub struct DevTime {
     /// The time in Unix seconds from now on; null for the real clock.
     pub unix: Option<u32>,

@@ -84,6 +84,7 @@ pub struct FeeEstimates {
 /// A change of priority: `POST /v1/mempool/{txid}/priority`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(examples(json!({"fee_delta_sat": 1000})))]
 pub struct Prioritise {
     /// The amount to add to the transaction's fee for its priority, in satoshis; may be negative.
     pub fee_delta_sat: i64,

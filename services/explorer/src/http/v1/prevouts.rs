@@ -19,6 +19,7 @@ const MAX_OUTPOINTS: usize = 100;
 #[schema(as = Outpoint)]
 pub(crate) struct OutpointBody {
     /// The txid.
+    #[schema(examples("4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b"))]
     txid: String,
     /// The output index.
     vout: u32,

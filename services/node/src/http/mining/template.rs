@@ -30,7 +30,7 @@ use crate::state::AppState;
                    id of an earlier template, the response comes when the tip has changed (with \
                    `longpoll_mempool` also when the mempool has), or after a minute.",
     params(
-        ("payout" = String, Query, description = "The address that the block pays to"),
+        ("payout" = String, Query, description = "The address that the block pays to", example = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"),
         ("longpoll" = Option<String>, Query, description = "The longpoll_id of an earlier template"),
         ("longpoll_mempool" = Option<bool>, Query, description = "Whether a change of the mempool ends the wait"),
         ("transactions" = Option<bool>, Query, description = "Whether to list the transactions"),
