@@ -7,7 +7,7 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 use synod_lab::commands::{attack, compare, sim};
 
 use crate::control::{
-    down, faucet, load, logs, members, mine, net, node, reorg, snapshot, status, time, wait,
+    down, env, faucet, load, logs, members, mine, net, node, reorg, snapshot, status, time, wait,
 };
 use crate::failure::{Exit, Failure};
 use crate::output::{self, CommandOutput};
@@ -31,6 +31,8 @@ enum Command {
     Down(down::DownArgs),
     /// Show the services of a running network.
     Status(status::StatusArgs),
+    /// Print the URLs and the token of a running network as shell variables: eval "$(synod env)".
+    Env(env::EnvArgs),
     /// Watch nodes, tips, mempools, miners and validators on one page of the terminal.
     Top(top::TopArgs),
     /// Show what a network in the background has logged.
@@ -113,6 +115,7 @@ async fn execute(command: Command, words: &[OsString]) -> Result<CommandOutput, 
         Command::Scenario(command) => return scenario::run(&command).await,
         Command::Down(args) => return down::run(&args).await,
         Command::Status(args) => return status::run(&args).await,
+        Command::Env(args) => return env::run(&args).await,
         Command::Top(args) => return top::run(&args).await,
         Command::Load(args) => return load::run(&args).await,
         Command::Logs(args) => return logs::run(&args).await,

@@ -4,6 +4,7 @@ mod branch;
 mod changes;
 mod condition;
 pub mod down;
+pub mod env;
 pub mod faucet;
 pub mod load;
 mod locate;

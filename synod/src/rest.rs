@@ -21,7 +21,9 @@ mod wait;
 use std::time::Duration;
 
 use anyhow::Result;
-use synod_service::{App, Limits, Shutdown, Token, docs, routes, serve};
+use synod_service::{
+    AccessPolicy, App, Limits, Shutdown, Token, WebOrigin, docs, idempotent, routes, serve,
+};
 use tokio::net::TcpListener;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
@@ -55,7 +57,7 @@ struct Document;
 /// The listener failed.
 pub(crate) async fn run(
     state: ControlState,
-    token: Token,
+    (token, allowed_origins): (Token, Vec<WebOrigin>),
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<()> {
@@ -67,6 +69,10 @@ pub(crate) async fn run(
     let router = App::new(Document::openapi(), &limits)
         .routes(reads().with_state(state.clone()))
         .streams(token.protect(writes()).with_state(state))
+        .access(AccessPolicy {
+            allowed_origins,
+            ..AccessPolicy::default()
+        })
         .build();
     Ok(serve(listener, router, shutdown, limits).await?)
 }
@@ -83,10 +89,10 @@ fn reads() -> OpenApiRouter<ControlState> {
 /// Routes that respond once the whole network has applied the change.
 fn writes() -> OpenApiRouter<ControlState> {
     OpenApiRouter::new()
-        .routes(routes!(chain::mine))
-        .routes(routes!(chain::reorg))
-        .routes(routes!(faucet::pay))
-        .routes(routes!(load::send))
+        .routes(idempotent(routes!(chain::mine)))
+        .routes(idempotent(routes!(chain::reorg)))
+        .routes(idempotent(routes!(faucet::pay)))
+        .routes(idempotent(routes!(load::send)))
         .routes(routes!(wait::wait))
         .routes(routes!(members::change))
         .routes(routes!(logs::show))
@@ -99,7 +105,7 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(routes!(snapshots::revert))
         .routes(routes!(snapshots::delete))
         .routes(routes!(checks::doctor))
-        .routes(routes!(checks::scenario))
+        .routes(idempotent(routes!(checks::scenario)))
         .routes(routes!(stop::stop))
 }
 

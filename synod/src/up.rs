@@ -37,6 +37,7 @@ mod seeded_wallets;
 mod services;
 pub(crate) mod snapshots;
 mod suite;
+mod token;
 mod validators;
 mod wallets;
 
@@ -44,7 +45,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use synod_api::endpoints::TokenEndpoint;
-use synod_service::{DataDir, Shutdown, Token, logging};
+use synod_service::{DataDir, Shutdown, logging};
 use tokio::sync::watch;
 
 pub use args::UpArgs;
@@ -59,7 +60,7 @@ use listeners::{bind_compat, bind_control, url};
 use network::Network;
 use suite::Suite;
 
-use crate::layout::{CONTROL_TOKEN_FILE, ENDPOINTS_FILE};
+use crate::layout::ENDPOINTS_FILE;
 use crate::log_file::{self};
 use crate::nigiri;
 use crate::process::ControlSocket;
@@ -94,14 +95,15 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;
     let nigiri_url = compat.as_ref().map(url).transpose()?;
-    let token = Token::load_or_create(&data.join(CONTROL_TOKEN_FILE))?;
+    let token = token::of_network(data.path())?;
     let control_endpoint = TokenEndpoint {
         url: url(&listener)?,
         token: token.reveal().to_owned(),
     };
     let (control, orders) = ControlState::new(data.path(), &shutdown);
     let stop = shutdown.child();
-    let served = tokio::spawn(rest::run(control.clone(), token, listener, stop.clone()));
+    let access = (token, args.allowed_origin.clone());
+    let served = tokio::spawn(rest::run(control.clone(), access, listener, stop.clone()));
     let compat = compat
         .map(|listener| tokio::spawn(nigiri::run(data.path().into(), listener, stop.clone())));
     let suite = Suite {

@@ -75,10 +75,13 @@ pub(crate) async fn prefix_redirects_and_reference(request: Request, next: Next)
         return (StatusCode::BAD_REQUEST, detail).into_response();
     };
     let is_reference = REFERENCE_FILES.contains(&request.uri().path());
+    let is_root = request.uri().path() == "/";
     let mut response = next.run(request).await;
     if prefix.is_empty() {
         return response;
     }
+    let content_type = response.headers().get(header::CONTENT_TYPE);
+    let is_index = is_root && content_type.is_some_and(|it| it == "application/json");
     if let Some(location) = response.headers_mut().get_mut(header::LOCATION)
         && location.as_bytes().starts_with(b"/")
         && let Ok(prefixed) =
@@ -86,7 +89,7 @@ pub(crate) async fn prefix_redirects_and_reference(request: Request, next: Next)
     {
         *location = prefixed;
     }
-    if is_reference && response.status() == StatusCode::OK {
+    if (is_reference || is_index) && response.status() == StatusCode::OK {
         return prefix_body(response, &["\"url\": \""], &prefix).await;
     }
     response

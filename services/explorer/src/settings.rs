@@ -10,7 +10,7 @@ use serde::Deserialize;
 use synod_api::{AmountSat, ESPLORA_PORT, EXPLORER_PORT, NODE_PORT, WalletClient};
 use synod_service::config::Sources;
 use synod_service::logging::{self, LogFormat};
-use synod_service::{Shutdown, bind};
+use synod_service::{Shutdown, WebOrigin, bind};
 use toml::{Table, Value};
 
 use crate::export::Export;
@@ -67,6 +67,9 @@ pub struct Arguments {
     /// Host header to accept in addition to loopback names; repeatable.
     #[arg(long = "allowed-host", value_name = "HOST")]
     allowed_hosts: Vec<String>,
+    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
+    #[arg(long, value_name = "ORIGIN")]
+    allowed_origin: Vec<String>,
     /// Base URL of the wallet service that funds the faucet.
     #[arg(long, value_name = "URL")]
     faucet_url: Option<String>,
@@ -120,6 +123,8 @@ struct Settings {
     electrum_listen: Option<SocketAddr>,
     /// Host headers to accept in addition to loopback names.
     allowed_hosts: Vec<String>,
+    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
+    allowed_origins: Vec<WebOrigin>,
     /// The base URL of the wallet service that funds the faucet.
     faucet_url: Option<String>,
     /// A file with the token of that service.
@@ -157,6 +162,7 @@ impl Default for Settings {
             esplora_listen: local(ESPLORA_PORT),
             electrum_listen: None,
             allowed_hosts: Vec::new(),
+            allowed_origins: Vec::new(),
             faucet_url: None,
             faucet_token_file: None,
             faucet_wallet: "faucet".to_owned(),
@@ -196,6 +202,7 @@ impl Arguments {
         }
         let lists = [
             ("allowed_hosts", &self.allowed_hosts),
+            ("allowed_origins", &self.allowed_origin),
             ("other_nodes", &self.other_nodes),
         ];
         for (name, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
@@ -259,6 +266,7 @@ impl Settings {
             config.names = Arc::new(Names::read(file)?);
         }
         config.access.allowed_hosts = self.allowed_hosts;
+        config.access.allowed_origins = self.allowed_origins;
         if let (Some(interval), Some(spacing_s)) = (self.retarget_interval, self.block_spacing_s) {
             config.retarget = Some(Retarget {
                 interval,

@@ -161,6 +161,7 @@ fn router(
 ) -> Router {
     let access = AccessPolicy {
         allowed_hosts: settings.allowed_hosts.clone(),
+        allowed_origins: settings.allowed_origins.clone(),
         ..AccessPolicy::default()
     };
     App::new(http::document(), &Limits::default())

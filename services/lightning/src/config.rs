@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde::Deserialize;
 use synod_api::{EXPLORER_PORT, LIGHTNING_PEER_PORT, LIGHTNING_PORT};
+use synod_service::WebOrigin;
 use synod_service::config::{ConfigError, Sources};
 use synod_service::logging::LogFormat;
 use toml::{Table, Value};
@@ -35,6 +36,8 @@ pub(crate) struct Settings {
     pub(crate) data: PathBuf,
     /// Accepted host names besides loopback.
     pub(crate) allowed_hosts: Vec<String>,
+    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
+    pub(crate) allowed_origins: Vec<WebOrigin>,
     /// The log's level or filter.
     pub(crate) log: String,
     /// The log format.
@@ -53,6 +56,7 @@ impl Default for Settings {
             trust_witness: false,
             data: PathBuf::from(DEFAULT_DATA),
             allowed_hosts: Vec::new(),
+            allowed_origins: Vec::new(),
             log: "info,ldk=warn".to_owned(),
             log_format: LogFormat::Text,
         }
@@ -114,6 +118,9 @@ pub(crate) struct RunArgs {
     /// Another host name to accept; may be given more than once
     #[arg(long, value_name = "HOST")]
     allowed_host: Vec<String>,
+    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
+    #[arg(long, value_name = "ORIGIN")]
+    allowed_origin: Vec<String>,
     /// The log's level or filter; ldk=debug shows what the node's library does [default: info,ldk=warn]
     #[arg(long, value_name = "FILTER")]
     log: Option<String>,
@@ -142,6 +149,7 @@ impl RunArgs {
         let lists = [
             ("trusted_peers", &self.trust_peer),
             ("allowed_hosts", &self.allowed_host),
+            ("allowed_origins", &self.allowed_origin),
         ];
         let single = single
             .into_iter()

@@ -13,7 +13,7 @@ pub(crate) mod problems;
 
 use axum::extract::State as Extract;
 use axum::response::Response;
-use synod_service::{Token, docs};
+use synod_service::{Token, docs, idempotent};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -74,22 +74,22 @@ fn owners() -> OpenApiRouter<State> {
         .routes(routes!(peers::list::list))
         .routes(routes!(peers::disconnect::disconnect))
         .routes(routes!(channels::list::list))
-        .routes(routes!(channels::close::close))
-        .routes(routes!(channels::force_close::force_close))
+        .routes(idempotent(routes!(channels::close::close)))
+        .routes(idempotent(routes!(channels::force_close::force_close)))
         .routes(routes!(invoices::create::create))
-        .routes(routes!(invoices::settle::settle))
+        .routes(idempotent(routes!(invoices::settle::settle)))
         .routes(routes!(invoices::cancel::cancel))
         .routes(routes!(payments::list::list))
         .routes(routes!(payments::show::show))
         .routes(routes!(onchain::address::address))
-        .routes(routes!(onchain::pay::pay))
+        .routes(idempotent(routes!(onchain::pay::pay)))
 }
 
 fn waiting() -> OpenApiRouter<State> {
     OpenApiRouter::new()
         .routes(routes!(peers::connect::connect))
-        .routes(routes!(channels::open::open))
-        .routes(routes!(payments::pay::pay))
+        .routes(idempotent(routes!(channels::open::open)))
+        .routes(idempotent(routes!(payments::pay::pay)))
         .routes(routes!(events::events))
 }
 

@@ -73,6 +73,7 @@ async fn mine_and_serve(
     let limits = Limits::default();
     let access = AccessPolicy {
         allowed_hosts: config.allowed_hosts.clone(),
+        allowed_origins: config.allowed_origins.clone(),
         ..AccessPolicy::default()
     };
     let router = App::new(http::document(), &limits)

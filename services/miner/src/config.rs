@@ -11,7 +11,7 @@ use synod_api::miner::{MAX_THREADS, MiningPolicy};
 use synod_api::{LaterPayout, MINER_PORT, NODE_PORT, NodeClient, Payout};
 use synod_service::config::{ConfigError, Sources};
 use synod_service::logging::LogFormat;
-use synod_service::{DataDir, Token, auth::TokenError};
+use synod_service::{DataDir, Token, WebOrigin, auth::TokenError};
 use tokio::sync::watch;
 use toml::{Table, Value};
 
@@ -51,6 +51,8 @@ pub struct MinerConfig {
     pub token: Token,
     /// Accepted host names besides loopback ones.
     pub allowed_hosts: Vec<String>,
+    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
+    pub allowed_origins: Vec<WebOrigin>,
     /// Whether a line on standard error shows the rate.
     pub has_status_line: bool,
 }
@@ -75,6 +77,7 @@ impl MinerConfig {
             wait_limit: WAIT_LIMIT,
             token,
             allowed_hosts: Vec::new(),
+            allowed_origins: Vec::new(),
             has_status_line: false,
         }
     }
@@ -116,6 +119,8 @@ pub struct Settings {
     pub data: PathBuf,
     /// Accepted host names besides loopback ones.
     pub allowed_hosts: Vec<String>,
+    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
+    pub allowed_origins: Vec<WebOrigin>,
     /// The log level or filter.
     pub log: String,
     /// The log format.
@@ -137,6 +142,7 @@ impl Default for Settings {
             wait_for: Vec::new(),
             data: PathBuf::from(".synod-miner"),
             allowed_hosts: Vec::new(),
+            allowed_origins: Vec::new(),
             log: "info".to_owned(),
             log_format: LogFormat::Text,
         }
@@ -169,6 +175,7 @@ impl Settings {
             only_extra_nonce: self.only_extra_nonce,
             wait_for: self.wait_for.clone(),
             allowed_hosts: self.allowed_hosts.clone(),
+            allowed_origins: self.allowed_origins.clone(),
             has_status_line: is_for_people,
             ..MinerConfig::new(&self.node, "", token)
         })
@@ -218,6 +225,9 @@ pub struct Arguments {
     /// An additional host name to accept; may be repeated
     #[arg(long, value_name = "HOST")]
     allowed_host: Vec<String>,
+    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
+    #[arg(long, value_name = "ORIGIN")]
+    allowed_origin: Vec<String>,
     /// The log level or filter [default: info]
     #[arg(long, value_name = "FILTER")]
     log: Option<String>,
@@ -261,6 +271,7 @@ impl Arguments {
         }
         for (name, list) in [
             ("allowed_hosts", self.allowed_host),
+            ("allowed_origins", self.allowed_origin),
             ("wait_for", self.wait_for),
         ] {
             if !list.is_empty() {

@@ -12,7 +12,7 @@ mod unset_payout;
 mod unset_policy;
 mod unset_threads;
 
-use synod_service::{Token, docs, routes};
+use synod_service::{Token, docs, idempotent, routes};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -64,7 +64,7 @@ fn writes() -> OpenApiRouter<State> {
 }
 
 fn slow_writes() -> OpenApiRouter<State> {
-    OpenApiRouter::new().routes(routes!(mine::mine))
+    OpenApiRouter::new().routes(idempotent(routes!(mine::mine)))
 }
 
 /// Returns the OpenAPI document of the miner, as `/openapi.json` serves it.

@@ -12,6 +12,7 @@ use synod_api::Payout;
 use synod_chainspec::ChainSpec;
 use synod_gossip::{MemberId, PeerUrl, UrlPolicy};
 use synod_primitives::{BlockHash, Height};
+use synod_service::WebOrigin;
 
 pub use route_limits::RouteLimits;
 pub(crate) use tls_files::TlsFiles;
@@ -84,6 +85,9 @@ pub struct NodeConfig {
     /// Host names, besides loopback ones, that requests may name.
     #[serde(default)]
     pub allowed_host: Vec<String>,
+    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
+    #[serde(default)]
+    pub allowed_origin: Vec<WebOrigin>,
     /// Whether the routes for tests exist.
     #[serde(default)]
     pub dev: bool,
@@ -170,6 +174,7 @@ impl NodeConfig {
             allow_private: false,
             peer_upload_bytes_per_s: default_upload(),
             allowed_host: Vec::new(),
+            allowed_origin: Vec::new(),
             dev: false,
             extra_nonce: None,
             trust_checkpoint: Vec::new(),

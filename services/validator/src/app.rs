@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use synod_api::{ClientError, Payout};
 use synod_service::{
-    AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
+    AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, WebOrigin, serve,
 };
 use tokio::net::TcpListener;
 
@@ -38,6 +38,8 @@ pub struct ValidatorConfig {
     pub token: Token,
     /// Host names that are accepted in addition to loopback ones.
     pub allowed_hosts: Vec<String>,
+    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
+    pub allowed_origins: Vec<WebOrigin>,
     /// Whether a line on standard error shows what is done.
     pub has_status_line: bool,
 }
@@ -55,6 +57,7 @@ impl ValidatorConfig {
             clock: Clock::system(),
             token,
             allowed_hosts: Vec::new(),
+            allowed_origins: Vec::new(),
             has_status_line: false,
         }
     }
@@ -126,6 +129,7 @@ async fn sign_and_serve(
     let limits = Limits::default();
     let access = AccessPolicy {
         allowed_hosts: config.allowed_hosts,
+        allowed_origins: config.allowed_origins,
         ..AccessPolicy::default()
     };
     let router = App::new(http::document(), &limits)

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use serde::Deserialize;
 use synod_api::control::NetworkLog;
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 use utoipa::IntoParams;
 
@@ -27,6 +28,11 @@ pub(super) struct Wanted {
     #[serde(default = "some")]
     #[param(minimum = 1, maximum = 1000, default = 100)]
     lines: u32,
+    /// The number of lines, in place of `lines`.
+    #[param(minimum = 1, maximum = 1000)]
+    limit: Option<u32>,
+    /// The `next_cursor` of the previous page; the next page has older lines.
+    cursor: Option<String>,
 }
 
 fn some() -> u32 {
@@ -40,20 +46,34 @@ fn some() -> u32 {
     description = "The newest lines that the services of a network in the background have logged.",
     security(("bearer" = [])),
     params(Wanted),
-    responses((status = 200, description = "The lines", body = NetworkLog), ControlProblem)
+    responses((status = 200, description = "The lines", body = NetworkLog), ControlProblem, CursorGone)
 )]
 pub(super) async fn show(
     State(state): State<ControlState>,
     Query(wanted): Query<Wanted>,
-) -> Result<Json<NetworkLog>, ApiError> {
+) -> Result<Json<Paged<NetworkLog>>, ApiError> {
     check_range("lines", wanted.lines, MAX_LINES)?;
-    let (data, count) = (state.data().to_owned(), wanted.lines as usize);
-    let read = move || logs::newest(&data, wanted.service, count);
+    let count = wanted.limit.unwrap_or(wanted.lines);
+    check_range("limit", count, MAX_LINES)?;
+    let data = state.data().to_owned();
+    let read = move || logs::newest(&data, wanted.service, ALL);
     let read = tokio::task::spawn_blocking(read).await;
     // The network runs, so a retry would not help: it logs to its terminal.
     let refused = |failure: Failure| match failure.exit() {
         Exit::NotRunning => failure.with_exit(Exit::Refused),
         _ => failure,
     };
-    Ok(Json(read.map_err(ApiError::internal)?.map_err(refused)?))
+    let all = read.map_err(ApiError::internal)?.map_err(refused)?.lines;
+    let query = PageQuery {
+        limit: None,
+        cursor: wanted.cursor,
+    };
+    // Lines may be equal, so their position is part of their key.
+    let newest_first = all.into_iter().enumerate().rev();
+    let page = query.select(newest_first, count as usize, |(position, line)| {
+        (*position, line.event.clone())
+    })?;
+    Ok(Json(page.into_body(|lines| NetworkLog {
+        lines: lines.into_iter().rev().map(|it| it.1).collect(),
+    })))
 }

@@ -2,7 +2,8 @@
 
 use axum::extract::State;
 use synod_api::control::{NetworkNodes, SetNodeLink, SetNodeState};
-use synod_service::{ApiError, Json, Path};
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::{ApiError, Json, Path, Query};
 
 use super::problems::ControlProblem;
 use super::state::{ControlState, SuiteOrder};
@@ -13,12 +14,15 @@ use crate::control::node;
     get, path = "/control/v1/nodes", tag = "nodes", operation_id = "listNetworkNodes",
     summary = "List the nodes",
     description = "The nodes of the network, their states, and their sides of a partition.",
-    responses((status = 200, description = "The nodes", body = NetworkNodes))
+    params(PageQuery),
+    responses((status = 200, description = "The nodes", body = NetworkNodes), CursorGone)
 )]
 pub(super) async fn list(
     State(state): State<ControlState>,
-) -> Result<Json<NetworkNodes>, ApiError> {
-    Ok(Json(state.nodes()?.list()))
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<NetworkNodes>>, ApiError> {
+    let page = query.select(state.nodes()?.list().nodes, ALL, |it| it.name.clone())?;
+    Ok(Json(page.into_body(|nodes| NetworkNodes { nodes })))
 }
 
 /// Adds a node.

@@ -1,9 +1,11 @@
 //! `/control/v1/snapshots`.
 
+use axum::Extension;
 use axum::extract::State;
 use axum::http::StatusCode;
 use synod_api::control::{NetworkSnapshot, NetworkSnapshots, SaveSnapshot};
-use synod_service::{ApiError, Json, Path};
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::{ApiError, IdempotencyKeys, Json, Path, Query};
 
 use super::problems::ControlProblem;
 use super::state::{ControlState, SnapshotOrder, SuiteOrder};
@@ -15,12 +17,18 @@ use crate::up::snapshots;
     get, path = "/control/v1/snapshots", tag = "snapshots", operation_id = "listSnapshots",
     summary = "List snapshots",
     description = "All snapshots of the network, the oldest first.",
-    responses((status = 200, description = "The snapshots", body = NetworkSnapshots))
+    params(PageQuery),
+    responses((status = 200, description = "The snapshots", body = NetworkSnapshots), CursorGone)
 )]
 pub(super) async fn list(
     State(state): State<ControlState>,
-) -> Result<Json<NetworkSnapshots>, ApiError> {
-    Ok(Json(snapshots::list(state.data()).map_err(Failure::from)?))
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<NetworkSnapshots>>, ApiError> {
+    let all = snapshots::list(state.data()).map_err(Failure::from)?;
+    let page = query.select(all.snapshots, ALL, |it| it.name.clone())?;
+    Ok(Json(
+        page.into_body(|snapshots| NetworkSnapshots { snapshots }),
+    ))
 }
 
 /// Saves a snapshot.
@@ -53,10 +61,14 @@ pub(super) async fn save(
 )]
 pub(super) async fn revert(
     State(state): State<ControlState>,
+    Extension(keys): Extension<IdempotencyKeys>,
     Path(name): Path<String>,
 ) -> Result<Json<NetworkSnapshot>, ApiError> {
     let order = |reply| SuiteOrder::Snapshot(SnapshotOrder::Revert(name), reply);
-    Ok(Json(state.order(order).await?))
+    let snapshot = state.order(order).await?;
+    // A kept response may describe blocks and payments that no longer exist.
+    keys.forget();
+    Ok(Json(snapshot))
 }
 
 /// Deletes a snapshot.

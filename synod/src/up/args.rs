@@ -11,6 +11,7 @@ use synod_api::miner::MiningPolicy;
 use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_chainspec::EngineKind;
 use synod_miner::MiningSettings;
+use synod_service::WebOrigin;
 
 use super::faults::Faults;
 use crate::layout::DEFAULT_DATA;
@@ -176,6 +177,10 @@ pub struct UpArgs {
     /// File of labels (BIP329) whose names the explorer shows beside addresses, transactions and keys.
     #[arg(long, value_name = "FILE")]
     pub labels: Option<PathBuf>,
+    /// Origin of a web application that may use all services, such as `http://localhost:5173`; may be given several
+    /// times, and holds for this start only.
+    #[arg(long, value_name = "ORIGIN")]
+    pub allowed_origin: Vec<WebOrigin>,
     /// No decoration; the ready line is endpoints.json on one line of standard output.
     #[arg(long)]
     pub ci: bool,

@@ -40,6 +40,10 @@ pub(super) fn start(
     config.other_nodes = nodes.iter().map(|(url, _)| url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
     config.retarget = retarget(network);
+    config
+        .access
+        .allowed_origins
+        .clone_from(&network.allowed_origins);
     config.names = Arc::new(names(network, labels)?);
     let listeners = Listeners {
         main,

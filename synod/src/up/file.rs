@@ -115,7 +115,8 @@ fn words_of(option: &Arg, value: &Value, folder: &Path) -> Result<Vec<OsString>,
         }
         Ok(word)
     };
-    let has_rows = matches!(option.get_action(), clap::ArgAction::Append);
+    let is_list = option.get_id() == "allowed_origin";
+    let has_rows = !is_list && matches!(option.get_action(), clap::ArgAction::Append);
     match value {
         Value::Boolean(is_set) if !option.get_action().takes_values() => {
             Ok(is_set.then(|| flag.clone().into()).into_iter().collect())
@@ -126,6 +127,7 @@ fn words_of(option: &Arg, value: &Value, folder: &Path) -> Result<Vec<OsString>,
             rows.map(|(name, value)| word(&format!("{name}="), value))
                 .collect()
         }
+        Value::Array(items) if is_list => items.iter().map(|it| word("", it)).collect(),
         _ if has_rows => Err("expected a table with an entry for each wallet".to_owned()),
         _ => Ok(vec![word("", value)?]),
     }

@@ -79,6 +79,7 @@ pub(super) async fn start(
         let last = context.last.and_then(|it| it.lightning.get(index));
         let (port, peer_port) = ports(context.args.ports(), index, last).await?;
         let name = format!("lightning-{}", index + 1);
+        super::token::of_service(context.data, &folder.join("token"))?;
         let settings = Settings {
             name: name.clone(),
             folder,
@@ -86,6 +87,7 @@ pub(super) async fn start(
             peer_port,
             explorer_url: context.explorer_url.to_owned(),
             trusted: neighbours.collect(),
+            allowed_origins: context.args.allowed_origin.clone(),
         };
         let (url, token) = process::start(&program, &settings, group).await?;
         let address = format!("{}@127.0.0.1:{peer_port}", ids[index]);

@@ -12,6 +12,7 @@ use super::group::Group;
 use super::listeners::url;
 use super::miners::{FIRST_FOLDER, OTHERS_FOLDER, THREADS, cpu_share};
 use super::producers_context::ProducersContext;
+use super::token;
 
 /// Starts a miner for each listener, each at the next node; returns their URLs and tokens.
 ///
@@ -29,7 +30,7 @@ pub(super) async fn start(
             _ => context.data.join(format!("{OTHERS_FOLDER}/{}", index + 1)),
         };
         std::fs::create_dir_all(&folder)?;
-        let token = Token::load_or_create(&folder.join("token"))?;
+        let token = token::of_service(context.data.path(), &folder.join("token"))?;
         endpoints.push((url(&listener)?, token.reveal().to_owned()));
         let config = config(context, index, &folder, token).await?;
         let stop = group.stop.clone();
@@ -66,6 +67,7 @@ async fn config(
         // A fixed time implies reproducible blocks.
         only_extra_nonce: synod_node::clock::is_fixed().then_some(index.into()),
         wait_for: awaited,
+        allowed_origins: args.allowed_origin.clone(),
         failover: Some(context.node_control.node_for(own).await?),
         ..MinerConfig::new(&context.nodes[own].0, "", token)
     })

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, genesis_block};
 use synod_engine_pow::Pow;
-use synod_service::DataDir;
+use synod_service::{DataDir, WebOrigin};
 
 use super::args::{DEFAULT_NODES, Preset, UpArgs};
 use super::clock::machine_time;
@@ -30,6 +30,8 @@ pub(super) struct Network {
     pub(super) spec: ChainSpec,
     /// The file that nodes are started with.
     pub(super) spec_file: PathBuf,
+    /// The origins of web applications that may use the services.
+    pub(super) allowed_origins: Vec<WebOrigin>,
     pub(super) nodes: u16,
     /// None where blocks are sealed.
     pub(super) miners: u16,
@@ -103,6 +105,7 @@ impl Network {
         Ok(Self {
             spec,
             spec_file,
+            allowed_origins: args.allowed_origin.clone(),
             nodes,
             miners,
             faucet_seed,

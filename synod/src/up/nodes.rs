@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use synod_api::{NodeClient, Payout};
+use synod_node::app::TOKEN_FILE;
 use synod_node::{NodeConfig, OpenedNode};
 use synod_service::DataDir;
 use tokio::net::TcpListener;
@@ -14,6 +15,7 @@ use super::listeners::url;
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_task::NodeTask;
+use super::token;
 
 /// The value of `--trust-checkpoint` with which a node trusts its own tip.
 const TRUST_TIP: &str = "tip";
@@ -112,6 +114,8 @@ fn config(data: &DataDir, network: &Network, index: u16, payout: &Payout) -> Res
     let mut config = NodeConfig::new(network.node_directory(data, index)?);
     config.network = network.spec_file.display().to_string();
     config.dev = true;
+    config.allowed_origin.clone_from(&network.allowed_origins);
+    token::of_service(data.path(), &config.data.join(TOKEN_FILE))?;
     // Sides of a partition mine different blocks, and yet the same ones in each run.
     config.extra_nonce = Some(u64::from(index) << 32);
     config.payout = payout.clone();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use synod_primitives::hex;
-use synod_service::{DataDir, Token};
+use synod_service::DataDir;
 use synod_validator::keys::{KeyFile, Passphrase, SealingKey, passphrase};
 use synod_validator::protection::{
     Protection, ProtectionError, ProtectionOptions, ProtectionPaths,
@@ -19,7 +19,7 @@ use super::group::Group;
 use super::listeners::url;
 use super::producers_context::ProducersContext;
 use super::sealing::{Sealing, validator_name};
-use super::secrets;
+use super::{secrets, token};
 
 /// The folder of the validators' data directories.
 const VALIDATORS: &str = "validators";
@@ -61,10 +61,11 @@ pub(super) async fn start(
     for ((number, opened), listener) in (1..).zip(opening).zip(listeners) {
         let name = validator_name(number);
         let (data, signer) = opened.await?.with_context(|| name.clone())?;
-        let token = Token::load_or_create(&data.join("token"))?;
+        let token = token::of_service(context.data.path(), &data.join("token"))?;
         endpoints.push((url(&listener)?, token.reveal().to_owned()));
         let config = ValidatorConfig {
             payout: Some(context.payout.clone()),
+            allowed_origins: context.args.allowed_origin.clone(),
             // The keys are of this directory alone, which is locked, and under protection that
             // goes with it.
             watch_slots: Some(0),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use synod_api::ExplorerClient;
-use synod_service::{DataDir, Token};
+use synod_service::DataDir;
 use synod_wallet::service::{self, Config, Wallets};
 use synod_wallet_core::keys::ScriptKind;
 use tokio::net::TcpListener;
@@ -14,6 +14,7 @@ use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
 use super::ready::until_ready;
+use super::token;
 use crate::layout::FAUCET_WALLET;
 
 /// How often wallets sync with the explorer.
@@ -36,6 +37,10 @@ impl WalletService {
         config.explorer = esplora_url.to_owned();
         config.sync_interval = SYNC_INTERVAL;
         config.unlock.clone_from(&args.unlock);
+        config
+            .access
+            .allowed_origins
+            .clone_from(&args.allowed_origin);
         let wallets = service::open_wallets(&config).await?;
         Ok(Self { config, wallets })
     }
@@ -64,7 +69,7 @@ impl WalletService {
     ) -> Result<(String, String)> {
         let folder = data.join("wallet");
         std::fs::create_dir_all(&folder)?;
-        let token = Token::load_or_create(&folder.join(service::TOKEN_FILE))?;
+        let token = token::of_service(data.path(), &folder.join(service::TOKEN_FILE))?;
         let url = url(&listener)?;
         let stop = group.stop.clone();
         let explorer = ExplorerClient::new(&self.config.explorer)?;

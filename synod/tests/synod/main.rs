@@ -5,6 +5,7 @@ mod command_line;
 mod contract_service;
 mod contracts;
 mod control;
+mod conventions;
 mod declared;
 mod detached;
 mod doctor;

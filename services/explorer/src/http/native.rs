@@ -8,7 +8,7 @@ pub(crate) mod stake;
 mod webhook_deliveries;
 pub(crate) mod webhooks;
 
-use synod_service::{ApiError, routes};
+use synod_service::{ApiError, idempotent, routes};
 use utoipa_axum::router::OpenApiRouter;
 
 use super::reply::Refusal;
@@ -17,7 +17,7 @@ use super::state::Explorer;
 /// Routes without streaming or long polls.
 pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
-        .routes(routes!(faucet::pay))
+        .routes(idempotent(routes!(faucet::pay)))
         .routes(routes!(reorgs::list))
         .routes(routes!(stake::validators))
         .routes(routes!(stake::members))

@@ -81,6 +81,7 @@ fn wiring(config: &NodeConfig, state: &AppState, health: &Health) -> Wiring {
         classes: config.limits,
         access: AccessPolicy {
             allowed_hosts: config.hosts(),
+            allowed_origins: config.allowed_origin.clone(),
             public_writes: PUBLIC_WRITES.map(str::to_owned).to_vec(),
             ..AccessPolicy::default()
         },

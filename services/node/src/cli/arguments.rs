@@ -198,6 +198,9 @@ pub(super) struct NodeArgs {
     /// A host name, besides loopback ones, that requests may name.
     #[arg(long)]
     pub(super) allowed_host: Vec<String>,
+    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated.
+    #[arg(long, value_name = "ORIGIN")]
+    pub(super) allowed_origin: Vec<String>,
     /// Serve the routes for tests, on loopback only.
     #[arg(long)]
     pub(super) dev: bool,

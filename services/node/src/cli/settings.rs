@@ -73,6 +73,7 @@ impl NodeArgs {
             ("member", list(self.member)),
             ("payout", self.payout.map(payout)),
             ("allowed_host", list(self.allowed_host)),
+            ("allowed_origin", list(self.allowed_origin)),
             ("allow_private", switch(self.allow_private)),
             ("trust_checkpoint", list(self.trust_checkpoint)),
             ("dev", switch(self.dev)),

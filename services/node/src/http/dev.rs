@@ -11,7 +11,7 @@ use axum::extract::{ConnectInfo, Request};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use synod_service::docs::with_problems;
-use synod_service::routes;
+use synod_service::{idempotent, routes};
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::http::problems::LoopbackProblem;
@@ -20,8 +20,8 @@ use crate::state::AppState;
 /// Returns all routes, as a node under proof of work has them.
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     let routes = OpenApiRouter::new()
-        .routes(routes!(mine::mine_blocks))
-        .routes(routes!(block::mine_block))
+        .routes(idempotent(routes!(mine::mine_blocks)))
+        .routes(idempotent(routes!(block::mine_block)))
         .routes(routes!(time::get_time, time::set_time));
     on_loopback(routes.merge(chain_routes()))
 }
@@ -40,7 +40,7 @@ pub(crate) fn routes_of(state: &AppState) -> OpenApiRouter<AppState> {
         .merge(state.token.protect(chain_routes()));
     // Members produce empty blocks on request; validators keep to their slots.
     if engine.has_members {
-        routes = routes.routes(routes!(mine::mine_blocks));
+        routes = routes.routes(idempotent(routes!(mine::mine_blocks)));
     }
     on_loopback(routes)
 }

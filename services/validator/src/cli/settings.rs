@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Deserialize;
 use synod_api::{LaterPayout, NODE_PORT, VALIDATOR_PORT};
+use synod_service::WebOrigin;
 use synod_service::config::{ConfigError, Sources};
 use synod_service::logging::LogFormat;
 use toml::{Table, Value};
@@ -42,6 +43,8 @@ pub(super) struct Settings {
     pub(super) dangerously_accept_protection_loss: bool,
     /// Host names that are accepted in addition to loopback ones.
     pub(super) allowed_hosts: Vec<String>,
+    /// Origins of web applications that may use all routes of `run`, such as `http://localhost:5173`.
+    pub(super) allowed_origins: Vec<WebOrigin>,
     /// The log's level or filter.
     pub(super) log: String,
     /// The log's form.
@@ -64,6 +67,7 @@ impl Default for Settings {
             high_water: None,
             dangerously_accept_protection_loss: false,
             allowed_hosts: Vec::new(),
+            allowed_origins: Vec::new(),
             log: "info".to_owned(),
             log_format: LogFormat::Text,
         }
@@ -95,6 +99,9 @@ struct CommonArguments {
     /// Another host name to accept in requests; may be given more than once
     #[arg(long, value_name = "HOST")]
     allowed_host: Vec<String>,
+    /// Origin of a web application that may use all routes of `run`, such as `http://localhost:5173`; may be repeated
+    #[arg(long, value_name = "ORIGIN")]
+    allowed_origin: Vec<String>,
     /// The log's level or filter [default: info]
     #[arg(long, value_name = "FILTER")]
     log: Option<String>,
@@ -169,6 +176,11 @@ impl CommonArguments {
         set(
             "allowed_hosts",
             (!hosts.is_empty()).then_some(Value::Array(hosts)),
+        );
+        let origins: Vec<_> = self.allowed_origin.into_iter().map(Value::String).collect();
+        set(
+            "allowed_origins",
+            (!origins.is_empty()).then_some(Value::Array(origins)),
         );
         let sources = Sources {
             file: self.config.as_deref(),

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_api::LightningClient;
-use synod_service::Token;
+use synod_service::{Token, WebOrigin};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
@@ -34,6 +34,7 @@ pub(super) struct Settings {
     pub(super) explorer_url: String,
     /// Public keys of nodes whose channels need no confirmation.
     pub(super) trusted: Vec<String>,
+    pub(super) allowed_origins: Vec<WebOrigin>,
 }
 
 /// Starts a node and waits until it is ready; returns its URL and token.
@@ -109,6 +110,9 @@ fn spawn(program: &Path, settings: &Settings, log: &Path) -> Result<Child> {
     command.arg("--peer-listen").arg(peers);
     for id in &settings.trusted {
         command.args(["--trust-peer", id]);
+    }
+    for origin in &settings.allowed_origins {
+        command.args(["--allowed-origin", origin.as_str()]);
     }
     // Ctrl-C is for this process, which stops the services in order.
     command.process_group(0);

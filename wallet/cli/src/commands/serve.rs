@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use clap::Args;
 use serde_json::json;
-use synod_service::{Shutdown, bind, logging};
+use synod_service::{Shutdown, WebOrigin, bind, logging};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -28,6 +28,9 @@ pub(crate) struct ServeArgs {
     /// Additional host name to accept in requests (for example in a container)
     #[arg(long, value_name = "HOST")]
     allowed_host: Vec<String>,
+    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
+    #[arg(long, value_name = "ORIGIN")]
+    allowed_origin: Vec<WebOrigin>,
     /// Log level or filter
     #[arg(long, value_name = "FILTER", default_value = "info")]
     log: String,
@@ -57,6 +60,10 @@ pub(crate) async fn run(
     };
     config.unlock.clone_from(&args.unlock);
     config.access.allowed_hosts.clone_from(&args.allowed_host);
+    config
+        .access
+        .allowed_origins
+        .clone_from(&args.allowed_origin);
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals().map_err(|e| broken(&e))?;
     let listener = bind(args.listen)

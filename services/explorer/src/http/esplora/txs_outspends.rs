@@ -18,7 +18,10 @@ const MAX_TXIDS: usize = 50;
 #[into_params(parameter_in = Query)]
 pub(crate) struct TxidsQuery {
     /// Up to 50 comma-separated txids.
-    #[param(pattern = "^[0-9a-fA-F]{64}(,[0-9a-fA-F]{64}){0,49}$", example = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b")]
+    #[param(
+        pattern = "^[0-9a-fA-F]{64}(,[0-9a-fA-F]{64}){0,49}$",
+        example = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b"
+    )]
     txids: String,
 }
 

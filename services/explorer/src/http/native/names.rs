@@ -2,10 +2,12 @@
 
 use axum::Json as Body;
 use axum::extract::State;
+use axum::response::Response;
 use serde::{Deserialize, Serialize};
 use synod_explorer_index::names;
 use synod_explorer_index::store::NamedRef;
-use synod_service::{ApiError, Json};
+use synod_service::page::{ALL, CursorGone, PageQuery};
+use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
 use crate::http::reply::Refusal;
@@ -26,7 +28,7 @@ synod_service::problems! {
 
 /// A name in the format of a BIP329 label.
 #[derive(Serialize, Deserialize, ToSchema)]
-#[schema(as = Name)]
+#[schema(as = Name, examples(json!({"type": "addr", "ref": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "label": "Shop"})))]
 pub(crate) struct NameBody {
     /// `addr`, `tx` or `pubkey`.
     #[schema(pattern = "^(addr|tx|pubkey)$")]
@@ -46,15 +48,26 @@ pub(crate) struct NameBody {
     path = "/v1/names",
     operation_id = "listNames",
     tag = "synod",
-    responses((status = 200, description = "The names.", body = Vec<NameBody>)),
+    params(PageQuery),
+    responses((status = 200, description = "The names.", body = Vec<NameBody>), CursorGone),
 )]
-pub(crate) async fn list(State(explorer): State<Explorer>) -> Body<Vec<NameBody>> {
+pub(crate) async fn list(
+    State(explorer): State<Explorer>,
+    Query(query): Query<PageQuery>,
+) -> Result<Response, ApiError> {
+    let page = query.select(all(&explorer), ALL, |it| {
+        (it.r#type.clone(), it.r#ref.clone())
+    })?;
+    Ok(page.into_array())
+}
+
+fn all(explorer: &Explorer) -> Vec<NameBody> {
     let body = |name: NamedRef| NameBody {
         r#type: name.kind,
         r#ref: name.reference,
         label: name.name,
     };
-    Body(explorer.names.list().into_iter().map(body).collect())
+    explorer.names.list().into_iter().map(body).collect()
 }
 
 /// Set names
@@ -77,7 +90,7 @@ pub(crate) async fn give(
     let named: Option<Vec<NamedRef>> = named.collect();
     let bad = || NameProblem::BadName.error("The type of a name must be addr, tx or pubkey.");
     keep(&explorer, named.ok_or_else(bad)?).await?;
-    Ok(list(State(explorer)).await)
+    Ok(Body(all(&explorer)))
 }
 
 /// Keeps names that visitors give.

@@ -6,6 +6,7 @@ use synod_api::{HashHex, NumberHex};
 use synod_explorer_index::explore::{DroppedTxStatus, ExploreError};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::ReorgRecord;
+use synod_service::page::Paged;
 use synod_service::{ApiError, Query};
 use utoipa::{IntoParams, ToSchema};
 
@@ -24,6 +25,7 @@ const MAX_DROPPED: u32 = 200;
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReorgQuery {
     /// The id of the last reorganization seen.
+    #[serde(alias = "cursor")]
     before: Option<i64>,
     /// Reorganizations to list, 1 to 100.
     limit: Option<u32>,
@@ -114,7 +116,7 @@ pub(crate) enum DroppedTxStatusBody {
     path = "/v1/reorgs",
     operation_id = "listReorgs",
     tag = "synod",
-    params(ReorgQuery),
+    params(ReorgQuery, ("cursor" = Option<String>, Query, description = "The `next_cursor` of the previous page, in place of `before`.")),
     responses(
         (status = 200, description = "A page of the log.", body = ReorgPage),
     ),
@@ -122,10 +124,10 @@ pub(crate) enum DroppedTxStatusBody {
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Query(query): Query<ReorgQuery>,
-) -> Result<axum::Json<ReorgPage>, ApiError> {
+) -> Result<axum::Json<Paged<ReorgPage>>, ApiError> {
     let limit = query.limit.unwrap_or(DEFAULT_PAGE);
     if !(1..=MAX_PAGE).contains(&limit) {
-        return Err(ApiError::bad_request("`limit` must be 1 to 100."));
+        return Err(ApiError::bad_request("`limit` must be 1 to 100.").with("field", "limit"));
     }
     let mut snapshot = explorer.snapshot().await.map_err(Refusal::from)?;
     let records = snapshot
@@ -140,7 +142,10 @@ pub(crate) async fn list(
         let item = body(&mut snapshot, &record).await;
         items.push(item.map_err(Refusal::from)?);
     }
-    Ok(axum::Json(ReorgPage { items, next_before }))
+    Ok(axum::Json(Paged {
+        body: ReorgPage { items, next_before },
+        next_cursor: next_before.map(|it| it.to_string()),
+    }))
 }
 
 async fn body(snapshot: &mut Snapshot, record: &ReorgRecord) -> Result<ReorgBody, ExploreError> {

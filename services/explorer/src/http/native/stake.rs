@@ -5,6 +5,7 @@ use axum::extract::State;
 use synod_api::ClientError;
 use synod_api::node::{EvidencePage, FinalityStatus, MemberStatus, ValidatorPage, ValidatorsQuery};
 use synod_api::problem::code;
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Query};
 
 use crate::http::state::Explorer;
@@ -87,16 +88,20 @@ pub(crate) async fn finality(
     path = "/v1/evidence",
     operation_id = "listEvidence",
     tag = "synod",
+    params(PageQuery),
     responses(
         (status = 200, description = "The newest first.", body = EvidencePage),
+        CursorGone,
         StakeProblem,
     ),
 )]
 pub(crate) async fn evidence(
     State(explorer): State<Explorer>,
-) -> Result<Json<EvidencePage>, ApiError> {
-    let found = explorer.node.evidence().await;
-    found.map(Json).map_err(refusal)
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<EvidencePage>>, ApiError> {
+    let all = explorer.node.evidence().await.map_err(refusal)?.evidence;
+    let page = query.select(all, ALL, |it| [it.first.0.clone(), it.second.0.clone()])?;
+    Ok(Json(page.into_body(|evidence| EvidencePage { evidence })))
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "map_err passes it by value")]

@@ -4,6 +4,7 @@ use axum::Json as Body;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use synod_explorer_index::store::WebhookMessage;
+use synod_service::page::Paged;
 use synod_service::{ApiError, Path, Query};
 use utoipa::{IntoParams, ToSchema};
 
@@ -21,6 +22,7 @@ const MAX_PAGE: u32 = 100;
 #[serde(deny_unknown_fields)]
 pub(crate) struct DeliveryQuery {
     /// Lists messages below this sequence number.
+    #[serde(alias = "cursor")]
     before: Option<i64>,
     /// Messages to list, 1 to 100.
     limit: Option<u32>,
@@ -102,18 +104,22 @@ impl DeliveryBody {
     path = "/v1/webhooks/{id}/deliveries",
     operation_id = "listWebhookDeliveries",
     tag = "synod",
-    params(("id" = i64, Path, description = "The id of the webhook.", example = 1), DeliveryQuery),
+    params(
+        ("id" = i64, Path, description = "The id of the webhook.", example = 1),
+        DeliveryQuery,
+        ("cursor" = Option<String>, Query, description = "The `next_cursor` of the previous page, in place of `before`."),
+    ),
     responses((status = 200, description = "A page of the log.", body = DeliveryPage), WebhookProblem),
 )]
 pub(crate) async fn list(
     Permitted(explorer): Permitted,
     Path(id): Path<i64>,
     Query(query): Query<DeliveryQuery>,
-) -> Result<Body<DeliveryPage>, ApiError> {
+) -> Result<Body<Paged<DeliveryPage>>, ApiError> {
     check_editable(&explorer)?;
     let limit = query.limit.unwrap_or(DEFAULT_PAGE);
     if !(1..=MAX_PAGE).contains(&limit) {
-        return Err(ApiError::bad_request("`limit` must be 1 to 100."));
+        return Err(ApiError::bad_request("`limit` must be 1 to 100.").with("field", "limit"));
     }
     let mut reader = explorer.store.begin().await.map_err(Refusal::from)?;
     let webhook = reader.webhook(id).await.map_err(Refusal::from)?;
@@ -127,5 +133,8 @@ pub(crate) async fn list(
         .into_iter()
         .map(|it| DeliveryBody::of(it, finished));
     let items = items.collect::<Result<_, _>>()?;
-    Ok(Body(DeliveryPage { items, next_before }))
+    Ok(Body(Paged {
+        body: DeliveryPage { items, next_before },
+        next_cursor: next_before.map(|it| it.to_string()),
+    }))
 }

@@ -11,7 +11,8 @@ use synod_api::problem::code;
 use synod_explorer_index::snapshot::SnapshotError;
 use synod_explorer_index::store::{StoreError, Subscription, Tip, Webhook, WebhookFormat};
 use synod_primitives::BlockHash;
-use synod_service::{ApiError, Json, Path};
+use synod_service::page::{ALL, CursorGone, PageQuery};
+use synod_service::{ApiError, Json, Path, Query};
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
@@ -63,7 +64,7 @@ pub(crate) struct WebhookBody {
 
 /// A new subscription.
 #[derive(Default, Deserialize, ToSchema)]
-#[schema(as = AddWebhook)]
+#[schema(as = AddWebhook, examples(json!({"url": "http://localhost:3000/hook", "format": "events"})))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct AddBody {
     /// Where messages are posted, beginning with `http://`.
@@ -133,7 +134,7 @@ impl AddBody {
     }
 }
 
-/// Keeps responses that show webhooks from pages of other origins and from caches.
+/// Keeps responses that show webhooks from caches, and from pages of origins that are not allowed.
 ///
 /// Security: the URL of a webhook often is its receiver's only credential.
 pub(crate) async fn keep_private(request: Request, next: Next) -> Response {
@@ -142,7 +143,10 @@ pub(crate) async fn keep_private(request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     if is_private {
         let headers = response.headers_mut();
-        headers.remove(header::ACCESS_CONTROL_ALLOW_ORIGIN);
+        let readers = headers.get(header::ACCESS_CONTROL_ALLOW_ORIGIN);
+        if readers.is_some_and(|it| it == "*") {
+            headers.remove(header::ACCESS_CONTROL_ALLOW_ORIGIN);
+        }
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     }
     response
@@ -210,15 +214,18 @@ pub(crate) async fn remove(explorer: &Explorer, id: i64) -> Result<(), ApiError>
     path = "/v1/webhooks",
     operation_id = "listWebhooks",
     tag = "synod",
-    responses((status = 200, description = "The webhooks.", body = Vec<WebhookBody>), WebhookProblem),
+    params(PageQuery),
+    responses((status = 200, description = "The webhooks.", body = Vec<WebhookBody>), WebhookProblem, CursorGone),
 )]
 pub(crate) async fn list(
     Permitted(explorer): Permitted,
-) -> Result<Body<Vec<WebhookBody>>, ApiError> {
+    Query(query): Query<PageQuery>,
+) -> Result<Response, ApiError> {
     check_editable(&explorer)?;
     let webhooks = visible(&explorer).await.map_err(Refusal::from)?;
     let body = |it: &Webhook| WebhookBody::new(it.id, it.subscription.clone(), it.pending());
-    Ok(Body(webhooks.iter().map(body).collect()))
+    let page = query.select(webhooks.iter().map(body), ALL, |it| it.id)?;
+    Ok(page.into_array())
 }
 
 /// Add a webhook

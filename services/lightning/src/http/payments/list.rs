@@ -4,32 +4,34 @@ use std::cmp::Reverse;
 
 use axum::extract::State as Extract;
 use synod_api::lightning::LightningPayments;
-use synod_service::{ApiError, Json};
+use synod_service::page::{CursorGone, MAX_LIMIT, PageQuery, Paged};
+use synod_service::{ApiError, Json, Query};
 
 use super::body;
 use crate::state::State;
 
-/// The payments of an answer.
-const MAX_PAYMENTS: usize = 1000;
-
 /// List payments
 ///
-/// The thousand that changed last, from the newest on: paid and received, also on the chain.
+/// Paid and received, also on the chain; the most recently changed first, 1000 per page by default.
 #[utoipa::path(
     get,
     path = "/v1/payments",
     operation_id = "listPayments",
     tag = "payments",
     security(("bearer" = [])),
-    responses((status = 200, description = "The payments.", body = LightningPayments)),
+    params(PageQuery),
+    responses((status = 200, description = "The payments.", body = LightningPayments), CursorGone),
 )]
 pub(crate) async fn list(
     Extract(state): Extract<State>,
-) -> Result<Json<LightningPayments>, ApiError> {
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<LightningPayments>>, ApiError> {
     let mut payments = state.ask(ldk_node::Node::list_payments).await?;
     payments.sort_by_key(|it| (Reverse(it.latest_update_timestamp), it.id.0));
-    payments.truncate(MAX_PAYMENTS);
-    Ok(Json(LightningPayments {
+    let page = query.select(payments, MAX_LIMIT, |it| {
+        (it.latest_update_timestamp, it.id.0)
+    })?;
+    Ok(Json(page.into_body(|payments| LightningPayments {
         payments: payments.iter().map(body).collect(),
-    }))
+    })))
 }

@@ -2,7 +2,8 @@
 
 use axum::extract::State as Extract;
 use synod_api::lightning::{LightningPeer, LightningPeers};
-use synod_service::Json;
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::{ApiError, Json, Query};
 
 use crate::state::State;
 
@@ -15,10 +16,17 @@ use crate::state::State;
     operation_id = "listPeers",
     tag = "channels",
     security(("bearer" = [])),
-    responses((status = 200, description = "The nodes.", body = LightningPeers)),
+    params(PageQuery),
+    responses((status = 200, description = "The nodes.", body = LightningPeers), CursorGone),
 )]
-pub(crate) async fn list(Extract(state): Extract<State>) -> Json<LightningPeers> {
-    Json(peers(&state))
+pub(crate) async fn list(
+    Extract(state): Extract<State>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<LightningPeers>>, ApiError> {
+    let mut all = peers(&state).peers;
+    all.sort_by(|first, second| first.node_id.cmp(&second.node_id));
+    let page = query.select(all, ALL, |it| it.node_id.clone())?;
+    Ok(Json(page.into_body(|peers| LightningPeers { peers })))
 }
 
 pub(super) fn peers(state: &State) -> LightningPeers {

@@ -6,6 +6,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_api::node::{HeaderPage, MAX_HEADERS};
 use synod_primitives::Height;
+use synod_service::page::Paged;
 use synod_service::{ApiError, Query, cache};
 
 use crate::http::blocks::lookup::{self, LocatedBlock};
@@ -19,7 +20,7 @@ use crate::state::AppState;
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct HeaderQuery {
-    #[serde(default)]
+    #[serde(default, alias = "cursor")]
     from: u32,
     #[serde(default)]
     limit: PageLimit<MAX_HEADERS>,
@@ -33,7 +34,8 @@ pub(crate) struct HeaderQuery {
                    `Accept: application/octet-stream` their 80 bytes each one after the other. \
                    The list is empty above the tip.",
     params(
-        ("from" = Option<u32>, Query, description = "The height to start at; 0 by default", example = 0),
+        ("from" = Option<u32>, Query, description = "The height to start at; 0 by default"),
+        ("cursor" = Option<String>, Query, description = "The `next_cursor` of the previous page, in place of `from`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of headers, 1 to 2000; 50 by default", example = 50, minimum = 1, maximum = 2000),
     ),
     responses(
@@ -62,7 +64,8 @@ pub(crate) async fn get_headers(
             .map(|it| header(it, finalized.as_ref()))
             .collect(),
     };
-    response::json(&headers, &body)
+    let next_cursor = body.next_from.map(|it| it.to_string());
+    response::json(&headers, &Paged { body, next_cursor })
 }
 
 fn raw(located: &[LocatedBlock]) -> bytes::Bytes {

@@ -5,7 +5,8 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::node::{ChainTip, ChainTips, TipStatus};
 use synod_node_core::{BlockStatus, BlockTree, EntryId};
-use synod_service::ApiError;
+use synod_service::page::{ALL, CursorGone, PageQuery};
+use synod_service::{ApiError, Query};
 
 use crate::http::error;
 use crate::http::render::{block_hash, response};
@@ -20,6 +21,7 @@ const MAX_TIPS: usize = 100;
     summary = "List the tips of all branches",
     description = "The tips of all branches, latest arrival first, at most 100. The active tip is \
                    always included.",
+    params(PageQuery),
     responses(
         (status = 200, description = "The tips", headers(("ETag" = String, description = "Changes with the response")), body = ChainTips, example = json!({"tips": [{
             "height": 0,
@@ -27,15 +29,18 @@ const MAX_TIPS: usize = 100;
             "branch_length": 0,
             "status": "active",
         }]})),
+        CursorGone,
     )
 )]
 pub(crate) async fn get_tips(
     State(state): State<AppState>,
+    Query(query): Query<PageQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let tips = state.chain.query(|node, _| Ok(list(node.chain().tree())));
     let tips = tips.await.map_err(error::unavailable)?;
-    response::json(&headers, &ChainTips { tips })
+    let page = query.select(tips, ALL, |tip| tip.hash)?;
+    response::json(&headers, &page.into_body(|tips| ChainTips { tips }))
 }
 
 fn list(tree: &BlockTree) -> Vec<ChainTip> {

@@ -8,7 +8,8 @@ use axum::response::Response;
 use synod_api::node::{Contradiction, EvidenceBody, EvidencePage, EvidenceStatus};
 use synod_api::{HashHex, HexBytes, KeyHashHex};
 use synod_seal::{Evidence, SealKey, Statement, find_seal};
-use synod_service::ApiError;
+use synod_service::page::{ALL, CursorGone, PageQuery};
+use synod_service::{ApiError, Query};
 
 use crate::http::error;
 use crate::http::problems::StakeProblem;
@@ -23,13 +24,16 @@ use crate::state::AppState;
     summary = "List known evidence",
     description = "Keys that signed two contradicting statements, newest first and at most 64, \
                    and the blocks that include the evidence.",
+    params(PageQuery),
     responses(
         (status = 200, description = "The evidence", body = EvidencePage),
         StakeProblem,
+        CursorGone,
     )
 )]
 pub(crate) async fn list_evidence(
     State(state): State<AppState>,
+    Query(query): Query<PageQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     slot_schedule(&state)?;
@@ -50,10 +54,13 @@ pub(crate) async fn list_evidence(
     let evidence = known
         .iter()
         .map(|(piece, has_no_stake)| body(piece, *has_no_stake));
-    let page = EvidencePage {
-        evidence: evidence.collect(),
-    };
-    response::json(&headers, &page)
+    let page = query.select(evidence, ALL, |it| {
+        [it.first.0.clone(), it.second.0.clone()]
+    })?;
+    response::json(
+        &headers,
+        &page.into_body(|evidence| EvidencePage { evidence }),
+    )
 }
 
 fn body(piece: &KnownEvidence, has_no_stake: bool) -> EvidenceBody {

@@ -5,7 +5,8 @@ use serde::Serialize;
 use synod_api::HashHex;
 use synod_api::node::{PeerBody, PeerDirection};
 use synod_gossip::PeerState;
-use synod_service::Json;
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
 use crate::state::AppState;
@@ -24,20 +25,19 @@ pub(crate) struct PeerList {
     description = "All peers, oldest first: those that this node connects to, and those that \
                    connected to this node.",
     security(("bearer" = [])),
+    params(PageQuery),
     responses(
         (status = 200, description = "The peers", body = PeerList),
+        CursorGone,
     )
 )]
-pub(crate) async fn list_peers(State(state): State<AppState>) -> Json<PeerList> {
-    Json(PeerList {
-        peers: state
-            .peers
-            .registry()
-            .list()
-            .into_iter()
-            .map(body)
-            .collect(),
-    })
+pub(crate) async fn list_peers(
+    State(state): State<AppState>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<PeerList>>, ApiError> {
+    let peers = state.peers.registry().list().into_iter().map(body);
+    let page = query.select(peers, ALL, |peer| peer.id)?;
+    Ok(Json(page.into_body(|peers| PeerList { peers })))
 }
 
 pub(super) fn body(peer: PeerState) -> PeerBody {

@@ -1,0 +1,84 @@
+//! `synod env`: the URLs and the token of a network, as shell variables.
+//!
+//! URLs are named `SYNOD_URL_NODE` and not `SYNOD_NODE_URL`, because a service reads every variable with its
+//! own prefix as a setting and refuses to start on an unknown one.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use serde_json::json;
+use synod_api::endpoints::EndpointsFile;
+
+use super::locate::NetworkArgs;
+use super::network::{RunningNetwork, unreadable};
+use crate::failure::Failure;
+use crate::output::CommandOutput;
+
+/// Arguments of `synod env`.
+#[derive(Args, Debug)]
+pub struct EnvArgs {
+    #[command(flatten)]
+    network: NetworkArgs,
+}
+
+/// Variables by name; one without a value is of a service that this network lacks.
+type Variables = BTreeMap<String, Option<String>>;
+
+/// Prints the variables of a running network.
+///
+/// # Errors
+/// None runs there.
+pub async fn run(args: &EnvArgs) -> Result<CommandOutput, Failure> {
+    let services = RunningNetwork::find(&args.network).await?.services;
+    let data = std::path::absolute(&services.data).map_err(|it| unreadable(&services.data, &it))?;
+    let mut variables = variables(&services.endpoints);
+    variables.insert("SYNOD_DATA".to_owned(), data.to_str().map(str::to_owned));
+    let lines: Vec<String> = variables.iter().map(statement).collect();
+    variables.retain(|_, value| value.is_some());
+    Ok(CommandOutput::new(json!(variables), lines.join("\n")))
+}
+
+fn variables(all: &EndpointsFile) -> Variables {
+    let control = all.control.as_ref();
+    let single = [
+        ("SYNOD_TOKEN", control.map(|it| &it.token)),
+        // The wallet program reads this one.
+        ("SYNOD_EXPLORER", Some(&all.explorer.api)),
+        ("SYNOD_URL_CONTROL", control.map(|it| &it.url)),
+        ("SYNOD_URL_WALLET", Some(&all.wallet.url)),
+        ("SYNOD_URL_EXPLORER", Some(&all.explorer.url)),
+        ("SYNOD_URL_ESPLORA", Some(&all.explorer.esplora_root)),
+        ("SYNOD_URL_NIGIRI", all.nigiri.as_ref()),
+    ];
+    let single = single.map(|(name, value)| (name.to_owned(), value.cloned()));
+    let mut variables = Variables::from(single);
+    let first_miner = all.miner.iter().map(|it| &it.url);
+    let miners = first_miner.chain(all.other_miners.iter().map(|it| &it.url));
+    let groups: [(&str, Vec<&String>); 4] = [
+        ("NODE", all.nodes.iter().map(|it| &it.url).collect()),
+        ("MINER", miners.collect()),
+        (
+            "VALIDATOR",
+            all.validators.iter().map(|it| &it.url).collect(),
+        ),
+        (
+            "LIGHTNING",
+            all.lightning.iter().map(|it| &it.url).collect(),
+        ),
+    ];
+    for (kind, urls) in groups {
+        variables.insert(format!("SYNOD_URL_{kind}"), urls.first().copied().cloned());
+        for (number, url) in (1..).zip(urls).skip(1) {
+            variables.insert(format!("SYNOD_URL_{kind}_{number}"), Some(url.clone()));
+        }
+    }
+    variables
+}
+
+/// Writes a statement for a POSIX shell. A variable without a value may be left over from another network.
+fn statement((name, value): (&String, &Option<String>)) -> String {
+    match value {
+        Some(value) => format!("export {name}='{}'", value.replace('\'', r"'\''")),
+        None => format!("unset {name}"),
+    }
+}
