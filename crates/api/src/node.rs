@@ -39,7 +39,7 @@ pub use evidence::{
 pub use finality::{CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag};
 pub use members::{
     CertificateBody, ChangeMembers, MemberBody, MemberRole, MemberSignature, MemberStatus,
-    ProposedChange,
+    MemberVote, MemberVotes, ProposedChange, VotingRound,
 };
 pub use mempool::{FeeEstimates, MempoolEntry, MempoolPage, MempoolStatus, Prioritise, Priority};
 pub use mining::{SubmitWork, Template, TemplateQuery, TemplateTransaction};

@@ -316,6 +316,15 @@ impl NodeClient {
         self.http.json(self.http.get(&["v1", "members"], &[])).await
     }
 
+    /// Reads the prevotes and precommits of the latest round by `GET /v1/members/votes`.
+    ///
+    /// # Errors
+    /// The request failed, or the engine has no members.
+    pub async fn member_votes(&self) -> Result<crate::node::MemberVotes, ClientError> {
+        let request = self.http.get(&["v1", "members", "votes"], &[]);
+        self.http.json(request).await
+    }
+
     /// Approves a change of the members by `POST /v1/members/changes` (token).
     ///
     /// # Errors

@@ -73,6 +73,38 @@ pub enum MemberRole {
     Silent,
 }
 
+/// The votes that a member has received: `GET /v1/members/votes`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MemberVotes {
+    /// The round in progress, or between blocks the last round of the previous block. Null under `raft` and `paxos`, at
+    /// a node that does not vote, and before its first round.
+    pub latest: Option<VotingRound>,
+}
+
+/// One round of BFT.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct VotingRound {
+    /// The height that is voted on.
+    pub height: u32,
+    /// The round, from 0.
+    pub round: u32,
+    /// Whether the node has the block of that height. Votes that arrive after the decision are not listed.
+    pub is_decided: bool,
+    /// The prevotes, in the order of their arrival.
+    pub prevotes: Vec<MemberVote>,
+    /// The precommits, in the order of their arrival.
+    pub precommits: Vec<MemberVote>,
+}
+
+/// A prevote or precommit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MemberVote {
+    /// The member's key.
+    pub member: HashHex,
+    /// The block; null for a nil vote.
+    pub block: Option<HashHex>,
+}
+
 /// A membership change: `POST /v1/members/changes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChangeMembers {

@@ -3,6 +3,7 @@
 mod own_messages;
 mod proposals;
 mod rollback;
+mod summary;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,7 +12,7 @@ use malachitebft_core_driver::{Driver, Input, Output, ThresholdParams};
 use malachitebft_core_types::{
     NilOrVal, PolkaCertificate, Round, SignedMessage, Timeout, Validity, VoteType,
 };
-use synod_engine::{MessageLabel, Millis, Record};
+use synod_engine::{MessageLabel, Millis, Record, RoundSummary};
 use synod_engine_members::{
     Context, FaultModel, Leadership, MemberSet, Protocol, choose_signatures,
 };
@@ -55,12 +56,15 @@ pub struct Tendermint {
     due_at: Option<Millis>,
     contradictions: BTreeMap<SealKey, u32>,
     rollback: RollbackCheck,
+    /// The last round of the previous height, for monitoring.
+    previous_round: Option<RoundSummary>,
 }
 
 impl Tendermint {
     /// Prepares the decision on the block after the tip.
     fn prepare(&mut self, context: &mut Context<'_>) {
         self.collect_contradictions();
+        self.previous_round = self.current_round();
         let height = context.chain().tip().height.next();
         self.driver = None;
         self.has_begun = false;
@@ -480,6 +484,10 @@ impl Protocol for Tendermint {
             term: self.round().into(),
             leader: proposer,
         }
+    }
+
+    fn round_summary(&self) -> Option<RoundSummary> {
+        self.current_round().or_else(|| self.previous_round.clone())
     }
 
     fn contradictions(&self, member: &SealKey) -> u32 {

@@ -74,7 +74,7 @@ pub use header::{Ancestry, BranchEnd, FinalBlock, HeaderError};
 pub use input::{Connected, Input, RequestId, StoredBlock, TimerId};
 pub use label::{MessageLabel, MessagePurpose};
 pub use member_signer::MemberSigner;
-pub use members::{FinalityConflict, MemberOverview, MemberRole, MemberSummary};
+pub use members::{FinalityConflict, MemberOverview, MemberRole, MemberSummary, RoundSummary};
 pub use output::{Output, Proposal, Record, RecordKey};
 pub use recent::{COUNTED_SLOTS, RecentTurns, SeenKey, TurnCount};
 pub use time::{Millis, Timer};

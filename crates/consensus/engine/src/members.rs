@@ -37,6 +37,9 @@ pub struct MemberOverview {
     pub block_due: Option<Millis>,
     /// The first conflict with this node's final blocks that it has seen since its start.
     pub conflict: Option<FinalityConflict>,
+    /// The round in progress, or between blocks the last round of the previous block; `None` if the protocol has no
+    /// voting rounds, or this node does not vote.
+    pub round: Option<RoundSummary>,
 }
 
 impl MemberOverview {
@@ -45,6 +48,19 @@ impl MemberOverview {
     pub fn needs_new_key(&self) -> bool {
         self.has_lost_memory && !self.tolerates_lies
     }
+}
+
+/// The votes that a member has received in one round.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RoundSummary {
+    /// The height that is voted on.
+    pub height: Height,
+    /// The round, from 0.
+    pub round: u32,
+    /// Each voter with its block; `None` is a vote for no block.
+    pub prevotes: Vec<(SealKey, Option<BlockHash>)>,
+    /// The same for the second vote.
+    pub precommits: Vec<(SealKey, Option<BlockHash>)>,
 }
 
 /// Members have signed that another block than this node's is final.

@@ -65,5 +65,6 @@ pub(crate) fn members<P: Protocol>(
         candidate: link.candidate.and_then(heard_at),
         block_due: started.map(|it| clock.to_wall(due.max(it))),
         conflict: link.conflict.clone(),
+        round: protocol.round_summary(),
     }
 }

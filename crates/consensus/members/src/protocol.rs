@@ -1,7 +1,7 @@
 //! The trait of a consensus protocol among members.
 
 use bytes::Bytes;
-use synod_engine::{MessageLabel, Millis, Record};
+use synod_engine::{MessageLabel, Millis, Record, RoundSummary};
 use synod_primitives::{Block, BlockHash, Height};
 use synod_seal::{Mode, SealKey};
 
@@ -68,6 +68,11 @@ pub trait Protocol: Default + Send + Sync {
 
     /// Returns the protocol's progress.
     fn leadership(&self) -> Leadership;
+
+    /// Returns the votes of the latest round, if the protocol has voting rounds.
+    fn round_summary(&self) -> Option<RoundSummary> {
+        None
+    }
 
     /// Returns how often a member has equivocated.
     fn contradictions(&self, _member: &SealKey) -> u32 {

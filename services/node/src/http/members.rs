@@ -2,6 +2,7 @@
 
 mod change;
 mod list;
+mod votes;
 
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
@@ -9,7 +10,9 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::state::AppState;
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
-    OpenApiRouter::new().routes(routes!(list::list_members))
+    OpenApiRouter::new()
+        .routes(routes!(list::list_members))
+        .routes(routes!(votes::list_votes))
 }
 
 /// Returns the routes that need the operator's token.

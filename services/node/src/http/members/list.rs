@@ -38,17 +38,21 @@ pub(crate) async fn list_members(
 /// # Errors
 /// 409: none decide under this engine; 503: the chain is busy.
 pub(super) async fn status(state: &AppState) -> Result<MemberStatus, ApiError> {
+    let engine = state.spec.consensus.engine.name();
+    Ok(body(engine, &overview(state).await?))
+}
+
+pub(super) async fn overview(state: &AppState) -> Result<MemberOverview, ApiError> {
     let now = Millis(clock::now_ms());
     let overview = state
         .chain
         .query(move |node, _| Ok(node.chain().engine().members(now)));
     let engine = state.spec.consensus.engine.name();
     let overview = overview.await.map_err(error::unavailable)?;
-    let overview = overview.ok_or_else(|| {
+    overview.ok_or_else(|| {
         let detail = format!("The engine {engine} has no members; bft, raft and paxos do.");
         MembersProblem::NoMembers.error(detail)
-    })?;
-    Ok(body(engine, &overview))
+    })
 }
 
 fn body(engine: &str, overview: &MemberOverview) -> MemberStatus {
@@ -93,6 +97,6 @@ fn member(it: &MemberSummary, tip: u32) -> MemberBody {
     }
 }
 
-fn hex(key: &SealKey) -> HashHex {
+pub(super) fn hex(key: &SealKey) -> HashHex {
     HashHex::from_bytes(key.0)
 }
