@@ -41,10 +41,12 @@ mod token;
 mod validators;
 mod wallets;
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
 use synod_api::endpoints::TokenEndpoint;
+use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown, logging};
 use tokio::sync::watch;
 
@@ -100,6 +102,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         url: url(&listener)?,
         token: token.reveal().to_owned(),
     };
+    let operator = Operator::new(&control_endpoint.url, token.reveal(), &network.faucet_seed)?;
     let (control, orders) = ControlState::new(data.path(), &shutdown);
     let stop = shutdown.child();
     let access = (token, args.allowed_origin.clone());
@@ -114,6 +117,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         socket,
         control,
         control_endpoint,
+        operator: Arc::new(operator),
         nigiri_url,
         orders,
         last,

@@ -41,6 +41,31 @@
     }
   };
 
+  // Changes only the nodes that differ, which keeps focus, typed text, a click in progress and running animations.
+  const patch = (node, other) => {
+    const wanted = [...other.childNodes];
+    while (node.childNodes.length > wanted.length) node.lastChild.remove();
+    wanted.forEach((next, i) => {
+      const child = node.childNodes[i];
+      if (!child) return node.append(next);
+      if (child.nodeName !== next.nodeName) return child.replaceWith(next);
+      if (child.isEqualNode(next)) return;
+      if (!child.attributes) return child.replaceWith(next);
+      for (const name of child.getAttributeNames()) if (!next.hasAttribute(name)) child.removeAttribute(name);
+      for (const { name, value } of next.attributes) if (child.getAttribute(name) !== value) child.setAttribute(name, value);
+      patch(child, next);
+    });
+  };
+
+  // Lets new blocks grow into the strip.
+  const showArrivals = (part, before) => {
+    if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
+    for (const tile of part.querySelectorAll(".strip a.tile:not(.next)")) {
+      if (before.querySelector(`[href="${tile.getAttribute("href")}"]`)) continue;
+      tile.animate({ opacity: [0, 1], transform: ["translateX(-40%) scale(.8)", "none"] }, { duration: 450, easing: "ease-out" });
+    }
+  };
+
   // Replaces the parts of this page that differ from a fresh copy of it.
   const refresh = async () => {
     const response = await fetch(location.href, { headers: { accept: "text/html" } });
@@ -56,6 +81,7 @@
     for (const part of parts) {
       const other = fresh.getElementById(part.id);
       if (!other) continue;
+      if (part.dataset.live === "patch") { patch(part, other); continue; }
       const open = [...part.querySelectorAll("details")].map((it) => it.open);
       const before = part.cloneNode(true);
       before.querySelectorAll("button.copy").forEach((it) => it.remove());
@@ -70,6 +96,7 @@
       part.innerHTML = other.innerHTML;
       part.querySelectorAll("details").forEach((it, i) => { it.open = open[i] || false; });
       if (strip) part.querySelector(".strip").scrollLeft = left;
+      showArrivals(part, before);
       if (place >= 0) {
         // Whoever reads with the keyboard stays at the same link, or at its place in the list.
         const same = reachable().find((it) => it.matches("a") && it.href === focus.href);
@@ -111,6 +138,9 @@
       worker.port.onmessage = ({ data }) => { if (data === "open") receive({ data }); };
       worker.onerror = poll;
     } catch { poll(); }
+    // The state of other nodes changes without an event.
+    if (document.querySelector("[data-poll]")) setInterval(changed, 1000);
+    addEventListener("operated", changed);
     const button = document.getElementById("pause");
     button.addEventListener("click", () => {
       paused = !paused;
@@ -125,7 +155,7 @@
   };
 
   addEventListener("keydown", (event) => {
-    const typing = event.target.matches("input,textarea");
+    const typing = event.target.matches("input,textarea,select");
     const search = document.getElementById("q");
     if (event.key === "/" && !typing || event.key === "k" && (event.ctrlKey || event.metaKey)) {
       event.preventDefault();

@@ -118,6 +118,8 @@ async fn follow_and_serve(
         is_editable: is_editable(&config, &listeners),
         is_editable_by_proxy: config.is_editable == Some(true),
         other_nodes: other_nodes(&config)?,
+        peers_source: config.peers_source.clone().map(Arc::new),
+        console: config.console.clone(),
         lightning: Arc::new(Lightning::new(Arc::clone(&config.lightning))?),
         shutdown: shutdown.child(),
         records,

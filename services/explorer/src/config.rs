@@ -10,6 +10,7 @@ use synod_explorer_index::names::Names;
 use synod_service::{AccessPolicy, Limits};
 use tokio::sync::watch;
 
+use crate::console::Console;
 use crate::electrum::ElectrumConfig;
 use crate::faucet::Faucet;
 
@@ -26,6 +27,10 @@ pub struct ExplorerConfig {
     pub database: Option<String>,
     /// Further nodes whose tips the page of forks shows.
     pub other_nodes: Vec<String>,
+    /// The followed node with its token, so that the Network page can list its peers with their tips.
+    pub peers_source: Option<NodeClient>,
+    /// The network that the Network page operates; `None` unless it is run by `synod up`.
+    pub console: Option<Arc<Console>>,
     /// The root of a Lightning node whose public graph is shown. It may be set after the start, since such a node needs
     /// the explorer first; until then the network has no channels.
     pub lightning: Arc<OnceLock<String>>,
@@ -68,6 +73,8 @@ impl ExplorerConfig {
             data: data.into(),
             database: None,
             other_nodes: Vec::new(),
+            peers_source: None,
+            console: None,
             lightning: Arc::default(),
             is_editable: None,
             reindex: false,

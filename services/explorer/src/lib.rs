@@ -12,6 +12,7 @@
 mod app;
 mod config;
 mod consensus_health;
+mod console;
 mod document;
 mod electrum;
 mod error;
@@ -27,6 +28,7 @@ mod webhooks;
 
 pub use app::{Listeners, openapi, run};
 pub use config::ExplorerConfig;
+pub use console::{Console, Operator};
 pub use electrum::ElectrumConfig;
 pub use error::ExplorerError;
 pub use faucet::{Faucet, WalletFaucet};

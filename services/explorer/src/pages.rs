@@ -27,6 +27,7 @@ mod mempool;
 mod miners;
 mod names;
 mod naming;
+mod network;
 mod node_tips;
 mod page;
 mod parts;
@@ -48,10 +49,11 @@ mod table;
 mod texts;
 mod transaction;
 mod tx_tables;
+mod votes;
 mod wallet;
 
 use axum::Router;
-use axum::routing::{any, get};
+use axum::routing::{any, get, post};
 use synod_service::erase;
 
 use crate::http::state::Explorer;
@@ -125,6 +127,9 @@ fn visitor_routes() -> Router<Explorer> {
             "/developer/webhooks",
             get(erase(developer::form)).post(erase(developer::webhook)),
         )
+        .route("/network", get(erase(network::network)))
+        .route("/network/session", post(erase(network::sign_in)))
+        .route("/network/actions", post(erase(network::act)))
         .route("/faucet", get(erase(faucet::form)))
         .route(
             "/faucet/send",

@@ -1,13 +1,13 @@
 //! The command line, and the settings merged from it, the environment and a file.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
 use clap::{Parser, Subcommand};
 use serde::Deserialize;
-use synod_api::{AmountSat, ESPLORA_PORT, EXPLORER_PORT, NODE_PORT, WalletClient};
+use synod_api::{AmountSat, ESPLORA_PORT, EXPLORER_PORT, NODE_PORT, NodeClient, WalletClient};
 use synod_service::config::Sources;
 use synod_service::logging::{self, LogFormat};
 use synod_service::{Shutdown, WebOrigin, bind};
@@ -45,6 +45,9 @@ pub struct Arguments {
     /// Base URL of the node to follow [default: http://127.0.0.1:9330].
     #[arg(long, value_name = "URL")]
     node: Option<String>,
+    /// File with that node's token; the Network page then shows the tip of each of its peers.
+    #[arg(long, value_name = "FILE")]
+    node_token_file: Option<String>,
     /// Base URL of another node whose tip is shown; repeatable.
     #[arg(long = "other-node", value_name = "URL")]
     other_nodes: Vec<String>,
@@ -109,6 +112,8 @@ struct Settings {
     database: Option<String>,
     /// The base URL of the node to follow.
     node: String,
+    /// A file with the token of that node, for the list of its peers.
+    node_token_file: Option<PathBuf>,
     /// The base URLs of other nodes whose tips are shown.
     other_nodes: Vec<String>,
     /// The base URL of a Lightning node whose announced channels are shown.
@@ -154,6 +159,7 @@ impl Default for Settings {
             config: None,
             data: PathBuf::from(".synod/explorer"),
             database: None,
+            node_token_file: None,
             other_nodes: Vec::new(),
             lightning: None,
             editable: None,
@@ -185,6 +191,7 @@ impl Arguments {
             ("data", &self.data),
             ("database", &self.database),
             ("node", &self.node),
+            ("node_token_file", &self.node_token_file),
             ("lightning", &self.lightning),
             ("listen", &self.listen),
             ("esplora_listen", &self.esplora_listen),
@@ -252,12 +259,21 @@ impl Arguments {
     }
 }
 
+fn read_token(file: &Path) -> anyhow::Result<String> {
+    std::fs::read_to_string(file)
+        .with_context(|| format!("cannot read the token file {}", file.display()))
+}
+
 impl Settings {
     fn into_config(self) -> anyhow::Result<ExplorerConfig> {
         let mut config = ExplorerConfig::new(self.node, self.data);
         config.reindex = self.reindex;
         config.database = self.database;
         config.other_nodes = self.other_nodes;
+        if let Some(file) = &self.node_token_file {
+            let node = NodeClient::new(&config.node_url)?;
+            config.peers_source = Some(node.with_token(&read_token(file)?)?);
+        }
         if let Some(root) = self.lightning {
             config.lightning = Arc::new(root.into());
         }
@@ -277,9 +293,7 @@ impl Settings {
             let file = self
                 .faucet_token_file
                 .context("--faucet-url needs --faucet-token-file")?;
-            let token = std::fs::read_to_string(&file)
-                .with_context(|| format!("cannot read the token file {}", file.display()))?;
-            let client = WalletClient::new(url)?.with_token(&token)?;
+            let client = WalletClient::new(url)?.with_token(&read_token(&file)?)?;
             let most = AmountSat::new(self.faucet_max_sat)?;
             config.faucet = Some(Arc::new(WalletFaucet::new(
                 client,

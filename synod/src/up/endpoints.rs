@@ -83,14 +83,14 @@ pub(super) fn save_endpoints(
 }
 
 /// Reports that the network is ready; in the background this is the last output on the terminal.
-pub(super) fn show_endpoints(endpoints: &EndpointsFile, args: &UpArgs) -> Result<()> {
+pub(super) fn show_endpoints(endpoints: &EndpointsFile, link: &str, args: &UpArgs) -> Result<()> {
     let text = if args.json {
         let output = CommandOutput::new(serde_json::to_value(endpoints)?, "");
         format!("{}\n", output::document(Some(&output), None))
     } else if args.ci {
         format!("{}\n", serde_json::to_string(endpoints)?)
     } else {
-        screen::table(endpoints, args, std::io::stdout().is_terminal())
+        screen::table(endpoints, link, args, std::io::stdout().is_terminal())
     };
     // Standard output may be closed; the network keeps running.
     let _ = std::io::stdout().write_all(text.as_bytes());

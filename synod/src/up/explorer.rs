@@ -4,9 +4,9 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
-use synod_api::{AmountSat, NodeClient, WalletClient};
+use synod_api::{AmountSat, NodeClient, Payout, WalletClient};
 use synod_engine_pow::Pow;
-use synod_explorer::{ExplorerConfig, Listeners, Names, Retarget, WalletFaucet};
+use synod_explorer::{Console, ExplorerConfig, Listeners, Names, Operator, Retarget, WalletFaucet};
 use synod_service::DataDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -29,12 +29,13 @@ pub(super) fn start(
     (data, network, labels): (&DataDir, &Network, Option<&Path>),
     (nodes, followed): (&[(String, String)], watch::Receiver<NodeClient>),
     (wallet_url, wallet_token): &(String, String),
+    (operator, payout): (&Arc<Operator>, &Payout),
     (main, esplora): (TcpListener, TcpListener),
     group: &mut Group,
 ) -> Result<Arc<OnceLock<String>>> {
     let wallets = WalletClient::new(wallet_url)?.with_token(wallet_token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
-    let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
+    let faucet = WalletFaucet::new(wallets.clone(), FAUCET_WALLET.to_owned(), limit);
     let mut config = ExplorerConfig::new(followed.borrow().root(), data.join("explorer"));
     config.failover = Some(followed);
     config.other_nodes = nodes.iter().map(|(url, _)| url.clone()).collect();
@@ -44,7 +45,14 @@ pub(super) fn start(
         .access
         .allowed_origins
         .clone_from(&network.allowed_origins);
-    config.names = Arc::new(names(network, labels)?);
+    config.names = Arc::new(names(network, labels, payout)?);
+    let with_token = |(url, token): &(String, String)| NodeClient::new(url)?.with_token(token);
+    config.console = Some(Arc::new(Console {
+        operator: Arc::clone(operator),
+        wallets,
+        nodes: nodes.iter().map(with_token).collect::<Result<_, _>>()?,
+        producers: producers(network),
+    }));
     let listeners = Listeners {
         main,
         esplora_root: Some(esplora),
@@ -55,8 +63,8 @@ pub(super) fn start(
     Ok(lightning)
 }
 
-/// Reads the label file, and adds the names that the commands use for member nodes and validators.
-fn names(network: &Network, labels: Option<&Path>) -> Result<Names> {
+/// Reads the label file, and adds the names that the commands use for member nodes, validators and miners.
+fn names(network: &Network, labels: Option<&Path>, payout: &Payout) -> Result<Names> {
     let mut names = labels.map(Names::read).transpose()?.unwrap_or_default();
     if network.spec.consensus.engine.kind().has_members {
         for index in 0..network.nodes {
@@ -69,7 +77,37 @@ fn names(network: &Network, labels: Option<&Path>) -> Result<Names> {
         let delegate = key.public().delegate_hash().to_string();
         names.add_default(&delegate, &sealing::validator_name(number));
     }
+    for index in 0..miner_count(network) {
+        let payout = super::payout::of_miner(index, payout, &network.faucet_seed)?;
+        let later = payout.later.iter().map(|it| &it.address);
+        for address in later.chain([&payout.address]) {
+            names.add_default_address(address, &miner_name(index));
+        }
+    }
     Ok(names)
+}
+
+/// Lists the miners or validators with their nodes: each has the node after that of the one before.
+fn producers(network: &Network) -> Vec<(String, usize)> {
+    let validators = network.sealing.as_ref().map_or(0, |it| it.validators.len());
+    let names = (1..=validators).map(sealing::validator_name);
+    let names = names.chain((0..miner_count(network)).map(miner_name));
+    names.zip((0..network.nodes.into()).cycle()).collect()
+}
+
+fn miner_count(network: &Network) -> u16 {
+    match network.spec.consensus.engine.kind().is_sealed() {
+        true => 0,
+        false => network.miners,
+    }
+}
+
+/// Returns the name of a miner, counted from 0.
+fn miner_name(index: u16) -> String {
+    match index {
+        0 => "miner".to_owned(),
+        _ => format!("miner-{}", index + 1),
+    }
 }
 
 fn retarget(network: &Network) -> Option<Retarget> {

@@ -59,7 +59,11 @@ async fn config(
         given: args.given_mining.clone(),
         defaults: args.mining_settings().or(MiningSettings {
             threads: Some(THREADS),
-            payout: Some(context.payout.clone()),
+            payout: Some(super::payout::of_miner(
+                index,
+                context.payout,
+                &context.network.faucet_seed,
+            )?),
             ..MiningSettings::default()
         }),
         saved_settings: Some(saved_settings),

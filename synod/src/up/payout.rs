@@ -18,17 +18,33 @@ const RESERVE_ACCOUNT: u32 = 1;
 /// # Errors
 /// The seed makes no keys.
 pub(super) fn of_network(faucet: &str, seed: &[u8; 32]) -> Result<Payout> {
-    let reserve = AccountKeys::from_seed(seed, ScriptKind::Wpkh, RESERVE_ACCOUNT)?;
-    let address = reserve
-        .descriptors()
-        .address_at(KeychainKind::External, 0)?;
     Ok(Payout {
         later: Some(LaterPayout {
             height: FAUCET_BLOCKS + 1,
-            address: address.to_string(),
+            address: reserve_address(seed, 0)?,
         }),
         ..Payout::to(faucet)
     })
+}
+
+/// Returns the payout of a miner, counted from 0. Each further miner has an address of the reserve, by which the explorer
+/// tells its blocks from those of the others.
+///
+/// # Errors
+/// The seed makes no keys.
+pub(super) fn of_miner(index: u16, network: &Payout, seed: &[u8; 32]) -> Result<Payout> {
+    match index {
+        0 => Ok(network.clone()),
+        _ => Ok(Payout::to(&reserve_address(seed, index.into())?)),
+    }
+}
+
+fn reserve_address(seed: &[u8; 32], index: u32) -> Result<String> {
+    let reserve = AccountKeys::from_seed(seed, ScriptKind::Wpkh, RESERVE_ACCOUNT)?;
+    let descriptors = reserve.descriptors();
+    Ok(descriptors
+        .address_at(KeychainKind::External, index)?
+        .to_string())
 }
 
 #[cfg(test)]

@@ -7,8 +7,13 @@ use synod_api::endpoints::EndpointsFile;
 use super::args::UpArgs;
 use crate::layout::{DEFAULT_DATA, ENDPOINTS_FILE};
 
-/// Returns the table of endpoints and what to do next.
-pub(super) fn table(endpoints: &EndpointsFile, args: &UpArgs, has_colour: bool) -> String {
+/// Returns the table of endpoints and what to do next. `link` authorizes a browser to operate the network.
+pub(super) fn table(
+    endpoints: &EndpointsFile,
+    link: &str,
+    args: &UpArgs,
+    has_colour: bool,
+) -> String {
     let bold = |text: &str| {
         if has_colour {
             format!("\x1b[1m{text}\x1b[0m")
@@ -80,7 +85,8 @@ pub(super) fn table(endpoints: &EndpointsFile, args: &UpArgs, has_colour: bool) 
     } else {
         format!(" --data {data}")
     };
-    let _ = writeln!(out, "\n  data, tokens   {data}/{ENDPOINTS_FILE}");
+    let _ = writeln!(out, "\n  operate        {link}");
+    let _ = writeln!(out, "  data, tokens   {data}/{ENDPOINTS_FILE}");
     let _ = writeln!(out, "  coins          synod faucet ADDRESS 0.5btc{flag}");
     if let Some(node) = endpoints.lightning.first() {
         let _ = writeln!(

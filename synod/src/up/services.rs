@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow};
 use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
 use synod_api::{ExplorerClient, Payout};
+use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
 use synod_wallet::service::Wallets;
 use tokio::net::TcpListener;
@@ -59,6 +60,7 @@ impl Services {
         network: &Network,
         listeners: Listeners,
         shutdown: &Shutdown,
+        operator: &Arc<Operator>,
     ) -> Result<Self> {
         let (explorer_url, esplora_url) = (url(&listeners.explorer)?, url(&listeners.esplora)?);
         let service = WalletService::open(args, data, &esplora_url).await?;
@@ -83,6 +85,7 @@ impl Services {
             place,
             (&nodes, node_control.node_for(0).await?),
             &wallet,
+            (operator, &payout),
             explorer_listeners,
             &mut explorer_group,
         )?;

@@ -1,12 +1,14 @@
 //! The lifecycle of a network's services, including restarts for snapshots.
 
 use std::io::Write as _;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use synod_api::NodeClient;
 use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState};
 use synod_api::endpoints::{EndpointsFile, TokenEndpoint};
+use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
 use tokio::sync::mpsc;
 
@@ -34,6 +36,8 @@ pub(super) struct Suite<'a> {
     pub(super) control: ControlState,
     /// Where the control plane listens.
     pub(super) control_endpoint: TokenEndpoint,
+    /// Lets a browser use the control plane.
+    pub(super) operator: Arc<Operator>,
     /// Where scripts for Nigiri are served.
     pub(super) nigiri_url: Option<String>,
     pub(super) orders: mpsc::Receiver<SuiteOrder>,
@@ -53,7 +57,11 @@ impl Suite<'_> {
         // From now on the clock is what `synod time` and snapshots make it.
         self.network.new_time = None;
         let endpoints = self.last.as_ref().context("they are ready")?;
-        show_endpoints(endpoints, self.args)?;
+        show_endpoints(
+            endpoints,
+            &self.operator.link(&endpoints.explorer.url),
+            self.args,
+        )?;
         while let Some((order, reply)) = self.next_order(&mut services).await? {
             let done = self.execute_order(order, services).await?;
             match self.start(Instant::now(), false).await? {
@@ -70,7 +78,14 @@ impl Suite<'_> {
     async fn start(&mut self, started: Instant, is_first: bool) -> Result<Option<Services>> {
         let (args, data, network) = (self.args, self.data, &self.network);
         let listeners = Listeners::bind(args, network, self.last.as_ref()).await?;
-        let services = Services::start(args, data, network, listeners, self.shutdown);
+        let services = Services::start(
+            args,
+            data,
+            network,
+            listeners,
+            self.shutdown,
+            &self.operator,
+        );
         let mut services = services.await?;
         let last = self.last.as_ref();
         let ready = async {

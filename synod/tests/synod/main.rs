@@ -13,6 +13,7 @@ mod ephemeral;
 mod failover;
 mod faucet;
 mod faults;
+mod network_page;
 mod nigiri;
 mod options;
 mod reorg;

@@ -1,7 +1,7 @@
 // Opens pages in headless Chromium, wide and narrow, in each theme, and says what is wrong with them.
 //
-// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, fill, press }] }], tabs: { url, count } } from standard input:
-// `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
+// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, wait, fill, press }] }], tabs: { url, count } } from standard input:
+// `wait` selects what a script has to show first, `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
 // `pictures` each page is drawn there. Prints a line of JSON for each page: { site, path, faults: [text] }.
 import { text } from 'node:stream/consumers';
 import axe from 'axe-core';
@@ -56,8 +56,9 @@ function listen(page, url, status, faults) {
   });
 }
 
-async function open(page, url, { path, status, fill, press }) {
+async function open(page, url, { path, status, wait, fill, press }) {
   let answer = await page.goto(url + path, { waitUntil: 'load' });
+  if (wait) await page.waitForSelector(wait);
   for (const [field, value] of Object.entries(fill ?? {})) await page.fill(field, value);
   if (press) {
     const next = page.waitForNavigation({ waitUntil: 'load' });
@@ -70,6 +71,7 @@ async function open(page, url, { path, status, fill, press }) {
 /** Leaves the page that a tab shows, and forgets the preferences that it has set: pages keep them in cookies. */
 async function reset(page) {
   page.removeAllListeners();
+  if (page.url().includes('/network')) await page.evaluate(() => localStorage.clear());
   await page.goto('about:blank');
   await page.context().clearCookies();
   const { width, ...media } = LOOKS[0];

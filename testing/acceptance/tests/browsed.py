@@ -21,6 +21,18 @@ def page(path, status=200, **given):
     return {"path": path, "status": status, **given}
 
 
+def operated(network, query=""):
+    """The Network page in an authorized browser."""
+    return page(f"/network{query}#key={network.endpoints['control']['token']}", wait="#sign-out")
+
+
+def operate(network, **fields):
+    """Sends what a control of the Network page sends."""
+    token = post(f"{network.pages}/network/session", "", headers={"Authorization": f"Bearer {network.endpoints['control']['token']}"}).text
+    done = post(f"{network.pages}/network/actions", urllib.parse.urlencode(fields), headers={"Authorization": f"Bearer {token}"})
+    assert done.status == 204, done.text
+
+
 class Busy:
     """Payments of all kinds, two miners, a reorganisation that took a payment back, and one that was replaced."""
 
@@ -76,6 +88,8 @@ class Busy:
             )),
             *(page(f"/tx/{txid}", 404 if txid == "11" * 32 else 200) for txid in txs),
             page(f"/tx/{self.waiting}?lang=zh"),
+            page("/network"),
+            operated(self.network, "?lang=zh"),
             page("/nowhere", 404),
             page("/search?q=nothing+like+it", 404),
             page("/developer", fill={"#raw": raw}, press="button[value=decode]"),
@@ -109,7 +123,7 @@ class Empty:
     def pages(self):
         return [page(path) for path in (
             "/", "/blocks", "/block/0", f"/block/{GENESIS}", f"/tx/{FIRST_TX}", "/mempool", "/charts", "/miners", "/reorgs",
-            "/names", "/developer", f"/address/{OTHER}", "/validators",
+            "/names", "/developer", f"/address/{OTHER}", "/validators", "/network",
         )]
 
     def stop(self):
@@ -152,11 +166,14 @@ class Members:
 
     def live(self):
         self.network.wait_confirmed(self.network.faucet(SOMEBODY, 10_000))
+        operate(self.network, action="create", wallet="all")
+        operate(self.network, action="pay", wallet="demo-alice", to="demo-bob", amount="1")
+        operate(self.network, action="stop", node="node-4")
 
     @property
     def pages(self):
         height = get(f"{self.network.api}/blocks/tip/height").text
-        return [page(path) for path in ("/", "/members", "/members?lang=zh", f"/block/{height}")]
+        return [page(path) for path in ("/", "/members", "/members?lang=zh", f"/block/{height}")] + [operated(self.network)]
 
     def stop(self):
         assert self.network.stop() == 0

@@ -15,7 +15,7 @@ import pytest
 
 import browsed
 import outside
-from network import PATIENCE_S, get
+from network import PATIENCE_S, get, program
 
 # The greatest size of a page as browsers load it.
 MAX_PAGE = 30_000
@@ -29,6 +29,12 @@ def find_chromium():
 
 reason = outside.missing_node() or ("" if find_chromium() else "chromium is not installed, nor named in SYNOD_CHROMIUM")
 pytestmark = pytest.mark.skipif(bool(reason), reason=reason)
+
+
+def test_a_user_stops_the_raft_leader_sees_the_election_pays_and_sees_finality():
+    command = ["node", "operate.js", program("synod"), find_chromium()]
+    done = subprocess.run(command, capture_output=True, text=True, cwd=outside.NODE, timeout=2 * PATIENCE_S)
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.fixture(scope="module")

@@ -63,7 +63,16 @@ impl Names {
 
     /// Names a key, unless the file does.
     pub fn add_default(&mut self, public_key: &str, name: &str) {
-        if let Some(it) = named("pubkey", public_key, name) {
+        self.add_unless_named(named("pubkey", public_key, name));
+    }
+
+    /// Names an address, unless the file does.
+    pub fn add_default_address(&mut self, address: &str, name: &str) {
+        self.add_unless_named(named("addr", address, name));
+    }
+
+    fn add_unless_named(&mut self, name: Option<NamedRef>) {
+        if let Some(it) = name {
             self.file.entry(key(&it.reference)).or_insert(it);
         }
     }

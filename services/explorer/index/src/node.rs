@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, MempoolStatus,
+    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, MemberVotes, MempoolStatus,
     PackageResult, Retarget, Template, TemplateQuery, Topic, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
@@ -276,6 +276,11 @@ impl Node {
     /// Reads the members of a permissioned network.
     pub async fn members(&self) -> Result<MemberStatus, ClientError> {
         self.client().members().await
+    }
+
+    /// Reads the prevotes and precommits of the latest round.
+    pub async fn member_votes(&self) -> Result<MemberVotes, ClientError> {
+        self.client().member_votes().await
     }
 
     /// Reads the finality status.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use futures_util::future::BoxFuture;
+use synod_api::NodeClient;
 use synod_api::node::Retarget;
 use synod_explorer_index::clock::Clock;
 use synod_explorer_index::follow::{FollowerHandle, Live};
@@ -18,6 +19,7 @@ use synod_service::Shutdown;
 use tokio::sync::watch;
 
 use crate::consensus_health::ConsensusHealth;
+use crate::console::Console;
 use crate::faucet::Faucet;
 use crate::fees::FeeCache;
 use crate::proxy;
@@ -48,6 +50,9 @@ pub(crate) struct Explorer {
     pub(crate) is_editable_by_proxy: bool,
     /// Further nodes whose tips are shown.
     pub(crate) other_nodes: Arc<[Node]>,
+    /// The followed node with its token.
+    pub(crate) peers_source: Option<Arc<NodeClient>>,
+    pub(crate) console: Option<Arc<Console>>,
     /// The announced payment channels.
     pub(crate) lightning: Arc<Lightning>,
     pub(crate) shutdown: Shutdown,

@@ -11,6 +11,7 @@ use synod_service::cache;
 const CSS: &str = include_str!("../../assets/explorer.css");
 const JS: &str = include_str!("../../assets/explorer.js");
 const WORKER: &str = include_str!("../../assets/events.js");
+const CONTROLS: &str = include_str!("../../assets/controls.js");
 const ICON: &str = include_str!("../../assets/favicon.svg");
 /// The output of `synod compare --html`.
 const COMPARISON: &str = include_str!("../../assets/agreement.html");
@@ -27,6 +28,7 @@ fn named(name: &str, body: &str, ending: &str) -> String {
 static CSS_PATH: LazyLock<String> = LazyLock::new(|| named("explorer", CSS, "css"));
 static JS_PATH: LazyLock<String> = LazyLock::new(|| named("explorer", JS, "js"));
 static WORKER_PATH: LazyLock<String> = LazyLock::new(|| named("events", WORKER, "js"));
+static CONTROLS_PATH: LazyLock<String> = LazyLock::new(|| named("controls", CONTROLS, "js"));
 
 /// Where the style sheet is.
 pub(crate) fn css_path() -> &'static str {
@@ -43,6 +45,11 @@ pub(crate) fn worker_path() -> &'static str {
     &WORKER_PATH
 }
 
+/// Where the script of the Network page's controls is.
+pub(crate) fn controls_path() -> &'static str {
+    &CONTROLS_PATH
+}
+
 /// `GET /assets/{file}`.
 pub(crate) async fn asset(Path(file): Path<String>, headers: HeaderMap) -> Response {
     let path = format!("/assets/{file}");
@@ -52,6 +59,8 @@ pub(crate) async fn asset(Path(file): Path<String>, headers: HeaderMap) -> Respo
         ("text/javascript; charset=utf-8", JS)
     } else if path == worker_path() {
         ("text/javascript; charset=utf-8", WORKER)
+    } else if path == controls_path() {
+        ("text/javascript; charset=utf-8", CONTROLS)
     } else if file == "favicon.svg" {
         ("image/svg+xml", ICON)
     } else {
@@ -99,7 +108,7 @@ mod tests {
     fn the_script_is_small_and_nothing_is_loaded_from_elsewhere() {
         assert!(JS.len() < 10 * 1024, "{} bytes", JS.len());
         assert!(COMPARISON.contains("<svg") && !COMPARISON.contains("<script"));
-        for file in [CSS, JS, WORKER, COMPARISON] {
+        for file in [CSS, JS, WORKER, CONTROLS, COMPARISON] {
             assert!(!file.contains("http://") && !file.contains("https://"));
             assert!(!file.contains("eval(") && !file.contains("@import"));
         }

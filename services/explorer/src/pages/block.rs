@@ -145,7 +145,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
             .first()
             .map_or_else(Vec::new, |view| seal::facts(&view.transaction, t)),
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
-        map: map(&mut snapshot, &record).await?,
+        map: map(&mut snapshot, &record, t).await?,
         audit: AuditPart::of(&mut snapshot, &record, t).await?,
         transactions: rows(explorer, &mut snapshot, &record, from, t).await?,
     };
@@ -195,7 +195,11 @@ async fn rows(
 }
 
 /// Draws a block of the active chain.
-async fn map(snapshot: &mut Snapshot, record: &BlockRecord) -> Result<Html, ExploreError> {
+async fn map(
+    snapshot: &mut Snapshot,
+    record: &BlockRecord,
+    t: &Texts,
+) -> Result<Html, ExploreError> {
     if record.stale.is_some() {
         return Ok(Html::default());
     }
@@ -208,7 +212,7 @@ async fn map(snapshot: &mut Snapshot, record: &BlockRecord) -> Result<Html, Expl
             rate: it.fee_sat as f64 / it.size.max(1) as f64,
             href: format!("/block/{}/{position}", record.height),
         });
-    Ok(block_map::draw(places.collect()))
+    Ok(block_map::draw(places.collect(), t))
 }
 
 fn facts(

@@ -1,15 +1,23 @@
-//! A block as a treemap: one tile for each transaction, sized by its share of the block and colored by fee rate. The
+//! A block as a map: one square for each transaction, sized by its virtual size and colored by fee rate. The
 //! transaction list has the same data as text.
 
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
 use askama::Template;
+use synod_explorer_index::text;
 
 use super::html::Html;
-use super::parts::level;
+use super::parts::{legend_with, level};
+use super::texts::Texts;
 
-/// Fields of a map; small transactions with like fee rates share one beyond that.
-const MAX_FIELDS: usize = 300;
-const WIDTH: f64 = 1000.0;
-const HEIGHT: f64 = 320.0;
+/// The most squares that are links with tooltips. More are drawn as one path for each color, which keeps the page small.
+const MAX_LINKED: usize = 400;
+/// The virtual bytes of the smallest square: a payment with one input and two outputs.
+const UNIT_VBYTES: f64 = 141.0;
+const MIN_COLUMNS: usize = 40;
+/// Width to height, for a map that has more than the minimum of columns.
+const ASPECT: usize = 4;
 
 /// A transaction on the map.
 pub(super) struct MappedTransaction {
@@ -20,113 +28,121 @@ pub(super) struct MappedTransaction {
     pub(super) href: String,
 }
 
-/// A field as it is drawn.
-struct Field {
-    class: &'static str,
-    href: String,
-    x: String,
-    y: String,
-    width: String,
-    height: String,
+/// A square in cells of the grid.
+#[derive(Clone, Copy)]
+struct Square {
+    x: usize,
+    y: usize,
+    side: usize,
 }
 
+/// Coordinates are tenths of a cell; the last tenth of a square is the gap to the next.
 #[derive(Template)]
 #[template(path = "_map.html")]
 struct Map {
-    fields: Vec<Field>,
+    columns: usize,
+    rows: usize,
+    linked: Vec<(Square, &'static str, String, String)>,
+    paths: BTreeMap<&'static str, String>,
+    legend: Html,
 }
 
-/// Draws transactions, those with the highest fee rate first; nothing for fewer than two.
-pub(super) fn draw(mut places: Vec<MappedTransaction>) -> Html {
-    if places.len() < 2 {
+/// Draws transactions, those with the highest fee rate first.
+pub(super) fn draw(mut transactions: Vec<MappedTransaction>, t: &Texts) -> Html {
+    if transactions.is_empty() {
         return Html::default();
     }
-    places.sort_by(|a, b| b.rate.total_cmp(&a.rate));
-    let places = join(places);
-    let area = WIDTH * HEIGHT / places.iter().map(|it| it.vsize).sum::<f64>().max(1.0);
-    let mut fields = Vec::with_capacity(places.len());
-    let mut rest = places.as_slice();
-    let mut x = 0.0;
-    while !rest.is_empty() {
-        let (column, after) = rest.split_at(column_length(rest, area));
-        let width = column.iter().map(|it| it.vsize).sum::<f64>() * area / HEIGHT;
-        let mut y = 0.0;
-        for place in column {
-            let height = place.vsize * area / width;
-            fields.push(Field {
-                class: level(place.rate),
-                href: place.href.clone(),
-                x: format!("{x:.0}"),
-                y: format!("{y:.0}"),
-                width: format!("{:.0}", (width - 2.0).max(1.0)),
-                height: format!("{:.0}", (height - 2.0).max(1.0)),
-            });
-            y += height;
+    transactions.sort_by(|a, b| b.rate.total_cmp(&a.rate));
+    let side = |it: &MappedTransaction| text::whole((it.vsize / UNIT_VBYTES).sqrt().round());
+    let sides = transactions
+        .iter()
+        .map(|it| usize::try_from(side(it)).unwrap_or(1).max(1));
+    let (columns, squares) = pack(&sides.collect::<Vec<_>>());
+    let mut map = Map {
+        columns,
+        rows: squares.iter().map(|it| it.y + it.side).max().unwrap_or(0),
+        linked: Vec::new(),
+        paths: BTreeMap::new(),
+        legend: legend_with(t.legend_square, t),
+    };
+    let is_linked = squares.len() <= MAX_LINKED;
+    let mut previous = None;
+    for (square, it) in squares.into_iter().zip(transactions) {
+        let class = level(it.rate);
+        if is_linked {
+            let title = format!("{} vB, {} sat/vB", it.vsize, text::rate(it.rate));
+            map.linked.push((square, class, it.href, title));
+            continue;
         }
-        x += width;
-        rest = after;
+        let path = map.paths.entry(class).or_default();
+        let Square { x, y, side } = square;
+        // Relative moves repeat, and so compress well. Writing to a string does not fail.
+        let _ = match previous.replace((class, square)) {
+            Some((last, at)) if last == class && at.y == y && at.x < x => {
+                write!(path, "m{}0 0", x - at.x)
+            }
+            _ => write!(path, "M{} {}", x * 10, y * 10),
+        };
+        let _ = write!(path, "h{0}v{0}h-{0}z", side * 10 - 1);
     }
-    Html::of(&Map { fields })
+    Html::of(&map)
 }
 
-/// Finds how many of the next fields make the column in which they are closest to squares.
-fn column_length(places: &[MappedTransaction], area: f64) -> usize {
-    let mut best = (f64::INFINITY, 1);
-    let (mut sum, mut greatest, mut least) = (0.0f64, 0.0f64, f64::INFINITY);
-    for (count, place) in (1..).zip(places) {
-        let size = place.vsize * area;
-        sum += size;
-        greatest = greatest.max(size);
-        least = least.min(size);
-        let width = sum / HEIGHT;
-        let worst = (greatest / (width * width)).max(width * width / least.max(0.01));
-        if worst > best.0 {
-            break;
-        }
-        best = (worst, count);
-    }
-    best.1
-}
-
-/// Lets neighbours share fields until there are few enough.
-fn join(places: Vec<MappedTransaction>) -> Vec<MappedTransaction> {
-    if places.len() <= MAX_FIELDS {
-        return places;
-    }
-    let most = places.iter().map(|it| it.vsize).sum::<f64>() / MAX_FIELDS as f64 * 2.0;
-    let mut joined: Vec<MappedTransaction> = Vec::with_capacity(MAX_FIELDS);
-    for place in places {
-        match joined.last_mut() {
-            Some(last) if last.vsize + place.vsize <= most => last.vsize += place.vsize,
-            _ => joined.push(place),
-        }
-    }
-    joined
+/// Puts each square as high as it fits below the earlier ones. Returns the number of columns too.
+fn pack(sides: &[usize]) -> (usize, Vec<Square>) {
+    let area: usize = sides.iter().map(|it| it * it).sum();
+    let widest = sides.iter().copied().max().unwrap_or(0);
+    let columns = (area * ASPECT)
+        .isqrt()
+        .max(widest * ASPECT)
+        .max(MIN_COLUMNS);
+    let mut filled = vec![0; columns];
+    let mut place = |side: usize| {
+        let tops = filled
+            .windows(side)
+            .map(|it| it.iter().copied().max().unwrap_or(0));
+        let (y, x) = tops.zip(0..).min().unwrap_or_default();
+        filled[x..x + side].fill(y + side);
+        Square { x, y, side }
+    };
+    (columns, sides.iter().map(|it| place(*it)).collect())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::collections::HashSet;
 
-    fn places(count: usize) -> Vec<MappedTransaction> {
-        let place = |index: usize| MappedTransaction {
-            vsize: 100.0 + (index * 37 % 900) as f64,
-            rate: (count - index) as f64 / 100.0,
-            href: index.to_string(),
-        };
-        (0..count).map(place).collect()
+    use super::*;
+    use crate::pages::texts::ENGLISH;
+
+    #[test]
+    fn every_transaction_has_a_square() {
+        for count in [1, MAX_LINKED, MAX_LINKED + 1, 3_000] {
+            let transaction = |index: usize| MappedTransaction {
+                vsize: 100.0 + (index * 37 % 900) as f64,
+                rate: index as f64 / 10.0,
+                href: index.to_string(),
+            };
+            let html = draw((0..count).map(transaction).collect(), &ENGLISH).to_string();
+            let (map, legend) = html.split_once("</svg>").expect("a map");
+            assert_eq!(
+                map.matches("<rect").count() + map.matches("h-").count(),
+                count
+            );
+            assert!(legend.contains("sat/vB"));
+        }
     }
 
     #[test]
-    fn a_map_fills_its_frame_and_never_has_too_many_fields() {
-        assert!(draw(places(1)).to_string().is_empty());
-        for count in [2, 300, 5_000] {
-            let joined = join(places(count));
-            assert!(joined.len() <= MAX_FIELDS, "{}", joined.len());
-            let html = draw(places(count)).to_string();
-            let html = html.replace("tabindex=\"-1\"", "");
-            assert_eq!(html.matches("<rect").count(), joined.len());
-            assert!(!html.contains("NaN") && !html.contains("inf") && !html.contains("\"-"));
+    fn squares_stay_in_the_frame_and_do_not_overlap() {
+        let sides: Vec<usize> = (0..500).map(|it| 1 + it * it % 7).chain([85]).collect();
+        let (columns, squares) = pack(&sides);
+        let mut taken = HashSet::new();
+        for Square { x, y, side } in squares {
+            assert!(x + side <= columns);
+            for cell in 0..side * side {
+                assert!(taken.insert((x + cell % side, y + cell / side)));
+            }
         }
     }
 }

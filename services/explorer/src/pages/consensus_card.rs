@@ -1,11 +1,13 @@
 //! The card of the home page that shows the engine's current step and the latest proposers.
 
+use synod_api::node::{MemberStatus, VotingRound};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use tokio::time::timeout;
 
+use super::html::Html;
 use super::page::Page;
 use super::parts::{Fact, fact};
 use super::proposers::{self, MAX_SQUARES, Proposers};
@@ -20,6 +22,8 @@ pub(super) struct ConsensusCard {
     /// Empty if the node does not respond.
     pub(super) facts: Vec<Fact>,
     pub(super) proposers: Proposers,
+    /// Under BFT, the prevotes and precommits.
+    pub(super) votes: Html,
 }
 
 impl ConsensusCard {
@@ -31,6 +35,7 @@ impl ConsensusCard {
         recent: &[(&BlockRecord, &BlockRecord)],
     ) -> Result<Self, ExploreError> {
         let (t, names) = (page.t, &explorer.names);
+        let mut votes = Html::default();
         let (href, title, step) = if page.has_validators {
             let seals = snapshot.seals(MAX_SQUARES).await?;
             let step = timeout(NODE_TIMEOUT, stake::step(explorer, &seals, t)).await;
@@ -38,8 +43,13 @@ impl ConsensusCard {
         } else if page.has_members {
             let seals = snapshot.seals(MAX_SQUARES).await?;
             let status = timeout(NODE_TIMEOUT, explorer.node.members()).await;
-            let step = status.ok().and_then(Result::ok).map(|status| {
+            let status = status.ok().and_then(Result::ok);
+            let round = latest_round(explorer, status.as_ref()).await;
+            let step = status.map(|status| {
                 let proposers = proposers::rounds(&seals, &members::roster(&status, names), t);
+                if let Some(round) = &round {
+                    votes = super::votes::draw(round, &status, &proposers, t);
+                }
                 (members::step(&status, names, t), proposers)
             });
             ("/members", t.members, step)
@@ -58,8 +68,16 @@ impl ConsensusCard {
             title,
             facts,
             proposers,
+            votes,
         })
     }
+}
+
+/// Only Byzantine protocols have voting rounds, and nodes before 0.3.0 report none.
+async fn latest_round(explorer: &Explorer, status: Option<&MemberStatus>) -> Option<VotingRound> {
+    status.filter(|it| it.tolerates_lies)?;
+    let votes = timeout(NODE_TIMEOUT, explorer.node.member_votes()).await;
+    votes.ok()?.ok()?.latest
 }
 
 /// Without retargeting, blocks are mined on demand, and their work says nothing about the miners.

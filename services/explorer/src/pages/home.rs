@@ -4,7 +4,9 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::pool::{PoolView, ProjectedBlock, Projection};
+use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, ReorgRecord};
 use synod_explorer_index::text;
 
@@ -19,8 +21,10 @@ use super::texts::Texts;
 use crate::http::state::Explorer;
 
 /// Blocks in the strip and in the chart.
-const STRIP: usize = 10;
+const STRIP: u32 = 10;
 const CHART: u32 = 60;
+/// The most blocks before the finality line, so that it is in view.
+const NOT_FINAL: u32 = 4;
 /// Projected blocks in the strip.
 const PROJECTED: usize = 3;
 /// Transactions and reorganizations listed.
@@ -81,7 +85,10 @@ struct Home {
     glance: Glance,
     consensus: ConsensusCard,
     projected: Vec<ProjectedTile>,
+    /// The blocks before the finality line, how many more there are, and those behind it.
     tiles: Vec<Tile>,
+    skipped: u32,
+    final_tiles: Vec<Tile>,
     legend: Html,
     rows: Vec<TxRow>,
     reorgs: Vec<ReorgRow>,
@@ -143,12 +150,9 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let mut snapshot = explorer.snapshot().await?;
     let tip = snapshot.tip;
-    let blocks = snapshot
-        .reader
-        .blocks_down_from(tip.height, CHART + 1)
-        .await?;
-    let first = snapshot.reader.block_at(1).await?;
-    let recent = first.map_or_else(Vec::new, |first| without_premined(&blocks, &first));
+    let (blocks, first) = recent_blocks(&mut snapshot).await?;
+    let recent = paced_blocks(&blocks, first.as_ref());
+    let (shown, skipped) = strip_blocks(explorer, &mut snapshot, &blocks).await?;
     let page = Page::new(explorer, visit, t.explorer)
         .in_section("home")
         .api("/api/v1/init-data".to_owned());
@@ -164,13 +168,17 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         proposer: consensus.proposers.by_height.get(&block.height).cloned(),
         ..Tile::of(explorer, block, t)
     };
-    let tiles = blocks.iter().take(STRIP).map(tile).collect();
+    let tiles = shown.iter().map(tile);
+    let (final_tiles, tiles): (Vec<Tile>, Vec<Tile>) =
+        tiles.partition(|it| it.is_final == Some(true));
     let page = Home {
         page,
         consensus,
         glance: Glance::of(explorer, &blocks, &recent, &pool, t).await,
         projected: projected.into_iter().take(PROJECTED).rev().collect(),
         tiles,
+        skipped,
+        final_tiles,
         legend: legend(t),
         rows: TxRow::list(&latest, &explorer.names, t, |view| {
             progress.linked_words(view)
@@ -185,6 +193,36 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     Ok(respond(StatusCode::OK, &page))
 }
 
+/// Returns the last blocks, the newest first, and block 1.
+pub(super) async fn recent_blocks(
+    snapshot: &mut Snapshot,
+) -> Result<(Vec<BlockRecord>, Option<BlockRecord>), ExploreError> {
+    let (height, reader) = (snapshot.tip.height, &mut snapshot.reader);
+    let blocks = reader.blocks_down_from(height, CHART + 1).await?;
+    Ok((blocks, reader.block_at(1).await?))
+}
+
+/// Returns the blocks of the strip, and how many are left out before the finality line.
+async fn strip_blocks(
+    explorer: &Explorer,
+    snapshot: &mut Snapshot,
+    newest_first: &[BlockRecord],
+) -> Result<(Vec<BlockRecord>, u32), ExploreError> {
+    let tip = snapshot.tip.height;
+    let newest = newest_first.iter().cloned();
+    // Leaving out a single block would save no space.
+    let far_behind = explorer.follower.final_height();
+    let Some(height) = far_behind.filter(|it| tip.saturating_sub(*it) > NOT_FINAL + 1) else {
+        return Ok((newest.take(STRIP as usize).collect(), 0));
+    };
+    let settled = snapshot
+        .reader
+        .blocks_down_from(height, STRIP - NOT_FINAL)
+        .await?;
+    let shown = newest.take(NOT_FINAL as usize).chain(settled);
+    Ok((shown.collect(), tip - height - NOT_FINAL))
+}
+
 pub(super) fn size(pool: &PoolView) -> String {
     text::bytes(pool.vsize()).replace('B', "vB")
 }
@@ -193,10 +231,13 @@ pub(super) fn size(pool: &PoolView) -> String {
 ///
 /// A new network starts with premined blocks, which say nothing about its pace. They are dated exactly one second apart
 /// from block 1 on. So are the blocks of a network with one-second slots, but those are indexed one at a time.
-fn without_premined<'b>(
+pub(super) fn paced_blocks<'b>(
     newest_first: &'b [BlockRecord],
-    first: &BlockRecord,
+    first: Option<&BlockRecord>,
 ) -> Vec<(&'b BlockRecord, &'b BlockRecord)> {
+    let Some(first) = first else {
+        return Vec::new();
+    };
     let offset = |block: &BlockRecord| i64::from(block.header.time) - i64::from(block.height);
     let is_premined = |block: &BlockRecord, parent: &BlockRecord| {
         offset(block) == offset(first) && block.seen_at == parent.seen_at

@@ -65,28 +65,57 @@ impl TipRow {
     }
 
     async fn of(node: &Node, tip: Tip, snapshot: &mut Snapshot, t: &Texts) -> Self {
-        let known = snapshot.block(tip.hash).await.ok().flatten();
-        let is_active = known.as_ref().is_some_and(|block| block.stale.is_none());
-        let behind = snapshot.tip.height.saturating_sub(tip.height);
-        let state = if is_active && behind == 0 {
-            html::badge("ok", t.tip)
-        } else if is_active {
-            html::badge("pending", &format!("{} {behind}", t.blocks_behind))
-        } else if known.is_none() && node.has_block_or_timeout(snapshot.tip).await {
-            html::badge("pending", t.ahead)
-        } else {
-            html::badge("stale", t.other_branch)
-        };
-        let hash = tip.hash.to_string();
+        let (standing, link) = Standing::of(Some(node), tip, snapshot).await;
+        let (class, words) = standing.describe(t.tip, t);
         Self {
             node: node.url(),
             height: text::grouped(u64::from(tip.height)),
-            // A block that only that node has, has no page here.
-            tip: match known {
-                Some(_) => html::link("block", &hash),
-                None => html::short(&hash),
-            },
-            state,
+            tip: link,
+            state: html::badge(class, &words),
+        }
+    }
+}
+
+/// A node's tip relative to the explorer's chain.
+#[derive(Clone, Copy)]
+pub(super) enum Standing {
+    /// On the same chain, by this many blocks; 0 at the same tip.
+    Behind(u32),
+    Ahead,
+    OtherBranch,
+}
+
+impl Standing {
+    /// Also returns the tip's hash, linked if the explorer has that block. Without a node to query, any unknown block
+    /// above the explorer's tip counts as ahead.
+    pub(super) async fn of(node: Option<&Node>, tip: Tip, snapshot: &mut Snapshot) -> (Self, Html) {
+        let hash = tip.hash.to_string();
+        if let Some(block) = snapshot.block(tip.hash).await.ok().flatten() {
+            let standing = match block.stale {
+                None => Self::Behind(snapshot.tip.height.saturating_sub(tip.height)),
+                Some(_) => Self::OtherBranch,
+            };
+            return (standing, html::link("block", &hash));
+        }
+        let is_ahead = match node {
+            Some(node) => node.has_block_or_timeout(snapshot.tip).await,
+            None => tip.height > snapshot.tip.height,
+        };
+        let standing = if is_ahead {
+            Self::Ahead
+        } else {
+            Self::OtherBranch
+        };
+        (standing, html::short(&hash))
+    }
+
+    /// Returns the class and the words of a badge.
+    pub(super) fn describe(self, same_tip: &str, t: &Texts) -> (&'static str, String) {
+        match self {
+            Self::Behind(0) => ("ok", same_tip.to_owned()),
+            Self::Behind(blocks) => ("pending", format!("{} {blocks}", t.blocks_behind)),
+            Self::Ahead => ("pending", t.ahead.to_owned()),
+            Self::OtherBranch => ("stale", t.other_branch.to_owned()),
         }
     }
 }

@@ -148,12 +148,18 @@ pub(crate) fn level(rate: f64) -> &'static str {
 #[template(path = "_legend.html")]
 struct Legend<'a> {
     t: &'a Texts,
+    note: &'a str,
     /// Colors and their fee rates.
     levels: Vec<(&'a str, String)>,
 }
 
 /// The legend of the tiles' colors and bars.
 pub(crate) fn legend(t: &Texts) -> Html {
+    legend_with(t.legend_bar, t)
+}
+
+/// The colors of fee rates, and a note on the shapes that have them.
+pub(crate) fn legend_with(note: &str, t: &Texts) -> Html {
     let next = LEVELS.iter().skip(1).map(Some).chain([None]);
     let levels = LEVELS.iter().zip(next);
     let levels = levels.map(|((least, class), next)| {
@@ -165,6 +171,7 @@ pub(crate) fn legend(t: &Texts) -> Html {
     });
     Html::of(&Legend {
         t,
+        note,
         levels: levels.collect(),
     })
 }

@@ -18,6 +18,7 @@ use super::mempool::since;
 use super::page::{Page, Visit, respond};
 use super::parts::{ROWS, TxRow};
 use super::table::{MAX_ROWS, plain};
+use super::texts::Texts;
 use crate::http::state::Explorer;
 
 /// Digits of an id by which a field of the map leads to its transaction: enough to be unique.
@@ -83,7 +84,7 @@ async fn show(explorer: &Explorer, visit: &Visit, index: Option<usize>, from: us
             .api("/api/v1/fees/mempool-blocks".to_owned()),
         fees: text::grouped(u64::try_from(projection.blocks[index].fees_sat).unwrap_or(0)),
         block: tile,
-        map: map(&pool, index),
+        map: map(&pool, index, t),
         rows: TxRow::list(&views, &explorer.names, t, |view| since(view, now, t)),
         range: format!("{}–{end} / {count}", from + 1),
         earlier: (from > 0).then(|| href(from - ROWS)),
@@ -92,7 +93,7 @@ async fn show(explorer: &Explorer, visit: &Visit, index: Option<usize>, from: us
     Ok(respond(StatusCode::OK, &page))
 }
 
-fn map(pool: &PoolView, index: usize) -> Html {
+fn map(pool: &PoolView, index: usize, t: &Texts) -> Html {
     let members = pool.projection().of_block(index);
     let places = members.filter_map(|(txid, rate)| {
         let digits = &txid.to_string()[..DIGITS];
@@ -102,7 +103,7 @@ fn map(pool: &PoolView, index: usize) -> Html {
             href: format!("/search?q={digits}"),
         })
     });
-    block_map::draw(places.collect())
+    block_map::draw(places.collect(), t)
 }
 
 /// Offers up to 50,000 transactions of the mempool as a table, in the order in which miners take them.

@@ -39,6 +39,8 @@ pub(crate) struct Proposer {
 pub(super) struct Proposers {
     pub(super) strip: Html,
     pub(super) by_height: BTreeMap<u32, Proposer>,
+    /// Everyone on the roster.
+    pub(super) by_id: BTreeMap<String, Proposer>,
 }
 
 /// A slot or a block.
@@ -119,7 +121,10 @@ impl<'r> Palette<'r> {
             name: name.to_owned(),
         });
         let is_used = |proposer: &Proposer| squares.iter().any(|it| it.class == proposer.class);
-        let legend = proposers.chain(rest).filter(is_used).collect();
+        let mut proposers: Vec<Proposer> = proposers.collect();
+        proposers.sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
+        let legend = proposers.into_iter().chain(rest).filter(is_used).collect();
+        let by_id = self.roster.keys().map(|id| (id.clone(), self.proposer(id)));
         let by_height = self
             .ids
             .iter()
@@ -131,6 +136,7 @@ impl<'r> Palette<'r> {
                 legend,
             }),
             by_height: by_height.collect(),
+            by_id: by_id.collect(),
         }
     }
 

@@ -4,6 +4,7 @@ mod consensus;
 mod links;
 mod lists;
 mod members;
+mod network;
 mod nodes;
 mod payments;
 mod searching;
@@ -77,6 +78,7 @@ async fn every_page_is_whole_on_a_chain_of_block_0_alone() {
         "/miners",
         "/names",
         "/developer",
+        "/network",
         "/address/bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080",
     ] {
         let (status, html) = page(&explorer, path).await;

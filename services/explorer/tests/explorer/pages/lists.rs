@@ -79,7 +79,7 @@ async fn pictures_lead_to_what_they_show() {
     assert_eq!(led.headers()["location"], format!("/tx/{txid}"));
     let (status, html) = page(&explorer, "/mempool/block/0").await;
     assert!(
-        status == 200 && html.matches("<rect").count() == 2,
+        status == 200 && html.matches(" sat/vB</title></rect>").count() == 2,
         "both are in the next block"
     );
     assert_eq!(page(&explorer, "/mempool/block/1").await.0, 404);

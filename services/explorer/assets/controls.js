@@ -1,0 +1,81 @@
+// The controls of the Network page. They appear once the explorer has accepted this browser's token.
+"use strict";
+(() => {
+  const STORAGE_KEY = "synod-token";
+  const MESSAGE_MS = 4000;
+  const signInForm = /** @type {HTMLFormElement} */ (document.getElementById("sign-in"));
+  const outcome = /** @type {HTMLElement} */ (document.getElementById("outcome"));
+  const words = outcome.dataset;
+  let token = "";
+  let timer = 0;
+  let isBusy = false;
+
+  /** @type {(text: string | undefined, kind: "busy" | "done" | "error") => void} */
+  const report = (text, kind) => {
+    outcome.textContent = text ?? "";
+    outcome.className = kind;
+    clearTimeout(timer);
+    if (kind === "done") timer = window.setTimeout(() => { outcome.textContent = ""; }, MESSAGE_MS);
+  };
+
+  /** @type {(route: string, secret: string, body?: URLSearchParams) => Promise<Response>} */
+  const post = (route, secret, body) =>
+    fetch(new URL(route, signInForm.action), { method: "POST", headers: { authorization: `Bearer ${secret}` }, body });
+
+  /** @param {string} value */
+  const setToken = (value) => {
+    token = value;
+    document.documentElement.dataset.operator = String(Boolean(token));
+    if (token) localStorage.setItem(STORAGE_KEY, token); else localStorage.removeItem(STORAGE_KEY);
+  };
+
+  /** Exchanges a secret for the browser's token. @param {string | null} secret */
+  const signIn = async (secret) => {
+    const response = secret ? await post("session", secret).catch(() => null) : null;
+    if (response?.ok) setToken(await response.text());
+    return Boolean(response?.ok);
+  };
+
+  const openLink = async () => {
+    const key = new URLSearchParams(location.hash.slice(1)).get("key");
+    if (key) history.replaceState(null, "", location.pathname + location.search);
+    if (await signIn(key) || await signIn(localStorage.getItem(STORAGE_KEY))) return;
+    document.documentElement.dataset.operator = "false";
+    if (key) report(words.refused, "error");
+  };
+
+  /** @param {HTMLFormElement} form */
+  const act = async (form) => {
+    const body = new URLSearchParams({ action: form.dataset.action ?? "" });
+    new FormData(form).forEach((value, name) => body.append(name, String(value)));
+    const response = await post("actions", token, body);
+    if (response.ok) return report(response.status === 202 ? words.restarting : words.done, "done");
+    if (response.status === 401) setToken("");
+    const { detail, hint } = await response.json();
+    report([detail, hint].filter(Boolean).join(" — "), "error");
+  };
+
+  addEventListener("submit", async (event) => {
+    const form = /** @type {HTMLFormElement} */ (event.target);
+    if (!form.dataset.action) return;
+    event.preventDefault();
+    if (isBusy) return;
+    isBusy = true;
+    report(words.working, "busy");
+    await act(form).catch(() => report(words.failed, "error"));
+    isBusy = false;
+    dispatchEvent(new Event("operated"));
+  });
+
+  signInForm.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    const isAccepted = await signIn(signInForm.querySelector("input")?.value.trim() ?? null);
+    signInForm.reset();
+    report(isAccepted ? words.done : words.refused, isAccepted ? "done" : "error");
+  });
+  document.getElementById("sign-out")?.addEventListener("click", () => setToken(""));
+  outcome.addEventListener("click", () => { outcome.textContent = ""; });
+  addEventListener("hashchange", openLink);
+  signInForm.hidden = false;
+  openLink();
+})();

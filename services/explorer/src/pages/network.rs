@@ -1,0 +1,179 @@
+//! `GET /network`: the nodes and their links; under `synod up` also controls and demo wallets.
+//!
+//! Every visitor gets the same page. Its script reveals the controls in an authorized browser.
+
+mod actions;
+mod diagram;
+mod topology;
+mod wallet_actions;
+mod wallets;
+
+use askama::Template;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use synod_api::control::{NetworkSnapshot, NodeState};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::Tip;
+use synod_explorer_index::text;
+
+pub(super) use self::actions::{act, sign_in};
+use self::topology::{SeenNode, Topology};
+use self::wallets::DemoWallets;
+use super::assets;
+use super::consensus_card::ConsensusCard;
+use super::failure::{PageResult, page_or_error};
+use super::home::{paced_blocks, recent_blocks};
+use super::html::Html;
+use super::node_tips::Standing;
+use super::page::{Page, Visit, respond};
+use super::proposers::Proposers;
+use super::texts::Texts;
+use crate::http::state::Explorer;
+
+#[derive(Template)]
+#[template(path = "network.html")]
+struct NetworkPage {
+    page: Page,
+    consensus: ConsensusCard,
+    diagram: Html,
+    nodes: Vec<NodeCard>,
+    controls: Option<Controls>,
+}
+
+/// What only a network of `synod up` has.
+struct Controls {
+    script: &'static str,
+    has_faults: bool,
+    is_mined: bool,
+    /// `None` under an engine that does not support snapshots.
+    snapshots: Option<Vec<NetworkSnapshot>>,
+    demo: DemoWallets,
+}
+
+/// A node as the diagram and the list show it.
+struct NodeCard {
+    seen: SeenNode,
+    height: String,
+    tip: Html,
+    /// The class and the words of its state.
+    class: &'static str,
+    state: String,
+    /// Its role as a member, or its miners or validators.
+    role: String,
+    /// The color that its blocks have in the strip of proposers.
+    color: Option<&'static str>,
+    /// It leads the members, or produced the latest block.
+    is_highlighted: bool,
+    /// Its delay and message loss, if any.
+    fault: String,
+    /// The names of the nodes that it is connected to.
+    links: String,
+}
+
+impl NodeCard {
+    async fn of(seen: SeenNode, snapshot: &mut Snapshot, proposers: &Proposers, t: &Texts) -> Self {
+        let (standing, tip) = match (seen.height, seen.hash) {
+            (Some(height), Some(hash)) => {
+                let tip = Tip { height, hash };
+                let (standing, link) = Standing::of(seen.node.as_ref(), tip, snapshot).await;
+                (Some(standing), link)
+            }
+            (height, _) => {
+                let behind = |it| Standing::Behind(snapshot.tip.height.saturating_sub(it));
+                (height.map(behind), Html::default())
+            }
+        };
+        let (class, state) = match (seen.state, standing) {
+            (NodeState::Stopped, _) => ("off", t.node_stopped.to_owned()),
+            (NodeState::Paused, _) => ("pending", t.node_paused.to_owned()),
+            _ if !seen.is_reachable => ("off", t.unreachable.to_owned()),
+            (_, Some(standing)) => standing.describe(t.in_sync, t),
+            (_, None) => ("ok", t.connected.to_owned()),
+        };
+        let is_own = |name: &String| *name == seen.name || seen.producers.contains(name);
+        let mut newest_first = proposers.by_height.values().rev().enumerate();
+        let own = newest_first.find(|(_, it)| is_own(&it.name));
+        let delay = (seen.delay_ms > 0).then(|| format!("+{} ms", seen.delay_ms));
+        let loss = (seen.drop_percent > 0).then(|| format!("{} {} %", t.loss, seen.drop_percent));
+        let fault: Vec<String> = delay.into_iter().chain(loss).collect();
+        let has_latest = !seen.producers.is_empty() && matches!(own, Some((0, _)));
+        Self {
+            height: seen
+                .height
+                .map_or_else(|| "–".to_owned(), |it| text::grouped(it.into())),
+            tip,
+            class,
+            state,
+            role: seen
+                .role
+                .map_or_else(|| seen.producers.join(", "), str::to_owned),
+            color: own.map(|(_, it)| it.class),
+            is_highlighted: seen.is_leader || has_latest,
+            fault: fault.join(" · "),
+            links: String::new(),
+            seen,
+        }
+    }
+
+    fn is_running(&self) -> bool {
+        self.seen.state == NodeState::Running
+    }
+}
+
+/// Shows the network.
+pub(super) async fn network(State(explorer): State<Explorer>, visit: Visit) -> Response {
+    let outcome = show(&explorer, &visit).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
+    let t = visit.language.texts();
+    let page = Page::new(explorer, visit, t.network).in_section("network");
+    let Topology { nodes: seen, links } = topology::read(explorer, &page).await;
+    let controls = Controls::of(explorer, &page, &seen).await;
+    let mut snapshot = explorer.snapshot().await?;
+    let (blocks, first) = recent_blocks(&mut snapshot).await?;
+    let paced = paced_blocks(&blocks, first.as_ref());
+    let consensus = ConsensusCard::of(explorer, &mut snapshot, &page, &paced).await?;
+    let names: Vec<String> = seen.iter().map(|it| it.name.clone()).collect();
+    let mut nodes = Vec::new();
+    for (index, seen) in seen.into_iter().enumerate() {
+        let is_linked = |other: &usize| links.contains(&(index.min(*other), index.max(*other)));
+        let linked = (0..names.len()).filter(is_linked);
+        let linked: Vec<&str> = linked.map(|it| names[it].as_str()).collect();
+        let mut card = NodeCard::of(seen, &mut snapshot, &consensus.proposers, t).await;
+        card.links = linked.join(", ");
+        nodes.push(card);
+    }
+    let page = NetworkPage {
+        diagram: diagram::draw(&nodes, &links, t),
+        page,
+        consensus,
+        nodes,
+        controls,
+    };
+    Ok(respond(StatusCode::OK, &page))
+}
+
+impl Controls {
+    async fn of(explorer: &Explorer, page: &Page, nodes: &[SeenNode]) -> Option<Self> {
+        let console = explorer.console.as_ref()?;
+        let engine = explorer.follower.network().map(|it| it.engine.clone());
+        let snapshots = match engine.as_deref() {
+            Some("pow" | "pos") => {
+                let saved = console.operator.control.snapshots().await;
+                Some(saved.map(|it| it.snapshots).unwrap_or_default())
+            }
+            _ => None,
+        };
+        let is_faulty = |it: &SeenNode| it.side + it.delay_ms + it.drop_percent > 0;
+        Some(Self {
+            script: assets::controls_path(),
+            has_faults: nodes.iter().any(is_faulty),
+            is_mined: !page.has_validators && !page.has_members,
+            snapshots,
+            demo: DemoWallets::read(explorer, console, page).await,
+        })
+    }
+}

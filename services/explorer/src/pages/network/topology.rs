@@ -1,0 +1,270 @@
+//! Collects the nodes and their connections.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
+use synod_api::control::{NetworkNode, NodeState};
+use synod_api::node::{MemberBody, MemberRole, MemberStatus, PeerBody};
+use synod_api::{ClientError, NodeClient};
+use synod_explorer_index::node::Node;
+use synod_primitives::BlockHash;
+use tokio::time::timeout;
+
+use crate::consensus_health::NODE_TIMEOUT;
+use crate::console::Console;
+use crate::http::state::Explorer;
+use crate::pages::page::Page;
+use crate::pages::texts::Texts;
+
+/// The most peers of a node that are shown; `synod up` runs no more nodes either.
+const MAX_PEERS: usize = 32;
+
+pub(super) struct Topology {
+    pub(super) nodes: Vec<SeenNode>,
+    /// Connected nodes by their indexes, the lower one first.
+    pub(super) links: BTreeSet<(usize, usize)>,
+}
+
+/// What is known of a node.
+pub(super) struct SeenNode {
+    pub(super) name: String,
+    /// `None` for a peer, which is not queried.
+    pub(super) node: Option<Node>,
+    pub(super) state: NodeState,
+    pub(super) is_reachable: bool,
+    pub(super) side: u32,
+    pub(super) delay_ms: u32,
+    pub(super) drop_percent: u32,
+    pub(super) height: Option<u32>,
+    pub(super) hash: Option<BlockHash>,
+    pub(super) mempool_count: Option<u64>,
+    /// Its role in a permissioned network.
+    pub(super) role: Option<&'static str>,
+    pub(super) is_leader: bool,
+    /// The miners or validators that use it.
+    pub(super) producers: Vec<String>,
+    /// The explorer follows it.
+    pub(super) is_followed: bool,
+}
+
+/// The parts of a node's responses that describe other nodes.
+#[derive(Default)]
+struct Neighbors {
+    peer_count: u64,
+    members: Option<MemberStatus>,
+}
+
+impl SeenNode {
+    fn named(name: String) -> Self {
+        Self {
+            name,
+            node: None,
+            state: NodeState::Running,
+            is_reachable: true,
+            side: 0,
+            delay_ms: 0,
+            drop_percent: 0,
+            height: None,
+            hash: None,
+            mempool_count: None,
+            role: None,
+            is_leader: false,
+            producers: Vec::new(),
+            is_followed: false,
+        }
+    }
+
+    /// Reads a node's tip, and its role as it sees it: a leader that is cut off may still claim to lead.
+    async fn query(&mut self, node: Node, page: &Page) -> Neighbors {
+        let Some(chain) = node.chain_or_timeout().await else {
+            self.is_reachable = false;
+            return Neighbors::default();
+        };
+        (self.height, self.hash) = (Some(chain.tip.height), Some(chain.tip.hash));
+        self.mempool_count = Some(chain.status.mempool_count);
+        let members = match page.has_members {
+            true => promptly(node.members()).await,
+            false => None,
+        };
+        if let Some(status) = &members {
+            self.set_role(status, status.members.iter().find(|it| it.is_self), page.t);
+        }
+        self.node = Some(node);
+        Neighbors {
+            peer_count: chain.status.peer_count,
+            members,
+        }
+    }
+
+    fn set_role(&mut self, status: &MemberStatus, member: Option<&MemberBody>, t: &Texts) {
+        self.is_leader = member.is_some_and(|it| it.role == MemberRole::Leader);
+        self.role = Some(match (self.is_leader, status.tolerates_lies) {
+            _ if member.is_none() => t.observer,
+            (true, true) => t.proposer,
+            (false, true) => t.voter,
+            (true, false) => t.leads,
+            (false, false) if status.leader.is_none() => t.no_leader,
+            (false, false) => t.follows,
+        });
+    }
+}
+
+async fn promptly<T>(request: impl Future<Output = Result<T, ClientError>>) -> Option<T> {
+    timeout(NODE_TIMEOUT, request).await.ok()?.ok()
+}
+
+/// Returns all nodes of `synod up`, or else the followed node and its peers.
+pub(super) async fn read(explorer: &Explorer, page: &Page) -> Topology {
+    if let Some(console) = &explorer.console
+        && let Ok(listed) = console.operator.control.nodes().await
+    {
+        return of_network(explorer, console, &listed.nodes, page).await;
+    }
+    of_followed_node(explorer, page).await
+}
+
+async fn of_network(
+    explorer: &Explorer,
+    console: &Console,
+    listed: &[NetworkNode],
+    page: &Page,
+) -> Topology {
+    let found = join_all(listed.iter().map(|it| controlled_node(console, it, page))).await;
+    let followed = explorer.node.url();
+    let (mut nodes, mut links) = (Vec::new(), BTreeSet::new());
+    for (index, (mut node, peers)) in found.into_iter().enumerate() {
+        node.is_followed = listed[index].url == followed;
+        nodes.push(node);
+        // A delayed connection goes to the address of a relay, but its other end lists the node's own URL.
+        for url in peers.iter().filter_map(|it| it.url.as_deref()) {
+            let other = listed
+                .iter()
+                .position(|it| it.url == url.trim_end_matches('/'));
+            // A peer is listed as connected until a request to it fails.
+            let other = other.filter(|it| listed[*it].state != NodeState::Stopped);
+            links.extend(other.map(|it| (index.min(it), index.max(it))));
+        }
+    }
+    // Producers move to another node when theirs stops, except validators while faults are injected.
+    let has_faults = listed
+        .iter()
+        .any(|it| it.side + it.delay_ms + it.drop_percent > 0);
+    let may_move = !(page.has_validators && has_faults);
+    let is_running = |index: &usize| {
+        listed
+            .get(*index)
+            .is_some_and(|it| it.state == NodeState::Running)
+    };
+    for (name, home) in &console.producers {
+        let others = (0..listed.len()).filter(|_| may_move);
+        if let Some(index) = [*home].into_iter().chain(others).find(is_running) {
+            nodes[index].producers.push(name.clone());
+        }
+    }
+    Topology { nodes, links }
+}
+
+async fn controlled_node(
+    console: &Console,
+    listed: &NetworkNode,
+    page: &Page,
+) -> (SeenNode, Vec<PeerBody>) {
+    let mut seen = SeenNode {
+        state: listed.state,
+        side: listed.side,
+        delay_ms: listed.delay_ms,
+        drop_percent: listed.drop_percent,
+        ..SeenNode::named(listed.name.clone())
+    };
+    if listed.state == NodeState::Stopped {
+        return (seen, Vec::new());
+    }
+    // The token of a node that was added later is unknown; its links are seen from their other ends.
+    let known = console.nodes.iter().find(|it| it.root() == listed.url);
+    if let Some(client) = known.cloned().or_else(|| NodeClient::new(&listed.url).ok()) {
+        seen.query(Node::new(client), page).await;
+    }
+    let peers = connected_peers(known.filter(|_| seen.is_reachable)).await;
+    (seen, peers.unwrap_or_default())
+}
+
+async fn connected_peers(node: Option<&NodeClient>) -> Option<Vec<PeerBody>> {
+    let mut peers = promptly(node?.peers()).await?;
+    peers.retain(|it| it.is_connected);
+    Some(peers)
+}
+
+/// Security: peers are shown by number or member name, never by address.
+async fn of_followed_node(explorer: &Explorer, page: &Page) -> Topology {
+    let t = page.t;
+    let mut own = SeenNode::named(t.followed_node.to_owned());
+    own.is_followed = true;
+    let neighbors = own.query(explorer.node.clone(), page).await;
+    let member_name = |member: &MemberBody| {
+        let key = member.key.to_string();
+        explorer
+            .names
+            .of(&key)
+            .unwrap_or_else(|| format!("{}…", &key[..8]))
+    };
+    let members = neighbors.members.as_ref();
+    let own_member = members.and_then(|it| it.members.iter().find(|it| it.is_self));
+    if let Some(member) = own_member {
+        own.name = member_name(member);
+    }
+    let numbered = |number| SeenNode::named(format!("{} {number}", t.peer));
+    let as_member = |status: &MemberStatus, member: &MemberBody| {
+        let mut seen = SeenNode::named(member_name(member));
+        seen.set_role(status, Some(member), t);
+        seen.height = member.height;
+        seen
+    };
+    let peers: Vec<SeenNode> = match (
+        connected_peers(explorer.peers_source.as_deref()).await,
+        members,
+    ) {
+        (Some(peers), _) => {
+            let peer = |peer: &PeerBody| {
+                let member = members.and_then(|status| {
+                    let member = status
+                        .members
+                        .iter()
+                        .find(|it| Some(it.key) == peer.member)?;
+                    Some(as_member(status, member))
+                });
+                SeenNode {
+                    height: peer.height,
+                    hash: peer
+                        .best_block_hash
+                        .map(|it| BlockHash::from_bytes(it.to_internal())),
+                    ..member.unwrap_or_else(|| numbered(peer.id))
+                }
+            };
+            peers.iter().map(peer).collect()
+        }
+        // Only a member receives the messages of the others.
+        (None, Some(status)) if own_member.is_some() => {
+            let other = |it: &MemberBody| SeenNode {
+                is_reachable: it.role != MemberRole::Silent,
+                ..as_member(status, it)
+            };
+            status
+                .members
+                .iter()
+                .filter(|it| !it.is_self)
+                .map(other)
+                .collect()
+        }
+        (None, _) => (1..=neighbors.peer_count)
+            .take(MAX_PEERS)
+            .map(numbered)
+            .collect(),
+    };
+    let nodes: Vec<SeenNode> = [own]
+        .into_iter()
+        .chain(peers.into_iter().take(MAX_PEERS))
+        .collect();
+    let linked = (1..nodes.len()).filter(|it| nodes[*it].is_reachable);
+    let links = linked.map(|it| (0, it)).collect();
+    Topology { nodes, links }
+}

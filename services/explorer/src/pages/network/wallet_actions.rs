@@ -1,0 +1,116 @@
+//! What an authorized browser does with the demo wallets.
+
+use synod_api::payment_text::{BareNumber, parse_amount};
+use synod_api::wallet::{
+    CreatePayment, CreateWallet, MendPayment, Mending, Recipient, UnlockWallet,
+};
+use synod_api::{AmountSat, WalletClient};
+use synod_explorer_index::names::named;
+use synod_service::ApiError;
+
+use super::actions::invalid;
+use super::wallets::ACCOUNTS;
+use crate::console::Console;
+use crate::http::native::faucet::request_coins;
+use crate::http::state::Explorer;
+use crate::pages::form::Form;
+
+/// What the faucet pays to a demo wallet at once: ten coins.
+const FUNDS_SAT: u64 = 1_000_000_000;
+
+pub(super) async fn execute(
+    explorer: &Explorer,
+    console: &Console,
+    form: &Form,
+) -> Result<(), ApiError> {
+    let wallets = &console.wallets;
+    let passphrase = console.operator.wallet_passphrase.reveal();
+    if form.text("action") == "create" {
+        return create(explorer, wallets, passphrase).await;
+    }
+    let wallet = account(form, "wallet")?;
+    if form.text("action") == "fund" {
+        return fund(explorer, &wallets.wallet(wallet).await?.first_address).await;
+    }
+    match spend(wallets, wallet, form).await {
+        // The wallet service was restarted since the wallet was last used.
+        Err(error) if error.problem().code == "wallet-locked" => {
+            let unlock = UnlockWallet {
+                passphrase: passphrase.to_owned(),
+                timeout_s: None,
+            };
+            wallets.unlock(wallet, &unlock).await?;
+            spend(wallets, wallet, form).await
+        }
+        done => done,
+    }
+}
+
+/// Creates, names and funds the wallets that do not exist yet.
+async fn create(
+    explorer: &Explorer,
+    wallets: &WalletClient,
+    passphrase: &str,
+) -> Result<(), ApiError> {
+    for (wallet, name) in ACCOUNTS {
+        let new = CreateWallet {
+            name: wallet.to_owned(),
+            passphrase: Some(passphrase.to_owned()),
+            ..CreateWallet::default()
+        };
+        let address = match wallets.create(&new).await {
+            Err(error) if error.code() == Some("wallet-exists") => continue,
+            created => created?.first_address,
+        };
+        let names = named("addr", &address, name).into_iter().collect();
+        explorer
+            .give_names(names)
+            .await
+            .map_err(ApiError::internal)?;
+        fund(explorer, &address).await?;
+    }
+    Ok(())
+}
+
+async fn fund(explorer: &Explorer, address: &str) -> Result<(), ApiError> {
+    let amount = AmountSat::new(FUNDS_SAT).map_err(ApiError::internal)?;
+    request_coins(explorer, address, amount).await.map(drop)
+}
+
+async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
+    match form.text("action") {
+        "pay" => {
+            // The first address is reused, because it has the account's name on all pages.
+            let recipient = Recipient {
+                address: wallets.wallet(account(form, "to")?).await?.first_address,
+                amount_sat: amount(form)?,
+            };
+            let payment = CreatePayment {
+                recipients: vec![recipient],
+                unconfirmed: true,
+                ..CreatePayment::default()
+            };
+            wallets.pay(wallet, &payment, None).await?;
+        }
+        "bump" => {
+            let txid = form.text("txid").parse().map_err(|_| invalid("txid"))?;
+            wallets
+                .mend(wallet, (txid, Mending::Bump), &MendPayment::default())
+                .await?;
+        }
+        _ => return Err(invalid("action")),
+    }
+    Ok(())
+}
+
+fn account(form: &Form, field: &str) -> Result<&'static str, ApiError> {
+    let mut wallets = ACCOUNTS.into_iter().map(|(wallet, _)| wallet);
+    wallets
+        .find(|it| *it == form.text(field))
+        .ok_or_else(|| invalid(field))
+}
+
+fn amount(form: &Form) -> Result<AmountSat, ApiError> {
+    let amount = parse_amount(form.text("amount"), BareNumber::Bitcoin);
+    amount.map_err(|error| ApiError::bad_request(format!("The amount is invalid: {error}.")))
+}

@@ -1,0 +1,55 @@
+//! The Network page without `synod up`, and the finality line.
+
+use synod_seal::Mode;
+
+use super::{page, words};
+use crate::sealed::{members, seal, stake};
+use crate::support::{Chain, FakeNode, p2wpkh, start};
+
+#[tokio::test]
+async fn a_member_shows_the_others_with_their_roles_and_offers_no_controls() {
+    let mut chain = Chain::genesis();
+    chain.mine_sealed(&seal(Mode::Raft, 1, 2));
+    let node = FakeNode::serve(chain).await;
+    let mut status = members("raft", &["follower", "leader", "silent"]);
+    status["leader"] = "02".repeat(32).into();
+    node.set_members(status);
+    let explorer = start(&node).await;
+    let (_, html) = page(&explorer, "/network").await;
+    let text = words(&html);
+    for expected in [
+        "01010101… Follower In sync",
+        "02020202… Leader In sync Block 1 Links: 01010101…",
+        "03030303… Follower Unreachable Block 1 Links: –",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+    assert!(!html.contains("data-action"));
+    let action = explorer
+        .client
+        .post(format!("{}/network/actions", explorer.url));
+    assert_eq!(action.send().await.expect("a response").status(), 404);
+    node.set_away(true);
+    let (status, html) = page(&explorer, "/network").await;
+    assert!(status == 200 && words(&html).contains("This node Unreachable"));
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn the_finality_line_stays_in_view_however_far_finality_lags() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(70, &p2wpkh(1));
+    for (last_final, before_the_line) in [(70, 0), (65, 5), (64, 4), (2, 4)] {
+        let node = FakeNode::serve(chain.clone()).await;
+        node.set_stake(stake("pos", &[], last_final));
+        let explorer = start(&node).await;
+        let (_, html) = page(&explorer, "/").await;
+        let (before, behind) = html.split_once("final-line").expect("the line");
+        assert_eq!(before.matches("Not final yet").count(), before_the_line);
+        let skipped = 70 - last_final as usize - before_the_line;
+        assert_eq!(before.contains(&format!(">+{skipped}<")), skipped > 0);
+        let (_, first) = behind.split_once("<strong>").expect("a tile");
+        assert!(first.starts_with(&format!("{last_final}<")));
+        explorer.stop().await.expect("a clean stop");
+    }
+}

@@ -1,0 +1,223 @@
+//! The explorer's Network page, with the requests that its script sends.
+
+use std::path::Path;
+
+use synod_api::NodeClient;
+use synod_api::endpoints::EndpointsFile;
+use tokio::time::{sleep, timeout};
+
+use crate::support::TIMEOUT;
+use crate::support::typed::{StopAtEnd, type_in};
+
+/// A browser at a network.
+struct Browser {
+    client: reqwest::Client,
+    endpoints: EndpointsFile,
+    /// The code in the printed link.
+    code: String,
+    token: String,
+}
+
+impl Browser {
+    /// Starts a network and opens the link that it prints.
+    async fn open(here: &Path, options: &str) -> Self {
+        let output = type_in(here, &format!("up --detach --ports auto {options}"));
+        assert!(output.status.success(), "{output:?}");
+        let printed = String::from_utf8(output.stdout).expect("text");
+        let file = std::fs::read_to_string(here.join(".synod/endpoints.json")).expect("written");
+        let endpoints = EndpointsFile::parse("endpoints.json", &file).expect("valid");
+        let link = format!("{}/network#key=", endpoints.explorer.url);
+        let (_, rest) = printed.split_once(&link).expect("the link");
+        // A snapshot closes open connections.
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .pool_max_idle_per_host(0);
+        let mut browser = Self {
+            client: client.build().expect("a client"),
+            endpoints,
+            code: rest.lines().next().expect("the code").to_owned(),
+            token: String::new(),
+        };
+        let (status, token) = browser.post("session", &browser.code, "").await;
+        assert_eq!(status, 200, "{token}");
+        browser.token = token;
+        browser
+    }
+
+    async fn post(&self, route: &str, secret: &str, form: &str) -> (u16, String) {
+        let url = format!("{}/network/{route}", self.endpoints.explorer.url);
+        let request = self
+            .client
+            .post(url)
+            .bearer_auth(secret)
+            .body(form.to_owned());
+        let response = request.send().await.expect("a response");
+        (
+            response.status().as_u16(),
+            response.text().await.expect("text"),
+        )
+    }
+
+    async fn act(&self, form: &str) {
+        let (status, problem) = self.post("actions", &self.token, form).await;
+        assert!(matches!(status, 202 | 204), "{form}: {problem}");
+    }
+
+    /// Reloads a page, as its script does, until its text has a phrase; returns its HTML.
+    async fn sees(&self, path: &str, phrase: &str) -> String {
+        let mut text = String::new();
+        let reloading = async {
+            loop {
+                let request = self
+                    .client
+                    .get(format!("{}{path}", self.endpoints.explorer.url));
+                if let Ok(response) = request.send().await {
+                    let html = response.text().await.unwrap_or_default();
+                    let parts = html.split('<').filter_map(|it| Some(it.split_once('>')?.1));
+                    text = parts
+                        .flat_map(str::split_whitespace)
+                        .collect::<Vec<_>>()
+                        .join(" ");
+                    if text.contains(phrase) {
+                        return html;
+                    }
+                }
+                sleep(std::time::Duration::from_millis(200)).await;
+            }
+        };
+        let found = timeout(TIMEOUT, reloading).await;
+        found.unwrap_or_else(|_| panic!("{path} lacks {phrase:?}: {text}"))
+    }
+
+    async fn shows(&self, phrase: &str) -> String {
+        self.sees("/network", phrase).await
+    }
+}
+
+/// Returns the value of the first hidden field of a name.
+fn field<'h>(html: &'h str, name: &str) -> &'h str {
+    let (_, rest) = html
+        .split_once(&format!("name=\"{name}\" value=\""))
+        .expect("the field");
+    rest.split('"').next().expect("its value")
+}
+
+async fn only_an_authorized_browser_operates(browser: &Browser, here: &Path) {
+    let control = browser.endpoints.control.as_ref().expect("a control plane");
+    for secret in ["", "wrong", &browser.code] {
+        assert_eq!(browser.post("session", secret, "").await.0, 401);
+        assert_eq!(
+            browser
+                .post("actions", secret, "action=stop&node=node-2")
+                .await
+                .0,
+            401
+        );
+    }
+    let second = browser.post("session", &control.token, "").await;
+    assert_eq!(second, (200, browser.token.clone()));
+    let html = browser.shows("node-2 miner-2 In sync").await;
+    let log = String::from_utf8(type_in(here, "logs").stdout).expect("text");
+    for secret in [&browser.code, &browser.token, &control.token] {
+        assert!(!html.contains(secret) && !log.contains(secret));
+    }
+    for form in [
+        "action=x",
+        "action=mine&blocks=-1",
+        "action=pay&wallet=faucet&to=demo-bob&amount=1",
+    ] {
+        assert_eq!(
+            browser.post("actions", &browser.token, form).await.0,
+            400,
+            "{form}"
+        );
+    }
+}
+
+async fn faults_are_injected_and_shown(browser: &Browser) {
+    browser
+        .shows("Links: node-2 · followed by this explorer")
+        .await;
+    browser.act("action=delay&node=node-2&delay_ms=20").await;
+    browser.shows("+20 ms").await;
+    browser.shows("Links: node-2").await;
+    browser.act("action=partition&node-2=on").await;
+    browser.act("action=mine&blocks=1&node=node-1").await;
+    browser.act("action=mine&blocks=2&node=node-2").await;
+    let html = browser.shows("node-2 miner-2 On another branch").await;
+    assert!(html.contains("class=\"cut\"") && !html.contains("class=\"link"));
+    browser.act("action=heal").await;
+    browser.shows("node-2 miner-2 In sync").await;
+    browser.act("action=stop&node=node-1").await;
+    browser.shows("node-1 Stopped").await;
+    browser.act("action=start&node=node-1").await;
+    browser.shows("node-1 miner In sync").await;
+}
+
+#[tokio::test]
+async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    let browser = Browser::open(here, "--preset regtest --nodes 2 --miners 2 --mine manual").await;
+    only_an_authorized_browser_operates(&browser, here).await;
+    faults_are_injected_and_shown(&browser).await;
+    let second = &browser.endpoints.other_miners[0];
+    let miner =
+        synod_api::MinerClient::new(&second.url).and_then(|it| it.with_token(&second.token));
+    miner.expect("a client").mine(1).await.expect("a block");
+    assert!(
+        browser
+            .sees("/", "miner-2")
+            .await
+            .contains("class=\"proposer\" title=\"miner\"")
+    );
+
+    browser.act("action=create&wallet=all").await;
+    browser.act("action=mine&blocks=1").await;
+    // The services restart, after which the browser is still authorized and the wallets are locked.
+    browser.act("action=snapshot&name=funded").await;
+    browser.shows("Revert to funded").await;
+    browser.shows("Bob 10. 00000000 BTC Top up").await;
+    browser
+        .act("action=pay&wallet=demo-alice&to=demo-bob&amount=0.25")
+        .await;
+    let paid = browser.shows("Alice → Bob 0.25").await;
+    let txid = field(&paid, "txid");
+    browser
+        .act(&format!("action=bump&wallet=demo-alice&txid={txid}"))
+        .await;
+    browser.sees(&format!("/tx/{txid}"), "replaced by").await;
+    browser.act("action=mine&blocks=2").await;
+    browser.shows("Confirmations 2/6").await;
+    browser.act("action=reorg&depth=1").await;
+    browser.sees("/reorgs", "Blocks replaced").await;
+    browser.act("action=revert&name=funded").await;
+    browser.shows("Bob 10. 00000000 BTC Top up").await;
+}
+
+#[tokio::test]
+async fn a_halted_bft_network_shows_the_prevotes_that_it_has() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    let browser = Browser::open(here, "--engine bft --block-time 1s").await;
+    browser.sees("/", "was decided in round").await;
+    // The explorer follows the first of them.
+    browser.act("action=stop&node=node-1").await;
+    browser.act("action=stop&node=node-2").await;
+    let node = NodeClient::new(&browser.endpoints.nodes[2].url).expect("a root");
+    let stuck = async {
+        loop {
+            let latest = node.member_votes().await.expect("the votes").latest;
+            match latest.filter(|it| !it.is_decided && it.prevotes.len() >= 2) {
+                Some(round) => return round,
+                None => sleep(std::time::Duration::from_millis(100)).await,
+            }
+        }
+    };
+    let round = timeout(TIMEOUT, stuck).await.expect("an open round");
+    assert!(round.height > 1);
+    let html = browser.sees("/", "Voting on block").await;
+    assert!(html.contains("Prevotes") && html.contains(": no vote received"));
+}

@@ -1,0 +1,57 @@
+// A user stops the Raft leader on the Network page, sees the election, pays, and sees the payment become final.
+//
+// Arguments: the paths of synod and Chromium. Fails with an exception.
+import assert from 'node:assert/strict';
+import { launch, leader, newTab, press, withNetwork } from './operator.js';
+
+const MAX_PAGE_BYTES = 100_000;
+const [synod, chromium] = process.argv.slice(2);
+
+async function operate(browser, link) {
+  const [url, key] = link.split('#key=');
+  const page = await newTab(browser, { reducedMotion: 'reduce' });
+  const requests = [];
+  const errors = [];
+  page.on('request', it => requests.push(`${it.url().split('#')[0]} ${it.headers().referer}`));
+  page.on('pageerror', it => errors.push(it.message));
+  await page.goto(link);
+  await page.getByRole('button', { name: 'Sign out' }).waitFor();
+  assert.equal(page.url(), url);
+  const bytes = await page.evaluate(() => performance.getEntries()
+    .filter(it => it.initiatorType !== 'fetch').reduce((sum, it) => sum + (it.encodedBodySize ?? 0), 0));
+  assert.ok(bytes > 0 && bytes < MAX_PAGE_BYTES, `${bytes} bytes`);
+  console.log(`The Network page with styles and scripts: ${bytes} bytes`);
+
+  // The link works once, so another browser can only look.
+  const visitor = await newTab(browser);
+  await visitor.goto(link);
+  await visitor.getByText('This link was already used').waitFor();
+  assert.equal(await visitor.locator('[data-node]').count(), 3);
+  assert.equal(await visitor.locator('[data-action] button:visible').count(), 0);
+  await visitor.close();
+
+  await press(page, 'Create demo wallets');
+  const first = await leader(page);
+  await page.getByLabel('Amount in BTC').fill('0.125');
+  await press(page, `Stop ${first}`);
+  await page.locator(`[data-node="${first}"]`).getByText('Stopped').waitFor();
+  await leader(page, first);
+
+  // The amount was typed before these updates of the page.
+  await press(page, 'Pay');
+  await page.locator('.journeys > li', { hasText: 'Alice → Bob 0.125' }).getByText('✓ Final').waitFor();
+  await page.locator('[data-wallet="demo-bob"]', { hasText: '10.125' }).waitFor();
+
+  await page.reload();
+  await press(page, `Start ${first}`);
+  await page.locator(`[data-node="${first}"]`).getByText('In sync').waitFor();
+  assert.deepEqual(errors, []);
+  assert.deepEqual(requests.filter(it => it.includes(key) || !it.startsWith(new URL(url).origin)), []);
+}
+
+const browser = await launch(chromium);
+try {
+  await withNetwork(synod, ['--engine', 'raft'], link => operate(browser, link));
+} finally {
+  await browser.close();
+}
