@@ -21,6 +21,12 @@ fix:
 up *ARGS:
     cargo run --release -- up {{ARGS}}
 
+# Takes the README's screenshots; needs Node.js and Chromium.
+pictures chromium=env_var_or_default("SYNOD_CHROMIUM", "/usr/bin/chromium-headless-shell"):
+    cargo build --bin synod
+    testing/acceptance/run.sh --install
+    node testing/acceptance/node/pictures.js target/debug/synod {{chromium}} docs/images
+
 # Benchmarks, beside the code.
 bench *ARGS:
     cargo bench --workspace {{ARGS}}
