@@ -5,6 +5,7 @@ mod codes;
 mod coins;
 mod contracts;
 mod psbts;
+pub mod raw;
 mod records;
 mod reserves;
 mod signers;

@@ -13,6 +13,7 @@ mod labels;
 mod order;
 mod outcomes;
 mod pay;
+mod raw;
 mod rebuild;
 mod reserves;
 mod stake;

@@ -88,6 +88,9 @@ pub enum ServiceError {
         /// Why.
         reason: String,
     },
+    /// A test wallet could not be opened.
+    #[error(transparent)]
+    TestWallet(#[from] WalletsError),
     /// The token's file is broken.
     #[error(transparent)]
     Token(#[from] synod_service::auth::TokenError),
@@ -115,6 +118,7 @@ pub(crate) struct AppState {
     ),
     tags(
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
+        (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
         (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
         (name = "signers", description = "Hardware signers connected to the service's machine")
     )
@@ -135,6 +139,7 @@ async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> 
     let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?;
     let wallets = Arc::new(Wallets::new(config.wallet_dir.clone(), explorer));
     wallets.finish_moves();
+    wallets.open_test_wallets().await?;
     for (name, file) in &config.unlock {
         let unlock_error = |reason: String| ServiceError::Unlock {
             name: name.clone(),

@@ -21,11 +21,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use synod_keyfile::{
-    EncryptionKey, NoRandomness, lock_private_file, read_private_file, replace_private_file,
-};
+use synod_keyfile::{EncryptionKey, NoRandomness, lock_private_file};
 
-pub use synod_keyfile::{KdfError, KdfParams, PrivateFileError, create_private_file};
+pub use synod_keyfile::{
+    KdfError, KdfParams, PrivateFileError, create_private_file, read_private_file,
+    replace_private_file,
+};
 
 pub use self::{
     format::{Header, MAX_HEADER_BYTES, VERSION},

@@ -1,7 +1,7 @@
 //! PSBT (BIP174, BIP370) decoding, review, signing and finalizing.
 //!
 //! Types enforce the order: [`review`] computes what a PSBT pays and its findings, [`Review::permit`] accepts or refuses it,
-//! and only a [`Permitted`] can be signed.
+//! and only a [`Permitted`] can be signed. Raw transactions of test wallets are the one exception.
 
 mod amounts;
 mod codec;
@@ -27,6 +27,7 @@ mod verify;
 mod version2;
 mod views;
 
+pub(crate) use self::sign::sign_unreviewed;
 pub use self::{
     codec::{MAX_PSBT_BYTES, decode, encode_base64, encode_binary},
     compare::{Comparison, claimed_signers, combine, compare},

@@ -17,6 +17,8 @@ mod funding;
 mod notes;
 mod own;
 mod preconditions;
+mod raw;
+mod raw_views;
 mod recovery;
 mod restore;
 mod selection;
@@ -49,6 +51,8 @@ pub use self::{
     conflicts::Conflicts,
     funding::{Funding, MAX_NAMED_COINS},
     preconditions::Preconditions,
+    raw::{Funded, RawFunding},
+    raw_views::{RawCoin, RawTransaction},
     size::MAX_TRANSACTION_VB,
     stake::{MAX_STAKE_INPUTS, StakeAction, StakePlan, own_scripts},
     stake_bump::{StakeReplacement, is_stake_transaction, stake_tag},

@@ -33,6 +33,11 @@ impl Labels {
         self.by_reference.get(address).map(String::as_str)
     }
 
+    /// Returns a transaction's own label.
+    pub fn of_txid(&self, txid: Txid) -> Option<&str> {
+        self.by_reference.get(&txid.to_string()).map(String::as_str)
+    }
+
     /// Returns a transaction's label, else that of its address.
     pub fn of_transaction(&self, entry: &HistoryEntry) -> Option<&str> {
         let own = self.by_reference.get(&entry.txid.to_string());

@@ -10,6 +10,7 @@ mod labels;
 mod messages;
 mod payments;
 mod psbts;
+mod raw;
 mod reserves;
 mod signers;
 mod sweep;
@@ -49,6 +50,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(labels::list, labels::set))
         .routes(routes!(labels::export))
         .merge(label_files())
+        .merge(raw::routes())
         .routes(routes!(contracts::compile))
         .routes(routes!(contracts::status))
         .routes(routes!(contracts::key))

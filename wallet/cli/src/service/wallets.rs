@@ -9,6 +9,7 @@ mod manage;
 mod messages;
 mod open_wallet;
 mod psbts;
+mod test_wallets;
 mod unlocked;
 
 use std::{
@@ -50,6 +51,8 @@ pub struct Wallets {
     /// Passphrase attempts by wallet. Locked during an attempt, so that attempts run one at a time.
     attempts: Mutex<RateLimiter<String>>,
     listeners: Listeners,
+    /// Locked before `open`.
+    test_wallets: Mutex<test_wallets::TestWallets>,
 }
 
 impl Wallets {
@@ -61,6 +64,7 @@ impl Wallets {
             open: Mutex::default(),
             attempts: Mutex::new(RateLimiter::new(PASSPHRASE_ATTEMPTS)),
             listeners: Listeners::default(),
+            test_wallets: Mutex::default(),
         }
     }
 

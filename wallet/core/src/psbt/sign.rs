@@ -74,14 +74,37 @@ impl Permitted {
                 prevouts: &self.prevouts,
                 cache: &mut cache,
             };
-            match keys.kind() {
-                ScriptKind::Tr => signer.sign_taproot(&mut psbt)?,
-                _ => signer.sign_ecdsa(&mut psbt)?,
-            }
+            signer.sign(&mut psbt)?;
             inputs.push(index);
         }
         Ok(Signed { psbt, inputs })
     }
+}
+
+/// Signs the inputs that have a key, without a review; returns their indexes. Every input has its `witness_utxo`.
+pub(crate) fn sign_unreviewed(
+    psbt: &mut Psbt,
+    places: &[Option<KeychainPosition>],
+    keys: &AccountKeys,
+) -> Result<Vec<usize>, PsbtError> {
+    let transaction = psbt.unsigned_tx.clone();
+    let mut cache = SighashCache::new(&transaction);
+    let prevouts = psbt.inputs.iter().filter_map(|it| it.witness_utxo.clone());
+    let prevouts: Vec<TxOut> = prevouts.collect();
+    let mut inputs = Vec::new();
+    for (index, place) in places.iter().enumerate() {
+        let Some(place) = *place else { continue };
+        let mut signer = InputSigner {
+            index,
+            keys,
+            place,
+            prevouts: &prevouts,
+            cache: &mut cache,
+        };
+        signer.sign(psbt)?;
+        inputs.push(index);
+    }
+    Ok(inputs)
 }
 
 pub(super) fn is_final(input: &Input) -> bool {
@@ -125,6 +148,13 @@ struct InputSigner<'a, 't> {
 }
 
 impl InputSigner<'_, '_> {
+    fn sign(&mut self, psbt: &mut Psbt) -> Result<(), PsbtError> {
+        match self.keys.kind() {
+            ScriptKind::Tr => self.sign_taproot(psbt),
+            _ => self.sign_ecdsa(psbt),
+        }
+    }
+
     fn keypair(&self) -> Result<Keypair, PsbtError> {
         self.keys
             .keypair(self.place.keychain, self.place.index)

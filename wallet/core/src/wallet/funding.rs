@@ -240,7 +240,7 @@ pub(super) fn output(value: Amount, script_pubkey: ScriptBuf) -> TxOut {
 }
 
 /// Takes a fee from outputs: each bears the same share, the first also what is left over.
-fn take_shares(outputs: &mut [TxOut], fee: Amount) -> Result<(), BuildError> {
+pub(super) fn take_shares(outputs: &mut [TxOut], fee: Amount) -> Result<(), BuildError> {
     let count = u64::try_from(outputs.len()).unwrap_or(u64::MAX).max(1);
     let (share, rest) = (fee.to_sat() / count, fee.to_sat() % count);
     for (place, output) in outputs.iter_mut().enumerate() {

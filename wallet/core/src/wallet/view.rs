@@ -25,7 +25,7 @@ pub(super) struct CanonicalTransaction {
     pub(super) is_unsent: bool,
     /// Whether only this wallet could still replace it: all its inputs are the wallet's, and what it
     /// builds on is confirmed or of the same kind.
-    is_own: bool,
+    pub(super) is_own: bool,
 }
 
 /// An unspent output of the wallet.

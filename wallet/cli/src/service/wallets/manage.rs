@@ -184,6 +184,7 @@ impl Wallets {
             .await?
             .iter()
             .any(|known| known == name.as_str())
+            || self.test_file(name.as_str()).exists()
         {
             return Err(WalletsError::NameTaken(name));
         }
@@ -199,7 +200,7 @@ impl Wallets {
         let (old, _) = self.locate(name)?;
         let new = WalletName::parse(new)?;
         let is_taken = self.home.wallets()?.iter().any(|(known, _)| *known == new);
-        if is_taken || open.contains_key(new.as_str()) {
+        if is_taken || open.contains_key(new.as_str()) || self.test_file(new.as_str()).exists() {
             return Err(WalletsError::NameTaken(new));
         }
         let closed = close(&mut open, name).await;
@@ -253,7 +254,10 @@ impl Wallets {
 }
 
 /// Closes a wallet that is open and returns what it can be opened with again.
-async fn close(open: &mut BTreeMap<String, Arc<OpenWallet>>, name: &str) -> Option<WalletAccess> {
+pub(super) async fn close(
+    open: &mut BTreeMap<String, Arc<OpenWallet>>,
+    name: &str,
+) -> Option<WalletAccess> {
     let wallet = open.remove(name)?;
     wallet.closed.begin();
     wallet.hot.close().await;

@@ -1,0 +1,127 @@
+//! Test wallets and raw transactions over the wallet service.
+
+use serde::de::DeserializeOwned;
+
+use super::WalletClient;
+use crate::HashHex;
+use crate::client::{ClientError, SLOW_TIMEOUT};
+use crate::wallet::raw::{
+    FundTransaction, FundedTransaction, SelectTestWallet, SendTransaction, SignTransaction,
+    SignedTransaction, TestWallet, TestWalletPage, WalletOutputPage, WalletTransaction,
+    WalletTransactionPage,
+};
+use crate::wallet::{AddressBody, PaymentBody};
+
+/// # Errors
+/// Each request fails with the service's problem document, or with what broke on the way.
+impl WalletClient {
+    /// Reads a page of `GET /v1/test-wallets`.
+    pub async fn test_wallets(
+        &self,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<TestWalletPage, ClientError> {
+        self.raw_page(&["v1", "test-wallets"], limit, cursor).await
+    }
+
+    /// Creates and loads a test wallet by `POST /v1/test-wallets`.
+    pub async fn create_test_wallet(
+        &self,
+        wallet: &SelectTestWallet,
+    ) -> Result<TestWallet, ClientError> {
+        let request = self.http.post(&["v1", "test-wallets"], wallet);
+        self.http.json(request).await
+    }
+
+    /// Loads a test wallet by `POST /v1/test-wallets/load`, or unloads it by `/unload`.
+    pub async fn set_test_wallet_loaded(
+        &self,
+        wallet: &SelectTestWallet,
+        is_loaded: bool,
+    ) -> Result<TestWallet, ClientError> {
+        let verb = if is_loaded { "load" } else { "unload" };
+        let request = self.http.post(&["v1", "test-wallets", verb], wallet);
+        self.http.json(request).await
+    }
+
+    /// Reads `GET /v1/wallets/{name}/addresses/{address}`.
+    pub async fn address(&self, name: &str, address: &str) -> Result<AddressBody, ClientError> {
+        let path = ["v1", "wallets", name, "addresses", address];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads a page of `GET /v1/wallets/{name}/outputs`.
+    pub async fn outputs(
+        &self,
+        name: &str,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<WalletOutputPage, ClientError> {
+        let path = ["v1", "wallets", name, "outputs"];
+        self.raw_page(&path, limit, cursor).await
+    }
+
+    /// Reads a page of `GET /v1/wallets/{name}/transactions`.
+    pub async fn transactions(
+        &self,
+        name: &str,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<WalletTransactionPage, ClientError> {
+        let path = ["v1", "wallets", name, "transactions"];
+        self.raw_page(&path, limit, cursor).await
+    }
+
+    /// Reads `GET /v1/wallets/{name}/transactions/{txid}`.
+    pub async fn transaction(
+        &self,
+        name: &str,
+        txid: HashHex,
+    ) -> Result<WalletTransaction, ClientError> {
+        let path = ["v1", "wallets", name, "transactions", &txid.to_string()];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Funds, signs and broadcasts a transaction by `POST /v1/wallets/{name}/transactions`.
+    pub async fn send_transaction(
+        &self,
+        name: &str,
+        body: &SendTransaction,
+    ) -> Result<PaymentBody, ClientError> {
+        let path = ["v1", "wallets", name, "transactions"];
+        let request = self.http.post(&path, body);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Adds inputs and change by `POST /v1/wallets/{name}/transactions/fund`.
+    pub async fn fund_transaction(
+        &self,
+        name: &str,
+        body: &FundTransaction,
+    ) -> Result<FundedTransaction, ClientError> {
+        let path = ["v1", "wallets", name, "transactions", "fund"];
+        self.http.json(self.http.post(&path, body)).await
+    }
+
+    /// Signs the wallet's inputs by `POST /v1/wallets/{name}/transactions/sign`.
+    pub async fn sign_transaction(
+        &self,
+        name: &str,
+        body: &SignTransaction,
+    ) -> Result<SignedTransaction, ClientError> {
+        let path = ["v1", "wallets", name, "transactions", "sign"];
+        self.http.json(self.http.post(&path, body)).await
+    }
+
+    async fn raw_page<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<T, ClientError> {
+        let limit = limit.to_string();
+        let mut query = vec![("limit", limit.as_str())];
+        query.extend(cursor.map(|it| ("cursor", it)));
+        self.http.json(self.http.get(path, &query)).await
+    }
+}

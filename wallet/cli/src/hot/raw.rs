@@ -1,0 +1,78 @@
+//! Raw transactions: listing them with their conflicts, funding, signing and sending.
+
+use std::{cmp::Reverse, collections::HashMap};
+
+use serde_json::json;
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid, absolute::LockTime},
+    psbt::Overrides,
+    wallet::{Funded, RawFunding, RawTransaction, Wallet},
+};
+
+use super::{HotError, HotWallet, Order, amend::replaced_by};
+
+impl Order {
+    /// Returns the order that funds a raw transaction, locked to the current height. Only `funding` limits its fee.
+    pub(crate) fn raw(transaction: Transaction, funding: RawFunding) -> Self {
+        let overrides = Overrides {
+            high_fee: true,
+            ..Overrides::default()
+        };
+        let request = json!({"raw": transaction.compute_txid()}).to_string();
+        Self::new(request, overrides, move |wallet, _| {
+            let transaction = Transaction {
+                lock_time: LockTime::from_height(wallet.height()).unwrap_or(LockTime::ZERO),
+                ..transaction.clone()
+            };
+            wallet.describe_raw(wallet.fund_raw(transaction, &funding)?.transaction)
+        })
+    }
+}
+
+impl HotWallet {
+    /// Reads the wallet while no other operation can change it.
+    pub(crate) async fn read<T>(&self, read: impl FnOnce(&Wallet) -> T) -> Result<T, HotError> {
+        Ok(read(&self.lock().await?.state.wallet))
+    }
+
+    /// Funds a raw transaction and reserves its change address, but not its coins.
+    pub(crate) async fn fund_raw(
+        &self,
+        transaction: Transaction,
+        funding: &RawFunding,
+    ) -> Result<Funded, HotError> {
+        let mut locked = self.lock().await?;
+        let funded = locked.state.wallet.fund_raw(transaction, funding)?;
+        locked.state.wallet.reveal_outputs(&funded.transaction);
+        self.save(&mut locked).await?;
+        Ok(funded)
+    }
+
+    /// Lists the transactions, newest first. A block's coinbase transaction is newer than the others, and the wallet's own
+    /// payments of one second keep their order.
+    pub(crate) async fn raw_transactions(&self) -> Result<Vec<RawTransaction>, HotError> {
+        let recent = self.store.payments(None, u32::MAX).await?;
+        let numbers: HashMap<Txid, i64> = recent.iter().map(|row| (row.txid, row.id)).collect();
+        let all = self.read(|wallet| {
+            let txids = wallet.raw_txids();
+            txids.filter_map(|it| wallet.raw_transaction(it)).collect()
+        });
+        let mut all: Vec<RawTransaction> = all.await?;
+        all.sort_by_cached_key(|it| {
+            let arrival = (it.time, numbers.get(&it.txid).copied(), it.txid);
+            let is_coinbase = it.transaction.is_coinbase();
+            (it.confirmations.abs(), !is_coinbase, Reverse(arrival))
+        });
+        Ok(all)
+    }
+
+    /// Returns the payment whose fee a transaction bumps, and the one that bumps its fee.
+    pub(crate) async fn bumps(&self, txid: Txid) -> Result<[Option<Txid>; 2], HotError> {
+        let payments = self.store.payments_of(txid).await?;
+        let Some(payment) = payments.first() else {
+            return Ok([None, None]);
+        };
+        let later = self.store.bump_of(payment).await?;
+        Ok([replaced_by(&payment.request), later.map(|row| row.txid)])
+    }
+}

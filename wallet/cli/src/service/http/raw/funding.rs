@@ -1,0 +1,167 @@
+//! `POST /v1/wallets/{name}/transactions[/fund|/sign]`.
+
+use axum::{extract::State, http::StatusCode};
+use synod_api::HexBytes;
+use synod_api::wallet::PaymentBody;
+use synod_api::wallet::raw::{
+    FundTransaction, FundedTransaction, SendTransaction, SignTransaction, SignedTransaction,
+};
+use synod_service::{ApiError, Json, Path};
+use synod_wallet_core::{
+    bitcoin::{
+        Amount, Sequence, Transaction, TxOut,
+        consensus::{Decodable, deserialize, serialize},
+    },
+    wallet::RawFunding,
+};
+
+use super::synced;
+use crate::hot::{HotError, Order};
+use crate::responses::amount;
+use crate::service::bodies::{broadcast_deadline, fee_rate, label, paid_body};
+use crate::service::problems::{LabelProblem, PaymentProblem, WalletProblem};
+use crate::service::{AppState, error::of_hot};
+
+/// Fund, sign and broadcast a raw transaction
+///
+/// For test wallets only (`not-a-test-wallet`). Concurrent requests never select the same coins.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/transactions",
+    operation_id = "sendWalletTransaction",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = SendTransaction,
+    responses(
+        (status = 201, description = "The payment, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        WalletProblem,
+        PaymentProblem,
+        LabelProblem,
+    ),
+)]
+pub(super) async fn send(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<SendTransaction>,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let deadline = broadcast_deadline(&state);
+    let wallet = synced(&state, &name).await?;
+    wallet.test_keys()?;
+    let label = label(body.label)?;
+    let order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
+    let paid = wallet.pay(state.wallets.explorer(), &order, deadline);
+    let paid = paid.await?;
+    // The payment is made, so an error response would invite a second one.
+    if let Some(label) = label
+        && let Err(error) = wallet.hot().set_label(&paid.txid.to_string(), &label).await
+    {
+        tracing::warn!(wallet = name, txid = %paid.txid, %error, "the label of a payment was not stored");
+    }
+    Ok(paid_body(&paid))
+}
+
+/// Add inputs and change to a raw transaction
+///
+/// For test wallets only (`not-a-test-wallet`). The selected coins are not held.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/transactions/fund",
+    operation_id = "fundWalletTransaction",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = FundTransaction,
+    responses(
+        (status = 200, description = "The unsigned transaction.", body = FundedTransaction),
+        WalletProblem,
+        PaymentProblem,
+    ),
+)]
+pub(super) async fn fund(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<FundTransaction>,
+) -> Result<Json<FundedTransaction>, ApiError> {
+    let wallet = synced(&state, &name).await?;
+    wallet.test_keys()?;
+    let funding = funding(&body)?;
+    let funded = wallet.hot().fund_raw(decode(&body.raw)?, &funding);
+    let funded = funded.await.map_err(of_hot)?;
+    Ok(Json(FundedTransaction {
+        raw: serialize(&funded.transaction).into(),
+        fee_sat: amount(funded.fee.to_sat())?,
+        change_position: funded.change_position.and_then(|it| it.try_into().ok()),
+    }))
+}
+
+/// Sign the wallet's inputs of a raw transaction
+///
+/// For test wallets only (`not-a-test-wallet`): the transaction is signed without a review. Other inputs stay as they are.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/transactions/sign",
+    operation_id = "signWalletTransaction",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = SignTransaction,
+    responses(
+        (status = 200, description = "The transaction.", body = SignedTransaction),
+        WalletProblem,
+    ),
+)]
+pub(super) async fn sign(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<SignTransaction>,
+) -> Result<Json<SignedTransaction>, ApiError> {
+    let wallet = synced(&state, &name).await?;
+    let keys = wallet.test_keys()?;
+    let mut transaction: Transaction = decode(&body.raw)?;
+    let prevouts = body
+        .prevouts
+        .iter()
+        .map(|it| it.as_ref().map(decode).transpose());
+    let prevouts: Vec<Option<TxOut>> = prevouts.collect::<Result<_, _>>()?;
+    let given = (prevouts.as_slice(), body.sighash_type);
+    let signed = wallet
+        .hot()
+        .read(|it| it.sign_raw(&mut transaction, &keys, given));
+    let signed = signed.await.and_then(|it| it.map_err(HotError::Psbt));
+    let signed = signed.map_err(of_hot)?.into_iter();
+    Ok(Json(SignedTransaction {
+        raw: serialize(&transaction).into(),
+        signed_inputs: signed.filter_map(|it| it.try_into().ok()).collect(),
+    }))
+}
+
+fn decode<T: Decodable>(raw: &HexBytes) -> Result<T, ApiError> {
+    deserialize(raw.as_bytes()).map_err(|error| {
+        let detail = format!("A transaction or output cannot be decoded: {error}.");
+        ApiError::unprocessable("tx-malformed", detail)
+    })
+}
+
+fn funding(body: &FundTransaction) -> Result<RawFunding, ApiError> {
+    Ok(RawFunding {
+        fee_rate: fee_rate(body.fee_rate_sat_vb)?,
+        max_fee: Amount::from_sat(body.max_fee_sat.to_sat()),
+        fee_from_outputs: body
+            .fee_from_outputs
+            .iter()
+            .map(|it| *it as usize)
+            .collect(),
+        adds_inputs: body.add_inputs,
+        sequence: if body.replaceable {
+            Sequence::ENABLE_RBF_NO_LOCKTIME
+        } else {
+            Sequence::ENABLE_LOCKTIME_NO_RBF
+        },
+        unconfirmed: body.unconfirmed,
+        min_confirmations: body.min_confirmations,
+        change_script: body.change_script.clone().map(|it| it.0.into()),
+        change_position: body.change_position.map(|it| it as usize),
+    })
+}
