@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use synod_api::{ControlClient, ExplorerClient, NodeClient, WalletClient};
+use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
 
-use crate::{Credential, ZmqEndpoint};
+use crate::{Credential, IpNet, WalletSettings, ZmqEndpoint};
 
 /// Bitcoin Core's RPC port in regtest.
 pub const RPC_PORT: u16 = 18443;
@@ -20,8 +20,8 @@ pub struct Config {
     pub node: NodeClient,
     /// The wallet service; without it the wallet methods are not found.
     pub wallet: Option<WalletClient>,
-    /// The explorer that the wallet service reads from.
-    pub explorer: Option<ExplorerClient>,
+    /// The defaults of the wallet methods.
+    pub wallet_settings: WalletSettings,
     /// The control API of `synod up`, which sets the clock of all nodes, and seals blocks where the engine
     /// has no proof of work.
     pub control: Option<ControlClient>,
@@ -35,6 +35,8 @@ pub struct Config {
     pub on_stop: Option<Shutdown>,
     /// Accepted host names besides loopback ones; `*` accepts any.
     pub allowed_hosts: Vec<String>,
+    /// The networks besides loopback whose clients may call methods; `None` for all.
+    pub allowed_clients: Option<Vec<IpNet>>,
     /// How long an idle connection stays open.
     pub idle_timeout: Duration,
 }
@@ -46,13 +48,14 @@ impl Config {
         Self {
             node,
             wallet: None,
-            explorer: None,
+            wallet_settings: WalletSettings::default(),
             control: None,
             credentials: Vec::new(),
             cookie_file: None,
             zmq: Vec::new(),
             on_stop: None,
             allowed_hosts: Vec::new(),
+            allowed_clients: None,
             idle_timeout: IDLE_TIMEOUT,
         }
     }

@@ -1,19 +1,19 @@
 //! What all calls share.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
-use synod_api::{ControlClient, ExplorerClient, NodeClient, WalletClient};
+use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
 
 use crate::methods::FilterHeaders;
-use crate::{Config, ZmqTopic};
+use crate::{Config, IpNet, WalletSettings, ZmqTopic};
 
 /// The clients and settings that handlers use.
 pub(crate) struct Context {
     pub(crate) node: NodeClient,
     pub(crate) wallet: Option<WalletClient>,
-    pub(crate) explorer: Option<ExplorerClient>,
+    pub(crate) wallet_settings: WalletSettings,
     pub(crate) control: Option<ControlClient>,
     /// What is published where.
     pub(crate) zmq: Vec<(ZmqTopic, SocketAddr)>,
@@ -21,6 +21,7 @@ pub(crate) struct Context {
     pub(crate) on_stop: Shutdown,
     pub(crate) started: Instant,
     pub(crate) filter_headers: FilterHeaders,
+    allowed_clients: Option<Vec<IpNet>>,
 }
 
 impl Context {
@@ -33,12 +34,40 @@ impl Context {
         Ok(Self {
             node: config.node.clone(),
             wallet: config.wallet.clone(),
-            explorer: config.explorer.clone(),
+            wallet_settings: config.wallet_settings.clone(),
             control: config.control.clone(),
             zmq,
             on_stop: config.on_stop.as_ref().unwrap_or(shutdown).clone(),
             started: Instant::now(),
             filter_headers: FilterHeaders::default(),
+            allowed_clients: config.allowed_clients.clone(),
         })
+    }
+
+    /// Returns whether a client's address may call methods, as `-rpcallowip` decides in Core.
+    pub(crate) fn allows(&self, client: IpAddr) -> bool {
+        let (client, allowed) = (client.to_canonical(), self.allowed_clients.as_ref());
+        client.is_loopback() || allowed.is_none_or(|all| all.iter().any(|it| it.contains(&client)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_loopback_and_the_allowed_networks_may_call() {
+        let mut config = Config::new(NodeClient::new("http://127.0.0.1:1").expect("a URL"));
+        config.allowed_clients = Some(vec!["172.16.0.0/12".parse().expect("a network")]);
+        let context = Context::new(&config, &Shutdown::new()).expect("a context");
+        let clients = [
+            "::1",
+            "172.31.0.1",
+            "::ffff:172.16.0.1",
+            "172.32.0.1",
+            "fd00::1",
+        ];
+        let allowed = clients.map(|it| context.allows(it.parse().expect(it)));
+        assert_eq!(allowed, [true, true, true, false, false]);
     }
 }

@@ -1,10 +1,11 @@
 //! The two routes, `POST /` and `POST /wallet/NAME`: authentication, limits and dispatch.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::extract::{Request as HttpRequest, State};
+use axum::extract::{ConnectInfo, Request as HttpRequest, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
@@ -65,6 +66,10 @@ pub(crate) fn routes(
 
 async fn handle(State(server): State<Arc<Server>>, request: HttpRequest) -> Response {
     let (parts, body) = request.into_parts();
+    let client = parts.extensions.get::<ConnectInfo<SocketAddr>>();
+    if !client.is_some_and(|it| server.context.allows(it.ip())) {
+        return StatusCode::FORBIDDEN.into_response();
+    }
     let authorization = parts.headers.get(header::AUTHORIZATION);
     if !authorization.is_some_and(|it| is_authorized(&server.credentials, it)) {
         if authorization.is_some() {

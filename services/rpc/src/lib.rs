@@ -28,6 +28,8 @@ pub use app::run;
 pub use auth::{Credential, CredentialError};
 pub use config::{Config, RPC_PORT};
 pub use error::ServiceError;
+pub use ipnet::IpNet;
 pub use settings::{Arguments, Settings};
 pub use table::{Method, find_method};
+pub use wallet::{AddressType, WalletSettings};
 pub use zmq::{ZmqEndpoint, ZmqTopic};

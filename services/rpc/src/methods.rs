@@ -66,6 +66,7 @@ pub(crate) const BLOCKCHAIN: &[Method] = &[
 
 #[rustfmt::skip]
 pub(crate) const CONTROL: &[Method] = &[
+    method!(getsynodinfo, [], "Returns Synod's version and the URL of the node's REST API. Bitcoin Core has no such method."),
     method!(getzmqnotifications, [], "Returns the topics that are published by ZMQ, and their addresses."),
     method!(help, [text("command").optional()], "Lists all methods, or describes one."),
     method!(setmocktime, [json("timestamp")], "Stops the clock at a Unix time; 0 lets it run again."),

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use clap::Parser;
 use serde::{Deserialize, Serialize};
-use synod_api::{ExplorerClient, NODE_PORT, NodeClient, WalletClient};
+use synod_api::{NODE_PORT, NodeClient, WalletClient};
 use synod_service::config::Sources;
 use synod_service::logging::LogFormat;
 use synod_service::{DataDir, bind, read_secret};
@@ -33,8 +33,6 @@ pub struct Settings {
     pub wallet: Option<String>,
     /// The file with the wallet service's token.
     pub wallet_token_file: Option<PathBuf>,
-    /// The base URL of the wallet service's explorer.
-    pub explorer: Option<String>,
     /// A file with one line `USER:PASSWORD`, which only its owner may read.
     pub password_file: Option<PathBuf>,
     /// Users as `USER:SALT$HASH`, like Bitcoin Core's `rpcauth`.
@@ -65,7 +63,6 @@ impl Default for Settings {
             node_token_file: None,
             wallet: None,
             wallet_token_file: None,
-            explorer: None,
             password_file: None,
             rpcauth: Vec::new(),
             zmq_hashblock: None,
@@ -97,11 +94,6 @@ impl Settings {
                 file.context("the wallet service needs its token; set --wallet-token-file")?;
             config.wallet = Some(WalletClient::new(url)?.with_token(&secret(file)?)?);
         }
-        config.explorer = self
-            .explorer
-            .as_deref()
-            .map(ExplorerClient::new)
-            .transpose()?;
         config.credentials = self.credentials()?;
         config.cookie_file = Some(data.join(COOKIE_FILE));
         config.zmq = self.bind_zmq().await?;
@@ -176,9 +168,6 @@ pub struct Arguments {
     /// The file with the wallet service's token
     #[arg(long, value_name = "FILE")]
     wallet_token_file: Option<PathBuf>,
-    /// The base URL of the wallet service's explorer
-    #[arg(long, value_name = "URL")]
-    explorer: Option<String>,
     /// A file with one line USER:PASSWORD, which only its owner may read
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,

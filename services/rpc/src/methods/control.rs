@@ -6,6 +6,10 @@ use crate::call::Call;
 use crate::error::Result;
 use crate::table::{self, Method};
 
+pub(super) async fn getsynodinfo(call: Call) -> Result<Value> {
+    Ok(json!({"version": env!("CARGO_PKG_VERSION"), "node": call.context.node.root()}))
+}
+
 pub(super) async fn getzmqnotifications(call: Call) -> Result<Value> {
     let notifications = call.context.zmq.iter().map(|(topic, address)| {
         json!({

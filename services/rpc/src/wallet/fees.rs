@@ -1,0 +1,100 @@
+//! The fee rate of a new transaction, from a call's options, the settings and the node's estimate.
+
+use crate::call::Call;
+use crate::error::{Code, Result};
+use crate::json::Json;
+
+/// The longest confirmation target, in blocks.
+const MAX_TARGET: u32 = 1008;
+
+/// What a call says about its fee rate.
+pub(super) struct FeeOptions {
+    /// An explicit rate, in satoshis per 1000 virtual bytes.
+    pub(super) sat_kvb: Option<u64>,
+    target: Option<u32>,
+}
+
+/// A fee rate and where it comes from.
+pub(super) struct FeeRate {
+    pub(super) sat_kvb: u64,
+    pub(super) reason: &'static str,
+}
+
+impl FeeRate {
+    pub(super) fn sat_vb(&self) -> f64 {
+        self.sat_kvb as f64 / 1000.0
+    }
+}
+
+impl FeeOptions {
+    /// Reads `fee_rate` in sat/vB, `conf_target` and `estimate_mode`, which `get` finds by name. The node has one estimate
+    /// for all modes.
+    pub(super) fn read<'a>(get: impl Fn(&'static str) -> Result<Json<'a>>) -> Result<Self> {
+        let invalid = |message: &str| Err(Code::INVALID_PARAMETER.error(message));
+        let rate: Option<Json> = get("fee_rate")?.get()?;
+        let sat_kvb = rate
+            .map(|it| it.amount(3))
+            .transpose()?
+            .map(synod_api::AmountSat::to_sat);
+        let target: Option<i64> = get("conf_target")?.get()?;
+        let mode: Option<String> = get("estimate_mode")?.get()?;
+        match (mode.map(|it| it.to_ascii_lowercase()).as_deref(), sat_kvb) {
+            (None | Some("unset"), _) | (Some("economical" | "conservative"), None) => {}
+            (Some(_), Some(_)) => return invalid("Cannot specify both estimate_mode and fee_rate"),
+            (Some(_), None) => {
+                return invalid(
+                    r#"Invalid estimate_mode parameter, must be one of: "unset", "economical", "conservative""#,
+                );
+            }
+        }
+        if target.is_some() && sat_kvb.is_some() {
+            return invalid(
+                "Cannot specify both conf_target and fee_rate. Please provide either a confirmation target in blocks for \
+                 automatic fee estimation, or an explicit fee rate.",
+            );
+        }
+        if target.is_some_and(|it| !(1..=MAX_TARGET.into()).contains(&it)) {
+            return invalid("Invalid conf_target, must be between 1 and 1008");
+        }
+        let target = target.and_then(|it| it.try_into().ok());
+        Ok(Self { sat_kvb, target })
+    }
+
+    /// Chooses the rate. An explicit one below the minimum fails with `code`.
+    pub(super) async fn choose(&self, call: &Call, code: Code) -> Result<FeeRate> {
+        let (settings, fees) = (
+            &call.context.wallet_settings,
+            call.context.node.fees().await?,
+        );
+        let per_kvb = |sat_vb: f64| u64::try_from((sat_vb * 1000.0).round() as i64).unwrap_or(0);
+        let least = settings.min_fee_sat_kvb.max(per_kvb(fees.minimum_sat_vb));
+        let target = self.target.unwrap_or(settings.confirm_target);
+        let estimate = fees.estimates.range(..=target).next_back();
+        let estimate = estimate.map_or(0, |(_, rate)| per_kvb(*rate));
+        let (sat_kvb, reason) = match self.sat_kvb {
+            Some(rate) if rate < least => {
+                let [rate, least] =
+                    [rate, least].map(|it| format!("{}.{:03} sat/vB", it / 1000, it % 1000));
+                return Err(code.error(format!(
+                    "Fee rate ({rate}) is lower than the minimum fee rate setting ({least})"
+                )));
+            }
+            Some(rate) => (rate, "PayTxFee set"),
+            None if self.target.is_none() && settings.pay_fee_sat_kvb > 0 => {
+                (settings.pay_fee_sat_kvb, "PayTxFee set")
+            }
+            None if estimate < settings.fallback_fee_sat_kvb => {
+                (settings.fallback_fee_sat_kvb, "Fallback fee")
+            }
+            None => (estimate, "Mempool estimate"),
+        };
+        Ok(FeeRate {
+            sat_kvb: sat_kvb.max(least),
+            reason: if sat_kvb < least {
+                "Minimum Required Fee"
+            } else {
+                reason
+            },
+        })
+    }
+}
