@@ -11,7 +11,7 @@ use crate::control::{
 };
 use crate::failure::{Exit, Failure};
 use crate::output::{self, CommandOutput};
-use crate::{doctor, health, lab, manuals, scenario, top, up, wallet};
+use crate::{compat, doctor, health, lab, manuals, scenario, top, up, wallet};
 
 /// Private Bitcoin-format networks on one machine: nodes, miner, explorer and wallets.
 #[derive(Parser)]
@@ -64,7 +64,10 @@ enum Command {
     /// Run the steps of a scenario file on a new network, and check each result.
     #[command(subcommand)]
     Scenario(scenario::ScenarioCommand),
-    /// Check which third-party wallets and libraries work with an Esplora API.
+    /// Take the place of bitcoind, bitcoin-cli and electrs in existing tests.
+    #[command(subcommand)]
+    Compat(compat::CompatCommand),
+    /// Check which third-party wallets and libraries work with a network or an Esplora API.
     Doctor(doctor::DoctorArgs),
     /// Compare all consensus engines on the same payments, in simulated networks that run the real code.
     Compare(compare::CompareArgs),
@@ -89,6 +92,9 @@ pub fn command() -> clap::Command {
 /// Runs the command that the process was given, and prints how it ended.
 pub fn run() -> ExitCode {
     let words: Vec<OsString> = std::env::args_os().collect();
+    if let Some(ended) = compat::dispatch(&words) {
+        return ended;
+    }
     let as_json = words.iter().any(|word| word == "--json");
     let command = match Cli::try_parse_from(&words) {
         Ok(Cli::Wallet(args)) => return wallet::run(args),
@@ -111,6 +117,7 @@ async fn execute(command: Command, words: &[OsString]) -> Result<CommandOutput, 
         Command::Up(args) => up::run(up::with_file(*args, words)?).await?,
         Command::Health(args) => health::run(&args).await?,
         Command::Manuals(args) => manuals::run(&args)?,
+        Command::Compat(command) => return Ok(compat::run(&command)?),
         Command::Doctor(args) => return doctor::run(&args).await,
         Command::Scenario(command) => return scenario::run(&command).await,
         Command::Down(args) => return down::run(&args).await,

@@ -23,7 +23,7 @@ pub mod time;
 pub mod wait;
 
 pub use locate::NetworkArgs;
-use synod_api::endpoints::EndpointsFile;
+use synod_api::endpoints::{CompatEndpoints, EndpointsFile};
 
 use crate::failure::Failure;
 
@@ -34,6 +34,15 @@ use crate::failure::Failure;
 pub(crate) async fn explorer_url(args: &NetworkArgs) -> Result<String, Failure> {
     let network = network::RunningNetwork::find(args).await?;
     Ok(network.services.endpoints.explorer.url)
+}
+
+/// Reads where a running network serves JSON-RPC, ZMQ and Electrum.
+///
+/// # Errors
+/// None runs there.
+pub(crate) async fn interfaces_of(args: &NetworkArgs) -> Result<CompatEndpoints, Failure> {
+    let data = network::RunningNetwork::find(args).await?.services.data;
+    Ok(network::read_all_endpoints(&data)?.compat)
 }
 
 /// Reads where the services of a network listen.

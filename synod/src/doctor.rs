@@ -1,6 +1,7 @@
-//! `synod doctor`: checks which third-party wallets and libraries work with an Esplora API.
+//! `synod doctor`: checks which third-party wallets and libraries work with an Esplora API, and a network's other interfaces.
 
 mod clients;
+mod interfaces;
 mod routes;
 mod server;
 
@@ -37,9 +38,16 @@ pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
         None => control::explorer_url(&args.network).await?,
     };
     let report = examine(&url).await?;
-    let output = CommandOutput::new(json!(report), text(&report));
+    let probes = match &args.url {
+        Some(_) => Vec::new(),
+        None => interfaces::probe(&control::interfaces_of(&args.network).await?).await,
+    };
+    let mut data = json!(report);
+    data["interfaces"] = json!(probes);
+    let output = CommandOutput::new(data, text(&report) + &interfaces::text(&probes));
     let failing = report.clients.iter().filter(|client| !client.works);
-    let failing: Vec<&str> = failing.map(|client| client.name.as_str()).collect();
+    let mut failing: Vec<&str> = failing.map(|client| client.name.as_str()).collect();
+    failing.extend(probes.iter().filter(|it| !it.works).map(|it| it.name));
     if failing.is_empty() {
         return Ok(output);
     }

@@ -6,6 +6,7 @@
 
 mod caught_panics;
 pub mod cli;
+pub mod compat;
 pub mod control;
 pub mod doctor;
 mod duration;

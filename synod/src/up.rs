@@ -8,14 +8,15 @@
 mod args;
 mod bootstrap;
 mod clock;
-mod detach;
+pub(crate) mod detach;
 mod difficulty;
 mod endpoints;
 mod ephemeral;
 mod explorer;
 mod faults;
 mod file;
-mod group;
+pub(crate) mod group;
+mod interfaces;
 mod lightning;
 mod listeners;
 mod members;
@@ -28,7 +29,7 @@ mod nodes;
 mod payout;
 mod producers;
 mod producers_context;
-mod ready;
+pub(crate) mod ready;
 mod remembered;
 mod screen;
 mod sealing;
@@ -94,6 +95,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     restore_clock(data.path())?;
     let network = Network::open(data, &args)?;
     let last = last_endpoints(&data.join(ENDPOINTS_FILE))?;
+    let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;
     let nigiri_url = compat.as_ref().map(url).transpose()?;
@@ -121,6 +123,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         nigiri_url,
         orders,
         last,
+        interfaces: interfaces.unwrap_or_default(),
     };
     let ended = suite.run(started).await;
     stop.begin();

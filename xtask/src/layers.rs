@@ -225,6 +225,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-miner",
             "synod-validator",
             "synod-explorer",
+            "synod-rpc",
             "synod-wallet",
             "synod-wallet-cold",
             "synod-wallet-core",

@@ -1,5 +1,7 @@
 //! `endpoints.json`: where the services of a network listen.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -112,4 +114,51 @@ pub struct ExplorerEndpoint {
     pub api: String,
     /// The base URL of the listener that serves the Esplora API without a prefix.
     pub esplora_root: String,
+}
+
+/// All of `endpoints.json`: the REST services, and the interfaces of Bitcoin Core and Electrum.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AllEndpoints {
+    /// The REST services.
+    #[serde(flatten)]
+    pub services: EndpointsFile,
+    /// The other interfaces.
+    #[serde(flatten)]
+    pub compat: CompatEndpoints,
+}
+
+impl AllEndpoints {
+    /// Reads the file's text; `name` is what errors call it.
+    ///
+    /// # Errors
+    /// A newer program wrote it, or it is malformed.
+    pub fn parse(name: &str, text: &str) -> Result<Self, FileError> {
+        file::parse(name, text, ENDPOINTS_VERSION)
+    }
+}
+
+/// The interfaces for tools written for Bitcoin Core or an Electrum server. Files of older releases have none.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CompatEndpoints {
+    /// Bitcoin Core's JSON-RPC interface.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rpc: Option<RpcEndpoint>,
+    /// The address of each ZMQ topic, such as `rawblock`, as `tcp://HOST:PORT`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub zmq: BTreeMap<String, String>,
+    /// The Electrum server, as `tcp://HOST:PORT`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub electrum: Option<String>,
+}
+
+/// A JSON-RPC server with HTTP Basic authentication.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RpcEndpoint {
+    /// Its base URL, without a trailing slash.
+    pub url: String,
+    /// The user name.
+    pub user: String,
+    /// The password.
+    pub password: String,
 }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use synod_api::Payout;
 use synod_chainspec::ChainSpec;
 use synod_gossip::{MemberId, PeerUrl, UrlPolicy};
+use synod_mempool::Policy;
 use synod_primitives::{BlockHash, Height};
 use synod_service::WebOrigin;
 
@@ -123,6 +124,9 @@ pub struct NodeConfig {
     /// Seconds between two saves of the mempool, at least 1; it is also saved at shutdown.
     #[serde(default = "default_mempool_save")]
     pub mempool_save_s: u64,
+    /// The mempool's policy, for programs that run the node in their own process.
+    #[serde(skip)]
+    pub policy: Policy,
     /// Limits for concurrent requests, and for the rate of one address.
     #[serde(default)]
     pub limits: RouteLimits,
@@ -185,6 +189,7 @@ impl NodeConfig {
             stop_at_height: None,
             coins_cache_bytes: default_coins_cache(),
             mempool_save_s: default_mempool_save(),
+            policy: Policy::default(),
             limits: RouteLimits::default(),
         }
     }

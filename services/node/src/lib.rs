@@ -45,3 +45,4 @@ pub mod tools;
 
 pub use app::{OpenedNode, open, run};
 pub use config::{NodeConfig, RouteLimits};
+pub use synod_mempool::{FeeRate, Policy};

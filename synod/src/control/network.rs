@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use synod_api::control::NodeState;
-use synod_api::endpoints::EndpointsFile;
+use synod_api::endpoints::{AllEndpoints, EndpointsFile};
 use synod_api::{ClientError, ControlClient, ExplorerClient, NodeClient};
 use tokio::time::timeout;
 
@@ -281,9 +281,14 @@ pub(super) fn stopped(data: &Path) -> Failure {
 
 /// Reads where the services of a network listen, or listened when it last ran.
 pub(super) fn read_endpoints(data: &Path) -> Result<EndpointsFile, Failure> {
+    Ok(read_all_endpoints(data)?.services)
+}
+
+/// As [`read_endpoints`], with the interfaces of Bitcoin Core and Electrum.
+pub(super) fn read_all_endpoints(data: &Path) -> Result<AllEndpoints, Failure> {
     let path = data.join(ENDPOINTS_FILE);
     let text = std::fs::read_to_string(&path).map_err(|error| unreadable(&path, &error))?;
-    EndpointsFile::parse(&path.display().to_string(), &text)
+    AllEndpoints::parse(&path.display().to_string(), &text)
         .map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))
 }
 

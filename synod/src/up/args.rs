@@ -76,7 +76,7 @@ pub enum Mine {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Compat {
-    /// Its ports 3000, 5000 and 30000, its faucet, and a block for each payment that is sent.
+    /// Its ports, its RPC login, its faucet, and a block for each payment that is sent.
     Nigiri,
     /// No other program; ends what an earlier start chose.
     None,

@@ -46,7 +46,7 @@ pub(super) fn start(as_json: bool) -> Result<()> {
 ///
 /// # Errors
 /// The log cannot be opened.
-pub(super) fn leave_terminal(log: &Path) -> Result<()> {
+pub(crate) fn leave_terminal(log: &Path) -> Result<()> {
     // It fails only for the leader of a group, which a terminal does not stop either.
     let _ = rustix::process::setsid();
     let log = OpenOptions::new().create(true).append(true).open(log)?;

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use synod_api::HashHex;
 use synod_api::endpoints::{
-    ENDPOINTS_VERSION, EndpointsFile, ExplorerEndpoint, NodeEndpoint, TokenEndpoint,
+    AllEndpoints, ENDPOINTS_VERSION, EndpointsFile, ExplorerEndpoint, NodeEndpoint, TokenEndpoint,
 };
 use synod_api::file::FileError;
 use synod_service::DataDir;
@@ -70,7 +70,7 @@ pub(super) fn endpoints(
 }
 
 pub(super) fn save_endpoints(
-    endpoints: &EndpointsFile,
+    endpoints: &AllEndpoints,
     data: &DataDir,
     args: &UpArgs,
 ) -> Result<()> {
@@ -83,7 +83,7 @@ pub(super) fn save_endpoints(
 }
 
 /// Reports that the network is ready; in the background this is the last output on the terminal.
-pub(super) fn show_endpoints(endpoints: &EndpointsFile, link: &str, args: &UpArgs) -> Result<()> {
+pub(super) fn show_endpoints(endpoints: &AllEndpoints, link: &str, args: &UpArgs) -> Result<()> {
     let text = if args.json {
         let output = CommandOutput::new(serde_json::to_value(endpoints)?, "");
         format!("{}\n", output::document(Some(&output), None))
@@ -101,12 +101,12 @@ pub(super) fn show_endpoints(endpoints: &EndpointsFile, link: &str, args: &UpArg
 }
 
 /// Reads where the services listened after the last start.
-pub(super) fn last_endpoints(path: &Path) -> Result<Option<EndpointsFile>> {
+pub(super) fn last_endpoints(path: &Path) -> Result<Option<AllEndpoints>> {
     let text = match std::fs::read_to_string(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         text => text.with_context(|| path.display().to_string())?,
     };
-    match EndpointsFile::parse(&path.display().to_string(), &text) {
+    match AllEndpoints::parse(&path.display().to_string(), &text) {
         Ok(endpoints) => Ok(Some(endpoints)),
         // It is written anew when everything is ready; all that is lost are the ports.
         Err(error @ FileError::Damaged { .. }) => {

@@ -19,7 +19,7 @@ use crate::layout::FAUCET_WALLET;
 /// The most that the faucet pays at once: ten coins.
 const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
 
-/// Starts the explorer, with a listener for its pages and one for the bare Esplora API. It follows the node that
+/// Starts the explorer, with listeners for its pages, the bare Esplora API and Electrum. It follows the node that
 /// `followed` names, and shows the tips of all nodes, whose URLs and tokens these are. Its faucet pays from the wallet service with this
 /// URL and token. Returns the handle for registering a Lightning node.
 ///
@@ -30,7 +30,7 @@ pub(super) fn start(
     (nodes, followed): (&[(String, String)], watch::Receiver<NodeClient>),
     (wallet_url, wallet_token): &(String, String),
     (operator, payout): (&Arc<Operator>, &Payout),
-    (main, esplora): (TcpListener, TcpListener),
+    (main, esplora, electrum): (TcpListener, TcpListener, TcpListener),
     group: &mut Group,
 ) -> Result<Arc<OnceLock<String>>> {
     let wallets = WalletClient::new(wallet_url)?.with_token(wallet_token)?;
@@ -56,7 +56,7 @@ pub(super) fn start(
     let listeners = Listeners {
         main,
         esplora_root: Some(esplora),
-        electrum: None,
+        electrum: Some(electrum),
     };
     let (stop, lightning) = (group.stop.clone(), Arc::clone(&config.lightning));
     group.spawn(async move { Ok(synod_explorer::run(config, listeners, stop).await?) });

@@ -6,24 +6,24 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 /// Tasks of one kind.
-pub(super) struct Group {
+pub(crate) struct Group {
     name: &'static str,
-    pub(super) stop: Shutdown,
+    pub(crate) stop: Shutdown,
     tasks: Vec<JoinHandle<Result<()>>>,
     ended: FirstEnded,
 }
 
 /// The first group of which a task has ended. Clones share it.
 #[derive(Clone)]
-pub(super) struct FirstEnded(watch::Sender<Option<&'static str>>);
+pub(crate) struct FirstEnded(watch::Sender<Option<&'static str>>);
 
 impl FirstEnded {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self(watch::Sender::new(None))
     }
 
     /// Waits until a task of any group has ended, and returns the group's name.
-    pub(super) async fn first(&self) -> &'static str {
+    pub(crate) async fn first(&self) -> &'static str {
         let mut ended = self.0.subscribe();
         let name = ended.wait_for(Option::is_some).await;
         name.expect("this value holds the sender")
@@ -46,7 +46,7 @@ impl Drop for EndedGuard {
 }
 
 impl Group {
-    pub(super) fn new(name: &'static str, ended: &FirstEnded) -> Self {
+    pub(crate) fn new(name: &'static str, ended: &FirstEnded) -> Self {
         Self {
             name,
             stop: Shutdown::new(),
@@ -55,7 +55,7 @@ impl Group {
         }
     }
 
-    pub(super) fn spawn(&mut self, work: impl Future<Output = Result<()>> + Send + 'static) {
+    pub(crate) fn spawn(&mut self, work: impl Future<Output = Result<()>> + Send + 'static) {
         let guard = EndedGuard(self.ended.clone(), self.name);
         self.tasks.push(tokio::spawn(async move {
             let _guard = guard;
@@ -67,7 +67,7 @@ impl Group {
     ///
     /// # Errors
     /// The first failure, once all have ended.
-    pub(super) async fn end(&mut self) -> Result<()> {
+    pub(crate) async fn end(&mut self) -> Result<()> {
         self.stop.begin();
         let mut failure = Ok(());
         for task in self.tasks.drain(..) {

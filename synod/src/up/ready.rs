@@ -12,7 +12,7 @@ pub(super) const READY_POLL: Duration = Duration::from_millis(10);
 const STALL_POLL: Duration = Duration::from_secs(1);
 
 /// Returns when a service is ready; all of them handle this request in the same way.
-pub(super) async fn until_ready(service: &ExplorerClient) {
+pub(crate) async fn until_ready(service: &ExplorerClient) {
     while started(service.ready().await).is_err() {
         sleep(READY_POLL).await;
     }

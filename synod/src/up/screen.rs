@@ -1,19 +1,16 @@
 //! The summary printed when the network is ready.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use synod_api::endpoints::EndpointsFile;
+use synod_api::endpoints::{AllEndpoints, CompatEndpoints};
 
 use super::args::UpArgs;
 use crate::layout::{DEFAULT_DATA, ENDPOINTS_FILE};
 
 /// Returns the table of endpoints and what to do next. `link` authorizes a browser to operate the network.
-pub(super) fn table(
-    endpoints: &EndpointsFile,
-    link: &str,
-    args: &UpArgs,
-    has_colour: bool,
-) -> String {
+pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: bool) -> String {
+    let endpoints = &all.services;
     let bold = |text: &str| {
         if has_colour {
             format!("\x1b[1m{text}\x1b[0m")
@@ -58,6 +55,7 @@ pub(super) fn table(
         endpoints.wallet.url.clone(),
         "REST with a token, /docs",
     ));
+    rows.extend(interface_rows(&all.compat));
     if let Some(url) = &endpoints.nigiri {
         let what = "for scripts of Nigiri's: /faucet, /tx";
         rows.push(("nigiri".to_owned(), url.clone(), what));
@@ -107,4 +105,20 @@ pub(super) fn table(
     };
     let _ = writeln!(out, "  stop           {stop}; {then}\n");
     out
+}
+
+fn interface_rows(compat: &CompatEndpoints) -> Vec<(String, String, &'static str)> {
+    let rpc = compat
+        .rpc
+        .iter()
+        .map(|it| ("rpc", &it.url, "Bitcoin Core's JSON-RPC, with a password"));
+    let zmq = BTreeSet::from_iter(compat.zmq.values()).into_iter();
+    let zmq = zmq.map(|url| ("zmq", url, "Bitcoin Core's notifications"));
+    let electrum = compat
+        .electrum
+        .iter()
+        .map(|url| ("electrum", url, "the Electrum protocol"));
+    let rows = rpc.chain(zmq).chain(electrum);
+    rows.map(|(name, url, what)| (name.to_owned(), url.clone(), what))
+        .collect()
 }

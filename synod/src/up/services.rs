@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;
 use super::group::{FirstEnded, Group};
+use super::interfaces::Interfaces;
 use super::lightning::{self, LightningContext};
 use super::listeners::{Listeners, url};
 use super::network::Network;
@@ -58,7 +59,7 @@ impl Services {
         args: &UpArgs,
         data: &DataDir,
         network: &Network,
-        listeners: Listeners,
+        (listeners, interfaces): (Listeners, Interfaces),
         shutdown: &Shutdown,
         operator: &Arc<Operator>,
     ) -> Result<Self> {
@@ -67,6 +68,10 @@ impl Services {
         let wallets = Arc::clone(&service.wallets);
         let address = service.faucet_address(&network.faucet_seed).await?;
         seeded_wallets::open(&wallets, args, data, &network.faucet_seed).await?;
+        if args.is_nigiri() {
+            // Nigiri's faucet pays from the wallet with the empty name.
+            wallets.load_as(FAUCET_WALLET, "").await;
+        }
         let payout = payout::of_network(&address, &network.faucet_seed)?;
         let ended = FirstEnded::new();
         let nodes = nodes::start(data, network, listeners.nodes, &payout, &ended);
@@ -79,7 +84,7 @@ impl Services {
         let mut wallet_group = Group::new("wallet service", &ended);
         let wallet = service.start(data, listeners.wallet, &mut wallet_group)?;
         let mut explorer_group = Group::new("explorer", &ended);
-        let explorer_listeners = (listeners.explorer, listeners.esplora);
+        let explorer_listeners = (listeners.explorer, listeners.esplora, interfaces.electrum);
         let place = (data, network, args.labels.as_deref());
         let shown_lightning = explorer::start(
             place,
@@ -89,6 +94,9 @@ impl Services {
             explorer_listeners,
             &mut explorer_group,
         )?;
+        let mut rpc_group = Group::new("JSON-RPC service", &ended);
+        let (place, served) = ((data, shutdown), [&nodes[0], &wallet]);
+        interfaces.rpc.start(place, served, &mut rpc_group)?;
         let context = ProducersContext {
             args,
             data,
@@ -111,7 +119,13 @@ impl Services {
             esplora_url,
             lightning: Vec::new(),
             shown_lightning,
-            groups: vec![producers.group, wallet_group, explorer_group, node_group],
+            groups: vec![
+                producers.group,
+                rpc_group,
+                wallet_group,
+                explorer_group,
+                node_group,
+            ],
             ended,
             wallets,
             payout,

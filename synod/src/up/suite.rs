@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use synod_api::NodeClient;
 use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState};
-use synod_api::endpoints::{EndpointsFile, TokenEndpoint};
+use synod_api::endpoints::{AllEndpoints, CompatEndpoints, EndpointsFile, TokenEndpoint};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
 use tokio::sync::mpsc;
@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use super::args::{MAX_NODES, UpArgs};
 use super::clock::restore_clock;
 use super::endpoints::{endpoints, save_endpoints, show_endpoints};
+use super::interfaces::Interfaces;
 use super::listeners::{Listeners, bind_node};
 use super::network::Network;
 use super::services::Services;
@@ -43,6 +44,8 @@ pub(super) struct Suite<'a> {
     pub(super) orders: mpsc::Receiver<SuiteOrder>,
     /// Where the services listened last.
     pub(super) last: Option<EndpointsFile>,
+    /// Where JSON-RPC, ZMQ and Electrum were served last.
+    pub(super) interfaces: CompatEndpoints,
 }
 
 impl Suite<'_> {
@@ -56,12 +59,9 @@ impl Suite<'_> {
         };
         // From now on the clock is what `synod time` and snapshots make it.
         self.network.new_time = None;
-        let endpoints = self.last.as_ref().context("they are ready")?;
-        show_endpoints(
-            endpoints,
-            &self.operator.link(&endpoints.explorer.url),
-            self.args,
-        )?;
+        let endpoints = self.last.clone().context("they are ready")?;
+        let link = self.operator.link(&endpoints.explorer.url);
+        show_endpoints(&self.with_interfaces(endpoints), &link, self.args)?;
         while let Some((order, reply)) = self.next_order(&mut services).await? {
             let done = self.execute_order(order, services).await?;
             match self.start(Instant::now(), false).await? {
@@ -78,14 +78,10 @@ impl Suite<'_> {
     async fn start(&mut self, started: Instant, is_first: bool) -> Result<Option<Services>> {
         let (args, data, network) = (self.args, self.data, &self.network);
         let listeners = Listeners::bind(args, network, self.last.as_ref()).await?;
-        let services = Services::start(
-            args,
-            data,
-            network,
-            listeners,
-            self.shutdown,
-            &self.operator,
-        );
+        let interfaces = Interfaces::bind(args, &self.interfaces, &self.control_endpoint).await?;
+        self.interfaces = interfaces.endpoints.clone();
+        let bound = (listeners, interfaces);
+        let services = Services::start(args, data, network, bound, self.shutdown, &self.operator);
         let mut services = services.await?;
         let last = self.last.as_ref();
         let ready = async {
@@ -120,10 +116,19 @@ impl Suite<'_> {
     fn publish(&mut self, services: &Services, ready_ms: u64) -> Result<()> {
         let own = (&self.control_endpoint, self.nigiri_url.as_ref());
         let endpoints = endpoints(&self.network, services, own, ready_ms);
-        save_endpoints(&endpoints, self.data, self.args)?;
+        save_endpoints(
+            &self.with_interfaces(endpoints.clone()),
+            self.data,
+            self.args,
+        )?;
         remembered::save(self.args, &self.network, self.data.path())?;
         self.last = Some(endpoints);
         Ok(())
+    }
+
+    fn with_interfaces(&self, services: EndpointsFile) -> AllEndpoints {
+        let compat = self.interfaces.clone();
+        AllEndpoints { services, compat }
     }
 
     /// Starts one more node while all else goes on.

@@ -1,5 +1,6 @@
 //! The program `synod`, as its users type it, with real networks.
 
+mod bitcoind;
 mod client;
 mod command_line;
 mod contract_service;

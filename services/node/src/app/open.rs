@@ -6,7 +6,6 @@ use std::thread::JoinHandle;
 use anyhow::{Context, Result, anyhow};
 use synod_api::HashHex;
 use synod_chainspec::{ChainSpec, genesis_block};
-use synod_mempool::Policy;
 use synod_node_core::{ChainSettings, Node, Settings, StorageError};
 use synod_service::{EventLog, ServiceFuture, Token};
 use synod_sqlite::{Identity, Maintenance, Options, Reader, SqliteStorage, Store};
@@ -171,6 +170,6 @@ fn core_settings(config: &NodeConfig) -> Result<Settings> {
             threads: config.thread_count(),
             hash_key: ((key >> 64) as u64, key as u64),
         },
-        policy: Policy::default(),
+        policy: config.policy.clone(),
     })
 }

@@ -1,0 +1,143 @@
+//! `bitcoind`: a node, an explorer, a wallet service and the JSON-RPC service in one process.
+//!
+//! Its files are in `DATADIR/regtest/synod`, so those of Bitcoin Core in the same data directory stay intact. The REST
+//! services listen on free loopback ports, which the log names. Order of a start: options, lock, given ports, node, the other
+//! services, and last the cookie, which clients wait for.
+
+mod addresses;
+mod names;
+mod services;
+mod settings;
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Command, ExitCode, Stdio};
+use std::sync::Arc;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use synod_service::{DataDir, Shutdown};
+use tracing_subscriber::fmt::writer::MakeWriterExt as _;
+
+use super::options::Options;
+use super::{print_about, version};
+use crate::up::detach::leave_terminal;
+use names::IN_BACKGROUND;
+use services::Services;
+
+/// A longer log is emptied at startup.
+const MAX_LOG_BYTES: u64 = 10 << 20;
+const NO_FILE: &str = "/dev/null";
+
+pub(super) fn main(words: &[OsString]) -> Result<ExitCode> {
+    let (mut options, rest) = Options::parse(words)?;
+    if let Some(done) = print_about(&options, "daemon", &names::usage()) {
+        return Ok(done);
+    }
+    if let Some(word) = rest.first() {
+        bail!(
+            "Command line contains unexpected token '{word}', see bitcoind -h for a list of options."
+        );
+    }
+    options.read_files()?;
+    ensure!(
+        options.is_regtest()?,
+        "Synod runs only regtest, not the main network; add -regtest"
+    );
+    let unknown = names::check(&options)?;
+    let is_on = |name| options.flag(name) == Some(true);
+    if (is_on("daemon") || is_on("daemonwait")) && !is_on(IN_BACKGROUND) {
+        return start_daemon(words);
+    }
+    let data = DataDir::open(&options.network_directory()?.join("synod"))?;
+    let log = options
+        .file("debuglogfile", "debug.log")?
+        .unwrap_or(NO_FILE.into());
+    start_logging(&options, &log)
+        .with_context(|| format!("cannot write the log {}", log.display()))?;
+    tracing::info!("{}", version("daemon"));
+    for name in unknown {
+        tracing::warn!("Ignoring unknown configuration value {name}");
+    }
+    run(&options, &data, &log)?;
+    tracing::info!("Shutdown: done");
+    Ok(ExitCode::SUCCESS)
+}
+
+#[tokio::main]
+async fn run(options: &Options, data: &DataDir, log: &Path) -> Result<()> {
+    let shutdown = Shutdown::new();
+    shutdown.listen_for_signals()?;
+    let pid_file = options.file("pid", "bitcoind.pid")?;
+    let mut services = Services::new();
+    let serve = async {
+        services.start(options, data, &shutdown).await?;
+        if let Some(file) = &pid_file {
+            let written = fs::write(file, format!("{}\n", std::process::id()));
+            written.with_context(|| format!("cannot write {}", file.display()))?;
+        }
+        tracing::info!("init message: Done loading");
+        if options.flag(IN_BACKGROUND) == Some(true) {
+            writeln!(io::stdout(), "Synod's bitcoind started")?;
+            leave_terminal(log)?;
+        }
+        tokio::select! {
+            () = shutdown.stopping() => {}
+            // The node ends by itself at `-stopatheight`; a failure is reported by `stop`.
+            name = services.first_ended() => tracing::info!("the {name} has stopped"),
+        }
+        anyhow::Ok(())
+    };
+    let served = serve.await;
+    let stopped = services.stop().await;
+    if let Some(file) = pid_file.filter(|_| served.is_ok()) {
+        // Another program may have removed it.
+        let _ = fs::remove_file(file);
+    }
+    stopped.and(served)
+}
+
+/// Starts this program again in the background, and returns when it serves or has failed.
+fn start_daemon(words: &[OsString]) -> Result<ExitCode> {
+    let mut daemon = Command::new(std::env::current_exe()?)
+        .arg0("bitcoind")
+        .args(words)
+        .args([&format!("-{IN_BACKGROUND}"), "-noprinttoconsole"])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .spawn()?;
+    let printed = io::read_to_string(daemon.stdout.take().context("its output is a pipe")?)?;
+    if printed.is_empty() {
+        // It has printed the error.
+        daemon.wait()?;
+        return Ok(ExitCode::FAILURE);
+    }
+    io::stdout().write_all(printed.as_bytes())?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Logs to a file and to standard output; `-debug` adds what the services report.
+fn start_logging(options: &Options, path: &Path) -> Result<()> {
+    let file = File::options().create(true).append(true).open(path)?;
+    if file.metadata()?.len() > MAX_LOG_BYTES {
+        file.set_len(0)?;
+    }
+    let is_debug = options
+        .list("debug")
+        .iter()
+        .any(|it| !["0", "none"].contains(it));
+    let is_printed = options.flag("printtoconsole").unwrap_or(true);
+    let logger = tracing_subscriber::fmt()
+        .log_internal_errors(false)
+        .with_ansi(false)
+        .with_target(false)
+        .with_env_filter(if is_debug {
+            "info"
+        } else {
+            "warn,synod::compat=info"
+        })
+        .with_writer(Arc::new(file).and(io::stdout.with_filter(move |_| is_printed)));
+    logger.try_init().map_err(|error| anyhow!(error))
+}

@@ -1,0 +1,194 @@
+//! The services of `bitcoind`, as tasks.
+
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use synod_api::{ExplorerClient, NodeClient, WalletClient};
+use synod_explorer::{ExplorerConfig, Listeners};
+use synod_node::NodeConfig;
+use synod_service::{DataDir, Shutdown, Token, bind};
+use synod_wallet::service::{self as wallet_service, Wallets};
+use tokio::net::TcpListener;
+
+use super::{addresses, settings};
+use crate::compat::options::Options;
+use crate::up::group::{FirstEnded, Group};
+use crate::up::ready::until_ready;
+
+/// The services that have been started, each depending on the earlier ones.
+pub(super) struct Services {
+    groups: Vec<Group>,
+    ended: FirstEnded,
+}
+
+impl Services {
+    pub(super) fn new() -> Self {
+        Self {
+            groups: Vec::new(),
+            ended: FirstEnded::new(),
+        }
+    }
+
+    /// Starts everything, and returns when JSON-RPC is served.
+    pub(super) async fn start(
+        &mut self,
+        options: &Options,
+        data: &DataDir,
+        shutdown: &Shutdown,
+    ) -> Result<()> {
+        let node = settings::node(options, data.join("node"))?;
+        let (wallet_settings, credentials) =
+            (settings::wallet(options)?, settings::credentials(options)?);
+        let allowed_clients = addresses::rpc_clients(options)?;
+        let address = addresses::rpc_address(options)?;
+        let listener = bind(address).await.context("cannot serve JSON-RPC")?;
+        let zmq = addresses::bind_zmq(options).await?;
+        let node = self.start_node(node).await?;
+        if let Some(time) = options.parsed("mocktime")?.filter(|it| *it > 0) {
+            node.dev_time(Some(time)).await.context("-mocktime")?;
+        }
+        let explorer = self.start_explorer(&node, data).await?;
+        let mut config = synod_rpc::Config::new(node);
+        if options.flag("disablewallet") != Some(true) {
+            config.wallet = Some(self.start_wallets(options, &explorer, data).await?);
+        }
+        (config.wallet_settings, config.credentials) = (wallet_settings, credentials);
+        (config.allowed_clients, config.zmq) = (Some(allowed_clients), zmq);
+        config.on_stop = Some(shutdown.clone());
+        config
+            .allowed_hosts
+            .extend((!address.ip().is_loopback()).then(|| "*".to_owned()));
+        if let Some(seconds) = options
+            .parsed::<u32>("rpcservertimeout")?
+            .filter(|it| *it > 0)
+        {
+            config.idle_timeout = Duration::from_secs(seconds.into());
+        }
+        if settings::password(options).is_none() {
+            config.cookie_file = options.file("rpccookiefile", ".cookie")?;
+        }
+        let url = format!("http://{}", listener.local_addr()?);
+        self.spawn("JSON-RPC service", |stop| async {
+            Ok(synod_rpc::run(config, listener, stop).await?)
+        });
+        let service = ExplorerClient::new(&url)?;
+        tokio::select! {
+            () = until_ready(&service) => tracing::info!("JSON-RPC on {url}"),
+            name = self.first_ended() => anyhow::bail!("the {name} stopped unexpectedly"),
+        }
+        Ok(())
+    }
+
+    async fn start_node(&mut self, config: NodeConfig) -> Result<NodeClient> {
+        if let Some(address) = config.peer_listen {
+            // The node binds it later, and would report a taken port only when it stops.
+            drop(bind(address).await.context("cannot listen for peers")?);
+        }
+        // The ports of the last run's peers may belong to other instances by now. Usually there is no such file.
+        let _ = std::fs::remove_file(config.data.join("peers.json"));
+        let (listener, url) = free_port().await?;
+        let node = synod_node::open(&config).await?;
+        let client = NodeClient::new(&url)?.with_token(node.token().reveal())?;
+        self.spawn("node", |stop| synod_node::run(config, node, listener, stop));
+        tracing::info!("Node's REST API on {url}");
+        Ok(client)
+    }
+
+    async fn start_explorer(
+        &mut self,
+        node: &NodeClient,
+        data: &DataDir,
+    ) -> Result<ExplorerClient> {
+        let (main, url) = free_port().await?;
+        let config = ExplorerConfig::new(node.root(), data.join("explorer"));
+        let listeners = Listeners {
+            main,
+            esplora_root: None,
+            electrum: None,
+        };
+        self.spawn("explorer", |stop| async {
+            Ok(synod_explorer::run(config, listeners, stop).await?)
+        });
+        tracing::info!("Explorer on {url}");
+        Ok(ExplorerClient::new(&url)?)
+    }
+
+    async fn start_wallets(
+        &mut self,
+        options: &Options,
+        explorer: &ExplorerClient,
+        data: &DataDir,
+    ) -> Result<WalletClient> {
+        let (listener, url) = free_port().await?;
+        let mut config = wallet_service::Config::new(data.join("wallets"), data.path().to_owned());
+        config.explorer = format!("{}/api", explorer.root());
+        let token = Token::load_or_create(&data.join(wallet_service::TOKEN_FILE))?;
+        let wallets = wallet_service::open_wallets(&config).await?;
+        load_wallets(options, &wallets).await?;
+        let explorer = explorer.clone();
+        self.spawn("wallet service", |stop| async move {
+            // Wallet calls wait in the listener's queue meanwhile.
+            tokio::select! {
+                () = until_ready(&explorer) => {}
+                () = stop.stopping() => {}
+            }
+            Ok(wallet_service::run(&config, wallets, listener, stop).await?)
+        });
+        tracing::info!("Wallet service on {url}");
+        Ok(WalletClient::new(&url)?.with_token(token.reveal())?)
+    }
+
+    fn spawn<F>(&mut self, name: &'static str, run: impl FnOnce(Shutdown) -> F)
+    where
+        F: Future<Output = Result<()>> + Send + 'static,
+    {
+        let mut group = Group::new(name, &self.ended);
+        group.spawn(run(group.stop.clone()));
+        self.groups.push(group);
+    }
+
+    /// Waits for a service that ends by itself and returns its name.
+    pub(super) async fn first_ended(&self) -> &'static str {
+        self.ended.first().await
+    }
+
+    /// Stops all services, dependents first; returns the first failure.
+    pub(super) async fn stop(&mut self) -> Result<()> {
+        let mut failure = Ok(());
+        for group in self.groups.iter_mut().rev() {
+            failure = failure.and(group.end().await);
+        }
+        failure
+    }
+}
+
+/// Loads the wallets of `-wallet`, or without that option the wallet with the empty name, as Core does.
+async fn load_wallets(options: &Options, wallets: &Wallets) -> Result<()> {
+    let wanted = if options.has("wallet") {
+        options.list("wallet")
+    } else {
+        vec![""]
+    };
+    let known = wallets.test_wallets().await;
+    for wallet in known
+        .iter()
+        .filter(|it| !it.loaded && wanted.contains(&it.alias.as_str()))
+    {
+        wallets
+            .set_test_wallet_loaded(&wallet.alias, true, None)
+            .await?;
+    }
+    for alias in options.list("wallet") {
+        if known.iter().all(|it| it.alias != alias) {
+            tracing::warn!("Skipping -wallet path that doesn't exist: {alias}");
+        }
+    }
+    Ok(())
+}
+
+async fn free_port() -> Result<(TcpListener, String)> {
+    let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
+    let url = format!("http://{}", listener.local_addr()?);
+    Ok((listener, url))
+}

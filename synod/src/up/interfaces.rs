@@ -1,0 +1,169 @@
+//! The interfaces of Bitcoin Core and Electrum: their ports, and the JSON-RPC service, which follows the first node.
+
+use std::io::Write as _;
+
+use anyhow::{Context as _, Result};
+use synod_api::endpoints::{CompatEndpoints, RpcEndpoint, TokenEndpoint};
+use synod_api::{ControlClient, NodeClient, WalletClient};
+use synod_primitives::{hex, tagged_hash};
+use synod_rpc::{Config, Credential, ZmqEndpoint, ZmqTopic};
+use synod_service::atomic_file::{AtomicFile, Mode};
+use synod_service::{DataDir, Shutdown};
+use tokio::net::TcpListener;
+
+use super::args::{Ports, UpArgs};
+use super::group::Group;
+use super::listeners::{bind_port, port_of, url};
+
+/// The preferred ports of JSON-RPC, ZMQ and Electrum. They leave those of a real `bitcoind` free.
+const PORTS: [u16; 3] = [9337, 9338, 9329];
+/// Nigiri's, with ZMQ's for blocks.
+const NIGIRI_PORTS: [u16; 3] = [18_443, 28_332, 50_000];
+/// Nigiri's ZMQ port for transactions.
+const NIGIRI_TRANSACTIONS_PORT: u16 = 28_333;
+const NIGIRI_LOGIN: (&str, &str) = ("admin1", "123");
+const USER: &str = "synod";
+/// With this file, `bitcoin-cli -datadir` and libraries that read Core's configuration find the network.
+const CONF_FILE: &str = "bitcoin.conf";
+
+/// The bound listeners, and what the JSON-RPC service needs besides the other services.
+pub(super) struct Interfaces {
+    pub(super) endpoints: CompatEndpoints,
+    pub(super) electrum: TcpListener,
+    pub(super) rpc: RpcService,
+}
+
+/// The JSON-RPC service before it starts.
+pub(super) struct RpcService {
+    listener: TcpListener,
+    zmq: Vec<ZmqEndpoint>,
+    login: RpcEndpoint,
+    control: ControlClient,
+}
+
+impl Interfaces {
+    /// Binds on loopback. `last` holds the endpoints of the previous run.
+    ///
+    /// # Errors
+    /// A port of Nigiri's is taken.
+    pub(super) async fn bind(
+        args: &UpArgs,
+        last: &CompatEndpoints,
+        control: &TokenEndpoint,
+    ) -> Result<Self> {
+        let [rpc_port, zmq_port, electrum_port] = if args.is_nigiri() {
+            NIGIRI_PORTS
+        } else {
+            PORTS
+        };
+        let listener = bind(args, rpc_port, last.rpc.as_ref().map(|it| &it.url)).await?;
+        let electrum = bind(args, electrum_port, last.electrum.as_ref()).await?;
+        let mut publishers = vec![(zmq_port, ZmqTopic::ALL.to_vec())];
+        if args.is_nigiri() {
+            publishers[0].1 = vec![ZmqTopic::HashBlock, ZmqTopic::RawBlock];
+            publishers.push((
+                NIGIRI_TRANSACTIONS_PORT,
+                vec![ZmqTopic::HashTx, ZmqTopic::RawTx],
+            ));
+        }
+        let (mut endpoints, mut zmq) = (CompatEndpoints::default(), Vec::new());
+        for (port, topics) in publishers {
+            let listener = bind(args, port, last.zmq.get(topics[0].name())).await?;
+            let address = tcp_url(&listener)?;
+            endpoints.zmq.extend(
+                topics
+                    .iter()
+                    .map(|it| (it.name().to_owned(), address.clone())),
+            );
+            zmq.push(ZmqEndpoint { listener, topics });
+        }
+        // Derived, so that it stays the same without a file of its own and does not reveal the token.
+        let derived = hex::encode(tagged_hash("synod/up/rpc", &[control.token.as_bytes()]));
+        let (user, password) = if args.is_nigiri() {
+            NIGIRI_LOGIN
+        } else {
+            (USER, derived.as_str())
+        };
+        let login = RpcEndpoint {
+            url: url(&listener)?,
+            user: user.to_owned(),
+            password: password.to_owned(),
+        };
+        (endpoints.rpc, endpoints.electrum) = (Some(login.clone()), Some(tcp_url(&electrum)?));
+        let control = ControlClient::new(&control.url)?.with_token(&control.token)?;
+        let rpc = RpcService {
+            listener,
+            zmq,
+            login,
+            control,
+        };
+        Ok(Self {
+            endpoints,
+            electrum,
+            rpc,
+        })
+    }
+}
+
+impl RpcService {
+    /// Serves the node and the wallet service with these URLs and tokens. The method `stop` ends the network.
+    ///
+    /// # Errors
+    /// `bitcoin.conf` cannot be written.
+    pub(super) fn start(
+        self,
+        (data, network): (&DataDir, &Shutdown),
+        [node, wallet]: [&(String, String); 2],
+        group: &mut Group,
+    ) -> Result<()> {
+        self.write_conf(data)
+            .with_context(|| format!("writing {}", data.join(CONF_FILE).display()))?;
+        let mut config = Config::new(NodeClient::new(&node.0)?.with_token(&node.1)?);
+        config.wallet = Some(WalletClient::new(&wallet.0)?.with_token(&wallet.1)?);
+        // Snapshots restart the services, which clients should not notice.
+        config.wallet_settings.keeps_loaded = true;
+        config.control = Some(self.control);
+        config.credentials = vec![Credential::password(&self.login.user, &self.login.password)];
+        config.zmq = self.zmq;
+        config.on_stop = Some(network.clone());
+        let stop = group.stop.clone();
+        group.spawn(async move { Ok(synod_rpc::run(config, self.listener, stop).await?) });
+        Ok(())
+    }
+
+    /// The file is not synced, since every start writes it. One that the user wrote is kept.
+    fn write_conf(&self, data: &DataDir) -> std::io::Result<()> {
+        const HEADER: &str = "# Written by `synod up`.\n";
+        let path = data.join(CONF_FILE);
+        if std::fs::read(&path).is_ok_and(|it| !it.is_empty() && !it.starts_with(HEADER.as_bytes()))
+        {
+            return Ok(());
+        }
+        let (port, RpcEndpoint { user, password, .. }) =
+            (self.listener.local_addr()?.port(), &self.login);
+        let text = format!(
+            "{HEADER}regtest=1\n[regtest]\nrpcport={port}\nrpcuser={user}\nrpcpassword={password}\n"
+        );
+        let mut file = AtomicFile::create(&path, ".tmp", Mode::Private)?;
+        file.write_all(text.as_bytes())?;
+        file.commit_without_sync().map(drop)
+    }
+}
+
+/// Binds the usual port, or under `--ports auto` the last one. Only Nigiri's ports are required: a network that never uses
+/// these interfaces must not fail for them.
+async fn bind(args: &UpArgs, usual: u16, last: Option<&String>) -> Result<TcpListener> {
+    let preferred = match args.ports() {
+        Ports::Default if args.is_nigiri() => return bind_port(usual).await,
+        Ports::Default => usual,
+        Ports::Auto => last.and_then(|it| port_of(it)).unwrap_or(0),
+    };
+    match bind_port(preferred).await {
+        Ok(listener) => Ok(listener),
+        Err(_) => bind_port(0).await,
+    }
+}
+
+fn tcp_url(listener: &TcpListener) -> Result<String> {
+    Ok(format!("tcp://{}", listener.local_addr()?))
+}
