@@ -4,7 +4,7 @@
 mod payout;
 mod templates;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use bytes::Bytes;
 use synod_node_core::{BlockTemplate, Durability, FoundWork, Node, Refusal, StorageError};
@@ -48,18 +48,36 @@ pub fn mine_up_to(
     start: u32,
     now: u64,
 ) -> Result<Result<Vec<Bytes>, Refusal>, StorageError> {
-    let mut mined = Vec::new();
-    while node.view().height.0 < height {
-        let time = u64::from(start) + u64::from(node.view().height.next().0);
-        let block = search(&node.template(script.clone(), time));
-        mined.push(block.raw().clone());
-        let submitted = submit_blocks(node, &mined[mined.len() - 1..], now)?;
-        if let Err(refusal) = submitted {
-            return Ok(Err(refusal));
-        }
+    mine_shaped_up_to(node, script, height, (start, now), &|block, _| block)
+}
+
+/// Like [`mine_up_to`], but `shape` may replace each block, given with its height, by another solved one.
+///
+/// # Errors
+/// As [`mine_up_to`].
+pub fn mine_shaped_up_to(
+    node: &mut Node,
+    script: &Script,
+    height: u32,
+    (start, now): (u32, u64),
+    shape: &dyn Fn(Block, u32) -> Block,
+) -> Result<Result<Vec<Bytes>, Refusal>, StorageError> {
+    let count = height.saturating_sub(node.view().height.0);
+    if count == 0 {
+        return Ok(Ok(Vec::new()));
     }
-    node.sync()?;
-    Ok(Ok(mined))
+    let mined = RefCell::new(Vec::new());
+    let make = |template: &BlockTemplate| {
+        let mut template = template.clone();
+        let wanted = start.saturating_add(template.height.0);
+        template.time = template.fixed_time.unwrap_or(wanted.max(template.min_time));
+        let block = shape(search(&template), template.height.0);
+        mined.borrow_mut().push(block.raw().clone());
+        block
+    };
+    // Speed: all blocks share one commit.
+    let made = node.generate_blocks(count, script, (now, Durability::Synced), &make)?;
+    Ok(made.map(|_| mined.into_inner()))
 }
 
 /// Submits blocks that another node of the same process mined.

@@ -65,18 +65,12 @@ async fn make(network: &Network, node: &ChainHandle, script: Script) -> Result<V
     } else {
         0
     };
+    let shape = move |block: Block, height: u32| match height <= split_up_to {
+        true => with_split_reward(&block),
+        false => block,
+    };
     let made = node.run(move |node, now| {
-        let mut made = Vec::new();
-        for next in node.view().height.next().0..=split_up_to {
-            let template = node.template(script.clone(), u64::from(start + next));
-            let block = [with_split_reward(&mining::search(&template)).raw().clone()];
-            if let Err(refusal) = mining::submit_blocks(node, &block, now)? {
-                return Ok(Err(refusal));
-            }
-            made.extend(block);
-        }
-        let rest = mining::mine_up_to(node, &script, height, start, now)?;
-        Ok(rest.map(|rest| [made, rest].concat()))
+        mining::mine_shaped_up_to(node, &script, height, (start, now), &shape)
     });
     made.await?.context("the first blocks")
 }

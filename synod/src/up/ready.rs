@@ -6,15 +6,17 @@ use synod_api::sync::StateQuery;
 use synod_api::{ClientError, ExplorerClient};
 use tokio::time::{Instant, sleep};
 
-/// How often readiness is polled.
+/// The longest pause between two polls of readiness.
 pub(super) const READY_POLL: Duration = Duration::from_millis(10);
 /// How often a start checks that the explorer makes progress.
 const STALL_POLL: Duration = Duration::from_secs(1);
 
 /// Returns when a service is ready; all of them handle this request in the same way.
 pub(crate) async fn until_ready(service: &ExplorerClient) {
+    let since = Instant::now();
     while started(service.ready().await).is_err() {
-        sleep(READY_POLL).await;
+        // A short start is noticed at once, and a long one is not slowed down by requests.
+        sleep((since.elapsed() / 16).min(READY_POLL)).await;
     }
 }
 
