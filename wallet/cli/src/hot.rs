@@ -134,6 +134,8 @@ pub struct HotWallet {
 struct State {
     wallet: Wallet,
     revision: i64,
+    /// The revision at which the wallet's held coins were read; reservations never change without it.
+    held_revision: Option<i64>,
 }
 
 /// A wallet that no other operation can use meanwhile.
@@ -162,7 +164,11 @@ impl HotWallet {
         let store = Store::open(&path, descriptors, birthday).await?;
         let wallet = load(&store, descriptors).await?;
         let revision = store.revision().await?;
-        let state = Mutex::new(State { wallet, revision });
+        let state = Mutex::new(State {
+            wallet,
+            revision,
+            held_revision: None,
+        });
         Ok(Self {
             name: name.to_owned(),
             descriptors: descriptors.clone(),
@@ -335,12 +341,13 @@ impl HotWallet {
             let revision = self.store.revision().await?;
             if revision != state.revision {
                 state.wallet = load(&self.store, &self.descriptors).await?;
-                state.revision = revision;
+                (state.revision, state.held_revision) = (revision, None);
             }
-            let reserved = self.store.reserved().await?;
-            state
-                .wallet
-                .set_held(reserved.into_iter().map(|(coin, _)| coin));
+            if state.held_revision != Some(revision) {
+                let reserved = self.store.reserved().await?.into_iter();
+                state.wallet.set_held(reserved.map(|(coin, _)| coin));
+                state.held_revision = Some(revision);
+            }
             Ok(LockedWallet { state, _lock: lock })
         })
     }
@@ -383,27 +390,22 @@ async fn load(store: &Store, descriptors: &Descriptors) -> Result<Wallet, HotErr
     Ok(wallet)
 }
 
-/// Takes the lock file; another process may hold it, so this waits on the blocking pool.
+/// Takes the lock file; if another process holds it, this waits on the blocking pool.
 async fn lock_file(path: PathBuf) -> Result<File, HotError> {
-    let locked = tokio::task::spawn_blocking(move || {
+    let locked = async {
         let mut options = File::options();
-        let file = options
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .mode(0o600)
-            .open(path)?;
-        file.lock()?;
+        options.write(true).create(true).truncate(false).mode(0o600);
+        let mut file = options.open(path)?;
+        if file.try_lock().is_err() {
+            file = tokio::task::spawn_blocking(move || file.lock().map(|()| file)).await??;
+        }
         // Another program may have renamed or deleted the wallet while this one waited.
         match file.metadata()?.nlink() {
             0 => Err(std::io::ErrorKind::NotFound.into()),
             _ => Ok(file),
         }
-    });
-    locked
-        .await
-        .map_err(|e| HotError::Lock(std::io::Error::other(e)))?
-        .map_err(HotError::Lock)
+    };
+    locked.await.map_err(HotError::Lock)
 }
 
 /// Returns the time in Unix seconds.

@@ -167,6 +167,8 @@ impl Store {
             // Kept open, so that others see that the file is in use.
             .idle_timeout(None)
             .max_lifetime(None)
+            // A file has no connection that could break, and the check costs each query two thread switches.
+            .test_before_acquire(false)
             .connect_with(options)
             .await?;
         SCHEMA.update(&mut *pool.acquire().await?).await?;

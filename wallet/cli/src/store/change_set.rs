@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
+use sqlx::{
+    QueryBuilder, Row, Sqlite, SqliteConnection, query_builder::Separated, sqlite::SqliteRow,
+};
 use synod_wallet_core::{
     NETWORK,
     bdk_wallet::chain::{BlockId, ConfirmationBlockTime, DescriptorId},
@@ -21,6 +23,9 @@ use super::{
 };
 
 type Connection = SqliteConnection;
+
+/// The most rows of one `INSERT`.
+const ROWS_PER_INSERT: usize = 128;
 
 pub(super) async fn load(
     connection: &mut Connection,
@@ -87,18 +92,45 @@ async fn load_scripts(
 }
 
 async fn save_scripts(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
-    for (id, scripts) in &changes.indexer.spk_cache {
-        let id = id.0.to_byte_array().to_vec();
-        for (number, script) in scripts {
-            let insert = "INSERT INTO scripts (descriptor_id, number, script) VALUES (?, ?, ?) \
-                 ON CONFLICT (descriptor_id, number) DO NOTHING";
-            sqlx::query(insert)
-                .bind(id.as_slice())
-                .bind(*number)
-                .bind(script.as_bytes())
-                .execute(&mut *connection)
-                .await?;
-        }
+    let scripts = changes.indexer.spk_cache.iter().flat_map(|(id, scripts)| {
+        let id = id.0.to_byte_array();
+        scripts
+            .iter()
+            .map(move |(number, script)| (id, *number, script))
+    });
+    let statement = (
+        "INSERT INTO scripts (descriptor_id, number, script) ",
+        " ON CONFLICT (descriptor_id, number) DO NOTHING",
+    );
+    let scripts = Vec::from_iter(scripts);
+    insert_all(
+        connection,
+        statement,
+        &scripts,
+        |row, (id, number, script)| {
+            row.push_bind(id.as_slice())
+                .push_bind(*number)
+                .push_bind(script.as_bytes());
+        },
+    )
+    .await
+}
+
+/// Inserts rows by a statement, given as its parts before and after `VALUES`.
+///
+/// Speed: each statement is a round trip to the database's thread, so many rows share one.
+async fn insert_all<T: Sync>(
+    connection: &mut Connection,
+    (insert, on_conflict): (&'static str, &'static str),
+    rows: &[T],
+    bind: fn(&mut Separated<'_, Sqlite, &'static str>, &T),
+) -> Result<(), StoreError> {
+    for rows in rows.chunks(ROWS_PER_INSERT) {
+        let mut query = QueryBuilder::new(insert);
+        query.push_values(rows, |mut row, values| bind(&mut row, values));
+        // Statements of every length would crowd the others out of the cache.
+        let query = query.push(on_conflict).build().persistent(rows.len() == 1);
+        query.execute(&mut *connection).await?;
     }
     Ok(())
 }
@@ -236,18 +268,10 @@ pub(super) async fn save(
 }
 
 async fn save_blocks(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
+    let mut added = Vec::new();
     for (height, block) in &changes.local_chain.blocks {
         match block {
-            Some(block) => {
-                let upsert = "INSERT INTO blocks (height, hash) VALUES (?, ?) \
-                     ON CONFLICT (height) DO UPDATE SET hash = excluded.hash";
-                let bytes = block.to_byte_array().to_vec();
-                sqlx::query(upsert)
-                    .bind(*height)
-                    .bind(bytes)
-                    .execute(&mut *connection)
-                    .await?;
-            }
+            Some(block) => added.push((*height, block.to_byte_array())),
             None => {
                 sqlx::query("DELETE FROM blocks WHERE height = ?")
                     .bind(*height)
@@ -256,23 +280,31 @@ async fn save_blocks(connection: &mut Connection, changes: &ChangeSet) -> Result
             }
         }
     }
-    Ok(())
+    let statement = (
+        "INSERT INTO blocks (height, hash) ",
+        " ON CONFLICT (height) DO UPDATE SET hash = excluded.hash",
+    );
+    insert_all(connection, statement, &added, |row, (height, hash)| {
+        row.push_bind(*height).push_bind(hash.as_slice());
+    })
+    .await
 }
 
 async fn save_transactions(
     connection: &mut Connection,
     changes: &ChangeSet,
 ) -> Result<(), StoreError> {
-    for transaction in &changes.tx_graph.txs {
-        let upsert = "INSERT INTO transactions (txid, raw) VALUES (?, ?) \
-             ON CONFLICT (txid) DO UPDATE SET raw = excluded.raw";
+    let statement = (
+        "INSERT INTO transactions (txid, raw) ",
+        " ON CONFLICT (txid) DO UPDATE SET raw = excluded.raw",
+    );
+    let transactions = Vec::from_iter(changes.tx_graph.txs.iter().cloned());
+    insert_all(connection, statement, &transactions, |row, transaction| {
         let txid = transaction.compute_txid().to_byte_array().to_vec();
-        sqlx::query(upsert)
-            .bind(txid)
-            .bind(serialize(transaction.as_ref()))
-            .execute(&mut *connection)
-            .await?;
-    }
+        row.push_bind(txid)
+            .push_bind(serialize(transaction.as_ref()));
+    })
+    .await?;
     let graph = &changes.tx_graph;
     // Correctness: first sight is the least, the others the greatest of all that was seen (as BDK merges them).
     let first = "INSERT INTO transactions (txid, first_seen) VALUES (?, ?) ON CONFLICT (txid) DO UPDATE \
@@ -318,16 +350,25 @@ async fn save_outputs(connection: &mut Connection, changes: &ChangeSet) -> Resul
 }
 
 async fn save_anchors(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
+    let mut anchors = Vec::new();
     for (anchor, txid) in &changes.tx_graph.anchors {
-        let upsert = "INSERT INTO anchors (txid, block_hash, height, block_time) VALUES (?, ?, ?, ?) \
-             ON CONFLICT (txid, block_hash) DO NOTHING";
-        sqlx::query(upsert)
-            .bind(txid.to_byte_array().to_vec())
-            .bind(anchor.block_id.hash.to_byte_array().to_vec())
-            .bind(anchor.block_id.height)
-            .bind(signed("anchors", "block_time", anchor.confirmation_time)?)
-            .execute(&mut *connection)
-            .await?;
+        let time = signed("anchors", "block_time", anchor.confirmation_time)?;
+        anchors.push((*txid, anchor.block_id, time));
     }
-    Ok(())
+    let statement = (
+        "INSERT INTO anchors (txid, block_hash, height, block_time) ",
+        " ON CONFLICT (txid, block_hash) DO NOTHING",
+    );
+    insert_all(
+        connection,
+        statement,
+        &anchors,
+        |row, (txid, block, time)| {
+            row.push_bind(txid.to_byte_array().to_vec())
+                .push_bind(block.hash.to_byte_array().to_vec())
+                .push_bind(block.height)
+                .push_bind(*time);
+        },
+    )
+    .await
 }
