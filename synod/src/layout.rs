@@ -19,6 +19,8 @@ pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
 pub(crate) const EPHEMERAL_FOLDER: &str = "ephemeral-network";
 /// The wallet that the faucet pays from and the first blocks pay to.
 pub(crate) const FAUCET_WALLET: &str = "faucet";
+/// The blocks that pay the faucet.
+pub(crate) const FAUCET_BLOCKS: u32 = 1_500;
 
 /// Returns the folder that holds the files of a data directory's network.
 pub(crate) fn files_of(data: &Path) -> PathBuf {

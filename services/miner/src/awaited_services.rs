@@ -150,7 +150,7 @@ impl AwaitedServices {
     pub(crate) async fn wait_for_mempools(&self, own: &NodeClient) {
         let mut wanted = BTreeSet::new();
         for other in &self.services {
-            if other.is_node.get() != Some(&false) {
+            if other.is_node.get() != Some(&false) && other.node.root() != own.root() {
                 wanted.extend(mempool_txids(&other.node).await.unwrap_or_default());
             }
         }

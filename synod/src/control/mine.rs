@@ -14,10 +14,15 @@ use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
 use super::{NetworkArgs, quorum};
 use crate::failure::{Exit, Failure};
+use crate::layout::FAUCET_BLOCKS;
 use crate::output::CommandOutput;
 
 /// The time that one request for blocks should take; the number of its blocks follows.
 const REQUEST_TIME: Duration = Duration::from_secs(2);
+/// The blocks of the first request to a node where they cost no work.
+const FREE_BATCH: u32 = 128;
+/// From this many such blocks on, the node mines them in one commit; the miner needs several requests for each.
+const BULK_BLOCKS: u32 = 10;
 /// The timeout for all nodes and the explorer to have the last block.
 const SPREAD_LIMIT: Duration = Duration::from_secs(60);
 /// The timeout for payments to get from the other nodes to the one that mines.
@@ -69,7 +74,8 @@ async fn mine(
         gather_payments(network, node).await?;
     }
     let mut mined: Vec<HashHex> = Vec::new();
-    let mut batch = 1;
+    let is_free = matches!(source, Source::Node(..)) && has_free_blocks(&network.services);
+    let mut batch = if is_free { FREE_BATCH } else { 1 };
     while let Some(left) = args.blocks.checked_sub(count(&mined)).filter(|it| *it > 0) {
         let started = Instant::now();
         mined.extend(source.mine(batch.min(left)).await?);
@@ -100,7 +106,12 @@ async fn mine(
 pub(super) async fn catch_up(network: &Services, node: &NodeClient) {
     let mut most = None;
     for other in &network.nodes {
-        most = most.max(work(&other.client).await);
+        if other.client.root() != node.root() {
+            most = most.max(work(&other.client).await);
+        }
+    }
+    if most.is_none() {
+        return;
     }
     let caught_up = async {
         while work(node).await.is_some_and(|it| Some(it) < most) {
@@ -114,6 +125,27 @@ pub(super) async fn catch_up(network: &Services, node: &NodeClient) {
 /// Reads the work of a node's chain, big-endian.
 async fn work(node: &NodeClient) -> Option<[u8; 32]> {
     Some(node.chain().await.ok()?.chainwork.to_bytes())
+}
+
+/// Returns whether the network's blocks cost no work.
+fn has_free_blocks(network: &Services) -> bool {
+    network.endpoints.network == "regtest"
+}
+
+/// Returns whether the first node can mine in the miner's place: the blocks are many and cost no work, the miner is not
+/// stopped, and its payout address stays the same for all of them.
+async fn is_bulk(network: &Services, miner: &MinerClient, blocks: u32) -> bool {
+    let (Ok(node), true) = (
+        network.first_node(),
+        blocks >= BULK_BLOCKS && has_free_blocks(network),
+    ) else {
+        return false;
+    };
+    let Ok((status, chain)) = tokio::try_join!(miner.status(), node.chain()) else {
+        return false;
+    };
+    let has_switched = status.height > Some(FAUCET_BLOCKS);
+    status.running && (has_switched || chain.height + blocks <= FAUCET_BLOCKS)
 }
 
 fn count(blocks: &[HashHex]) -> u32 {
@@ -157,7 +189,8 @@ impl Source {
             client.map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))?;
         // The miner would wait for unreachable nodes.
         let is_whole = network.nodes.len() == network.all_nodes.len();
-        if named.is_none() && args.to.is_none() && is_whole {
+        let is_plain = named.is_none() && args.to.is_none() && is_whole;
+        if is_plain && !is_bulk(network, &client, args.blocks).await {
             return Ok(Self::Miner(client));
         }
         let payout = match &args.to {

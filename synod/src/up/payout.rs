@@ -8,8 +8,8 @@ use synod_api::{LaterPayout, Payout};
 use synod_wallet_core::bdk_wallet::KeychainKind;
 use synod_wallet_core::keys::{AccountKeys, ScriptKind};
 
-/// The blocks that pay the faucet.
-const FAUCET_BLOCKS: u32 = 1_500;
+use crate::layout::FAUCET_BLOCKS;
+
 /// The account that later blocks pay; the faucet has account 0.
 const RESERVE_ACCOUNT: u32 = 1;
 

@@ -101,3 +101,31 @@ async fn nothing_of_a_killed_ephemeral_network_is_resumed_and_a_durable_one_is_n
     staked.stop();
     assert!(!other.exists());
 }
+
+#[tokio::test]
+async fn many_blocks_at_once_are_those_that_the_miner_makes_one_by_one() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let options = [
+        "--test",
+        "--nodes",
+        "1",
+        "--seed",
+        "1",
+        "--time",
+        "2026-02-01",
+    ];
+    let network = Network::start(&here.join(".synod"), &options);
+    ask(
+        here,
+        "faucet bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk 1btc",
+    );
+    ask(here, "snapshot save paid");
+    ask(here, "mine 6");
+    let by_the_miner = ask(here, "mine 6")["blocks"][5].clone();
+    ask(here, "snapshot revert paid");
+    assert_eq!(ask(here, "mine 12")["blocks"][11], by_the_miner);
+    let status = network.miner().status().await.expect("it runs");
+    assert_eq!(status.blocks_found, 0, "the node has mined them");
+    network.stop();
+}
