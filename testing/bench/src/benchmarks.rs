@@ -1,5 +1,6 @@
 //! The list of benchmarks, their sizes, and the order in which rounds run.
 
+mod bitcoind;
 mod contention;
 mod explorer;
 mod import;
@@ -7,6 +8,7 @@ mod members;
 mod network;
 mod peers;
 mod rest;
+mod test_loop;
 
 use std::cell::OnceCell;
 use std::path::PathBuf;
@@ -41,6 +43,10 @@ pub(crate) enum Benchmark {
     Members,
     /// Startup, faucet and snapshots of `synod up`.
     Network,
+    /// The steps of a test on durable and ephemeral networks, and with --anvil on Anvil.
+    TestLoop,
+    /// Startup, mining and memory of the program bitcoind.
+    Bitcoind,
 }
 
 impl Benchmark {
@@ -54,6 +60,8 @@ impl Benchmark {
             Self::Explorer => ("Explorer", explorer::METHOD),
             Self::Members => ("Permissioned networks", members::METHOD),
             Self::Network => ("Test networks", network::METHOD),
+            Self::TestLoop => ("Test loop", test_loop::METHOD),
+            Self::Bitcoind => ("Drop-in bitcoind", bitcoind::METHOD),
         }
     }
 
@@ -68,6 +76,8 @@ impl Benchmark {
             Self::Explorer => explorer::run,
             Self::Members => members::run,
             Self::Network => network::run,
+            Self::TestLoop => test_loop::run,
+            Self::Bitcoind => bitcoind::run,
         };
         let mut tables: Vec<Table> = builds.iter().map(|_| Table::default()).collect();
         let mut order: Vec<usize> = (0..builds.len()).collect();
@@ -130,14 +140,17 @@ impl Size {
 /// The input of the benchmarks. Chains are generated when they are first needed.
 pub(crate) struct Workload {
     size: Size,
+    /// The program that the test loop is compared with.
+    anvil: Option<PathBuf>,
     folder: TempDir,
     shortened: OnceCell<Shortened>,
 }
 
 impl Workload {
-    pub(crate) fn new(size: Size) -> Result<Self> {
+    pub(crate) fn new(size: Size, anvil: Option<PathBuf>) -> Result<Self> {
         Ok(Self {
             size,
+            anvil,
             folder: scratch()?,
             shortened: OnceCell::new(),
         })
@@ -189,6 +202,5 @@ struct Node {
 
 /// Returns a request that mines blocks; the node responds when they are on disk.
 fn mine(blocks: u32) -> Call {
-    let body = json!({"blocks": blocks, "payout": PAYOUT}).to_string();
-    Call::post("/dev/v1/mine", "application/json", body.into())
+    Call::json("/dev/v1/mine", &json!({"blocks": blocks, "payout": PAYOUT}))
 }

@@ -12,10 +12,10 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use http_body_util::{BodyExt as _, Collected, Full};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONTENT_TYPE, HOST, HeaderValue};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue};
 use hyper::{Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
-use serde_json::Value;
+use serde_json::{Value, json};
 use synod_harness::TIMEOUT;
 use synod_primitives::Transaction;
 use tokio::net::TcpStream;
@@ -31,12 +31,17 @@ pub(crate) struct Call {
     path: Uri,
     /// The media type and the body of a POST.
     body: Option<(&'static str, Bytes)>,
+    authorization: Option<HeaderValue>,
 }
 
 impl Call {
     pub(crate) fn get(path: &str) -> Self {
         let path = path.parse().expect("paths are ASCII without spaces");
-        Self { path, body: None }
+        Self {
+            path,
+            body: None,
+            authorization: None,
+        }
     }
 
     pub(crate) fn post(path: &str, media_type: &'static str, body: Bytes) -> Self {
@@ -45,6 +50,16 @@ impl Call {
             body,
             ..Self::get(path)
         }
+    }
+
+    pub(crate) fn json(path: &str, body: &Value) -> Self {
+        Self::post(path, "application/json", body.to_string().into())
+    }
+
+    /// Sets the header `Authorization`.
+    pub(crate) fn authorized(mut self, value: &str) -> Result<Self> {
+        self.authorization = Some(value.parse()?);
+        Ok(self)
     }
 
     /// Submits a transaction to a node.
@@ -72,7 +87,7 @@ impl Connection {
     }
 
     async fn send(&mut self, call: &Call) -> Result<(StatusCode, Collected<Bytes>)> {
-        let request = match &call.body {
+        let mut request = match &call.body {
             None => Request::get(&call.path)
                 .header(HOST, &self.host)
                 .body(Full::default()),
@@ -80,10 +95,13 @@ impl Connection {
                 .header(HOST, &self.host)
                 .header(CONTENT_TYPE, *media_type)
                 .body(Full::new(body.clone())),
-        };
+        }?;
+        if let Some(value) = &call.authorization {
+            request.headers_mut().insert(AUTHORIZATION, value.clone());
+        }
         let exchange = async {
             self.sender.ready().await?;
-            let response = self.sender.send_request(request?).await?;
+            let response = self.sender.send_request(request).await?;
             anyhow::Ok((response.status(), response.collect().await?))
         };
         let response = tokio::time::timeout(TIMEOUT, exchange).await;
@@ -130,6 +148,23 @@ impl Client {
 
     pub(crate) fn get_json(&mut self, path: &str) -> Result<Value> {
         Ok(serde_json::from_slice(&self.send(&Call::get(path))?)?)
+    }
+
+    /// Calls a method of JSON-RPC, and returns its result.
+    pub(crate) fn rpc(
+        &mut self,
+        authorization: Option<&str>,
+        method: &str,
+        params: &Value,
+    ) -> Result<Value> {
+        let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+        let mut call = Call::json("/", &body);
+        if let Some(value) = authorization {
+            call = call.authorized(value)?;
+        }
+        let mut response: Value = serde_json::from_slice(&self.send(&call)?)?;
+        ensure!(response["error"].is_null(), "{method} failed: {response}");
+        Ok(response["result"].take())
     }
 
     /// Polls a route until it succeeds with a JSON body that satisfies `condition`.

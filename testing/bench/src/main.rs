@@ -61,6 +61,9 @@ struct Options {
     /// A directory of programs to compare with; the two are measured alternately.
     #[arg(long, value_name = "DIR")]
     baseline: Option<PathBuf>,
+    /// The program of Foundry's Anvil, to compare the test loop with.
+    #[arg(long, value_name = "FILE")]
+    anvil: Option<PathBuf>,
     /// How often each benchmark runs [default: 3, with --quick 1].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: Option<u16>,
@@ -133,8 +136,15 @@ impl Options {
         size.rounds = self.rounds.unwrap_or(size.rounds);
         size.plan.payment_blocks = self.full_blocks.unwrap_or(size.plan.payment_blocks);
         let mut results = report::introduction(&programs, &size)?;
+        if let Some(anvil) = &self.anvil {
+            let version = programs::output(std::process::Command::new(anvil).arg("--version"))?;
+            results += &format!(
+                "Compared with {}.\n",
+                version.lines().next().unwrap_or_default()
+            );
+        }
         print!("{results}");
-        let workload = Workload::new(size)?;
+        let workload = Workload::new(size, self.anvil)?;
         for benchmark in benchmarks {
             let section = report::section(*benchmark, &benchmark.measure(&programs, &workload)?);
             print!("{section}");

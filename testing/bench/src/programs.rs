@@ -46,6 +46,11 @@ impl Programs {
         output(self.command("synod-node").arg("--version"))
     }
 
+    /// Returns whether the help of a command of `synod` has some text; earlier releases lack what came later.
+    pub(crate) fn synod_offers(&self, command: &[&str], text: &str) -> Result<bool> {
+        Ok(output(self.command("synod").args(command).arg("--help"))?.contains(text))
+    }
+
     /// Imports a block file on all cores and returns the node's report.
     pub(crate) fn import(&self, file: &Path, data: &Path) -> Result<Value> {
         let mut command = self.command("synod-node");
@@ -191,7 +196,16 @@ pub(crate) fn stop(mut process: Process) -> Result<()> {
 
 /// Returns the peak resident memory of a process.
 pub(crate) fn peak_memory_mb(process: &Process) -> Result<f64> {
-    let value = proc_field(&format!("/proc/{}/status", process.id()), "VmHWM")?;
+    status_mb(process, "VmHWM")
+}
+
+/// Returns the present resident memory of a process.
+pub(crate) fn memory_mb(process: &Process) -> Result<f64> {
+    status_mb(process, "VmRSS")
+}
+
+fn status_mb(process: &Process, field: &str) -> Result<f64> {
+    let value = proc_field(&format!("/proc/{}/status", process.id()), field)?;
     Ok(value.trim_end_matches(" kB").parse::<f64>()? * 1024.0 / 1e6)
 }
 

@@ -75,6 +75,20 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
     ] {
         assert!(is_positive(cells(&report, row)[0]), "{row}: {report}");
     }
+    for row in [
+        "start to ready",
+        "pay, mine, check",
+        "mine 101 blocks",
+        "snapshot and revert",
+    ] {
+        let [durable, ephemeral] = cells(&report, row)[..] else {
+            panic!("{row}: {report}");
+        };
+        assert!(
+            is_positive(durable) && is_positive(ephemeral),
+            "{row}: {report}"
+        );
+    }
     assert!(!report.contains("NaN"), "{report}");
     let (head, _) = original.split_once(BEGIN).expect("the first marker");
     let (_, tail) = original.split_once(END).expect("the second marker");
