@@ -72,6 +72,7 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
         "raft",
         "paxos",
         "1 node, 5 blocks",
+        "bitcoind",
     ] {
         assert!(is_positive(cells(&report, row)[0]), "{row}: {report}");
     }
