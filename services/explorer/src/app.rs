@@ -132,18 +132,15 @@ async fn follow_and_serve(
         let server = electrum::serve(listener, explorer.clone(), config.electrum.clone());
         tasks.push(tokio::spawn(server));
     }
-    let limits = config.limits.clone();
     let awaited = config.esplora_waits_for_index.then(|| explorer.clone());
-    let kit = Kit {
+    let kit = Arc::new(Kit {
         config,
         health,
         metrics,
-    };
-    let main = ignore_trailing_slash(kit.main(&explorer));
-    let root = ignore_trailing_slash(kit.root(&explorer));
-    let main = tokio::spawn(serve(listeners.main, main, stop.clone(), limits.clone()));
+    });
+    let main = tokio::spawn(kit.serve(listeners.main, Kit::main, &explorer));
     let root = listeners.esplora_root.map(|listener| {
-        let server = serve(listener, root, stop.clone(), limits);
+        let server = kit.serve(listener, Kit::root, &explorer);
         tokio::spawn(async move {
             if let Some(explorer) = awaited {
                 explorer.first_catch_up().await;
@@ -215,6 +212,21 @@ struct Kit {
 }
 
 impl Kit {
+    /// Starts to build a router, and returns the server of it.
+    ///
+    /// Speed: the routers take as long as a short chain takes to index, so all are made side by side.
+    fn serve(
+        self: &Arc<Self>,
+        listener: TcpListener,
+        build: fn(&Self, &Explorer) -> Router,
+        explorer: &Explorer,
+    ) -> impl Future<Output = std::io::Result<()>> + use<> {
+        let (stop, limits) = (explorer.shutdown.clone(), self.config.limits.clone());
+        let (kit, explorer) = (Arc::clone(self), explorer.clone());
+        let router = tokio::task::spawn_blocking(move || build(&kit, &explorer));
+        async move { serve(listener, ignore_trailing_slash(router.await?), stop, limits).await }
+    }
+
     fn access(&self) -> AccessPolicy {
         let mut access = self.config.access.clone();
         access

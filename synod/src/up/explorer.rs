@@ -38,6 +38,8 @@ pub(super) fn start(
     let faucet = WalletFaucet::new(wallets.clone(), FAUCET_WALLET.to_owned(), limit);
     let mut config = ExplorerConfig::new(followed.borrow().root(), data.join("explorer"));
     config.failover = Some(followed);
+    // A wallet that is refused while the index catches up would wait a quarter of a second before it retries.
+    config.esplora_waits_for_index = true;
     config.other_nodes = nodes.iter().map(|(url, _)| url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
     config.retarget = retarget(network);

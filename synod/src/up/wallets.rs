@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use synod_api::ExplorerClient;
 use synod_service::DataDir;
 use synod_wallet::service::{self, Config, Wallets};
 use synod_wallet_core::keys::ScriptKind;
@@ -13,7 +12,6 @@ use tokio::net::TcpListener;
 use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
-use super::ready::until_ready;
 use super::token;
 use crate::layout::FAUCET_WALLET;
 
@@ -57,7 +55,7 @@ impl WalletService {
         Ok(address.address.to_string())
     }
 
-    /// Serves the wallets once their explorer is ready; returns the service's URL and token.
+    /// Serves the wallets; returns the service's URL and token.
     ///
     /// # Errors
     /// The token cannot be read or made.
@@ -72,15 +70,9 @@ impl WalletService {
         let token = token::of_service(data.path(), &folder.join(service::TOKEN_FILE))?;
         let url = url(&listener)?;
         let stop = group.stop.clone();
-        let explorer = ExplorerClient::new(&self.config.explorer)?;
-        group.spawn(async move {
-            // A wallet that connects too early waits a quarter of a second before it retries.
-            tokio::select! {
-                () = until_ready(&explorer) => {}
-                () = stop.stopping() => {}
-            }
-            Ok(service::run(&self.config, self.wallets, listener, stop).await?)
-        });
+        group.spawn(
+            async move { Ok(service::run(&self.config, self.wallets, listener, stop).await?) },
+        );
         Ok((url, token.reveal().to_owned()))
     }
 }
