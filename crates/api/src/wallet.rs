@@ -4,11 +4,13 @@ mod backups;
 mod codes;
 mod coins;
 mod contracts;
+mod payments;
 mod psbts;
 pub mod raw;
 mod records;
 mod reserves;
 mod signers;
+mod stake;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -25,6 +27,10 @@ pub use self::contracts::{
     ContractKeyBody, ContractSpendBody, ContractStatus, ContractWait, LookUpContract,
     MAX_CONTRACT_SECRETS, SpendContract, SpentContract,
 };
+pub use self::payments::{
+    FullWalletEvent, PaymentDirection, PaymentRecipient, WalletPayment, WalletPaymentPage,
+    WalletPaymentState,
+};
 pub use self::psbts::{
     CombinePsbts, CombinedPsbt, FinalizePsbt, FinalizedPsbt, MAX_COPIES, MultisigBody, SignPsbt,
     SignedPsbt, SignerKeyBody,
@@ -35,6 +41,10 @@ pub use self::records::{
 };
 pub use self::reserves::{ProveReserves, ReservesProof, ReservesVerdict, VerifyReserves};
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
+pub use self::stake::{
+    BondStake, DelegateStake, UnbondStake, WalletSlashedStake, WalletStake, WalletStakeOutput,
+    WalletStakeTerms, WithdrawStake,
+};
 use crate::{AmountSat, HashHex};
 
 /// The most recipients of one payment.

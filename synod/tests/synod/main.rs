@@ -23,3 +23,4 @@ mod sealed_faults;
 mod stake_rules;
 mod support;
 mod up;
+mod wallet_service;

@@ -13,6 +13,7 @@ mod labels;
 mod order;
 mod outcomes;
 mod pay;
+mod payments;
 mod raw;
 mod rebuild;
 mod reserves;
@@ -35,12 +36,12 @@ use synod_wallet_core::{
 };
 use tokio::sync::{Mutex, MutexGuard};
 
+pub(crate) use self::payments::PaymentFilter;
 pub use self::{
     amend::{AmendRequest, Amendment, MAX_ANCESTORS},
     coins::HeldCoin,
     labels::Labels,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
-    outcomes::Outcome,
     pay::{Paid, PayRequest},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::SyncScope,
@@ -244,7 +245,7 @@ impl HotWallet {
     }
 
     /// Returns the balance and the heights of the transactions, with those that are new since an earlier look or at
-    /// another height, the lowest first.
+    /// another height, the lowest first. Transactions that syncs do not follow are left out.
     ///
     /// # Errors
     /// When the database fails.
@@ -254,8 +255,10 @@ impl HotWallet {
     ) -> Result<(Balance, TransactionHeights, Vec<HistoryEntry>), HotError> {
         let locked = self.lock().await?;
         let wallet = &locked.state.wallet;
-        let changed = wallet.history_since(before);
-        Ok((wallet.balance(), wallet.heights(), changed))
+        let (mut heights, mut changed) = (wallet.heights(), wallet.history_since(before));
+        heights.retain(|txid, _| before.contains_key(txid) || wallet.is_followed(*txid));
+        changed.retain(|entry| heights.contains_key(&entry.txid));
+        Ok((wallet.balance(), heights, changed))
     }
 
     /// Returns the height of the chain as the wallet has seen it.

@@ -17,5 +17,6 @@ mod interrupt;
 pub mod recovery;
 mod responses;
 pub mod service;
+mod staking;
 pub mod store;
 mod sweep;

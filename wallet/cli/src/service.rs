@@ -1,7 +1,7 @@
 //! The wallet service: wallets over REST, for programs on the same machine.
 //!
 //! Routes:
-//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/reserves|/contracts|/signers]]`,
+//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/stake|/reserves|/contracts|/signers]]`,
 //! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
 //! health, metrics and documentation. Files: the wallet directory (see the crate), and `wallet.token` (0600) in the data
 //! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
@@ -11,10 +11,13 @@ mod bodies;
 mod coins;
 mod contracts;
 mod error;
+mod examples;
 mod follow;
 mod http;
 mod problems;
 mod signers;
+mod stake;
+mod sweep;
 mod wallets;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -113,12 +116,14 @@ pub(crate) struct AppState {
 #[openapi(
     info(
         title = "Synod wallet service",
-        description = "Wallets for applications on the same machine. All routes under `/v1` require the bearer token.",
+        description = "Wallets for applications on the same machine. All routes under `/v1` require the bearer token. The examples use the \
+            wallet `faucet` of `synod up`, and the wallet `shop` that the example of `POST /v1/wallets` creates from public seed words.",
         license(name = "MIT OR Apache-2.0", identifier = "MIT OR Apache-2.0")
     ),
     tags(
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
         (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
+        (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
         (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
         (name = "signers", description = "Hardware signers connected to the service's machine")
     )
@@ -214,8 +219,8 @@ fn router(
     token: &Token,
     (health, metrics): (&Health, &Metrics),
 ) -> Router {
-    let routes = http::routes().with_state(state.clone());
-    let streams = http::streams().with_state(state.clone());
+    let routes = examples::add(http::routes()).with_state(state.clone());
+    let streams = examples::add(http::streams()).with_state(state.clone());
     App::new(Document::openapi(), &config.limits)
         .routes(token.protect(routes))
         .streams(token.protect(streams))
@@ -227,7 +232,7 @@ fn router(
 
 /// Returns the service's OpenAPI document.
 pub fn openapi() -> utoipa::openapi::OpenApi {
-    let routes = http::routes().merge(http::streams());
+    let routes = examples::add(http::routes().merge(http::streams()));
     let (_, routes) = routes.split_for_parts();
     let mut document = Document::openapi();
     document.merge(routes);

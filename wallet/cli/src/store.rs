@@ -8,6 +8,7 @@ mod contracts;
 mod frozen;
 mod history;
 mod labels;
+mod payment_list;
 mod payments;
 mod row;
 mod snapshot;
@@ -71,6 +72,11 @@ static SCHEMA: Schema = Schema::new(
             7,
             "history",
             include_str!("../../../migrations/wallet/0007_history.sql"),
+        ),
+        (
+            8,
+            "payment list",
+            include_str!("../../../migrations/wallet/0008_payment_list.sql"),
         ),
     ],
 );

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use synod_api::wallet::SweepBody;
 use synod_wallet_core::{
     bdk_wallet::{KeychainKind, miniscript::psbt::PsbtExt as _},
-    bitcoin::{FeeRate, ScriptBuf, Txid},
+    bitcoin::{FeeRate, Psbt, ScriptBuf, Transaction, Txid},
     keystore::Revealed,
     psbt::{self, Context, Review},
     sweep::{KeyPlace, Sweep, SweepCoin, SweepError, SweepKeys},
@@ -95,12 +95,28 @@ impl PreparedSweep {
         })
     }
 
+    fn sign(&self) -> Result<Transaction, Failure> {
+        let signed = self.sweep.sign(&self.keys);
+        signed.map_err(|error| of_sweep(&error))
+    }
+
+    /// Signs the transaction that was reviewed, and returns it as a finalized PSBT, which also has the spent outputs.
+    pub(crate) fn finalized(&self) -> Result<Psbt, Failure> {
+        let mut psbt = self.sweep.psbt().clone();
+        for (input, signed) in psbt.inputs.iter_mut().zip(self.sign()?.input) {
+            // The spent output is enough for the fee, and a whole previous transaction can be large.
+            let previous = input.non_witness_utxo.take();
+            let vout = signed.previous_output.vout as usize;
+            input.witness_utxo = previous.and_then(|it| it.output.into_iter().nth(vout));
+            input.final_script_sig = Some(signed.script_sig).filter(|it| !it.is_empty());
+            input.final_script_witness = Some(signed.witness).filter(|it| !it.is_empty());
+        }
+        Ok(psbt)
+    }
+
     /// Signs the transaction that was reviewed, and sends it.
     pub(crate) async fn send(&self, explorer: &Explorer) -> Result<Txid, Failure> {
-        let transaction = self
-            .sweep
-            .sign(&self.keys)
-            .map_err(|error| of_sweep(&error))?;
+        let transaction = self.sign()?;
         match explorer.broadcast(&transaction).await {
             Ok(()) => Ok(transaction.compute_txid()),
             Err(error @ ExplorerError::Rejected(_)) => Err(explorer_failure(&error)),
@@ -108,6 +124,15 @@ impl PreparedSweep {
                 .hint("run this again: the same coins cannot be swept twice")),
         }
     }
+}
+
+/// Returns a text that identifies some keys and reveals nothing secret: the first script of each.
+pub(crate) fn public_identity(keys: &str) -> Result<String, Failure> {
+    let keys = SweepKeys::parse(keys).map_err(|error| of_sweep(&error))?;
+    let places = (0..keys.ranged().len()).map(|branch| KeyPlace { branch, index: 0 });
+    let scripts: Result<Vec<ScriptBuf>, _> = places.map(|place| keys.script(place)).collect();
+    let scripts = scripts.map_err(|error| of_sweep(&error))?;
+    Ok(serde_json::json!({"sweep": scripts}).to_string())
 }
 
 /// Returns the mature unspent coins of the keys, confirmed or not, and the number of immature ones.

@@ -16,6 +16,7 @@ mod esplora;
 mod funding;
 mod notes;
 mod own;
+mod payments;
 mod preconditions;
 mod raw;
 mod raw_views;
@@ -50,6 +51,7 @@ pub use self::{
     child::{MAX_CHILD_COINS, MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
     conflicts::Conflicts,
     funding::{Funding, MAX_NAMED_COINS},
+    payments::{Direction, Progress},
     preconditions::Preconditions,
     raw::{Funded, RawFunding},
     raw_views::{RawCoin, RawTransaction},

@@ -1,10 +1,12 @@
-//! The node's event stream, which resumes after a lost connection.
+//! The event streams of nodes and wallets, which resume after a lost connection.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use reqwest::Response;
 use reqwest::header::ACCEPT;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use super::ClientError;
 use super::http::{Http, check};
@@ -16,22 +18,29 @@ const SILENCE: Duration = Duration::from_secs(45);
 /// The longest time for a node to begin its response.
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// Events of a node, in order.
+/// Events of a node or a wallet, in order.
 ///
 /// After an error the next call connects again and goes on after the last event that was
 /// returned. How long to wait before that is the caller's choice.
-pub struct EventStream {
+pub struct EventStream<E = Event> {
     http: Http,
+    path: Vec<String>,
     topics: String,
     last_event_id: Option<u64>,
     connection: Option<Connection>,
-    ready: VecDeque<Arrival>,
+    ready: VecDeque<Arrival<E>>,
 }
 
 /// A position to resume from, and the event at that position, if any.
-struct Arrival {
+struct Arrival<E> {
     id: Option<u64>,
-    event: Option<Event>,
+    event: Option<E>,
+}
+
+/// The position that an event's data names, for a message without an `id` line.
+#[derive(Deserialize)]
+struct Position {
+    id: u64,
 }
 
 struct Connection {
@@ -43,8 +52,18 @@ impl EventStream {
     pub(super) fn new(http: Http, topics: &[Topic], last_event_id: Option<u64>) -> Self {
         let names: Vec<_> = topics.iter().map(|it| it.name()).collect();
         Self {
-            http,
             topics: names.join(","),
+            ..Self::at(http, &["v1", "events"], last_event_id)
+        }
+    }
+}
+
+impl<E: DeserializeOwned> EventStream<E> {
+    pub(super) fn at(http: Http, path: &[&str], last_event_id: Option<u64>) -> Self {
+        Self {
+            http,
+            path: path.iter().map(|it| (*it).to_owned()).collect(),
+            topics: String::new(),
             last_event_id,
             connection: None,
             ready: VecDeque::new(),
@@ -60,7 +79,7 @@ impl EventStream {
     /// Connects unless it is connected, so that no later event is missed.
     ///
     /// # Errors
-    /// The node refuses or does not respond.
+    /// The service refuses or does not respond.
     pub async fn connect(&mut self) -> Result<(), ClientError> {
         if self.connection.is_some() {
             return Ok(());
@@ -69,10 +88,8 @@ impl EventStream {
         if !self.topics.is_empty() {
             query.push(("topics", self.topics.as_str()));
         }
-        let mut request = self
-            .http
-            .get(&["v1", "events"], &query)
-            .timeout(Duration::MAX);
+        let path: Vec<&str> = self.path.iter().map(String::as_str).collect();
+        let mut request = self.http.get(&path, &query).timeout(Duration::MAX);
         request = request.header(ACCEPT, "text/event-stream");
         if let Some(id) = self.last_event_id {
             request = request.header("last-event-id", id.to_string());
@@ -93,7 +110,7 @@ impl EventStream {
     ///
     /// # Errors
     /// The connection failed, was interrupted, or was idle for 45 seconds.
-    pub async fn next(&mut self) -> Result<Event, ClientError> {
+    pub async fn next(&mut self) -> Result<E, ClientError> {
         loop {
             while let Some(arrival) = self.ready.pop_front() {
                 self.last_event_id = arrival.id.or(self.last_event_id);
@@ -131,9 +148,9 @@ impl EventStream {
     }
 }
 
-fn arrival(message: &Message) -> Result<Arrival, ClientError> {
+fn arrival<E: DeserializeOwned>(message: &Message) -> Result<Arrival<E>, ClientError> {
     let body = |error: &dyn std::fmt::Display| ClientError::Body(error.to_string());
-    let event: Option<Event> = match message.data.as_str() {
+    let event: Option<E> = match message.data.as_str() {
         "" => None,
         json => Some(serde_json::from_str(json).map_err(|error| body(&error))?),
     };
@@ -141,6 +158,11 @@ fn arrival(message: &Message) -> Result<Arrival, ClientError> {
         .id
         .as_deref()
         .map(|it| it.parse().map_err(|error| body(&error)));
-    let id = sent.transpose()?.or(event.as_ref().map(|it| it.id));
+    let position = || {
+        serde_json::from_str(&message.data)
+            .ok()
+            .map(|it: Position| it.id)
+    };
+    let id = sent.transpose()?.or_else(position);
     Ok(Arrival { id, event })
 }

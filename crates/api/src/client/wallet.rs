@@ -3,10 +3,14 @@
 mod backups;
 mod contracts;
 mod messages;
+mod payments;
 mod psbts;
 mod raw;
 mod records;
 mod signers;
+mod stake;
+
+use reqwest::RequestBuilder;
 
 use super::http::{Http, constructors};
 use super::{ClientError, SLOW_TIMEOUT};
@@ -126,13 +130,10 @@ impl WalletClient {
         payment: &CreatePayment,
         idempotency_key: Option<&str>,
     ) -> Result<PaymentBody, ClientError> {
-        let mut request = self
+        let request = self
             .http
             .post(&["v1", "wallets", name, "payments"], payment);
-        if let Some(key) = idempotency_key {
-            request = request.header("idempotency-key", key);
-        }
-        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+        self.http.json(once(request, idempotency_key)).await
     }
 
     /// Reads a page of `GET /v1/wallets/{name}/coins`.
@@ -192,5 +193,14 @@ impl WalletClient {
         self.http
             .empty(self.http.get(&["health", "ready"], &[]))
             .await
+    }
+}
+
+/// Adds the `Idempotency-Key`, if any, and the long timeout to a request that moves money.
+fn once(request: RequestBuilder, idempotency_key: Option<&str>) -> RequestBuilder {
+    let request = request.timeout(SLOW_TIMEOUT);
+    match idempotency_key {
+        Some(key) => request.header("idempotency-key", key),
+        None => request,
     }
 }

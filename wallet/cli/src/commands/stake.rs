@@ -5,9 +5,7 @@ mod status;
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::{parse_amount, parse_fee_rate},
-    bitcoin::{FeeRate, OutPoint, hex::DisplayHex},
-    stake::{Delegate, Registration, StakeCoin, StakeError, StakeKind, StakeTerms},
-    wallet::{StakeAction, StakePlan},
+    bitcoin::OutPoint,
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -15,10 +13,10 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HotSession, explorer_failure, failure,
+    HotSession, explorer_failure,
     submit::{Submission, SubmitArgs},
 };
-use crate::hot::{HotWallet, Order, Stake, StakeEntry};
+use crate::staking::{StakeRequest, Staking, parse_delegate, parse_registration};
 
 /// The stake commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -141,177 +139,58 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
     // Stake has one owner: a wallet with several signers is refused before any request or prompt.
     hot.session.public_wallet()?.descriptors.stake_owner()?;
     let wallet = hot.fresh_wallet().await?;
-    let terms = hot.explorer.stake_terms().await;
-    let terms = terms.map_err(|e| explorer_failure(&e))?.ok_or_else(|| {
-        let message = "this network has no stake: its engine is pow";
-        Failure::new(Exit::Refused, "no-stake", message)
-    })?;
-    let session = StakeSession { hot, wallet, terms };
-    match command {
+    let staking = Staking::new(&wallet, &hot.explorer).await?;
+    let Some((request, args)) = request(command)? else {
+        return Ok(status::output(&staking.status().await?));
+    };
+    let fee_rate = match &args.fee_rate {
+        Some(text) => parse_fee_rate(text)?,
+        None => {
+            let estimate = hot.explorer.fee_rate().await;
+            estimate.map_err(|e| explorer_failure(&e))?
+        }
+    };
+    let order = staking
+        .order(&request, fee_rate, args.submit.allow.overrides())
+        .await?;
+    let submission = Submission {
+        hot,
+        wallet: &wallet,
+        order: &order,
+        is_stdin_taken: false,
+    };
+    submission.run(&args.submit).await
+}
+
+/// Parses a command that makes a transaction; `None` for `status`.
+fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArgs)>, Failure> {
+    Ok(Some(match command {
         StakeCommand::Bond(args) => {
-            let action = StakeAction::Bond {
-                registration: registration(delegate(&args.delegate)?, &args.key)?,
-                amount: parse_amount(&args.amount)?,
-            };
-            session.submit(action, &args.transaction).await
+            let name = args.key.name.as_deref();
+            let key = parse_registration(&args.delegate, &args.key.anchor, name)?;
+            (
+                StakeRequest::Bond(key, parse_amount(&args.amount)?),
+                args.transaction,
+            )
         }
         StakeCommand::Delegate(args) => {
-            let action = StakeAction::Delegate {
-                delegate: delegate(&args.delegate)?,
-                amount: parse_amount(&args.amount)?,
-            };
-            session.submit(action, &args.transaction).await
+            let (to, amount) = (parse_delegate(&args.delegate)?, parse_amount(&args.amount)?);
+            (StakeRequest::Delegate(to, amount), args.transaction)
         }
-        StakeCommand::Unbond(args) => {
-            let action = StakeAction::Unbond(session.named(&args.outputs).await?);
-            session.submit(action, &args.transaction).await
-        }
+        StakeCommand::Unbond(args) => (StakeRequest::Unbond(args.outputs), args.transaction),
         StakeCommand::Redelegate(args) => {
-            let action = StakeAction::Redelegate {
-                coins: session.named(&args.outputs).await?,
-                delegate: delegate(&args.delegate)?,
-            };
-            session.submit(action, &args.transaction).await
+            let to = parse_delegate(&args.delegate)?;
+            (StakeRequest::Redelegate(args.outputs, to), args.transaction)
         }
-        StakeCommand::Withdraw(args) => {
-            let action = StakeAction::Withdraw(session.free(&args.outputs).await?);
-            session.submit(action, &args.transaction).await
-        }
+        StakeCommand::Withdraw(args) => (StakeRequest::Withdraw(args.outputs), args.transaction),
         StakeCommand::Renew(args) => {
-            let stake = session.find().await?;
-            let entry = entry(&stake, args.registration)?;
-            let action = StakeAction::Renew {
-                coin: entry.coin.clone(),
-                registration: renewed(entry, &args)?,
+            let request = StakeRequest::Renew {
+                registration: args.registration,
+                anchor: args.anchor,
+                name: args.name,
             };
-            session.submit(action, &args.transaction).await
+            (request, args.transaction)
         }
-        StakeCommand::Status => status::output(&session.find().await?, &session.terms),
-    }
-}
-
-/// What the stake commands work on.
-struct StakeSession<'h> {
-    hot: &'h HotSession,
-    wallet: HotWallet,
-    terms: StakeTerms,
-}
-
-impl StakeSession<'_> {
-    async fn find(&self) -> Result<Stake, Failure> {
-        let owner = self.wallet.descriptors().stake_owner()?;
-        let found = self.wallet.find_stake(&self.hot.explorer, &owner).await;
-        found.map_err(failure)
-    }
-
-    /// Finds the stake outputs that were named.
-    async fn named(&self, outputs: &[OutPoint]) -> Result<Vec<StakeCoin>, Failure> {
-        let stake = self.find().await?;
-        let entries = outputs.iter().map(|it| entry(&stake, *it));
-        let coins = entries.map(|entry| entry.map(|it| it.coin.clone()));
-        coins.collect()
-    }
-
-    /// Finds what can be withdrawn: all that is free, or what was named.
-    async fn free(&self, outputs: &[OutPoint]) -> Result<Vec<StakeCoin>, Failure> {
-        let stake = self.find().await?;
-        let locked = |entry: &StakeEntry| {
-            status::free_height(entry, &self.terms).filter(|free| *free > stake.height + 1)
-        };
-        if outputs.is_empty() {
-            let all = stake.entries.iter();
-            let unbonding = all.filter(|it| it.coin.program.kind == StakeKind::Unbonding);
-            let free = unbonding.filter(|it| it.height.is_some() && locked(it).is_none());
-            let coins: Vec<StakeCoin> = free.map(|it| it.coin.clone()).collect();
-            if coins.is_empty() {
-                return Err(Failure::new(
-                    Exit::NotFound,
-                    "nothing-free",
-                    "no stake can be withdrawn yet",
-                )
-                .hint("`synod-wallet stake status` shows when unbonding ends"));
-            }
-            return Ok(coins);
-        }
-        let mut coins = Vec::new();
-        for outpoint in outputs {
-            let entry = entry(&stake, *outpoint)?;
-            if let Some(free) = locked(entry) {
-                let message =
-                    format!("{outpoint} is unbonding and cannot be withdrawn before block {free}");
-                return Err(Failure::new(Exit::Refused, "stake-locked", message));
-            }
-            coins.push(entry.coin.clone());
-        }
-        Ok(coins)
-    }
-
-    /// Builds the transaction, and shows it, writes it as a PSBT, or signs and sends it.
-    async fn submit(&self, action: StakeAction, args: &TransactionArgs) -> Result<Output, Failure> {
-        let plan = StakePlan {
-            action,
-            owner: self.wallet.descriptors().stake_owner()?,
-            terms: self.terms.clone(),
-            fee_rate: self.fee_rate(args).await?,
-            reserved: Vec::new(),
-        };
-        let submission = Submission {
-            hot: self.hot,
-            wallet: &self.wallet,
-            order: &Order::of_stake(plan, args.submit.allow.overrides()),
-            is_stdin_taken: false,
-        };
-        submission.run(&args.submit).await
-    }
-
-    async fn fee_rate(&self, args: &TransactionArgs) -> Result<FeeRate, Failure> {
-        match &args.fee_rate {
-            Some(text) => Ok(parse_fee_rate(text)?),
-            None => {
-                let estimate = self.hot.explorer.fee_rate().await;
-                estimate.map_err(|e| explorer_failure(&e))
-            }
-        }
-    }
-}
-
-fn entry(stake: &Stake, outpoint: OutPoint) -> Result<&StakeEntry, Failure> {
-    let found = stake
-        .entries
-        .iter()
-        .find(|it| it.coin.outpoint() == outpoint);
-    found.ok_or_else(|| {
-        let message = format!("{outpoint} is not an unspent stake output of this wallet");
-        Failure::new(Exit::NotFound, "stake-unknown", message)
-            .hint("`synod-wallet stake status` lists the stake")
-    })
-}
-
-fn delegate(text: &str) -> Result<Delegate, Failure> {
-    Delegate::parse(text).map_err(stake_failure)
-}
-
-fn registration(delegate: Delegate, key: &KeyArgs) -> Result<Registration, Failure> {
-    Registration::parse(delegate, &key.anchor, key.name.as_deref()).map_err(stake_failure)
-}
-
-/// Returns the existing registration with the given values replaced.
-fn renewed(entry: &StakeEntry, args: &RenewArgs) -> Result<Registration, Failure> {
-    let before = entry.registration.as_ref().ok_or_else(|| {
-        let message = format!("{} is not a registration", args.registration);
-        Failure::new(Exit::Refused, "stake-way", message)
-    })?;
-    let anchor = args.anchor.clone();
-    let key = KeyArgs {
-        anchor: anchor.unwrap_or_else(|| before.anchor().to_lower_hex_string()),
-        name: args
-            .name
-            .clone()
-            .or_else(|| before.name().map(str::to_owned)),
-    };
-    registration(before.delegate(), &key)
-}
-
-fn stake_failure(error: StakeError) -> Failure {
-    Failure::new(Exit::Usage, error.code(), error)
+        StakeCommand::Status => return Ok(None),
+    }))
 }

@@ -1,6 +1,6 @@
 //! `tx broadcast|status|wait`, which need no wallet, and `tx list|drop`.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -99,20 +99,23 @@ pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output,
 
 async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
-    let outcomes = wallet.outcomes(None, args.limit).await.map_err(failure)?;
-    let lines = outcomes.iter().map(|it| {
+    let rows = wallet.payments(None, args.limit).await.map_err(failure)?;
+    // A PSBT that was created twice has two rows.
+    let mut seen = BTreeSet::new();
+    let mut txids: Vec<Txid> = rows.iter().map(|row| row.txid).collect();
+    txids.retain(|txid| seen.insert(*txid));
+    let payments = wallet.describe_payments(&txids, hot.network()).await;
+    let payments = payments.map_err(failure)?;
+    let lines = payments.iter().map(|it| {
         let id = it.request_id.as_ref().map(|id| format!("  request {id}"));
         let error = it.error.as_ref().map(|error| format!("  {error}"));
         let (id, error) = (id.unwrap_or_default(), error.unwrap_or_default());
-        format!(
-            "{}  {}  {}{id}{error}",
-            utc(it.created_at),
-            it.txid,
-            it.state
-        )
+        let (date, state) = (it.created_at.map(utc).unwrap_or_default(), json!(it.state));
+        let state = state.as_str().unwrap_or_default();
+        format!("{date}  {}  {state}{id}{error}", it.txid)
     });
     let text = lines.collect::<Vec<_>>().join("\n");
-    Ok(Output::new(outcomes, text))
+    Ok(Output::new(payments, text))
 }
 
 async fn give_up(hot: &HotSession, txid: Txid) -> Result<Output, Failure> {

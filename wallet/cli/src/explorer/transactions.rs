@@ -2,7 +2,8 @@
 
 use std::future::Future;
 
-use synod_wallet_core::bitcoin::{Transaction, Txid};
+use bdk_esplora::esplora_client::OutputStatus;
+use synod_wallet_core::bitcoin::{OutPoint, Transaction, Txid};
 
 use super::{Explorer, ExplorerError};
 
@@ -62,6 +63,20 @@ impl Explorer {
             ))),
             known => Ok(known),
         }
+    }
+
+    /// Returns the transaction that spends an output; `None` when it is unspent or unknown.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn spender(&self, output: OutPoint) -> Result<Option<Txid>, ExplorerError> {
+        let path = format!("/tx/{}/outspend/{}", output.txid, output.vout);
+        let response = self.http.get(&path).await?;
+        if response.status == 404 {
+            return Ok(None);
+        }
+        let status: OutputStatus = response.json()?;
+        Ok(status.txid)
     }
 
     /// Broadcasts a transaction, and waits for the response until `deadline` ends. A transaction that the network has already

@@ -113,6 +113,9 @@ impl HotWallet {
         let mut order = Order::new(text, request.overrides, move |wallet, _| {
             build(wallet, &request, &basis)
         });
+        if request.amendment == Amendment::Bump {
+            order.label = self.label(&request.txid.to_string()).await?;
+        }
         // A child replaces nothing.
         order.instead_of = (request.amendment != Amendment::Cpfp).then_some(request.txid);
         Ok(order)

@@ -2,7 +2,10 @@
 //!
 //! Both are stored, so that the history stays the same offline and while the explorer is down.
 
-use synod_wallet_core::{bitcoin::Amount, wallet::HistoryEntry};
+use synod_wallet_core::{
+    bitcoin::{Amount, Txid},
+    wallet::HistoryEntry,
+};
 
 use super::{HotError, HotWallet};
 use crate::explorer::Explorer;
@@ -12,19 +15,36 @@ impl HotWallet {
     pub(crate) async fn add_fees(
         &self,
         entries: &mut [HistoryEntry],
+        explorer: Option<&Explorer>,
+    ) -> Result<(), HotError> {
+        let fees = entries
+            .iter_mut()
+            .map(|it| (it.txid, &mut it.fee_sat))
+            .collect();
+        self.fill_fees(fees, explorer).await
+    }
+
+    /// Fills in the unknown ones of some transactions' fees.
+    pub(super) async fn fill_fees(
+        &self,
+        mut fees: Vec<(Txid, &mut Option<u64>)>,
         mut explorer: Option<&Explorer>,
     ) -> Result<(), HotError> {
+        fees.retain(|(_, fee)| fee.is_none());
+        if fees.is_empty() {
+            return Ok(());
+        }
         let stored = self.store.reported_fees().await?;
         let mut new = Vec::new();
-        for entry in entries.iter_mut().filter(|entry| entry.fee_sat.is_none()) {
-            entry.fee_sat = stored.get(&entry.txid).copied();
-            let (None, Some(source)) = (entry.fee_sat, explorer) else {
+        for (txid, fee) in fees {
+            *fee = stored.get(&txid).copied();
+            let (None, Some(source)) = (*fee, explorer) else {
                 continue;
             };
-            match source.cost(entry.txid).await {
+            match source.cost(txid).await {
                 Ok(Some(cost)) if cost.fee_sat <= Amount::MAX_MONEY.to_sat() => {
-                    entry.fee_sat = Some(cost.fee_sat);
-                    new.push((entry.txid, cost.fee_sat));
+                    *fee = Some(cost.fee_sat);
+                    new.push((txid, cost.fee_sat));
                 }
                 Ok(_) => {}
                 // The remaining fees stay unknown, instead of waiting for one timeout each.

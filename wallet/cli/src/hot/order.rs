@@ -24,6 +24,8 @@ pub struct Order {
     pub request_id: Option<String>,
     /// Sentences for the review.
     pub notes: Vec<String>,
+    /// The label of the signed transaction.
+    pub label: Option<String>,
     /// The refusals that are overridden.
     pub overrides: Overrides,
     /// The transaction that it replaces.
@@ -45,11 +47,17 @@ impl Order {
         Self {
             request_id: None,
             notes: Vec::new(),
+            label: None,
             overrides,
             instead_of: None,
             request,
             build: Box::new(build),
         }
+    }
+
+    /// Replaces the text that is compared when the request id is reused.
+    pub(crate) fn with_request(self, request: String) -> Self {
+        Self { request, ..self }
     }
 }
 
@@ -62,6 +70,7 @@ pub struct Preview {
     pub cancelled: Vec<Txid>,
     request: String,
     request_id: Option<String>,
+    label: Option<String>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
     instead_of: Option<Txid>,
@@ -104,11 +113,18 @@ impl Ready<'_> {
         let coins = review.inputs.iter().map(|input| input.outpoint).collect();
         let (_, transaction) = psbt::finalize(keys.sign(review.permit(overrides)?)?.psbt)?;
         let txid = transaction.compute_txid();
+        // Before the payment, so that no reader sees it without its label.
+        if let Some(label) = &self.preview.label
+            && let Err(error) = self.wallet.set_label(&txid.to_string(), label).await
+        {
+            tracing::warn!(wallet = self.wallet.name, %txid, %error, "the label of a payment was not stored");
+        }
         let signed = NewPayment {
             request_id: self.preview.request_id,
             request: self.preview.request,
             txid,
             raw: Some(serialize(&transaction)),
+            unsigned: None,
             coins,
             created_at: now_unix(),
             expires_at: None,
@@ -148,7 +164,8 @@ impl HotWallet {
     /// When it cannot be built, or its request id belongs to another payment or to one that is lost.
     pub async fn prepare(&self, order: &Order) -> Result<Prepared<'_>, HotError> {
         let locked = self.lock().await?;
-        let retried = match self.find_earlier(&locked, order).await? {
+        let id = order.request_id.as_deref();
+        let retried = match self.find_earlier(&locked, id, &order.request).await? {
             Some(Earlier::Paid(paid)) => return Ok(Prepared::Repeat(Box::new(paid))),
             Some(Earlier::Rejected(payment)) => Some(payment),
             None => None,
@@ -204,6 +221,7 @@ impl HotWallet {
             request: order.request.clone(),
             txid: review.txid,
             raw: None,
+            unsigned: Some(review.psbt().unsigned_tx.clone()),
             coins,
             created_at: now,
             expires_at: Some(now + DRAFT_HOLD_SECONDS),
@@ -244,6 +262,7 @@ impl HotWallet {
             cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),
             request: order.request.clone(),
             request_id: order.request_id.clone(),
+            label: order.label.clone(),
             retried: retried.map(|payment| payment.id),
             instead_of,
             preconditions,

@@ -1,76 +1,76 @@
-//! The states of the wallet's payments, including those that the history no longer shows.
+//! The state of each payment, including those that the history no longer shows.
 
-use serde::Serialize;
-use synod_wallet_core::wallet::Wallet;
-use utoipa::ToSchema;
+use synod_api::wallet::WalletPaymentState as State;
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid},
+    wallet::{Progress, Wallet},
+};
 
-use super::{HotError, HotWallet};
-use crate::store::{PaymentRow, PaymentState};
+use super::{HotError, HotWallet, amend::replaced_by};
+use crate::{
+    explorer::Explorer,
+    store::{PaymentRow, PaymentState},
+};
+
+/// The most inputs of a dropped transaction that are looked up to find its replacement.
+const MAX_SPENDER_LOOKUPS: usize = 25;
 
 /// What became of a payment.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
-#[schema(as = PaymentOutcome)]
-pub struct Outcome {
-    /// The payment's number.
-    pub payment: i64,
-    /// The transaction's id.
-    pub txid: String,
-    /// The request id or `Idempotency-Key`.
-    pub request_id: Option<String>,
-    /// `draft` (a PSBT), `released` (abandoned), `unsent`, `sent`, `confirmed`, `replaced` (by a fee bump or a cancellation),
-    /// or `failed`: rejected, or lost with a transaction that it depends on; its recipients were not paid.
-    pub state: &'static str,
-    /// Why it failed.
-    pub error: Option<String>,
-    /// When it was made (Unix seconds).
-    pub created_at: u64,
-}
-
-impl Outcome {
-    fn of(payment: PaymentRow, wallet: &Wallet) -> Self {
-        let txid = payment.txid;
-        let state = match payment.state {
-            _ if wallet.is_unsent(txid) => "unsent",
-            _ if wallet.is_unconfirmed(txid) => "sent",
-            _ if wallet.is_canonical(txid) => "confirmed",
-            PaymentState::Broadcast => "sent",
-            _ if payment.error.is_some() => "failed",
-            state => state.as_str(),
-        };
-        Self {
-            payment: payment.id,
-            txid: txid.to_string(),
-            request_id: payment.request_id,
-            state,
-            error: payment.error.filter(|_| state == "failed"),
-            created_at: payment.created_at,
-        }
-    }
+#[derive(Debug)]
+pub(super) struct Outcome {
+    pub(super) txid: Txid,
+    pub(super) transaction: Transaction,
+    /// False while the wallet has only the unsigned transaction.
+    pub(super) is_signed: bool,
+    /// The wallet's record, if it created the payment.
+    pub(super) row: Option<PaymentRow>,
+    pub(super) progress: Progress,
+    pub(super) state: State,
+    pub(super) replaces: Option<Txid>,
+    pub(super) replaced_by: Option<Txid>,
 }
 
 impl HotWallet {
-    /// Lists what became of the payments older than `before`, newest first.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn outcomes(
+    /// Returns what became of a payment as far as the wallet knows; `None` for an unknown one.
+    pub(super) async fn outcome(
         &self,
-        before: Option<i64>,
-        limit: u32,
-    ) -> Result<Vec<Outcome>, HotError> {
-        let locked = self.lock().await?;
-        let (wallet, mut outcomes) = (&locked.state.wallet, Vec::new());
-        for mut payment in self.store.payments(before, limit).await? {
-            // A sync does not follow a transaction that touches none of the wallet's addresses, such as an unbonding.
-            if payment.state == PaymentState::Broadcast
-                && !wallet.is_canonical(payment.txid)
-                && self.store.bump_of(&payment).await?.is_some()
-            {
-                payment.state = PaymentState::Replaced;
-            }
-            outcomes.push(Outcome::of(payment, wallet));
+        txid: Txid,
+        wallet: &Wallet,
+    ) -> Result<Option<Outcome>, HotError> {
+        let Some(listed) = self.store.find_listed(txid).await? else {
+            return Ok(None);
+        };
+        let signed = wallet.transaction(txid);
+        let is_signed = signed.is_some();
+        let Some(transaction) = signed.or(listed.draft) else {
+            return Ok(None);
+        };
+        let row = self.store.payments_of(txid).await?.into_iter().next();
+        let progress = wallet.progress(txid, &transaction);
+        let mut conflicts = Vec::new();
+        for other in &progress.conflicts {
+            let other = self.store.find_listed(*other).await?;
+            conflicts.extend(other.map(|it| (it.position, it.txid)));
         }
-        Ok(outcomes)
+        conflicts.sort_unstable();
+        let (earlier, later) =
+            conflicts.split_at(conflicts.partition_point(|it| it.0 < listed.position));
+        // A replaced transaction can confirm after all, and is then the replacement of the later ones.
+        let reinstated = earlier.iter().find(|it| wallet.is_canonical(it.1));
+        let successor = reinstated.or(later.first()).map(|it| it.1);
+        let state = state(wallet, txid, row.as_ref(), successor.is_some());
+        let requested = row.as_ref().and_then(|it| replaced_by(&it.request));
+        let is_sent = wallet.was_accepted(txid);
+        Ok(Some(Outcome {
+            txid,
+            transaction,
+            is_signed,
+            progress,
+            state,
+            replaces: requested.or(earlier.last().filter(|_| is_sent).map(|it| it.1)),
+            replaced_by: successor.filter(|_| state == State::Replaced),
+            row,
+        }))
     }
 
     /// Takes the warnings about lost payments, whichever process found them. After an error they stay for the next call.
@@ -84,5 +84,54 @@ impl HotWallet {
             format!("payment {txid} is lost and its recipients were not paid: {reason}; `synod-wallet tx list` shows all payments")
         })
         .collect()
+    }
+}
+
+impl Outcome {
+    /// Adds what syncs do not see: the state of a transaction that they do not follow, and a replacement that pays others.
+    pub(super) async fn look_up(
+        &mut self,
+        explorer: &Explorer,
+        is_followed: bool,
+    ) -> Result<(), HotError> {
+        if !is_followed && self.state != State::Unsent {
+            match explorer.status(self.txid).await? {
+                Some(status) => {
+                    let height = status.block_height.filter(|_| status.confirmed);
+                    self.state = height.map_or(State::Pending, |_| State::Confirmed);
+                    (self.progress.height, self.replaced_by) = (height, None);
+                }
+                None if self.state == State::Pending => self.state = State::Dropped,
+                None => {}
+            }
+        }
+        if self.state != State::Dropped || self.transaction.is_coinbase() {
+            return Ok(());
+        }
+        for input in self.transaction.input.iter().take(MAX_SPENDER_LOOKUPS) {
+            let spender = explorer.spender(input.previous_output).await?;
+            if spender.is_some_and(|it| it != self.txid) {
+                (self.state, self.replaced_by) = (State::Replaced, spender);
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the state of a payment as far as the wallet knows it.
+fn state(wallet: &Wallet, txid: Txid, row: Option<&PaymentRow>, has_successor: bool) -> State {
+    let (is_followed, was_accepted) = (wallet.is_followed(txid), wallet.was_accepted(txid));
+    match row.map(|it| it.state) {
+        _ if wallet.is_unsent(txid) => State::Unsent,
+        _ if is_followed && wallet.is_unconfirmed(txid) => State::Pending,
+        _ if is_followed && wallet.is_canonical(txid) => State::Confirmed,
+        _ if was_accepted && has_successor => State::Replaced,
+        _ if row.is_some_and(|it| it.error.is_some()) => State::Failed,
+        _ if was_accepted && !is_followed => State::Pending,
+        _ if was_accepted => State::Dropped,
+        Some(PaymentState::Draft) => State::Draft,
+        Some(_) => State::Released,
+        None => State::Dropped,
     }
 }

@@ -242,19 +242,34 @@ impl HotWallet {
         })
     }
 
-    /// Looks up the earlier payment with an order's request id.
+    /// Returns the payment that a request was given before under its id.
+    pub(crate) async fn find_paid(
+        &self,
+        id: Option<&str>,
+        request: &str,
+    ) -> Result<Option<Paid>, HotError> {
+        Ok(
+            match self.find_earlier(&self.lock().await?, id, request).await? {
+                Some(Earlier::Paid(paid)) => Some(paid),
+                _ => None,
+            },
+        )
+    }
+
+    /// Looks up the earlier payment with a request's id.
     pub(super) async fn find_earlier(
         &self,
         locked: &LockedWallet<'_>,
-        order: &Order,
+        id: Option<&str>,
+        request: &str,
     ) -> Result<Option<Earlier>, HotError> {
-        let Some(id) = &order.request_id else {
+        let Some(id) = id else {
             return Ok(None);
         };
         let Some(mut payment) = self.store.find_request(id).await? else {
             return Ok(None);
         };
-        if payment.request != order.request {
+        if payment.request != request {
             return Err(HotError::RequestMismatch);
         }
         let wallet = &locked.state.wallet;

@@ -20,9 +20,14 @@ use crate::{explorer::Explorer, store::PaymentRow};
 impl Order {
     /// Returns the order that builds a stake transaction.
     pub fn of_stake(plan: StakePlan, overrides: Overrides) -> Self {
-        Self::new(request(&plan), overrides, move |wallet, _| {
-            wallet.build_stake(&plan)
-        })
+        Self::new(
+            request(&plan),
+            overrides,
+            move |wallet, rejected| match rejected {
+                Some(rejected) => wallet.build_stake_retry(&plan, rejected),
+                None => wallet.build_stake(&plan),
+            },
+        )
     }
 }
 

@@ -1,4 +1,4 @@
-//! Parsing of request bodies, responses that only REST has, and pagination.
+//! Parsing of request bodies, and responses that only REST has.
 
 use axum::http::{HeaderMap, StatusCode};
 use synod_api::wallet::{self as wire, MAX_LABEL, MAX_RECIPIENTS, WalletBody};
@@ -160,50 +160,12 @@ pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Api
     Ok(Some(text.to_owned()))
 }
 
-/// The entries of a page.
+/// The entries of a page, unless the request has a `limit`.
 pub(crate) const PAGE: usize = 100;
-
-/// Cuts a page from a list: the items after the one that the cursor names, and the next cursor.
-pub(crate) fn page<T>(
-    items: Vec<T>,
-    cursor: Option<&str>,
-    key: impl Fn(&T) -> String,
-) -> Result<(Vec<T>, Option<String>), ApiError> {
-    let start = match cursor {
-        None => 0,
-        Some(cursor) => {
-            let at = items.iter().position(|item| key(item) == cursor);
-            at.ok_or_else(|| ApiError::bad_request("The cursor is not valid for this list."))? + 1
-        }
-    };
-    let is_last = items.len() - start <= PAGE;
-    let page: Vec<T> = items.into_iter().skip(start).take(PAGE).collect();
-    let next = if is_last { None } else { page.last().map(&key) };
-    Ok((page, next))
-}
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn pages_join_to_the_whole_list() {
-        for length in [0, 1, PAGE, PAGE + 1, 2 * PAGE, 2 * PAGE + 1] {
-            let (mut all, mut cursor) = (Vec::new(), None);
-            for _ in 0..4 {
-                let items: Vec<usize> = (0..length).collect();
-                let (part, next) = page(items, cursor.as_deref(), usize::to_string).expect("page");
-                assert!(part.len() <= PAGE);
-                all.extend(part);
-                cursor = next;
-                if cursor.is_none() {
-                    break;
-                }
-            }
-            assert_eq!(all, (0..length).collect::<Vec<_>>());
-        }
-        assert!(page(vec![1], Some("2"), i32::to_string).is_err());
-    }
 
     #[test]
     fn only_positive_numbers_are_fee_rates() {

@@ -13,25 +13,15 @@ mod psbts;
 mod raw;
 mod reserves;
 mod signers;
+mod stake;
 mod sweep;
 mod wallets;
 
-use serde::Deserialize;
-use synod_service::{body_limit, routes};
+use synod_service::{body_limit, idempotent, routes};
 use synod_wallet_core::labels::MAX_LABEL_FILE_BYTES;
-use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::AppState;
-
-/// Where a page begins.
-#[derive(Debug, Clone, Default, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Cursor {
-    /// `next_cursor` of the previous page.
-    pub(crate) cursor: Option<String>,
-}
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
@@ -57,15 +47,20 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(contracts::spend))
         .routes(routes!(messages::sign))
         .routes(routes!(messages::verify))
-        .routes(routes!(psbts::create))
+        .routes(idempotent(routes!(psbts::create)))
         .routes(routes!(psbts::release))
         .merge(long_bodies())
         .routes(routes!(reserves::prove))
+        .routes(routes!(stake::show))
+        .routes(routes!(stake::bond))
+        .routes(routes!(stake::delegate))
+        .routes(routes!(stake::unbond))
+        .routes(routes!(stake::withdraw))
         .routes(routes!(sweep::create))
         .routes(routes!(payments::list, payments::create))
-        .routes(routes!(payments::give_up))
+        .routes(routes!(payments::show, payments::give_up))
         .routes(routes!(payments::amend))
-        .routes(routes!(payments::amend_psbt))
+        .routes(idempotent(routes!(payments::amend_psbt)))
 }
 
 fn label_files() -> OpenApiRouter<AppState> {
@@ -77,7 +72,7 @@ fn long_bodies() -> OpenApiRouter<AppState> {
     let one = OpenApiRouter::new()
         .routes(routes!(psbts::sign))
         .routes(routes!(psbts::draw))
-        .routes(routes!(psbts::finalize));
+        .routes(idempotent(routes!(psbts::finalize)));
     let definitions = OpenApiRouter::new()
         .routes(routes!(wallets::list, wallets::create))
         .routes(routes!(wallets::restore));

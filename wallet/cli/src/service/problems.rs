@@ -74,6 +74,18 @@ synod_service::problems! {
         Refused = 422,
     }
 
+    /// Why a request about stake is refused.
+    StakeProblem {
+        /// The network's consensus engine has no stake
+        NoStake = 409 => "no-stake",
+        /// No stake has finished unbonding
+        NothingFree = 409 => "nothing-free",
+        /// The unbonding period of an output is not over
+        Locked = 409 => "stake-locked",
+        /// Exactly one of `outputs` and `delegate` is required
+        Unselected = 422 => "stake-selection",
+    }
+
     /// What is wrong with PSBTs.
     PsbtProblem {
         /// There are too few or too many PSBTs to combine

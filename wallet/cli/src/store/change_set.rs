@@ -251,6 +251,7 @@ pub(super) async fn save(
 ) -> Result<(), StoreError> {
     save_blocks(connection, changes).await?;
     save_transactions(connection, changes).await?;
+    super::payment_list::append_changes(connection, changes).await?;
     save_outputs(connection, changes).await?;
     save_anchors(connection, changes).await?;
     save_scripts(connection, changes).await?;

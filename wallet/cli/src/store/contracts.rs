@@ -1,4 +1,4 @@
-//! Contract spends by request id and by txid.
+//! Contract spends by request id and by txid, and sweeps by request id.
 
 use sqlx::Row;
 use synod_wallet_core::{
@@ -17,16 +17,16 @@ const TABLE: &str = "contract_spends";
 /// How many of the latest contract spends can be fee-bumped by their txid.
 const MAX_CONTRACT_TRANSACTIONS: u32 = 10_000;
 
-/// A transaction that takes coins out of a contract, before signing.
+/// A transaction that spends coins outside the wallet: an unsigned contract spend, or a signed sweep.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSpend {
     /// The request as text, which is compared when the id is reused.
     pub request: String,
-    /// The name of the branch.
+    /// The name of the branch; empty for a sweep.
     pub branch: String,
     /// The transaction; secrets are not stored.
     pub psbt: Psbt,
-    /// How many coins stay in the contract.
+    /// How many coins stay in the contract, or with the swept keys.
     pub coins_left: u32,
 }
 

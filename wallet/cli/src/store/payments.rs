@@ -12,6 +12,7 @@ use synod_wallet_core::{
 use super::{
     Store, StoreError,
     conflicts::record_loss,
+    payment_list,
     row::{hash, signed, unsigned},
     save_changes,
 };
@@ -79,6 +80,8 @@ pub struct NewPayment {
     pub txid: Txid,
     /// The signed transaction; `None` while it is a draft.
     pub raw: Option<Vec<u8>>,
+    /// The unsigned transaction of a draft.
+    pub unsigned: Option<Transaction>,
     /// The coins that it spends.
     pub coins: Vec<OutPoint>,
     /// When it was made (Unix seconds).
@@ -136,6 +139,7 @@ impl Store {
             .write(async |connection| {
                 save_changes(connection, changes).await?;
                 id = insert(connection, draft).await?;
+                payment_list::append(connection, draft.txid, draft.unsigned.as_ref()).await?;
                 for coin in &draft.coins {
                     hold(connection, id, *coin).await?;
                 }

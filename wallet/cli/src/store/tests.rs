@@ -176,6 +176,7 @@ fn draft(n: u8, coins: &[u32], request_id: Option<&str>) -> NewPayment {
         request: "[]".to_owned(),
         txid: Txid::hash(&[n]),
         raw: None,
+        unsigned: None,
         coins: coins
             .iter()
             .map(|vout| OutPoint::new(Txid::hash(b"coin"), *vout))
@@ -271,4 +272,28 @@ async fn the_database_file_is_private() {
         let mode = entry.metadata().expect("file").permissions().mode();
         assert_eq!(mode & 0o077, 0, "{:?}", entry.file_name());
     }
+}
+
+#[tokio::test]
+async fn the_migration_lists_existing_transactions_by_time() {
+    let (_directory, store) = store().await;
+    let old = "DROP TABLE payment_list; INSERT INTO transactions (txid, raw, first_seen) VALUES \
+        (zeroblob(32), x'00', 30), (unhex(printf('%064d', 1)), x'00', NULL), (unhex(printf('%064d', 2)), x'00', 10), \
+        (unhex(printf('%064d', 3)), NULL, 40); \
+        INSERT INTO anchors VALUES (unhex(printf('%064d', 1)), zeroblob(32), 5, 20);";
+    for script in [
+        old,
+        include_str!("../../../../migrations/wallet/0008_payment_list.sql"),
+    ] {
+        sqlx::raw_sql(script)
+            .execute(&store.pool)
+            .await
+            .expect("runs");
+    }
+    let listed = store.payment_list().await.expect("readable");
+    let last_bytes: Vec<u8> = listed
+        .iter()
+        .map(|it| it.txid.to_byte_array()[31])
+        .collect();
+    assert_eq!(last_bytes, [0, 1, 2]);
 }

@@ -46,6 +46,8 @@ pub(crate) struct Chain {
     pub(crate) refuses: bool,
     /// Rejects every transaction with this reason.
     pub(crate) rejects: Option<&'static str>,
+    /// Rejects a transaction that it has already, as a node does once that is confirmed.
+    pub(crate) rejects_known: bool,
     /// Answers posted transactions with 503, as an explorer does whose node is down.
     pub(crate) has_no_node: bool,
     /// Refuses a transaction that is locked to a later block, before it looks at its inputs, as a node does.
@@ -92,7 +94,8 @@ impl Chain {
     pub(crate) fn accept(&mut self, tx: Transaction) -> Result<Txid, String> {
         let txid = tx.compute_txid();
         if self.transactions.contains_key(&txid) {
-            return Ok(txid);
+            let accepted = (!self.rejects_known).then_some(txid);
+            return accepted.ok_or_else(|| "txn-already-known".to_owned());
         }
         if let Some(reason) = self.rejects {
             return Err(reason.to_owned());
@@ -299,6 +302,14 @@ impl Chain {
                 (200, self.script_transactions(hash, Some(after)).to_string())
             }
             ["scripthash", hash, "utxo"] if get => (200, self.unspent(hash).to_string()),
+            ["tx", txid, "outspend", vout] if get => {
+                let coin = format!("{txid}:{vout}").parse().ok();
+                let spender = coin.and_then(|coin| self.spender(coin));
+                (
+                    200,
+                    json!({"spent": spender.is_some(), "txid": spender}).to_string(),
+                )
+            }
             ["tx", txid] | ["tx", txid, "status"] if get => {
                 let found = txid
                     .parse()

@@ -239,7 +239,7 @@ async fn a_replacement_that_is_repeated_with_its_key_gets_the_first_response() {
     assert_eq!(running.mock.chain().posted.len(), 4);
     let (_, page) = call(&running, "faucet/payments", "-", None).await;
     let states: Vec<String> = (0..4).map(|at| text(&page["items"][at]["state"])).collect();
-    assert_eq!(states, ["sent", "sent", "replaced", "replaced"]);
+    assert_eq!(states, ["pending", "pending", "replaced", "replaced"]);
     running.stop().await;
 }
 

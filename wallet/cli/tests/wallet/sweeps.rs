@@ -127,7 +127,7 @@ fn a_sweep_is_reviewed_and_no_error_repeats_a_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_service_sweeps_after_the_same_review() {
+async fn the_service_sweeps_after_the_same_review_and_once_per_key() {
     let running = Running::start().await;
     running.faucet(&[1_000]).await;
     running.mock.fund(&segwit_address(), &[100_000]);
@@ -138,7 +138,39 @@ async fn the_service_sweeps_after_the_same_review() {
         ..SweepKeys::default()
     };
     assert_eq!(code(client.sweep("faucet", &at(500.0)).await).0, 422);
-    let swept = client.sweep("faucet", &at(2.0)).await.expect("swept");
+    running.mock.chain().has_no_node = true;
+    assert_eq!(
+        code(client.sweep_once("faucet", &at(2.0), "key").await).0,
+        503
+    );
+    running.mock.chain().has_no_node = false;
+    let swept = client
+        .sweep_once("faucet", &at(2.0), "key")
+        .await
+        .expect("swept");
+    running.mock.mine();
+    let repeated = client.sweep_once("faucet", &at(2.0), "key").await;
+    assert_eq!(repeated.expect("repeated"), swept);
+    assert_eq!(
+        code(client.sweep("faucet", &at(2.0)).await).1,
+        "nothing-to-sweep"
+    );
+    let other = SweepKeys {
+        keys: format!("wpkh({MASTER}/0/*)"),
+        ..at(2.0)
+    };
+    assert_eq!(
+        code(client.sweep_once("faucet", &other, "key").await).0,
+        409
+    );
+    let payment = client
+        .payment("faucet", swept.txid.expect("sent"))
+        .await
+        .expect("a payment");
+    assert_eq!(
+        (payment.amount_sat, payment.fee_sat),
+        (swept.amount_sat, Some(swept.fee_sat))
+    );
     let balance = client.balance("faucet").await.expect("a balance");
     assert_eq!(balance.total_sat.to_sat(), 101_000 - swept.fee_sat.to_sat());
     running.stop().await;

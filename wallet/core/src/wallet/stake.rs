@@ -166,6 +166,27 @@ impl Wallet {
         self.build_stake_from(plan, &[], &coins)
     }
 
+    /// Builds the retry of a stake transaction that was rejected or abandoned. It spends the wallet's coins of the earlier
+    /// one, so that at most one of them can confirm.
+    ///
+    /// # Errors
+    /// See [`BuildError`].
+    pub fn build_stake_retry(
+        &self,
+        plan: &StakePlan,
+        earlier: &Transaction,
+    ) -> Result<Psbt, BuildError> {
+        let was_spent = |coin: &&Coin| {
+            earlier
+                .input
+                .iter()
+                .any(|it| it.previous_output == coin.outpoint)
+        };
+        let coins = self.spendable_coins(&plan.reserved).into_iter();
+        let (required, optional): (Vec<&Coin>, Vec<&Coin>) = coins.partition(was_spent);
+        self.build_stake_from(plan, &required, &optional)
+    }
+
     /// Builds a stake transaction that spends all of `required`, and of `optional` what it needs beside them.
     pub(super) fn build_stake_from(
         &self,

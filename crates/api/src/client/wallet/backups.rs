@@ -1,6 +1,6 @@
 //! Backups and sweeps over the wallet service.
 
-use super::WalletClient;
+use super::{WalletClient, once};
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
     BackupBody, CreateBackup, FullBalance, NewWalletBody, RestoreBackup, SweepBody, SweepKeys,
@@ -35,5 +35,16 @@ impl WalletClient {
     pub async fn sweep(&self, name: &str, body: &SweepKeys) -> Result<SweepBody, ClientError> {
         let request = self.http.post(&["v1", "wallets", name, "sweep"], body);
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// As [`WalletClient::sweep`], with an `Idempotency-Key`: sent again, the request gets the same transaction.
+    pub async fn sweep_once(
+        &self,
+        name: &str,
+        body: &SweepKeys,
+        idempotency_key: &str,
+    ) -> Result<SweepBody, ClientError> {
+        let request = self.http.post(&["v1", "wallets", name, "sweep"], body);
+        self.http.json(once(request, Some(idempotency_key))).await
     }
 }

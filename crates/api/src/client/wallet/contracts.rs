@@ -1,6 +1,6 @@
 //! Contracts over the wallet service.
 
-use super::WalletClient;
+use super::{WalletClient, once};
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
     CompileContract, ContractFileBody, ContractKeyBody, ContractStatus, LookUpContract,
@@ -57,7 +57,6 @@ impl WalletClient {
     ) -> Result<SpentContract, ClientError> {
         let path = ["v1", "wallets", name, "contracts", "spend"];
         let request = self.http.post(&path, spend);
-        let request = request.header("idempotency-key", idempotency_key);
-        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+        self.http.json(once(request, Some(idempotency_key))).await
     }
 }

@@ -2,7 +2,7 @@
 
 use reqwest::Method;
 
-use super::WalletClient;
+use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
@@ -32,6 +32,16 @@ impl WalletClient {
         let path = ["v1", "psbts", "finalize"];
         let request = self.http.post(&path, psbt);
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// As [`WalletClient::finalize_psbt`], with an `Idempotency-Key`: sent again, the request gets the first response.
+    pub async fn finalize_psbt_once(
+        &self,
+        psbt: &FinalizePsbt,
+        idempotency_key: &str,
+    ) -> Result<FinalizedPsbt, ClientError> {
+        let request = self.http.post(&["v1", "psbts", "finalize"], psbt);
+        self.http.json(once(request, Some(idempotency_key))).await
     }
 
     /// Gives an unsigned payment up, by its number, by `DELETE /v1/wallets/{name}/psbts/{payment}`.

@@ -6,7 +6,7 @@ use axum::{
     response::Response,
 };
 use futures_util::{StreamExt, stream};
-use synod_api::wallet::{WalletEvent, WalletEventKind};
+use synod_api::wallet::{FullWalletEvent, WalletEvent, WalletEventKind};
 use synod_service::{ApiError, EventRequest, Path};
 
 use crate::responses::balance_body;
@@ -17,7 +17,8 @@ use crate::service::{AppState, OpenWallet, error::of_hot};
 ///
 /// Server-sent events for payments that are seen, confirmed or replaced, and for balance changes. The first event, `state`,
 /// has the current state. With `Last-Event-ID` the stream resumes instead; a client that fell too far behind, or reconnects
-/// after a restart of the service, gets `resync`.
+/// after a restart of the service, gets `resync`. An event about a payment has it in `payment`, as
+/// `GET /v1/wallets/{name}/payments/{txid}` returns it.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/events",
@@ -29,7 +30,7 @@ use crate::service::{AppState, OpenWallet, error::of_hot};
         ("last_event_id" = Option<u64>, Query, description = "Alternative to the header Last-Event-ID."),
     ),
     responses(
-        (status = 200, description = "The stream; each event's data is one object.", body = WalletEvent, content_type = "text/event-stream"),
+        (status = 200, description = "The stream; each event's data is one object.", body = FullWalletEvent, content_type = "text/event-stream"),
         WalletProblem,
     ),
 )]

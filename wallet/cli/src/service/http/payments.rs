@@ -5,5 +5,6 @@ mod amend;
 mod amend_psbt;
 mod create;
 mod list;
+mod show;
 
-pub(crate) use self::{abandon::*, amend::*, amend_psbt::*, create::*, list::*};
+pub(crate) use self::{abandon::*, amend::*, amend_psbt::*, create::*, list::*, show::*};

@@ -1,33 +1,35 @@
 //! `POST /v1/wallets/{name}/sweep`.
 
-use axum::extract::State;
+use axum::{extract::State, http::HeaderMap};
 use synod_api::wallet::{SweepBody, SweepKeys};
 use synod_service::{ApiError, Json, Path};
-use synod_wallet_offline::commands::psbt::check_unattended;
 use zeroize::Zeroizing;
 
-use crate::responses::txid_hex;
 use crate::{
     service::{
         AppState,
-        bodies::fee_rate_or_estimate,
-        error::of_failure,
+        bodies::{fee_rate_or_estimate, idempotency_key},
         problems::{SweepProblem, WalletProblem},
+        sweep::SweepRequest,
     },
-    sweep::{DEFAULT_GAP, MAX_GAP, PreparedSweep},
+    sweep::{DEFAULT_GAP, MAX_GAP},
 };
 
 /// Sweep private keys into a wallet
 ///
 /// One transaction moves their coins to a new address of the wallet, which may be locked or watch-only. It is reviewed before
-/// it is signed, and refused if the command line would warn about it. The keys are not stored.
+/// it is signed, and refused if the command line would warn about it. The keys are not stored. With the header
+/// `Idempotency-Key` a repeated request gets the same transaction, also after a crash.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/sweep",
     operation_id = "sweepKeys",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name.")),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+    ),
     request_body = SweepKeys,
     responses(
         (status = 200, description = "The sweep, which was broadcast unless `dry_run` was set.", body = SweepBody),
@@ -38,6 +40,7 @@ use crate::{
 pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    headers: HeaderMap,
     Json(body): Json<SweepKeys>,
 ) -> Result<Json<SweepBody>, ApiError> {
     let (keys, gap) = (
@@ -49,15 +52,15 @@ pub(crate) async fn create(
     }
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     wallet.refresh(explorer).await?;
-    let fee_rate = fee_rate_or_estimate(body.fee_rate_sat_vb, explorer).await?;
-    let sweep =
-        PreparedSweep::new((wallet.hot(), explorer), &keys, fee_rate, gap, body.dry_run).await;
-    let sweep = sweep.map_err(|failure| of_failure(&failure))?;
-    let mut swept = sweep.body.clone();
-    if !body.dry_run {
-        check_unattended(&sweep.review).map_err(|failure| of_failure(&failure))?;
-        let txid = sweep.send(explorer).await;
-        swept.txid = Some(txid_hex(txid.map_err(|failure| of_failure(&failure))?));
-    }
-    Ok(Json(swept))
+    let request = SweepRequest {
+        wallet: wallet.hot(),
+        explorer,
+        keys: &keys,
+        fee_rate: fee_rate_or_estimate(body.fee_rate_sat_vb, explorer).await?,
+        gap,
+    };
+    Ok(Json(match idempotency_key(&headers)? {
+        _ if body.dry_run => request.preview().await?,
+        key => request.send(key.as_deref()).await?,
+    }))
 }

@@ -1,16 +1,27 @@
 //! A wallet's event log. It is created for the first subscriber; until then no changes are tracked.
 
-use synod_api::wallet::{WalletEvent, WalletEventKind as Kind};
+use std::{collections::BTreeMap, time::Duration};
+
+use synod_api::{
+    HashHex,
+    wallet::{FullWalletEvent, WalletEvent, WalletEventKind as Kind, WalletPayment},
+};
 use synod_service::{ApiError, EventLog};
-use synod_wallet_core::wallet::{Balance, HistoryEntry, TransactionHeights};
+use synod_wallet_core::{
+    bitcoin::Txid,
+    wallet::{Balance, HistoryEntry, TransactionHeights},
+};
 use tokio::sync::Mutex;
 
 use super::OpenWallet;
+use crate::explorer::Explorer;
 use crate::responses::{amount, balance_body, txid_hex};
 use crate::service::error::of_hot;
 
 /// Events that a listener can be behind before it has to read everything again.
 const MAX_EVENTS: usize = 10_000;
+/// How long events wait for the explorer's details of their payments; then they go out with what the wallet knows.
+const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A wallet's events since the first subscription.
 pub(super) struct WalletEvents {
@@ -38,7 +49,7 @@ impl OpenWallet {
             seen: Mutex::default(),
         };
         let log = &self.watch.get_or_init(new).log;
-        self.announce_changes().await;
+        self.announce_changes(None).await;
         log
     }
 
@@ -48,7 +59,7 @@ impl OpenWallet {
     }
 
     /// Publishes the changes since the last call.
-    pub(super) async fn announce_changes(&self) {
+    pub(super) async fn announce_changes(&self, explorer: Option<&Explorer>) {
         let Some(watch) = self.watch.get() else {
             return;
         };
@@ -60,14 +71,19 @@ impl OpenWallet {
             let (balance, heights, changed) = looked.map_err(of_hot)?;
             let now = Seen { balance, heights };
             if let Some(before) = &*seen {
-                for kind in new_events(before, &now, &changed)? {
-                    let event = |id| WalletEvent {
-                        id,
-                        kind: kind.clone(),
+                let events = new_events(before, &now, &changed)?;
+                let txids: Vec<Txid> = events.iter().filter_map(|(txid, _)| *txid).collect();
+                let mut payments = self.payments_of_events(&txids, explorer).await?;
+                for (txid, kind) in events {
+                    let payment = txid.and_then(|txid| payments.remove(&txid_hex(txid)));
+                    let name = kind.name();
+                    let event = |id| FullWalletEvent {
+                        event: WalletEvent { id, kind },
+                        payment,
                     };
                     watch
                         .log
-                        .publish("wallet", kind.name(), event)
+                        .publish("wallet", name, event)
                         .map_err(ApiError::internal)?;
                 }
             }
@@ -79,20 +95,43 @@ impl OpenWallet {
             tracing::warn!(wallet = self.hot.name(), %error, "events delayed");
         }
     }
+
+    async fn payments_of_events(
+        &self,
+        txids: &[Txid],
+        explorer: Option<&Explorer>,
+    ) -> Result<BTreeMap<HashHex, WalletPayment>, ApiError> {
+        let detailed = self.hot.describe_payments(txids, explorer);
+        let payments = match tokio::time::timeout(DETAILS_TIMEOUT, detailed).await {
+            Ok(Ok(payments)) => payments,
+            _ => self
+                .hot
+                .describe_payments(txids, None)
+                .await
+                .map_err(of_hot)?,
+        };
+        Ok(payments.into_iter().map(|it| (it.txid, it)).collect())
+    }
 }
 
-/// Compares two looks at a wallet: what is gone, what is new or moved, the balance.
-fn new_events(before: &Seen, now: &Seen, changed: &[HistoryEntry]) -> Result<Vec<Kind>, ApiError> {
-    let gone = before.heights.keys();
-    let gone = gone.filter(|txid| !now.heights.contains_key(*txid));
-    let mut new_events: Vec<Kind> = gone
-        .map(|txid| Kind::Replaced {
-            txid: txid_hex(*txid),
-        })
-        .collect();
+/// Compares two looks at a wallet: what is gone, what is new or moved, the balance. Each event comes with its transaction.
+fn new_events(
+    before: &Seen,
+    now: &Seen,
+    changed: &[HistoryEntry],
+) -> Result<Vec<(Option<Txid>, Kind)>, ApiError> {
+    let mut events = Vec::new();
+    for gone in before
+        .heights
+        .keys()
+        .filter(|it| !now.heights.contains_key(*it))
+    {
+        let txid = txid_hex(*gone);
+        events.push((Some(*gone), Kind::Replaced { txid }));
+    }
     for entry in changed {
         let txid = txid_hex(entry.txid);
-        new_events.push(match (before.heights.get(&entry.txid), entry.height) {
+        let kind = match (before.heights.get(&entry.txid), entry.height) {
             (None, height) => Kind::Payment {
                 txid,
                 received_sat: amount(entry.received_sat)?,
@@ -101,11 +140,12 @@ fn new_events(before: &Seen, now: &Seen, changed: &[HistoryEntry]) -> Result<Vec
             },
             (Some(_), Some(height)) => Kind::Confirmed { txid, height },
             (Some(_), None) => Kind::Unconfirmed { txid },
-        });
+        };
+        events.push((Some(entry.txid), kind));
     }
     if before.balance != now.balance {
         let balance = balance_body(&now.balance)?;
-        new_events.push(Kind::Balance { balance });
+        events.push((None, Kind::Balance { balance }));
     }
-    Ok(new_events)
+    Ok(events)
 }

@@ -100,7 +100,7 @@ impl OpenWallet {
         if paid.unsent.is_some() {
             self.needs_sync.store(true, Ordering::Relaxed);
         }
-        self.announce_changes().await;
+        self.announce_changes(None).await;
         paid
     }
 
@@ -130,7 +130,7 @@ impl OpenWallet {
         let at = Instant::now();
         let shown = self.hot.refresh(explorer).await?;
         *synced = Some(LastSync { at, shown });
-        self.announce_changes().await;
+        self.announce_changes(Some(explorer)).await;
         Ok(())
     }
 }

@@ -2,38 +2,38 @@
 
 use axum::extract::State;
 use synod_api::wallet::CoinPage;
+use synod_service::page::{CursorGone, Page, PageQuery};
 use synod_service::{ApiError, Json, Path, Query};
 
 use crate::responses::coin_body;
 use crate::service::problems::WalletProblem;
-use crate::service::{AppState, bodies::page, error::of_hot, http::Cursor};
+use crate::service::{AppState, bodies::PAGE, error::of_hot};
 
 /// List a wallet's coins
 ///
-/// Its unspent outputs, oldest first, 100 per page. Syncs with the explorer first.
+/// Its unspent outputs, oldest first, by default 100 per page. Syncs with the explorer first.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/coins",
     operation_id = "listCoins",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name."), Cursor),
+    params(("name" = String, Path, description = "The wallet's name."), PageQuery),
     responses(
         (status = 200, description = "A page of coins.", body = CoinPage),
         WalletProblem,
+        CursorGone,
     ),
 )]
 pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    Query(query): Query<Cursor>,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<CoinPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let coins = wallet.hot().coins().await.map_err(of_hot)?;
-    let (items, next_cursor) = page(coins, query.cursor.as_deref(), |(coin, _)| {
-        coin.outpoint.to_string()
-    })?;
+    let Page { items, next_cursor } = query.select(coins, PAGE, |(coin, _)| coin.outpoint)?;
     let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     let items = items.iter().map(|coin| coin_body(coin, &labels));
     let items = items.collect::<Result<_, _>>()?;

@@ -2,39 +2,41 @@
 
 use axum::extract::State;
 use synod_api::wallet::HistoryPage;
+use synod_service::page::{CursorGone, Page, PageQuery};
 use synod_service::{ApiError, Json, Path, Query};
 
-use super::super::Cursor;
 use crate::responses::history_entry;
 use crate::service::problems::WalletProblem;
-use crate::service::{AppState, bodies::page, error::of_hot};
+use crate::service::{AppState, bodies::PAGE, error::of_hot};
 
 /// List a wallet's transactions
 ///
-/// Newest first, 100 per page. Syncs with the explorer first.
+/// Newest first, by default 100 per page. Syncs with the explorer first.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/history",
     operation_id = "listHistory",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name."), Cursor),
+    params(("name" = String, Path, description = "The wallet's name."), PageQuery),
     responses(
         (status = 200, description = "A page of transactions.", body = HistoryPage),
         WalletProblem,
+        CursorGone,
     ),
 )]
 pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    Query(query): Query<Cursor>,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<HistoryPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let history = wallet.hot().history().await.map_err(of_hot)?;
-    let (mut items, next_cursor) = page(history, query.cursor.as_deref(), |entry| {
-        entry.txid.to_string()
-    })?;
+    let Page {
+        mut items,
+        next_cursor,
+    } = query.select(history, PAGE, |entry| entry.txid)?;
     let labels = wallet.hot().labels_for(&items).await.map_err(of_hot)?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
     hot.add_fees(&mut items, explorer).await.map_err(of_hot)?;

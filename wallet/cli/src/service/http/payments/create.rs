@@ -19,6 +19,7 @@ use crate::service::{
 /// Signs with the wallet's unlocked keys and broadcasts. With the header `Idempotency-Key` a repeated request is paid once;
 /// after a crash the same transaction is sent again. If the explorer does not respond to the broadcast, the payment stays
 /// stored and the status is 202. A payment that the network rejects can be retried with the same key.
+/// `GET /v1/wallets/{name}/payments/{txid}` follows the payment.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/payments",
@@ -52,14 +53,7 @@ pub(crate) async fn create(
     let payment = (body.recipients.as_slice(), funding);
     let request = pay_request(payment, body.fee_rate_sat_vb, key, explorer).await?;
     wallet.refresh(explorer).await?;
-    let paid = wallet
-        .pay(explorer, &wallet.payment(request), deadline)
-        .await?;
-    // The payment is made, so an error response would invite a second one.
-    if let Some(label) = label
-        && let Err(error) = wallet.hot().set_label(&paid.txid.to_string(), &label).await
-    {
-        tracing::warn!(wallet = name, txid = %paid.txid, %error, "the label of a payment was not stored");
-    }
-    Ok(paid_body(&paid))
+    let mut order = wallet.payment(request);
+    order.label = label;
+    Ok(paid_body(&wallet.pay(explorer, &order, deadline).await?))
 }

@@ -1,52 +1,66 @@
 //! `GET /v1/wallets/{name}/payments`.
 
 use axum::extract::State;
-use serde::Serialize;
+use serde::Deserialize;
+use synod_api::wallet::{PaymentDirection, WalletPaymentPage};
+use synod_service::page::{CursorGone, PageQuery};
 use synod_service::{ApiError, Json, Path, Query};
-use utoipa::ToSchema;
+use synod_wallet_offline::commands::address::parse_address;
+use utoipa::IntoParams;
 
-use crate::hot::Outcome;
+use crate::hot::PaymentFilter;
 use crate::service::problems::WalletProblem;
-use crate::service::{AppState, bodies::PAGE, error::of_hot, http::Cursor};
+use crate::service::{AppState, bodies::PAGE, error::of_hot};
 
-/// A page of payments.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct PaymentPage {
-    /// The payments.
-    items: Vec<Outcome>,
-    /// Where the next page starts; null on the last.
-    next_cursor: Option<String>,
+/// Which payments are listed.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PaymentQuery {
+    /// Only payments in this direction.
+    #[param(inline)]
+    direction: Option<PaymentDirection>,
+    /// Only payments with this address among their recipients.
+    address: Option<String>,
 }
 
 /// List a wallet's payments
 ///
-/// Each with its state, newest first, 100 per page. Syncs with the explorer first. Unlike the history it includes payments
-/// that were rejected, replaced, or lost with a transaction that they depend on.
+/// What it sent, received and drafted, newest first, by default 100 per page. Syncs with the explorer first. Unlike the
+/// history it has the recipients, and includes payments that were replaced, dropped or rejected.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/payments",
     operation_id = "listPayments",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name."), Cursor),
+    params(("name" = String, Path, description = "The wallet's name."), PaymentQuery, PageQuery),
     responses(
-        (status = 200, description = "A page of payments.", body = PaymentPage),
+        (status = 200, description = "A page of payments.", body = WalletPaymentPage),
         WalletProblem,
+        CursorGone,
     ),
 )]
 pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    Query(query): Query<Cursor>,
-) -> Result<Json<PaymentPage>, ApiError> {
-    let before = query.cursor.map(|cursor| cursor.parse()).transpose();
-    let before =
-        before.map_err(|_| ApiError::bad_request("The cursor is not valid for this list."))?;
-    let wallet = state.wallets.find(&name).await?;
-    wallet.refresh(state.wallets.explorer()).await?;
-    let limit = u32::try_from(PAGE + 1).map_err(ApiError::internal)?;
-    let mut items = wallet.hot().outcomes(before, limit).await.map_err(of_hot)?;
-    let next_cursor = (items.len() > PAGE).then(|| items[PAGE - 1].payment.to_string());
-    items.truncate(PAGE);
-    Ok(Json(PaymentPage { items, next_cursor }))
+    Query(query): Query<PaymentQuery>,
+    Query(page): Query<PageQuery>,
+) -> Result<Json<WalletPaymentPage>, ApiError> {
+    let address = query.address.as_deref().map(parse_address).transpose();
+    let address = address
+        .map_err(|e| ApiError::unprocessable(e.code(), e.message()).with("field", "address"))?;
+    let filter = PaymentFilter {
+        direction: query.direction,
+        recipient: address.map(|it| it.script_pubkey()),
+    };
+    let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
+    wallet.refresh(explorer).await?;
+    let txids = wallet.hot().payment_ids(&filter).await.map_err(of_hot)?;
+    let page = page.select(txids, PAGE, |txid| *txid)?;
+    let items = wallet.hot().describe_payments(&page.items, Some(explorer));
+    let items = items.await.map_err(of_hot)?;
+    Ok(Json(WalletPaymentPage {
+        items,
+        next_cursor: page.next_cursor,
+    }))
 }

@@ -13,7 +13,7 @@ use crate::service::{AppState, error::of_hot};
 /// Finalize a fully signed PSBT
 ///
 /// No wallet is needed. With `broadcast` the transaction is sent. If the explorer does not respond, it is safe to retry: a
-/// transaction is paid once.
+/// transaction is paid once, and one that is confirmed by then counts as sent.
 #[utoipa::path(
     post,
     path = "/v1/psbts/finalize",
@@ -37,7 +37,8 @@ pub(crate) async fn finalize(
     let made = made.await.map_err(ApiError::internal)?;
     let (_, transaction) = made.map_err(refused)?;
     if body.broadcast {
-        let sent = state.wallets.explorer().broadcast(&transaction).await;
+        let explorer = state.wallets.explorer();
+        let sent = explorer.deliver(&transaction, std::future::pending()).await;
         sent.map_err(|error| of_hot(error.into()))?;
     }
     Ok(Json(FinalizedPsbt {

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use serde::Deserialize;
 use synod_api::wallet::{SignerAccount, SignerAccounts};
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::{bdk_wallet::KeychainKind, descriptors::Descriptors};
 use synod_wallet_offline::signer;
@@ -17,7 +18,6 @@ use crate::service::{
 /// Which account.
 #[derive(Debug, Clone, Copy, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct AccountNumber {
     /// The account number of the derivation path.
     #[serde(default)]
@@ -33,26 +33,29 @@ pub(crate) struct AccountNumber {
     operation_id = "listSignerAccounts",
     tag = "signers",
     security(("bearer" = [])),
-    params(("fingerprint" = String, Path, description = "The signer's fingerprint."), AccountNumber),
+    params(("fingerprint" = String, Path, description = "The signer's fingerprint."), AccountNumber, PageQuery),
     responses(
         (status = 200, description = "One account per address type.", body = SignerAccounts),
         SignerProblem,
         CreateProblem,
+        CursorGone,
     ),
 )]
 pub(crate) async fn accounts(
     State(state): State<AppState>,
     Path(signer): Path<String>,
     Query(wanted): Query<AccountNumber>,
-) -> Result<Json<SignerAccounts>, ApiError> {
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<SignerAccounts>>, ApiError> {
     let signer = fingerprint(&signer)?;
     if wanted.account >= 1 << 31 {
         let detail = "The account number must be less than 2147483648.";
         return Err(CreateProblem::BadAccount.error(detail));
     }
     let accounts = call_device(&state, move || signer::accounts(signer, wanted.account)).await?;
-    let accounts = accounts.iter().map(body).collect::<Result<_, _>>()?;
-    Ok(Json(SignerAccounts { accounts }))
+    let accounts: Vec<SignerAccount> = accounts.iter().map(body).collect::<Result<_, _>>()?;
+    let page = query.select(accounts, ALL, |it| it.kind.clone())?;
+    Ok(Json(page.into_body(|accounts| SignerAccounts { accounts })))
 }
 
 fn body(account: &Descriptors) -> Result<SignerAccount, ApiError> {

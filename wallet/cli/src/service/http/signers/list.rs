@@ -2,7 +2,8 @@
 
 use axum::extract::State;
 use synod_api::wallet::{SignerBody, SignerList};
-use synod_service::{ApiError, Json};
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::{ApiError, Json, Query};
 use synod_wallet_offline::signer::{self, Device};
 
 use crate::service::{AppState, problems::SignerProblem, signers::call_device};
@@ -16,15 +17,23 @@ use crate::service::{AppState, problems::SignerProblem, signers::call_device};
     operation_id = "listSigners",
     tag = "signers",
     security(("bearer" = [])),
+    params(PageQuery),
     responses(
         (status = 200, description = "The signers, including locked ones.", body = SignerList),
         SignerProblem,
+        CursorGone,
     ),
 )]
-pub(crate) async fn list(State(state): State<AppState>) -> Result<Json<SignerList>, ApiError> {
+pub(crate) async fn list(
+    State(state): State<AppState>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<SignerList>>, ApiError> {
     let devices = call_device(&state, signer::devices).await?;
-    let signers = devices.into_iter().map(body).collect();
-    Ok(Json(SignerList { signers }))
+    // A locked device has no fingerprint, so its position identifies it.
+    let page = query.select(devices.into_iter().enumerate(), ALL, |(at, _)| *at)?;
+    Ok(Json(page.into_body(|devices| SignerList {
+        signers: devices.into_iter().map(|(_, it)| body(it)).collect(),
+    })))
 }
 
 fn body(device: Device) -> SignerBody {

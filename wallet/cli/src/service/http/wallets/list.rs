@@ -2,7 +2,8 @@
 
 use axum::extract::State;
 use synod_api::wallet::WalletList;
-use synod_service::{ApiError, Json};
+use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::{ApiError, Json, Query};
 
 use crate::service::{AppState, bodies::wallet_body};
 
@@ -15,14 +16,20 @@ use crate::service::{AppState, bodies::wallet_body};
     operation_id = "listWallets",
     tag = "wallets",
     security(("bearer" = [])),
+    params(PageQuery),
     responses(
         (status = 200, description = "The wallets.", body = WalletList),
+        CursorGone,
     ),
 )]
-pub(crate) async fn list(State(state): State<AppState>) -> Result<Json<WalletList>, ApiError> {
+pub(crate) async fn list(
+    State(state): State<AppState>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<WalletList>>, ApiError> {
+    let names = query.select(state.wallets.names().await?, ALL, String::clone)?;
     let mut wallets = Vec::new();
-    for name in state.wallets.names().await? {
-        wallets.push(wallet_body(&*state.wallets.find(&name).await?).await?);
+    for name in &names.items {
+        wallets.push(wallet_body(&*state.wallets.find(name).await?).await?);
     }
-    Ok(Json(WalletList { wallets }))
+    Ok(Json(names.into_body(|_| WalletList { wallets })))
 }

@@ -1,0 +1,68 @@
+//! Payments, events and pages of any list over the wallet service.
+
+use serde::de::DeserializeOwned;
+
+use super::{WalletClient, once};
+use crate::HashHex;
+use crate::client::{ClientError, EventStream};
+use crate::wallet::{
+    FullWalletEvent, MendPayment, Mending, PaymentBody, WalletPayment, WalletPaymentPage,
+};
+
+/// # Errors
+/// Each request fails with the service's problem document, or with what broke on the way.
+impl WalletClient {
+    /// Reads `GET /v1/wallets/{name}/payments/{txid}`.
+    pub async fn payment(&self, name: &str, txid: HashHex) -> Result<WalletPayment, ClientError> {
+        let path = ["v1", "wallets", name, "payments", &txid.to_string()];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads a page of `GET /v1/wallets/{name}/payments`; `query` has `direction`, `address`, `limit` and `cursor`.
+    pub async fn payments(
+        &self,
+        name: &str,
+        query: &[(&str, &str)],
+    ) -> Result<WalletPaymentPage, ClientError> {
+        let path = ["v1", "wallets", name, "payments"];
+        self.http.json(self.http.get(&path, query)).await
+    }
+
+    /// As [`WalletClient::mend`], with an `Idempotency-Key`: sent again, the request gets the same transaction.
+    pub async fn mend_once(
+        &self,
+        name: &str,
+        (txid, mending): (HashHex, Mending),
+        how: &MendPayment,
+        idempotency_key: &str,
+    ) -> Result<PaymentBody, ClientError> {
+        let (txid, mending) = (txid.to_string(), mending.to_string());
+        let path = ["v1", "wallets", name, "payments", &txid, &mending];
+        let request = once(self.http.post(&path, how), Some(idempotency_key));
+        self.http.json(request).await
+    }
+
+    /// Follows `GET /v1/wallets/{name}/events`, after an event or from the current state on.
+    #[must_use]
+    pub fn events(&self, name: &str, last_event_id: Option<u64>) -> EventStream<FullWalletEvent> {
+        let path = ["v1", "wallets", name, "events"];
+        EventStream::at(self.http.clone(), &path, last_event_id)
+    }
+
+    /// Reads at most `limit` items of the list at a path below `/v1`, such as `["wallets", "shop", "coins"]`. Returns the
+    /// response and the cursor of the next page.
+    pub async fn page<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<(T, Option<String>), ClientError> {
+        let (path, limit) = ([&["v1"], path].concat(), limit.to_string());
+        let mut query = vec![("limit", limit.as_str())];
+        query.extend(cursor.map(|it| ("cursor", it)));
+        let body: serde_json::Value = self.http.json(self.http.get(&path, &query)).await?;
+        let next = body["next_cursor"].as_str().map(str::to_owned);
+        let page = serde_json::from_value(body).map_err(|it| ClientError::Body(it.to_string()))?;
+        Ok((page, next))
+    }
+}

@@ -1,0 +1,149 @@
+//! A wallet's stake: `/v1/wallets/{name}/stake[/bond|/delegate|/unbond|/withdraw]`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{AmountSat, HashHex};
+
+/// A wallet's stake: `GET /v1/wallets/{name}/stake`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WalletStake {
+    /// The height of the chain.
+    pub height: u32,
+    /// The network's staking parameters.
+    pub terms: WalletStakeTerms,
+    /// The sum of bonds, delegations and votes.
+    pub bonded_sat: AmountSat,
+    /// The sum of unbonding stake, including `free_sat`.
+    pub unbonding_sat: AmountSat,
+    /// The unbonding stake that can be withdrawn now.
+    pub free_sat: AmountSat,
+    /// The sum that was lost to slashing.
+    pub slashed_sat: AmountSat,
+    /// The block rewards that were paid to this wallet.
+    pub earned_sat: AmountSat,
+    /// The unspent stake outputs, oldest first.
+    pub stake: Vec<WalletStakeOutput>,
+    /// The slashed stake outputs, oldest first.
+    pub slashed: Vec<WalletSlashedStake>,
+}
+
+/// The staking parameters that a wallet applies.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WalletStakeTerms {
+    /// The consensus engine: `pos` or `dpos`.
+    pub engine: String,
+    /// The minimum amount of a bond.
+    pub min_bond_sat: AmountSat,
+    /// The minimum amount of a delegation or vote.
+    pub min_delegation_sat: AmountSat,
+    /// The unbonding period in blocks.
+    pub unbonding_blocks: u32,
+    /// The percentage of an equivocating key's stake that is slashed.
+    pub slash_percent: u32,
+    /// The maximum fee that an unbonding may deduct from the stake.
+    pub fee_cap_sat: AmountSat,
+    /// Whether delegations are votes; absent where that follows from the engine (true under `dpos` only).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub liquid_votes: Option<bool>,
+}
+
+/// An unspent stake output.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WalletStakeOutput {
+    /// Its outpoint, `TXID:VOUT`.
+    pub outpoint: String,
+    /// `bond`, `delegation`, `vote`, `unbonding`, or the `remainder` of slashed stake.
+    pub kind: String,
+    /// Its amount.
+    pub amount_sat: AmountSat,
+    /// The hash of its delegate's sealing key, 40 hex digits.
+    pub delegate: String,
+    /// Its address.
+    pub address: String,
+    /// The candidate's name that a bond registers under `dpos`.
+    pub name: Option<String>,
+    /// Its block's height; null while unconfirmed.
+    pub height: Option<u32>,
+    /// The first block that can withdraw it; null unless it is confirmed unbonding stake.
+    pub free_height: Option<u32>,
+    /// True when its unbonding period is over.
+    pub is_free: bool,
+}
+
+/// A stake output that was slashed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WalletSlashedStake {
+    /// Its outpoint, `TXID:VOUT`.
+    pub outpoint: String,
+    /// The slashing transaction.
+    pub txid: HashHex,
+    /// The hash of the key that equivocated.
+    pub delegate: String,
+    /// Its amount.
+    pub amount_sat: AmountSat,
+    /// The part of it that was lost.
+    pub lost_sat: AmountSat,
+    /// The height of the slashing; null while unconfirmed.
+    pub height: Option<u32>,
+}
+
+/// Registers a validator or candidate: `POST /v1/wallets/{name}/stake/bond`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BondStake {
+    /// The amount, at least the network's `min_bond_sat`.
+    pub amount_sat: AmountSat,
+    /// The sealing key (64 hex digits) or its hash (40), as `synod-validator key new` prints them.
+    pub delegate: String,
+    /// The anchor of the key's hash chain (64 hex digits), as `synod-validator key new` prints it.
+    pub anchor: String,
+    /// The candidate's name, under `dpos`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The fee rate in sat/vB; the network's estimate, when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_rate_sat_vb: Option<f64>,
+}
+
+/// Delegates coins to a registered key, or votes for it under `dpos`: `POST /v1/wallets/{name}/stake/delegate`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DelegateStake {
+    /// The amount, at least the network's `min_delegation_sat`.
+    pub amount_sat: AmountSat,
+    /// The sealing key (64 hex digits) or its hash (40), as the node's `GET /v1/validators` lists them.
+    pub delegate: String,
+    /// The fee rate in sat/vB; the network's estimate, when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_rate_sat_vb: Option<f64>,
+}
+
+/// Starts the unbonding period: `POST /v1/wallets/{name}/stake/unbond`. Exactly one of `outputs` and `delegate` is required.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UnbondStake {
+    /// Stake outputs as `TXID:VOUT`, all of one delegate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 100)]
+    pub outputs: Vec<String>,
+    /// Unbonds all of the wallet's stake with this sealing key or hash.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delegate: Option<String>,
+    /// The fee rate in sat/vB; the network's estimate, when absent. The fee is deducted from the stake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_rate_sat_vb: Option<f64>,
+}
+
+/// Returns stake to the wallet's balance: `POST /v1/wallets/{name}/stake/withdraw`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WithdrawStake {
+    /// Unbonded stake or votes as `TXID:VOUT`; all stake whose unbonding period is over, when absent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 100)]
+    pub outputs: Vec<String>,
+    /// The fee rate in sat/vB; the network's estimate, when absent. The fee is deducted from the stake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_rate_sat_vb: Option<f64>,
+}

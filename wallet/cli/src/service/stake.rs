@@ -1,0 +1,67 @@
+//! Stake transactions of the service, each made at most once per `Idempotency-Key`.
+
+use axum::http::{HeaderMap, StatusCode};
+use synod_api::wallet::PaymentBody;
+use synod_service::{ApiError, Json};
+use synod_wallet_core::psbt::Overrides;
+use synod_wallet_offline::exit::Failure;
+
+use super::{
+    AppState,
+    bodies::{broadcast_deadline, fee_rate_or_estimate, idempotency_key, paid_body},
+    error::{of_failure, of_hot},
+    problems::StakeProblem,
+};
+use crate::staking::{StakeRequest, Staking};
+
+/// Builds, signs, stores and broadcasts the transaction of a request.
+pub(crate) async fn submit(
+    state: &AppState,
+    (name, headers): (&str, &HeaderMap),
+    request: StakeRequest,
+    fee_rate_sat_vb: Option<f64>,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let (deadline, key) = (broadcast_deadline(state), idempotency_key(headers)?);
+    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
+    let hot = wallet.hot();
+    let staking = Staking::new(hot, explorer).await.map_err(refusal)?;
+    let fee_rate = fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?;
+    wallet.refresh(explorer).await?;
+    let paid = match staking
+        .order(&request, fee_rate, Overrides::default())
+        .await
+    {
+        Ok(mut order) => {
+            order.request_id = key;
+            wallet.pay(explorer, &order, deadline).await?
+        }
+        // Correctness: the outputs may be gone because this request spent them. It was stored before that.
+        Err(failure) => {
+            let earlier = hot.find_paid(key.as_deref(), &request.canonical()).await;
+            let earlier = earlier.map_err(of_hot)?.ok_or_else(|| refusal(failure))?;
+            let sent = hot.send_stored(Some(explorer), earlier, deadline).await;
+            sent.map_err(of_hot)?
+        }
+    };
+    Ok(paid_body(&paid))
+}
+
+/// Converts a failure of the shared staking code, with the remedy that there is over REST.
+#[expect(clippy::needless_pass_by_value, reason = "an argument of `map_err`")]
+pub(crate) fn refusal(failure: Failure) -> ApiError {
+    const STATUS: &str =
+        "GET /v1/wallets/{name}/stake lists the stake, and when its unbonding ends.";
+    let detail = failure.message();
+    match failure.code() {
+        "no-stake" => StakeProblem::NoStake
+            .error(detail)
+            .with_hint("Use a network with stake: `synod up --engine pos` or `--engine dpos`."),
+        "nothing-free" => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
+        "stake-locked" => StakeProblem::Locked.error(detail).with_hint(STATUS),
+        "stake-unknown" | "stake-way" => of_failure(&failure).with_hint(STATUS),
+        "stake-delegate" => of_failure(&failure).with("field", "delegate"),
+        "stake-anchor" => of_failure(&failure).with("field", "anchor"),
+        "stake-name" => of_failure(&failure).with("field", "name"),
+        _ => of_failure(&failure),
+    }
+}

@@ -1,0 +1,90 @@
+//! The order in which the wallet learned of its transactions and drafts.
+
+use std::collections::HashMap;
+
+use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
+use synod_wallet_core::{
+    bitcoin::{
+        Transaction, Txid,
+        consensus::{deserialize, serialize},
+        hashes::Hash,
+    },
+    wallet::ChangeSet,
+};
+
+use super::{Store, StoreError, row::hash};
+
+const TABLE: &str = "payment_list";
+
+/// An entry of the list of payments.
+#[derive(Debug, Clone)]
+pub(crate) struct Listed {
+    /// Greater for later entries.
+    pub(crate) position: i64,
+    pub(crate) txid: Txid,
+    /// The unsigned transaction, if the payment began as a PSBT.
+    pub(crate) draft: Option<Transaction>,
+}
+
+impl Store {
+    /// Returns all entries, newest first.
+    pub(crate) async fn payment_list(&self) -> Result<Vec<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list ORDER BY position DESC";
+        let rows = sqlx::query(query).fetch_all(&self.pool).await?;
+        rows.iter().map(read).collect()
+    }
+
+    pub(crate) async fn find_listed(&self, txid: Txid) -> Result<Option<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list WHERE txid = ?";
+        let row = sqlx::query(query).bind(txid.to_byte_array().to_vec());
+        let row = row.fetch_optional(&self.pool).await?;
+        row.as_ref().map(read).transpose()
+    }
+}
+
+/// Appends the new transactions of a change set, in the order of their blocks.
+pub(super) async fn append_changes(
+    connection: &mut SqliteConnection,
+    changes: &ChangeSet,
+) -> Result<(), StoreError> {
+    let anchors = changes.tx_graph.anchors.iter();
+    let heights: HashMap<Txid, u32> = anchors
+        .map(|(at, txid)| (*txid, at.block_id.height))
+        .collect();
+    let txids = changes.tx_graph.txs.iter().map(|it| it.compute_txid());
+    let mut txids: Vec<Txid> = txids.collect();
+    txids.sort_by_key(|txid| heights.get(txid).copied().unwrap_or(u32::MAX));
+    for txid in txids {
+        append(connection, txid, None).await?;
+    }
+    Ok(())
+}
+
+/// Appends an entry, unless it is listed.
+pub(super) async fn append(
+    connection: &mut SqliteConnection,
+    txid: Txid,
+    draft: Option<&Transaction>,
+) -> Result<(), StoreError> {
+    sqlx::query(
+        "INSERT INTO payment_list (txid, draft) VALUES (?, ?) ON CONFLICT (txid) DO NOTHING",
+    )
+    .bind(txid.to_byte_array().to_vec())
+    .bind(draft.map(serialize))
+    .execute(connection)
+    .await?;
+    Ok(())
+}
+
+fn read(row: &SqliteRow) -> Result<Listed, StoreError> {
+    let draft: Option<&[u8]> = row.try_get("draft")?;
+    let broken = |_| StoreError::Broken {
+        table: TABLE,
+        what: "draft",
+    };
+    Ok(Listed {
+        position: row.try_get("position")?,
+        txid: hash(TABLE, "txid", row.try_get("txid")?)?,
+        draft: draft.map(deserialize).transpose().map_err(broken)?,
+    })
+}

@@ -1,0 +1,90 @@
+//! The request examples of the OpenAPI document run as given.
+
+use serde_json::{Value, json};
+
+use crate::{running::Running, support::address};
+
+/// Operations that need the caller's own device, transaction or backup, or never end.
+const NEED_OWN_DATA: [&str; 5] = ["{txid}", "{payment}", "/signers", "/restore", "/events"];
+/// The operations that depend on each other, in order; all others follow `createWallet`.
+const LAST: [&str; 7] = [
+    "sweepKeys",
+    "bondStake",
+    "delegateStake",
+    "unbondStake",
+    "withdrawStake",
+    "renameWallet",
+    "deleteWallet",
+];
+
+/// Returns the path with the examples of its parameters.
+fn path_of(path: &str, operation: &Value) -> String {
+    let mut path = format!("{path}?");
+    for parameter in operation["parameters"].as_array().into_iter().flatten() {
+        let name = parameter["name"].as_str().expect("a name");
+        match &parameter["example"] {
+            Value::Null => assert_ne!(parameter["required"], true, "{path}: {name}"),
+            Value::String(text) => path = path.replace(&format!("{{{name}}}"), text),
+            value => path += &format!("{name}={value}"),
+        }
+    }
+    path
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_example_succeeds() {
+    let running = Running::start().await;
+    running.faucet(&[5_000_000_000; 3]).await;
+    running.mock.chain().has_stake = true;
+    let document = json!(synod_wallet::service::openapi());
+    let mut operations = Vec::new();
+    for (path, methods) in document["paths"].as_object().expect("paths") {
+        let methods = methods.as_object().expect("methods").iter();
+        operations.extend(methods.map(|(method, operation)| (path, method, operation)));
+    }
+    operations.retain(|(path, _, it)| {
+        ["wallets", "stake", "contracts"]
+            .iter()
+            .any(|tag| it["tags"][0] == *tag)
+            && !NEED_OWN_DATA.iter().any(|part| path.contains(part))
+    });
+    operations.sort_by_key(|(_, _, it)| {
+        let id = &it["operationId"];
+        (
+            id != "createWallet",
+            LAST.iter().position(|last| id == last),
+        )
+    });
+    assert!(operations.len() >= 40, "{}", operations.len());
+    let client = reqwest::Client::new();
+    for (path, method, operation) in operations {
+        let url = format!("{}{}", running.url, path_of(path, operation));
+        let method = method.to_uppercase().parse().expect("a method");
+        let mut request = client.request(method, url).bearer_auth(running.token());
+        for (kind, content) in operation["requestBody"]["content"]
+            .as_object()
+            .into_iter()
+            .flatten()
+        {
+            let example = &content["example"];
+            let body = example
+                .as_str()
+                .map_or_else(|| example.to_string(), str::to_owned);
+            request = request.header("content-type", kind).body(body);
+            if let Some(contract) = example["contract"]["address"].as_str() {
+                running.mock.fund(&address(contract), &[100_000]);
+            }
+        }
+        let response = request.send().await.expect("a response");
+        assert!(
+            response.status().is_success(),
+            "{path}: {:?}",
+            response.text().await
+        );
+        // Time for an unbonding to end.
+        for _ in 0..5 {
+            running.mock.mine();
+        }
+    }
+    running.stop().await;
+}
