@@ -9,14 +9,7 @@ use tempfile::TempDir;
 use crate::process::NetworkProcess;
 use crate::{Network, NetworkError};
 
-/// Regtest's rules, mining only on request.
-const QUIET: [&str; 4] = ["--preset", "regtest", "--block-time", "86400s"];
-/// The default number of nodes of such a network.
-const QUIET_NODES: u16 = 1;
-
-/// Configures a network; created by [`Network::builder`].
-///
-/// Unless an engine or options are given, it has regtest's rules, and mines only on request.
+/// Configures a network; created by [`Network::for_test`] or [`Network::builder`].
 #[derive(Debug, Clone, Default)]
 pub struct NetworkBuilder {
     program: Option<PathBuf>,
@@ -24,9 +17,18 @@ pub struct NetworkBuilder {
     seed: Option<String>,
     /// Options that say which rules the network has.
     options: Vec<String>,
+    /// Whether the defaults for tests also apply when there are options.
+    is_test: bool,
 }
 
 impl NetworkBuilder {
+    pub(crate) fn for_test() -> Self {
+        Self {
+            is_test: true,
+            ..Self::default()
+        }
+    }
+
     /// The number of nodes: one by default, or three if other options are given.
     #[must_use]
     pub fn nodes(mut self, count: u16) -> Self {
@@ -80,8 +82,10 @@ impl NetworkBuilder {
         let mut options = self.options;
         let mut nodes = self.nodes;
         if options.is_empty() {
-            options.extend(QUIET.map(str::to_owned));
-            nodes = nodes.or(Some(QUIET_NODES));
+            nodes = nodes.or(Some(1));
+        }
+        if self.is_test || options.is_empty() {
+            options.push("--test".to_owned());
         }
         options.extend(nodes.map(|count| format!("--nodes={count}")));
         options.extend(self.seed.map(|seed| format!("--seed={seed}")));

@@ -4,7 +4,7 @@
 //! # async fn example() -> Result<(), synod_client::NetworkError> {
 //! use synod_client::Network;
 //!
-//! let network = Network::builder().nodes(3).start().await?;
+//! let network = Network::for_test().nodes(3).start().await?;
 //! let shop = network.funded_wallet("shop", 100_000).await?;
 //! let txid = network.faucet(&shop.address, 50_000).await?;
 //! network.mine(1).await?;

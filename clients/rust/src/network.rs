@@ -40,7 +40,14 @@ pub struct Network {
 /// # Errors
 /// Each request fails with the error of the service or of the connection.
 impl Network {
-    /// Returns a builder.
+    /// Returns a builder with the defaults for tests: regtest's rules, blocks only on request, and nothing kept on disk.
+    /// Each option changes only its own default.
+    #[must_use]
+    pub fn for_test() -> NetworkBuilder {
+        NetworkBuilder::for_test()
+    }
+
+    /// Returns a builder that has the defaults for tests only if no engine, block time or option is given.
     #[must_use]
     pub fn builder() -> NetworkBuilder {
         NetworkBuilder::default()
@@ -159,9 +166,7 @@ impl Network {
         wallets.unlock(name, &unlock).await?;
         let address = wallets.new_address(name, None).await?.address;
         let txid = self.faucet(&address, sat).await?;
-        if self.endpoints.miner.is_some() {
-            self.mine(1).await?;
-        }
+        self.mine(1).await?;
         let confirmed = WaitFor {
             txid: Some(txid),
             ..WaitFor::default()
@@ -173,7 +178,7 @@ impl Network {
         })
     }
 
-    /// Shuts all services down cleanly. Dropping a network kills it instead.
+    /// Shuts all services down cleanly. Dropping a network does so too, but blocks and reports no error.
     pub async fn stop(self) -> Result<(), NetworkError> {
         let Self {
             process, folder, ..

@@ -4,10 +4,15 @@ use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use synod_api::endpoints::EndpointsFile;
 
 use crate::NetworkError;
+
+/// How long a dropped network may take to stop before it is killed.
+const DROP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where the network of a folder has its files.
 pub(crate) fn data_directory(folder: &Path) -> PathBuf {
@@ -82,7 +87,12 @@ impl NetworkProcess {
 
 impl Drop for NetworkProcess {
     fn drop(&mut self) {
-        // After a stop there is nothing left to end.
+        // An ephemeral network deletes its files only if it is not killed.
+        drop(self.child.stdin.take());
+        let deadline = Instant::now() + DROP_TIMEOUT;
+        while matches!(self.child.try_wait(), Ok(None)) && Instant::now() < deadline {
+            thread::sleep(Duration::from_millis(2));
+        }
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -11,6 +11,7 @@ pub mod amount;
 pub mod client;
 pub mod control;
 pub mod endpoints;
+pub mod explorer;
 pub mod faucet;
 pub mod file;
 pub mod hex;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use synod_api::ClientError;
 use synod_api::control::{NodeState, Partition, RunScenario, SetNodeState, WaitFor};
+use synod_api::explorer::{AddWebhook, ExplorerEvent};
 use synod_api::wallet::{CreatePayment, Recipient};
 use synod_client::{Network, NetworkBuilder, NetworkError};
 
@@ -36,6 +37,51 @@ async fn a_wallet_pays_and_a_reorganisation_takes_it_back() -> Result<(), Networ
     };
     assert_eq!(network.wait(everybody).await?.height, None);
     network.stop().await
+}
+
+#[tokio::test]
+async fn an_option_keeps_the_other_defaults_and_the_explorer_reports_a_payment()
+-> Result<(), NetworkError> {
+    let builder = Network::for_test().program(env!("CARGO_BIN_EXE_synod"));
+    let network = builder
+        .nodes(1)
+        .options(["--wallet", "shop=1btc"])
+        .start()
+        .await?;
+    let explorer = network.explorer()?;
+    let address = network.wallets()?.new_address("shop", None).await?.address;
+    let receiver = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let webhook = AddWebhook {
+        url: format!("http://{}", receiver.local_addr()?),
+        address: Some(address.clone()),
+        confirmations: None,
+    };
+    let id = explorer.add_webhook(&webhook).await?.id;
+    let mut events = explorer.events();
+    events.connect().await?;
+    let height = explorer.height().await?;
+
+    let txid = network.faucet(&address, 50_000).await?;
+    assert!(!explorer.transaction(txid).await?.status.confirmed);
+    let _request = receiver.accept().await?;
+    let log = explorer.deliveries(id, None).await?;
+    assert_eq!(log.items[0].payload["type"], "payment.seen");
+    let hash = network.mine(1).await?[0];
+    let height = height + 1;
+    while events.next().await? != (ExplorerEvent::Tip { height, hash }) {}
+    let coin = &explorer.utxos(&address).await?[0];
+    assert_eq!(
+        (coin.value.to_sat(), coin.status.block_hash),
+        (50_000, Some(hash))
+    );
+    assert!(explorer.fee_estimates().await?[&6] > 0.0);
+    explorer.remove_webhook(id).await?;
+    assert!(explorer.webhooks().await?.is_empty());
+
+    let files = std::fs::canonicalize(network.data_directory().join("endpoints.json"))?;
+    drop(network);
+    assert!(!files.exists());
+    Ok(())
 }
 
 #[tokio::test]

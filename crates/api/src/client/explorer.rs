@@ -1,11 +1,16 @@
-//! The client of the explorer's native routes. For the Esplora API, use any Esplora client.
+//! The client of the explorer's own routes and the most used ones of Esplora. For the others, use any Esplora client.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use reqwest::Method;
 use serde::Deserialize;
 
 use super::http::{Http, constructors};
-use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
+use super::{ClientError, EventStream, LONG_POLL_GRACE, SLOW_TIMEOUT};
+use crate::explorer::{
+    AddWebhook, DeliveryPage, ExplorerEvent, Transaction, TransactionStatus, Utxo, Webhook,
+};
 use crate::faucet::{FaucetPayment, FaucetRequest};
 use crate::sync::{ExplorerState, StateQuery, SyncAnswer, SyncRequest};
 use crate::{AmountSat, HashHex};
@@ -22,12 +27,6 @@ constructors!(ExplorerClient, "explorer");
 #[derive(Deserialize)]
 struct BlockStatus {
     in_best_chain: bool,
-}
-
-/// What is read of `GET /api/tx/{txid}/status`.
-#[derive(Deserialize)]
-struct TransactionStatus {
-    confirmed: bool,
 }
 
 /// # Errors
@@ -80,6 +79,69 @@ impl ExplorerClient {
         let path = ["api", "tx", &txid.to_string(), "status"];
         let status: TransactionStatus = self.http.json(self.http.get(&path, &[])).await?;
         Ok(status.confirmed)
+    }
+
+    /// Reads `GET /api/blocks/tip/height`.
+    pub async fn height(&self) -> Result<u32, ClientError> {
+        let path = ["api", "blocks", "tip", "height"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads `GET /api/tx/{txid}`.
+    pub async fn transaction(&self, txid: HashHex) -> Result<Transaction, ClientError> {
+        let path = ["api", "tx", &txid.to_string()];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads `GET /api/address/{address}/utxo`.
+    pub async fn utxos(&self, address: &str) -> Result<Vec<Utxo>, ClientError> {
+        let path = ["api", "address", address, "utxo"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads `GET /api/fee-estimates`: fee rates in sat/vB, by confirmation target in blocks.
+    pub async fn fee_estimates(&self) -> Result<BTreeMap<u16, f64>, ClientError> {
+        let path = ["api", "fee-estimates"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Follows `GET /v1/events`. Events that occur while it is not connected are lost.
+    #[must_use]
+    pub fn events(&self) -> EventStream<ExplorerEvent> {
+        EventStream::at(self.http.clone(), &["v1", "events"], None)
+    }
+
+    /// Adds a webhook: `POST /v1/webhooks`.
+    pub async fn add_webhook(&self, webhook: &AddWebhook) -> Result<Webhook, ClientError> {
+        self.http
+            .json(self.http.post(&["v1", "webhooks"], webhook))
+            .await
+    }
+
+    /// Reads `GET /v1/webhooks`.
+    pub async fn webhooks(&self) -> Result<Vec<Webhook>, ClientError> {
+        self.http
+            .json(self.http.get(&["v1", "webhooks"], &[]))
+            .await
+    }
+
+    /// Reads a page of `GET /v1/webhooks/{id}/deliveries`.
+    pub async fn deliveries(
+        &self,
+        id: i64,
+        cursor: Option<&str>,
+    ) -> Result<DeliveryPage, ClientError> {
+        let path = ["v1", "webhooks", &id.to_string(), "deliveries"];
+        let query = Vec::from_iter(cursor.map(|it| ("cursor", it)));
+        self.http.json(self.http.get(&path, &query)).await
+    }
+
+    /// Removes a webhook: `DELETE /v1/webhooks/{id}`.
+    pub async fn remove_webhook(&self, id: i64) -> Result<(), ClientError> {
+        let path = ["v1", "webhooks", &id.to_string()];
+        self.http
+            .empty(self.http.request(Method::DELETE, &path, &[]))
+            .await
     }
 
     /// Calls `GET /health/ready`.
