@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use clap::Parser;
 use serde::{Deserialize, Serialize};
 use synod_api::{NODE_PORT, NodeClient, WalletClient};
@@ -16,11 +16,11 @@ use crate::{Config, Credential, RPC_PORT, ZmqEndpoint, ZmqTopic};
 
 /// The cookie's name in the data directory.
 const COOKIE_FILE: &str = ".cookie";
-/// The longest token or password in a file.
+/// The longest token in a file.
 const MAX_SECRET_BYTES: usize = 1024;
 
 /// The configuration file and the variables `SYNOD_RPC_...`.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
     /// The address to listen on.
@@ -33,8 +33,10 @@ pub struct Settings {
     pub wallet: Option<String>,
     /// The file with the wallet service's token.
     pub wallet_token_file: Option<PathBuf>,
-    /// A file with one line `USER:PASSWORD`, which only its owner may read.
-    pub password_file: Option<PathBuf>,
+    /// The user that logs in with `password`. Neither has a flag, since other users can read command lines.
+    pub user: Option<String>,
+    /// That user's password.
+    pub password: Option<String>,
     /// Users as `USER:SALT$HASH`, like Bitcoin Core's `rpcauth`.
     pub rpcauth: Vec<String>,
     /// The address that publishes the ZMQ topic `hashblock`.
@@ -63,7 +65,8 @@ impl Default for Settings {
             node_token_file: None,
             wallet: None,
             wallet_token_file: None,
-            password_file: None,
+            user: None,
+            password: None,
             rpcauth: Vec::new(),
             zmq_hashblock: None,
             zmq_hashtx: None,
@@ -104,12 +107,13 @@ impl Settings {
     fn credentials(&self) -> Result<Vec<Credential>> {
         let hashed = self.rpcauth.iter().map(|it| Credential::from_rpcauth(it));
         let mut credentials = hashed.collect::<Result<Vec<_>, _>>()?;
-        if let Some(file) = &self.password_file {
-            let line = secret(file)?;
-            let malformed = || format!("the file {} must hold USER:PASSWORD", file.display());
-            let parts = line.split_once(':').filter(|it| !it.1.is_empty());
-            let (user, password) = parts.with_context(malformed)?;
-            credentials.push(Credential::password(user, password));
+        match (
+            &self.user,
+            self.password.as_ref().filter(|it| !it.is_empty()),
+        ) {
+            (Some(user), Some(password)) => credentials.push(Credential::password(user, password)),
+            (None, None) => {}
+            _ => bail!("a user needs a password; set both SYNOD_RPC_USER and SYNOD_RPC_PASSWORD"),
         }
         Ok(credentials)
     }
@@ -168,9 +172,6 @@ pub struct Arguments {
     /// The file with the wallet service's token
     #[arg(long, value_name = "FILE")]
     wallet_token_file: Option<PathBuf>,
-    /// A file with one line USER:PASSWORD, which only its owner may read
-    #[arg(long, value_name = "FILE")]
-    password_file: Option<PathBuf>,
     /// A user with a hashed password, like Bitcoin Core's rpcauth; may be repeated
     #[arg(long, value_name = "USER:SALT$HASH")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
