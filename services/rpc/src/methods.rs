@@ -78,7 +78,7 @@ pub(crate) const CONTROL: &[Method] = &[
 pub(crate) const GENERATING: &[Method] = &[
     method!(generateblock, [text("output"), json("transactions"), json("submit").optional()],
         "Mines a block that pays to an address or descriptor, with exactly these transactions: ids of the mempool, or hex."),
-    method!(generatetoaddress, [json("nblocks"), text("address"), json("maxtries").optional()], "Mines blocks that pay to an address."),
+    method!(generatetoaddress, [json("nblocks"), text("address"), json("maxtries").optional()], "Mines blocks that pay to an address. Under an engine without proof of work they pay their signers instead."),
     method!(generatetodescriptor, [json("num_blocks"), text("descriptor"), json("maxtries").optional()], "Mines blocks that pay to a descriptor."),
 ];
 

@@ -62,38 +62,36 @@ async fn generate(context: &Context, count: i64, payout: &Script) -> Result<Valu
     Ok(json!(hashes))
 }
 
-/// The control API works under every engine, and responds when all nodes have the blocks.
+/// The control API responds when all nodes have the blocks. Where they are sealed, they pay their signers.
 async fn mine(context: &Context, blocks: u32, payout: &Script) -> Result<Vec<HashHex>> {
-    let Ok(address) = Address::from_script(payout, Network::Regtest) else {
-        let request = DevBlock {
-            payout_script: payout.as_bytes().into(),
-            transactions: None,
-            dry_run: false,
-        };
-        let mut hashes = Vec::new();
-        for _ in 0..blocks {
-            hashes.push(
-                context
-                    .node
-                    .dev_block(&request)
-                    .await
-                    .map_err(dev_error)?
-                    .hash,
-            );
+    let address = Address::from_script(payout, Network::Regtest).ok();
+    let address = address.map(|it| it.to_string());
+    if let Some(control) = &context.control {
+        let is_mined = context.node.chain().await?.is_mined();
+        if address.is_some() || !is_mined {
+            let request = MineNetworkBlocks {
+                blocks,
+                to: address.filter(|_| is_mined),
+                node: None,
+            };
+            return Ok(control.mine(&request).await?.blocks);
         }
-        return Ok(hashes);
-    };
-    let address = address.to_string();
-    let Some(control) = &context.control else {
+    }
+    if let Some(address) = address {
         let mined = context.node.dev_mine(blocks, &address).await;
         return Ok(mined.map_err(dev_error)?.blocks);
+    }
+    let request = DevBlock {
+        payout_script: payout.as_bytes().into(),
+        transactions: None,
+        dry_run: false,
     };
-    let request = MineNetworkBlocks {
-        blocks,
-        to: Some(address),
-        node: None,
-    };
-    Ok(control.mine(&request).await?.blocks)
+    let mut hashes = Vec::new();
+    for _ in 0..blocks {
+        let mined = context.node.dev_block(&request).await;
+        hashes.push(mined.map_err(dev_error)?.hash);
+    }
+    Ok(hashes)
 }
 
 pub(super) async fn generateblock(call: Call) -> Result<Value> {
