@@ -9,7 +9,7 @@ COPY . .
 RUN cargo build --release --locked --workspace --bins && mkdir /out \
     && cp target/release/synod target/release/synod-node target/release/synod-miner \
           target/release/synod-validator target/release/synod-explorer target/release/synod-wallet \
-          target/release/synod-wallet-cold /out/ \
+          target/release/synod-wallet-cold target/release/synod-rpc /out/ \
     && strip --strip-debug /out/*
 
 FROM ${RUN_IMAGE}

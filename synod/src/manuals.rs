@@ -43,6 +43,7 @@ fn programs() -> Vec<Command> {
         synod_miner::config::Arguments::command(),
         synod_validator::cli::Arguments::command(),
         synod_explorer::Arguments::command(),
+        synod_rpc::Arguments::command(),
     ];
     programs.extend([synod_wallet::cli::command(), synod_wallet_cold::command()]);
     programs

@@ -20,11 +20,12 @@ use sha2::{Digest, Sha256};
 use crate::metadata;
 
 /// The programs that are packaged.
-pub const PROGRAMS: [&str; 7] = [
+pub const PROGRAMS: [&str; 8] = [
     "synod",
     "synod-explorer",
     "synod-miner",
     "synod-node",
+    "synod-rpc",
     "synod-validator",
     "synod-wallet",
     "synod-wallet-cold",

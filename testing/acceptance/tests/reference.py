@@ -7,7 +7,7 @@ from network import ROOT, get
 from programs import help_of
 
 PROGRAMS = [
-    "synod", "synod-node", "synod-miner", "synod-validator", "synod-explorer", "synod-wallet", "synod-wallet-cold",
+    "synod", "synod-node", "synod-miner", "synod-validator", "synod-explorer", "synod-rpc", "synod-wallet", "synod-wallet-cold",
 ]
 # The program, how its variables begin, and the type of its settings with its file.
 SETTINGS = [
@@ -15,6 +15,7 @@ SETTINGS = [
     ("synod-miner", "SYNOD_MINER_", "Settings", "services/miner/src/config.rs"),
     ("synod-validator", "SYNOD_VALIDATOR_", "Settings", "services/validator/src/cli/settings.rs"),
     ("synod-explorer", "SYNOD_EXPLORER_", "Settings", "services/explorer/src/settings.rs"),
+    ("synod-rpc", "SYNOD_RPC_", "Settings", "services/rpc/src/settings.rs"),
     ("synod-lightning", "SYNOD_LIGHTNING_", "Settings", "services/lightning/src/config.rs"),
 ]
 KINDS = {"bool": "true or false", "PathBuf": "path", "SocketAddr": "address and port", "BlockHash": "hash"}
