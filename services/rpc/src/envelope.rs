@@ -159,3 +159,6 @@ fn method_and_params<'a>(request: &Object<'a>) -> Result<(String, Json<'a>)> {
         _ => Err(invalid("Params must be an array or object")),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use bitcoin::Block;
 use bitcoin::bip158::{BlockFilter, BlockFilterWriter, FilterHash, FilterHeader};
 use bitcoin::hashes::Hash;
 use serde_json::{Value, json};
@@ -73,12 +74,41 @@ async fn filter_and_parent(node: &NodeClient, hash: HashHex) -> Result<(BlockFil
         return Err(Code::INVALID_ADDRESS_OR_KEY.error(message));
     }
     let spent = full.transactions().flat_map(|(_, spent)| spent);
+    let filter = basic_filter(&full.block, spent.map(|it| it.script_pubkey.as_bytes()));
+    Ok((filter, hash_hex(full.block.header.prev_blockhash)))
+}
+
+fn basic_filter<'a>(block: &Block, spent_scripts: impl Iterator<Item = &'a [u8]>) -> BlockFilter {
     let mut content = Vec::new();
-    let mut writer = BlockFilterWriter::new(&mut content, &full.block);
+    let mut writer = BlockFilterWriter::new(&mut content, block);
     writer.add_output_scripts();
-    spent.for_each(|it| writer.add_element(it.script_pubkey.as_bytes()));
-    let finished = writer.finish();
-    finished.map_err(|error| Code::INTERNAL.error(error.to_string()))?;
-    let parent = hash_hex(full.block.header.prev_blockhash);
-    Ok((BlockFilter { content }, parent))
+    spent_scripts.for_each(|it| writer.add_element(it));
+    writer.finish().expect("memory takes any write");
+    BlockFilter { content }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn filters_match_the_vectors_of_bip158() {
+        let Some(file) = synod_prerequisites::vectors("blockfilters.json") else {
+            return;
+        };
+        let rows: Vec<Vec<Value>> = serde_json::from_slice(&file).expect("JSON");
+        assert!(rows.len() > 1);
+        let bytes = |hex: &Value| const_hex::decode(hex.as_str().expect("text")).expect("hex");
+        for row in &rows[1..] {
+            let block = crate::render::decode(&bytes(&row[2])).expect("a block");
+            let scripts: Vec<_> = row[3]
+                .as_array()
+                .expect("a list")
+                .iter()
+                .map(bytes)
+                .collect();
+            let filter = basic_filter(&block, scripts.iter().map(Vec::as_slice));
+            assert_eq!(filter.content, bytes(&row[5]), "height {}", row[0]);
+        }
+    }
 }
