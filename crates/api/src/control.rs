@@ -1,6 +1,7 @@
 //! Control of a whole network: `/control/v1` of `synod up`.
 
 mod checks;
+mod steps;
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,10 @@ use utoipa::ToSchema;
 
 pub use self::checks::{
     ClientVerdict, ClientsReport, RunScenario, ScenarioReport, ScenarioStep, StepReport,
+};
+pub use self::steps::{
+    AdvanceTime, DEFAULT_FILL_SAT_PER_VB, DoubleSpend, DoubleSpent, DroppedTransactions, FeeLevel,
+    FillMempool, FilledMempool, MAX_FILL_BLOCKS, MAX_STEP_SAT_PER_VB, SendLoadWithFee, StopNetwork,
 };
 use crate::{AmountSat, HashHex};
 

@@ -28,7 +28,7 @@ pub use chain::{
     BlockProduction, BlockRef, ChainStatus, ChainTip, ChainTips, Finalized, HeaderPage,
     SnapshotStatus, StakeTerms, StateDigest, TipStatus,
 };
-pub use dev::{DevClock, DevHash, DevMine, DevMined, DevTime};
+pub use dev::{DevClock, DevDecide, DevForward, DevHash, DevMine, DevMined, DevTime};
 pub use duty::{
     CheckpointBody, Duties, DutiesAnswer, DutiesQuery, DutiesTip, SealDuty, SignedVote, VoteDuty,
 };

@@ -111,7 +111,7 @@ async fn follow_and_serve(
         live,
         clock,
         faucet: config.faucet.clone(),
-        fees: FeeCache::default(),
+        fees: FeeCache::new(config.caches_fees),
         polled_health: tokio::sync::watch::Sender::default(),
         configured_retarget: config.retarget,
         names: config.names.clone(),

@@ -21,6 +21,8 @@ pub struct ExplorerConfig {
     pub node_url: String,
     /// The node to follow instead of `node_url`, for a caller that switches nodes when one fails.
     pub failover: Option<watch::Receiver<NodeClient>>,
+    /// Whether fee estimates are reused for a second; otherwise each request is passed to the node.
+    pub caches_fees: bool,
     /// The data directory; the index is `explorer.sqlite` in it unless a database is named.
     pub data: PathBuf,
     /// A PostgreSQL connection string for the index. Several explorers may share the database.
@@ -70,6 +72,7 @@ impl ExplorerConfig {
         Self {
             node_url: node_url.into(),
             failover: None,
+            caches_fees: true,
             data: data.into(),
             database: None,
             other_nodes: Vec::new(),

@@ -17,28 +17,39 @@ const MAX_AGE: Duration = Duration::from_secs(1);
 const REFRESH: Duration = Duration::from_secs(30);
 
 /// The node's last estimates; clones share them.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct FeeCache(Arc<Mutex<Cached>>);
 
 #[derive(Default)]
 struct Cached {
+    /// How long the estimates are reused.
+    max_age: Duration,
     /// When the last request to the node ended, successful or not.
     fetched_at: Option<Instant>,
     estimates: Option<FeeEstimates>,
 }
 
 impl FeeCache {
+    pub(crate) fn new(reuses: bool) -> Self {
+        Self(Arc::new(Mutex::new(Cached {
+            max_age: if reuses { MAX_AGE } else { Duration::ZERO },
+            ..Cached::default()
+        })))
+    }
+
     async fn fetch(&self, node: &Node) -> Option<FeeEstimates> {
         let called_at = Instant::now();
         let mut cached = self.0.lock().await;
         // Callers that waited for a request share its result, also a failure.
-        let is_fresh =
-            |at: Instant| at > called_at || (cached.estimates.is_some() && at.elapsed() < MAX_AGE);
+        let is_fresh = |at: Instant| {
+            at > called_at || (cached.estimates.is_some() && at.elapsed() < cached.max_age)
+        };
         if !cached.fetched_at.is_some_and(is_fresh) {
-            if let Some(estimates) = node.fees_soon().await {
-                cached.estimates = Some(estimates);
-            }
-            cached.fetched_at = Some(Instant::now());
+            let (asked_at, estimates) = (Instant::now(), node.fees_soon().await);
+            // A response may lack what changed after its request began.
+            let is_exact = estimates.is_some() && cached.max_age.is_zero();
+            cached.fetched_at = Some(if is_exact { asked_at } else { Instant::now() });
+            cached.estimates = estimates.or(cached.estimates.take());
         }
         cached.estimates.clone()
     }

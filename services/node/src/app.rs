@@ -101,6 +101,7 @@ async fn share_state(
         events: opened.event_log,
         templates: Templates::default(),
         extra_nonce: config.extra_nonce,
+        dev: config.dev.then(Default::default),
         stake: opened.stake.state,
         caches: ResponseCaches::default(),
         token: opened.token,

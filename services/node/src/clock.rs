@@ -1,4 +1,4 @@
-//! The clock of the process, which `/dev/v1/time` can stop at a given time.
+//! The clock of the process, which `/dev/v1/time` can stop at a given time or move forward.
 //!
 //! There is one per process, like the system's clock: in a network that runs in one process all
 //! nodes see the same time.
@@ -11,34 +11,45 @@ use tokio::sync::Notify;
 
 /// The time at which the clock is frozen, in seconds since 1970; 0 while it runs.
 static FIXED_TIME: AtomicU64 = AtomicU64::new(0);
+/// How far the running clock is ahead of the machine's, in milliseconds.
+static AHEAD_MS: AtomicU64 = AtomicU64::new(0);
 static CLOCK_SET: LazyLock<Notify> = LazyLock::new(Notify::new);
 
 /// Returns the time in seconds since 1970.
 pub fn now() -> u64 {
-    match FIXED_TIME.load(Ordering::Relaxed) {
-        0 => SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default()
-            .as_secs(),
-        fixed => fixed,
-    }
+    now_ms() / 1000
 }
 
 /// Returns the time in milliseconds since 1970.
 #[must_use]
 pub fn now_ms() -> u64 {
     match FIXED_TIME.load(Ordering::Relaxed) {
-        0 => {
-            let since = SystemTime::now().duration_since(UNIX_EPOCH);
-            u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(u64::MAX)
-        }
+        0 => machine_ms().saturating_add(AHEAD_MS.load(Ordering::Relaxed)),
         fixed => fixed.saturating_mul(1000),
     }
 }
 
-/// Stops the clock at a moment in seconds since 1970; `None` lets it run again.
+/// Returns the machine's time in milliseconds since 1970, which tests do not move.
+pub(crate) fn machine_ms() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH);
+    u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Stops the clock at a moment in seconds since 1970; `None` lets it run with the machine's again.
 pub fn set(fixed: Option<u32>) {
+    AHEAD_MS.store(0, Ordering::Relaxed);
     FIXED_TIME.store(fixed.map_or(0, u64::from), Ordering::Relaxed);
+    CLOCK_SET.notify_waiters();
+}
+
+/// Moves the clock to a time in seconds since 1970, unless it is there already. A running clock keeps running.
+pub fn forward_to(unix: u64) {
+    if is_fixed() {
+        FIXED_TIME.fetch_max(unix, Ordering::Relaxed);
+    } else {
+        let ahead_ms = unix.saturating_mul(1000).saturating_sub(machine_ms());
+        AHEAD_MS.fetch_max(ahead_ms, Ordering::Relaxed);
+    }
     CLOCK_SET.notify_waiters();
 }
 
@@ -48,7 +59,7 @@ pub fn is_fixed() -> bool {
     FIXED_TIME.load(Ordering::Relaxed) != 0
 }
 
-/// Waits until [`set`] is called.
+/// Waits until the clock is set or moved.
 pub(crate) async fn changed() {
     CLOCK_SET.notified().await;
 }

@@ -30,6 +30,18 @@ const DEFAULT_UPLOAD_BYTES_PER_S: u64 = 128 << 20;
 /// The value of `trust_checkpoint` that trusts the stored chain.
 const TRUST_TIP: &str = "tip";
 
+/// How far the routes for tests control a node's clock and blocks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Steering {
+    /// Where blocks are signed, the clock cannot be moved.
+    #[default]
+    Off,
+    /// All nodes and validators of the network share this process's clock, so it can be moved forward.
+    Clock,
+    /// As `Clock`, and blocks are only proposed on request.
+    OnRequest,
+}
+
 /// The configuration of a node; unknown names are errors.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -96,6 +108,9 @@ pub struct NodeConfig {
     /// needs its own; by default it is random.
     #[serde(skip)]
     pub extra_nonce: Option<u64>,
+    /// Set by a program that runs the whole network in one process.
+    #[serde(skip)]
+    pub steering: Steering,
     /// Blocks that the operator trusts, each `HEIGHT:HASH`; `tip` trusts the stored chain, for a
     /// network whose nodes were all down.
     #[serde(default)]
@@ -181,6 +196,7 @@ impl NodeConfig {
             allowed_origin: Vec::new(),
             dev: false,
             extra_nonce: None,
+            steering: Steering::Off,
             trust_checkpoint: Vec::new(),
             threads: None,
             no_batch_verify: false,

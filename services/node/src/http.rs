@@ -2,7 +2,7 @@
 
 mod blocks;
 pub(crate) mod chain;
-mod dev;
+pub(crate) mod dev;
 mod duties;
 pub mod error;
 mod events;
@@ -69,7 +69,7 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
         .merge(events::routes())
         .merge(mining::template_routes())
         .merge(p2p::stream_routes(None))
-        .merge(dev::routes());
+        .merge(dev::routes(None));
     for (_, reads) in request_routes(&RouteLimits::default(), None) {
         routes = routes.merge(reads);
     }

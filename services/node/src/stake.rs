@@ -13,6 +13,7 @@ mod parts;
 mod pending_duties;
 mod unbonding;
 
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
@@ -21,6 +22,8 @@ use synod_engine::Timer;
 use synod_ledger::StakeRules;
 use synod_node_core::MemberDuties;
 use tokio::sync::{mpsc, watch};
+
+use crate::config::Steering;
 
 pub use bootstrap::{BootstrapError, seal_bootstrap};
 pub use engine_driver::EngineDriver;
@@ -37,6 +40,10 @@ const MAX_OUTGOING: usize = 1024;
 /// What the chain thread, HTTP handlers and peer sessions share; clones refer to the same.
 #[derive(Clone)]
 pub struct StakeState {
+    /// How far tests control the clock and the blocks.
+    pub(crate) steering: Steering,
+    /// The last slot for which a test has requested a block.
+    pub(crate) requested_slot: Arc<AtomicU64>,
     /// What validators should sign.
     pub duties: Arc<PendingDuties>,
     /// Evidence against validators.
@@ -132,6 +139,7 @@ pub fn connect(
     spec: &ChainSpec,
     saved: Option<&Bytes>,
     member: Option<MemberDuties>,
+    steering: Steering,
     now_ms: u64,
 ) -> (EngineDriver, StakeChannels) {
     let (outgoing, peer_messages) = mpsc::channel(MAX_OUTGOING);
@@ -141,6 +149,8 @@ pub fn connect(
         evidence: Arc::new(EvidencePool::restore(spec.chain_id().0, saved)),
         slots: SlotSchedule::of_spec(spec),
         has_messages: spec.consensus.engine.kind().is_sealed(),
+        steering,
+        requested_slot: Arc::default(),
         peer_messages: Arc::default(),
         outgoing,
     };

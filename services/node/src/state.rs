@@ -10,6 +10,7 @@ use synod_sqlite::Reader;
 
 use crate::chain::ChainHandle;
 use crate::coin_stats::CoinStatsIndex;
+use crate::http::dev::DevState;
 use crate::http::response_cache::ResponseCaches;
 use crate::mining::Templates;
 use crate::monitor::Monitor;
@@ -41,6 +42,8 @@ pub struct Parts {
     pub templates: Templates,
     /// The first extra nonce of blocks that the node mines itself; random where there is none.
     pub extra_nonce: Option<u64>,
+    /// What the routes for tests have changed; `None` where they do not exist.
+    pub(crate) dev: Option<DevState>,
     /// Duties of validators, and evidence against them.
     pub stake: StakeState,
     /// Blocks and finished responses that may be requested again.

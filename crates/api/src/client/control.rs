@@ -1,5 +1,7 @@
 //! The client of a network's control plane.
 
+mod steps;
+
 use std::time::Duration;
 
 use reqwest::Method;
@@ -63,9 +65,7 @@ impl ControlClient {
 
     /// Sends payments at a steady rate, and returns at the end: `POST /control/v1/load` (token).
     pub async fn load(&self, load: SendLoad) -> Result<LoadReport, ClientError> {
-        let longest = Duration::from_millis(load.duration_ms).saturating_add(LONG_WORK_TIMEOUT);
-        let request = self.http.post(&["control", "v1", "load"], &load);
-        self.http.json(request.timeout(longest)).await
+        self.load_with_fee(load.into()).await
     }
 
     /// Checks which third-party clients work with the explorer: `GET /control/v1/doctor` (token).

@@ -1,6 +1,7 @@
 //! The node's client.
 
 mod inspection;
+mod steps;
 
 use std::time::Duration;
 

@@ -52,3 +52,21 @@ pub struct DevHash {
     /// The block's hash.
     pub hash: HashHex,
 }
+
+/// A time to move the clock forward to: `POST /dev/v1/time/forward` and `/dev/v1/slot`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(examples(json!({"unix": 1_767_225_600})))]
+pub struct DevForward {
+    /// The time in Unix seconds.
+    pub unix: u32,
+}
+
+/// The height up to which members decide on blocks: `POST /dev/v1/decide`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(examples(json!({"height": 145})))]
+pub struct DevDecide {
+    /// The height of the last block.
+    pub height: u32,
+}

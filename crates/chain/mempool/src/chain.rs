@@ -39,6 +39,7 @@ impl Mempool {
             self.fee_deltas.remove(&transaction.txid());
         }
         self.disconnected.remove_block(block);
+        self.dropped.clear();
         self.rolling_fee.record_block(now);
         self.touch();
         self.debug_check();

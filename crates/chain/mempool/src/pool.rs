@@ -1,6 +1,6 @@
 //! The mempool's state and queries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synod_ledger::HashKey;
 use synod_primitives::{OutPoint, Transaction, Txid, Wtxid};
@@ -18,6 +18,9 @@ use crate::verified::RecentlyVerified;
 /// The most transactions whose fee an operator may have changed.
 pub const MAX_FEE_DELTAS: usize = 100_000;
 
+/// The most dropped transactions that are remembered; past it an arbitrary one is forgotten.
+const MAX_DROPPED: usize = 100_000;
+
 /// Transactions that wait for a block.
 ///
 /// A clone is a mempool of its own, with the same entries.
@@ -27,6 +30,8 @@ pub struct Mempool {
     pub(crate) graph: Graph,
     /// What operators add to fees, also for transactions that are not here.
     pub(crate) fee_deltas: BTreeMap<Txid, i64>,
+    /// What an operator has dropped since the last block.
+    pub(crate) dropped: BTreeSet<Txid>,
     pub(crate) rolling_fee: RollingFee,
     pub(crate) verified: RecentlyVerified,
     pub(crate) disconnected: Disconnected,
@@ -71,6 +76,7 @@ impl Mempool {
             policy,
             graph: Graph::new(key),
             fee_deltas: BTreeMap::new(),
+            dropped: BTreeSet::new(),
             rolling_fee: RollingFee::default(),
             verified: RecentlyVerified::new(key),
             disconnected: Disconnected::default(),
@@ -227,6 +233,20 @@ impl Mempool {
     #[must_use]
     pub fn fee_deltas(&self) -> &BTreeMap<Txid, i64> {
         &self.fee_deltas
+    }
+
+    /// Removes a transaction with its descendants, and returns what was removed. All of it is rejected until the next
+    /// block, and so is the transaction if it is not here yet.
+    pub fn drop_until_next_block(&mut self, txid: Txid) -> Vec<Txid> {
+        let slots = self.graph.find(&txid).into_iter().collect();
+        let removed = self.remove_with_descendants(slots, Removal::Evicted);
+        let removed: Vec<Txid> = removed.iter().rev().map(Entry::txid).collect();
+        self.dropped.extend(removed.iter().copied().chain([txid]));
+        while self.dropped.len() > MAX_DROPPED {
+            self.dropped.pop_first();
+        }
+        self.touch();
+        removed
     }
 
     /// Removes entries and everything that depends on them.

@@ -28,6 +28,9 @@ pub enum Rejected {
         /// The next block's height.
         next_height: Height,
     },
+    /// An operator has dropped it since the last block.
+    #[error("the transaction was dropped on purpose, and is rejected until the next block")]
+    Dropped,
     /// It is in the mempool.
     #[error("the transaction is already in the mempool")]
     AlreadyInMempool,
@@ -185,6 +188,7 @@ impl Rejected {
             Self::Coinbase => "coinbase",
             Self::NotStandard(error) => error.code(),
             Self::NonFinal { .. } => "non-final",
+            Self::Dropped => "txn-dropped",
             Self::AlreadyInMempool => "txn-already-in-mempool",
             Self::SameNonWitnessData => "txn-same-nonwitness-data-in-mempool",
             Self::ReplacementDisallowed { .. } => "bip125-replacement-disallowed",

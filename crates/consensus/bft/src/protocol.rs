@@ -451,7 +451,7 @@ impl Protocol for Tendermint {
         if !self.has_begun {
             match context.next_time() {
                 Ok(_) if context.has_work() => self.begin(context),
-                Ok(_) => self.due_at = Some(context.chain().idle_until()),
+                Ok(_) => self.due_at = context.idle_until(),
                 Err(later) => self.due_at = Some(later),
             }
         }

@@ -120,4 +120,6 @@ pub enum Input {
     Probe(Option<SealKey>),
     /// Timeouts allow for a round trip of at least so many milliseconds between members.
     MinRoundTrip(u64),
+    /// This member proposes no empty block just because the network is idle.
+    NoIdleBlocks,
 }

@@ -32,6 +32,8 @@ pub(crate) struct Link {
     pub(crate) approvals: Approvals,
     /// Since when transactions wait for the next block.
     pub(crate) transactions_since: Option<Millis>,
+    /// Whether an idle network gets no empty blocks from this member.
+    pub(crate) skips_idle_blocks: bool,
     pub(crate) peers: Peers,
     pub(crate) writes: WriteCounts,
     /// The key that was probed last because it is about to join.
@@ -56,6 +58,11 @@ impl Link {
             self.recent.remove(&oldest);
         }
         true
+    }
+
+    /// Returns when the next empty block is due, if ever.
+    pub(crate) fn idle_until(&self, chain: &MemberChain) -> Option<Millis> {
+        (!self.skips_idle_blocks).then(|| chain.idle_until())
     }
 
     pub(crate) fn own_key(&self) -> Option<SealKey> {
@@ -102,8 +109,14 @@ impl Context<'_> {
     #[must_use]
     pub fn has_work(&self) -> bool {
         self.link.transactions_since.is_some()
-            || self.chain.idle_until() <= self.now
+            || self.idle_until().is_some_and(|it| it <= self.now)
             || self.link.approvals.ready(self.chain).is_some()
+    }
+
+    /// Returns when the next empty block is due, if ever.
+    #[must_use]
+    pub fn idle_until(&self) -> Option<Millis> {
+        self.link.idle_until(self.chain)
     }
 
     /// Returns the milliseconds of a round trip to a quorum, as measured or configured.

@@ -447,6 +447,7 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
             }
             Input::Probe(candidate) => self.probe(candidate),
             Input::MinRoundTrip(milliseconds) => self.link.peers.min_round_trip_ms = milliseconds,
+            Input::NoIdleBlocks => self.link.skips_idle_blocks = true,
             Input::TrustBlocks => self.chain.trust_blocks(),
             Input::Approve(change) => self.approve(change),
             // What is connected is final: no block is ever taken off again.

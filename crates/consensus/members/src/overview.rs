@@ -46,10 +46,8 @@ pub(crate) fn members<P: Protocol>(
         }
     });
     let heard_at = |key: SealKey| Some((key, clock.to_wall(link.peers.find(&key)?.at)));
-    let idle_until = chain.idle_until();
-    let due = link
-        .transactions_since
-        .map_or(idle_until, |it| it.min(idle_until));
+    let due = [link.transactions_since, link.idle_until(chain)];
+    let due = due.into_iter().flatten().min();
     let started = started.filter(|_| chain.is_started());
     MemberOverview {
         at: chain.tip(),
@@ -63,7 +61,7 @@ pub(crate) fn members<P: Protocol>(
         proposed: link.approvals.proposed(),
         members: members.collect(),
         candidate: link.candidate.and_then(heard_at),
-        block_due: started.map(|it| clock.to_wall(due.max(it))),
+        block_due: started.zip(due).map(|(it, due)| clock.to_wall(due.max(it))),
         conflict: link.conflict.clone(),
         round: protocol.round_summary(),
     }

@@ -207,6 +207,7 @@ impl Engine for ProofOfStake {
             | Input::TrustBlocks
             | Input::Probe(_)
             | Input::MinRoundTrip(_)
+            | Input::NoIdleBlocks
             | Input::Approve(_) => Vec::new(),
         }
     }

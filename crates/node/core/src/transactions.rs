@@ -218,6 +218,13 @@ impl Node {
         self.take_mempool_events();
     }
 
+    /// Drops a transaction with its descendants until the next block; returns what left the mempool.
+    pub fn drop_transaction(&mut self, txid: Txid) -> Vec<Txid> {
+        let dropped = write(&self.mempool).drop_until_next_block(txid);
+        self.take_mempool_events();
+        dropped
+    }
+
     /// Adds to what the operator adds to a transaction's fee when transactions are compared, in
     /// satoshis; returns the sum of what was added so far.
     ///

@@ -78,7 +78,13 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         MempoolJournal::open(&config.data).context("opening the mempool journal")?;
     let mempool_store = MempoolStore::new(&config.data, mempool_journal.clone());
     let node = restore_mempool(node, mempool_store.clone()).await?;
-    let (engine_driver, stake) = stake::connect(&spec, evidence.as_ref(), member, clock::now_ms());
+    let (engine_driver, stake) = stake::connect(
+        &spec,
+        evidence.as_ref(),
+        member,
+        config.steering,
+        clock::now_ms(),
+    );
     let Running {
         chain,
         events: chain_events,

@@ -2,24 +2,45 @@
 
 mod block;
 mod chain;
+mod decide;
+pub(super) mod fees;
+mod mempool;
 mod mine;
+mod slot;
 mod time;
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use axum::extract::{ConnectInfo, Request};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use synod_service::docs::with_problems;
-use synod_service::{idempotent, routes};
+use synod_service::{ApiError, Token, idempotent, routes};
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::http::problems::LoopbackProblem;
+use crate::config::Steering;
+use crate::http::problems::{LoopbackProblem, SteeringProblem};
 use crate::state::AppState;
 
-/// Returns all routes, as a node under proof of work has them.
-pub(crate) fn routes() -> OpenApiRouter<AppState> {
-    let routes = OpenApiRouter::new()
+/// What these routes have changed.
+#[derive(Default)]
+pub(crate) struct DevState {
+    /// The height of the tip when a block was last invalidated; 0 if none was.
+    abandoned_height: AtomicU32,
+}
+
+impl DevState {
+    /// Returns the height of the tip when a block was last invalidated.
+    pub(crate) fn abandoned_height(&self) -> Option<u32> {
+        Some(self.abandoned_height.load(Ordering::Relaxed)).filter(|it| *it > 0)
+    }
+}
+
+/// Returns all routes, as a node under proof of work has them. The token is `None` for the OpenAPI document.
+pub(crate) fn routes(token: Option<&Token>) -> OpenApiRouter<AppState> {
+    let routes = token
+        .map_or_else(step_routes, |it| it.protect(step_routes()))
         .routes(idempotent(routes!(mine::mine_blocks)))
         .routes(idempotent(routes!(block::mine_block)))
         .routes(routes!(time::get_time, time::set_time));
@@ -29,15 +50,16 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
 /// Returns the routes that are safe under a node's engine.
 ///
 /// Security: where blocks are signed, a wrong clock or a block marked as invalid can make the node's keys miss their turn
-/// or sign for a time to come. There the clock cannot be set, and marking blocks needs the operator's token.
+/// or sign for a time to come. There the clock cannot be set, and moves forward only if the whole network shares it.
+/// That, and marking blocks, needs the operator's token.
 pub(crate) fn routes_of(state: &AppState) -> OpenApiRouter<AppState> {
     let engine = state.spec.consensus.engine.kind();
     if !engine.is_sealed() {
-        return routes();
+        return routes(Some(&state.token));
     }
     let mut routes = OpenApiRouter::new()
         .routes(routes!(time::get_time))
-        .merge(state.token.protect(chain_routes()));
+        .merge(state.token.protect(chain_routes().merge(step_routes())));
     // Members produce empty blocks on request; validators keep to their slots.
     if engine.has_members {
         routes = routes.routes(idempotent(routes!(mine::mine_blocks)));
@@ -49,6 +71,24 @@ fn chain_routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(chain::invalidate_block))
         .routes(routes!(chain::reconsider_block))
+}
+
+fn step_routes() -> OpenApiRouter<AppState> {
+    OpenApiRouter::new()
+        .routes(routes!(time::forward_time))
+        .routes(idempotent(routes!(slot::run_slot)))
+        .routes(idempotent(routes!(decide::decide_blocks)))
+        .routes(routes!(mempool::drop_transaction))
+        .routes(routes!(fees::set_fees))
+}
+
+/// Refuses to move a clock that the rest of the network does not share.
+fn check_shared_clock(state: &AppState) -> Result<(), ApiError> {
+    if state.stake.steering != Steering::Off {
+        return Ok(());
+    }
+    let detail = "The clock can only be moved in a network of `synod up`, whose services share it.";
+    Err(SteeringProblem::OwnClock.error(detail))
 }
 
 fn on_loopback(routes: OpenApiRouter<AppState>) -> OpenApiRouter<AppState> {

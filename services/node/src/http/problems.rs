@@ -173,6 +173,16 @@ synod_service::problems! {
         Refused = 422,
     }
 
+    /// Why a test cannot move the clock or request blocks.
+    SteeringProblem {
+        /// The node does not run under `synod up`
+        OwnClock = 409 => "clock-not-shared",
+        /// The network's engine has no slots
+        NoSlots = 409 => "engine-without-slots",
+        /// The network's engine has no members
+        NoMembers = 409 => "engine-without-members",
+    }
+
     /// Why a route for tests does not answer.
     LoopbackProblem {
         /// Test routes are served on loopback only

@@ -2,6 +2,7 @@
 //! outputs in order.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 
 use synod_api::node::{CheckpointBody, SealDuty, VoteDuty};
 use synod_api::{HashHex, HexBytes};
@@ -17,6 +18,7 @@ use super::EVIDENCE_RECORD;
 use super::StakeState;
 use super::messages::{Outgoing, encode_engine};
 use crate::clock;
+use crate::config::Steering;
 
 /// The most blocks that are searched for unbonding stake at the start, which takes a few seconds at
 /// most.
@@ -62,7 +64,11 @@ impl EngineDriver {
     /// Storage failed.
     pub fn start(&mut self, node: &mut Node) -> Result<(), StorageError> {
         if let Some(member) = &self.member {
-            member.start(node, Millis(clock::now_ms()))?;
+            let now = Millis(clock::now_ms());
+            if self.is_on_request() {
+                node.notify_engine(now, Input::NoIdleBlocks)?;
+            }
+            member.start(node, now)?;
         }
         let Some(rules) = &self.rules else {
             return Ok(());
@@ -89,11 +95,9 @@ impl EngineDriver {
     /// # Errors
     /// Storage failed.
     pub fn fire_timers(&mut self, node: &mut Node, now: Millis) -> Result<(), StorageError> {
-        if self
-            .stake
-            .duties
-            .remove_expired(now.0, node.view().height.0)
-        {
+        let duties = &self.stake.duties;
+        duties.remove_expired(now.0, node.view().height.0);
+        if duties.expire_subscriptions(clock::machine_ms()) {
             node.notify_engine(now, Input::Keys(self.stake.duties.subscribed_keys()))?;
         }
         let is_due = |(_, timer): &(&TimerId, &Timer)| timer.must_fire(now);
@@ -116,7 +120,9 @@ impl EngineDriver {
     /// Storage failed.
     pub fn process_outputs(&mut self, node: &mut Node, now: Millis) -> Result<(), StorageError> {
         for _ in 0..MAX_ROUNDS {
-            if let Some(member) = &mut self.member {
+            if !self.is_on_request()
+                && let Some(member) = &mut self.member
+            {
                 member.look_at_mempool(node, now)?;
             }
             let outputs = node.chain_mut().take_outputs();
@@ -135,9 +141,17 @@ impl EngineDriver {
             // The rest comes after what waits for this thread.
             next = Some(Timer { set: now, due: now });
         }
+        if self.is_on_request() && self.stake.slots.is_some() {
+            // The request for a slot fires the timers.
+            next = None;
+        }
         self.next_timer
             .send_if_modified(|due| std::mem::replace(due, next) != next);
         self.save_evidence(node)
+    }
+
+    fn is_on_request(&self) -> bool {
+        self.stake.steering == Steering::OnRequest
     }
 
     fn process_output(
@@ -215,7 +229,10 @@ impl EngineDriver {
 
     /// Builds a block and adds the duty to seal it.
     fn propose_block(&self, node: &mut Node, proposal: &Proposal) {
-        let key = proposal.seal.key;
+        let (key, slot) = (proposal.seal.key, proposal.seal.slot.0);
+        if self.is_on_request() && slot != self.stake.requested_slot.load(Ordering::Relaxed) {
+            return;
+        }
         let (Some(slots), Some(payout)) = (self.stake.slots, self.stake.duties.payout(&key)) else {
             if self.without_payout.is_first(key) {
                 tracing::warn!(key = %hex(&key), "no blocks are proposed for this key: its validator names no payout address");
@@ -227,7 +244,6 @@ impl EngineDriver {
             tracing::debug!("no block is proposed: the tip has moved");
             return;
         };
-        let slot = proposal.seal.slot.0;
         self.stake.duties.add_seal(
             key,
             SealDuty {

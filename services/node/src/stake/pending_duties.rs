@@ -169,15 +169,20 @@ impl PendingDuties {
         }
     }
 
-    /// Removes duties that are over, by the clock and for blocks also by the chain's height; returns
-    /// whether subscriptions have expired.
-    pub(super) fn remove_expired(&self, now_ms: u64, height: u32) -> bool {
+    /// Removes duties that are over, by the clock and for blocks also by the chain's height.
+    pub(super) fn remove_expired(&self, now_ms: u64, height: u32) {
         let mut inner = self.lock();
         inner
             .seals
             .retain(|_, it| now_ms < it.duty.expires_ms && it.duty.height > height);
         inner.votes.retain(|_, it| now_ms < it.duty.expires_ms);
-        inner.expire_subscriptions(now_ms)
+    }
+
+    /// Removes subscriptions that were not renewed; returns whether there were any.
+    ///
+    /// They follow the machine's clock, since validators renew them in real time.
+    pub(super) fn expire_subscriptions(&self, machine_ms: u64) -> bool {
+        self.lock().expire_subscriptions(machine_ms)
     }
 
     /// Removes a vote that was signed.

@@ -15,6 +15,11 @@ fn every_operation_is_described_and_the_operators_want_the_token() {
         "/v1/duties",
         "/v1/votes",
         "/v1/members/changes",
+        "/dev/v1/time/forward",
+        "/dev/v1/slot",
+        "/dev/v1/decide",
+        "/dev/v1/mempool",
+        "/dev/v1/fees",
     ];
     assert_operations(&synod_node::http::openapi(), |_, path| {
         path.ends_with("/priority") || guarded.iter().any(|it| path.starts_with(it))

@@ -29,6 +29,18 @@ struct LoadedKey {
 }
 
 impl LocalSigner {
+    /// Closes the protection database, so that its files can be copied or opened again; does nothing while a clone
+    /// still uses it.
+    ///
+    /// # Errors
+    /// The database fails while it is closed.
+    pub async fn close(self) -> Result<(), ProtectionError> {
+        match Arc::into_inner(self.protection) {
+            Some(protection) => protection.close().await,
+            None => Ok(()),
+        }
+    }
+
     /// Puts keys under the protection of a database.
     ///
     /// # Errors

@@ -158,6 +158,9 @@ impl AdmissionContext<'_> {
 
     fn check_unknown(&self, transaction: &Transaction) -> Result<(), Rejected> {
         let graph = &self.mempool.graph;
+        if self.mempool.dropped.contains(&transaction.txid()) {
+            return Err(Rejected::Dropped);
+        }
         if graph.find_wtxid(&transaction.wtxid()).is_some() {
             return Err(Rejected::AlreadyInMempool);
         }

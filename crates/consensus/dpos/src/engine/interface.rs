@@ -180,6 +180,7 @@ impl Engine for DelegatedStake {
             | Input::TrustBlocks
             | Input::Probe(_)
             | Input::MinRoundTrip(_)
+            | Input::NoIdleBlocks
             | Input::Approve(_) => {}
             Input::Keys(keys) => self.duties.set_keys(keys),
             Input::Template { request, block } => {

@@ -14,6 +14,7 @@ use synod_primitives::Amount;
 use synod_service::ApiError;
 
 use crate::chain::warnings;
+use crate::http::dev::DevState;
 use crate::http::mempool::read;
 use crate::http::render::{block_hash, finalized, response};
 use crate::monitor;
@@ -141,6 +142,8 @@ pub(crate) fn is_syncing(state: &AppState, view: &ChainView) -> bool {
 /// without the headers for their claim.
 fn is_behind(state: &AppState, view: &ChainView) -> bool {
     let own = NumberHex::from_bytes(view.chainwork.to_be_bytes());
+    // A handshake from before blocks were invalidated here still shows them.
+    let abandoned = state.dev.as_ref().and_then(DevState::abandoned_height);
     let mut connected = state
         .peers
         .registry()
@@ -149,6 +152,6 @@ fn is_behind(state: &AppState, view: &ChainView) -> bool {
         .filter(|peer| peer.is_connected && !peer.is_inbound() && !peer.has_unproven_work);
     connected.any(|peer| {
         peer.handshake
-            .is_some_and(|handshake| handshake.chainwork > own)
+            .is_some_and(|it| it.chainwork > own && abandoned.is_none_or(|top| it.height > top))
     })
 }

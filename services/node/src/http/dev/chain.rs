@@ -1,5 +1,7 @@
 //! `POST /dev/v1/chain/invalidate` and `/reconsider`.
 
+use std::sync::atomic::Ordering;
+
 use axum::extract::State;
 use axum::http::StatusCode;
 use synod_api::node::DevHash;
@@ -27,6 +29,10 @@ pub(crate) async fn invalidate_block(
     State(state): State<AppState>,
     Json(request): Json<DevHash>,
 ) -> Result<StatusCode, ApiError> {
+    if let Some(dev) = &state.dev {
+        let height = state.chain.view().height.0;
+        dev.abandoned_height.store(height, Ordering::Relaxed);
+    }
     run_on_block(&state, request, Node::invalidate).await
 }
 
@@ -45,6 +51,9 @@ pub(crate) async fn reconsider_block(
     State(state): State<AppState>,
     Json(request): Json<DevHash>,
 ) -> Result<StatusCode, ApiError> {
+    if let Some(dev) = &state.dev {
+        dev.abandoned_height.store(0, Ordering::Relaxed);
+    }
     run_on_block(&state, request, Node::reconsider).await
 }
 

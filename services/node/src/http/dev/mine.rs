@@ -1,29 +1,19 @@
 //! `POST /dev/v1/mine`.
 
-use std::time::Duration;
-
 use axum::extract::State;
-use axum::http::StatusCode;
 use synod_api::HashHex;
 use synod_api::node::dev::MAX_DEV_BLOCKS;
 use synod_api::node::{DevMine, DevMined};
-use synod_engine::{Input, Millis};
 use synod_primitives::Height;
 use synod_service::{ApiError, Json};
-use tokio::time::{Instant, timeout};
 
-use crate::clock;
+use super::decide::decide_up_to;
 use crate::http::error;
 use crate::http::problems::PayoutProblem;
 use crate::http::render::block_hash;
 use crate::mining::mine;
 use crate::mining::payout_script;
 use crate::state::AppState;
-
-/// How long the members may take for the blocks of one request.
-const DECISION_LIMIT: Duration = Duration::from_secs(60);
-/// How often the request is repeated during that wait.
-const DECISION_POLL: Duration = Duration::from_millis(500);
 
 /// Mines blocks at once.
 #[utoipa::path(
@@ -73,24 +63,7 @@ pub(crate) async fn mine_blocks(
 /// Lets the members decide on blocks although nothing waits for one; returns those that this node has then.
 async fn decide(state: &AppState, count: u32) -> Result<Vec<HashHex>, ApiError> {
     let first = state.chain.view().height;
-    let mut tips = state.chain.tip_changes();
-    let deadline = Instant::now() + DECISION_LIMIT;
-    while state.chain.view().height.0 < first.0.saturating_add(count) {
-        if Instant::now() >= deadline {
-            let detail = "Timed out waiting for the members to finalize the blocks.";
-            return Err(ApiError::new(
-                StatusCode::SERVICE_UNAVAILABLE,
-                "busy",
-                detail,
-            ));
-        }
-        let wanted = state
-            .chain
-            .run(|node, _| node.notify_engine(Millis(clock::now_ms()), Input::Transactions(true)));
-        wanted.await.map_err(error::unavailable)?;
-        // An error means that the node stops, which the next turn finds.
-        let _ = timeout(DECISION_POLL, tips.changed()).await;
-    }
+    decide_up_to(state, first.0.saturating_add(count)).await?;
     let hashes = state.chain.query(move |node, _| {
         let tree = node.chain().tree();
         let heights = (1..=count).map(|above| Height(first.0.saturating_add(above)));

@@ -1,10 +1,13 @@
-//! `GET` and `POST /dev/v1/time`.
+//! `GET` and `POST /dev/v1/time`, and `POST /dev/v1/time/forward`.
 
+use axum::extract::State;
 use axum::http::StatusCode;
-use synod_api::node::{DevClock, DevTime};
-use synod_service::Json;
+use synod_api::node::{DevClock, DevForward, DevTime};
+use synod_service::{ApiError, Json};
 
 use crate::clock;
+use crate::http::problems::SteeringProblem;
+use crate::state::AppState;
 
 /// Shows the clock.
 #[utoipa::path(
@@ -34,4 +37,23 @@ pub(crate) async fn get_time() -> Json<DevClock> {
 pub(crate) async fn set_time(Json(request): Json<DevTime>) -> StatusCode {
     clock::set(request.unix);
     StatusCode::NO_CONTENT
+}
+
+/// Moves the clock forward.
+#[utoipa::path(
+    post, path = "/dev/v1/time/forward", tag = "dev", operation_id = "forwardTime",
+    summary = "Move the clock forward",
+    description = "Moves the clock of this process to a later time; an earlier one changes nothing. A running clock \
+                   keeps running. Only under `synod up`, where all nodes and validators share the clock.",
+    security(("bearer" = [])),
+    request_body = DevForward,
+    responses((status = 200, description = "The clock", body = DevClock), SteeringProblem)
+)]
+pub(crate) async fn forward_time(
+    State(state): State<AppState>,
+    Json(request): Json<DevForward>,
+) -> Result<Json<DevClock>, ApiError> {
+    super::check_shared_clock(&state)?;
+    clock::forward_to(request.unix.into());
+    Ok(get_time().await)
 }

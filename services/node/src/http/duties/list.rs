@@ -89,7 +89,7 @@ async fn subscribe(
     let has_changed = state
         .stake
         .duties
-        .subscribe(keys, payout, clock::now_ms())
+        .subscribe(keys, payout, clock::machine_ms())
         .map_err(|error| DutyProblem::TooManyKeys.error(format!("{error}.")))?;
     if !has_changed {
         return Ok(());

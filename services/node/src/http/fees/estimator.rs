@@ -10,6 +10,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::clock;
+use crate::config::Steering;
 use crate::http::mempool::read;
 use crate::state::AppState;
 
@@ -23,6 +24,8 @@ const NEAR_TARGETS: std::ops::RangeInclusive<u32> = 1..=25;
 /// Security: building blocks holds a lock that the chain thread needs, so clients must not decide
 /// how often that happens.
 const MAX_AGE: Duration = Duration::from_secs(1);
+/// The largest mempool whose estimates are always current under `synod up`, so that a test sees its own changes.
+const MAX_CURRENT_ENTRIES: usize = 1000;
 
 /// Computes estimates, and keeps them until the mempool changes.
 #[derive(Clone, Default)]
@@ -41,8 +44,13 @@ impl Estimator {
     /// The computation panicked.
     pub(super) async fn estimates(&self, state: &AppState) -> Result<FeeEstimates, ApiError> {
         let mut last = self.0.lock().await;
-        let generation = read(state).generation();
-        let is_valid = |it: &&Estimated| it.generation == generation || it.at.elapsed() < MAX_AGE;
+        let (generation, entries) = {
+            let mempool = read(state);
+            (mempool.generation(), mempool.len())
+        };
+        let may_lag = state.stake.steering == Steering::Off || entries > MAX_CURRENT_ENTRIES;
+        let is_valid =
+            |it: &&Estimated| it.generation == generation || (may_lag && it.at.elapsed() < MAX_AGE);
         if let Some(estimated) = last.as_ref().filter(is_valid) {
             return Ok(estimated.estimates.clone());
         }

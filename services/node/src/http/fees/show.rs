@@ -8,6 +8,7 @@ use synod_api::node::FeeEstimates;
 use synod_service::ApiError;
 
 use super::estimator::Estimator;
+use crate::http::dev::fees::fee_level;
 use crate::http::render::response;
 use crate::state::AppState;
 
@@ -30,5 +31,9 @@ pub(crate) async fn get_fees(
     Extension(estimator): Extension<Estimator>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    response::json(&headers, &estimator.estimates(&state).await?)
+    let mut fees = estimator.estimates(&state).await?;
+    if let Some(level) = fee_level(&state).await? {
+        fees.estimates.values_mut().for_each(|rate| *rate = level);
+    }
+    response::json(&headers, &fees)
 }
