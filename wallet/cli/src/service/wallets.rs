@@ -2,6 +2,7 @@
 
 mod attempts;
 mod backup;
+mod double_spend;
 mod error;
 mod events;
 mod listeners;
