@@ -7,7 +7,8 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 use synod_lab::commands::{attack, compare, sim};
 
 use crate::control::{
-    down, env, faucet, load, logs, members, mine, net, node, reorg, snapshot, status, time, wait,
+    down, env, faucet, fees, load, logs, members, mempool, mine, net, node, reorg, snapshot,
+    status, time, tx, wait,
 };
 use crate::failure::{Exit, Failure};
 use crate::output::{self, CommandOutput};
@@ -39,7 +40,7 @@ enum Command {
     Logs(logs::LogsArgs),
     /// Mine blocks now.
     Mine(mine::MineArgs),
-    /// Replace the last blocks by a competing branch, as other miners would (engine pow).
+    /// Replace the last blocks by a competing branch, unless they are final.
     Reorg(reorg::ReorgArgs),
     /// Add, stop, pause and start individual nodes.
     #[command(subcommand)]
@@ -47,13 +48,22 @@ enum Command {
     /// Partition the network, add delay or packet loss, or heal it.
     #[command(subcommand)]
     Net(net::NetCommand),
-    /// Save a snapshot of the whole network, or revert to one (engines pow and pos).
+    /// Save a snapshot of the whole network, or revert to one.
     #[command(subcommand)]
     Snapshot(snapshot::SnapshotCommand),
     /// Show or change the members of a permissioned network (bft, raft, paxos).
     Members(members::MembersArgs),
     /// Send coins of a running network to an address.
     Faucet(faucet::FaucetArgs),
+    /// Double-spend a payment, or drop it from all mempools.
+    #[command(subcommand)]
+    Tx(tx::TxCommand),
+    /// Set the rate that fee estimates report, or clear it.
+    #[command(subcommand)]
+    Fees(fees::FeesCommand),
+    /// Fill the mempools, so that cheap payments miss the next block.
+    #[command(subcommand)]
+    Mempool(mempool::MempoolCommand),
     /// Send payments to the nodes at a steady rate.
     Load(load::LoadArgs),
     /// Wait until the whole network has reached a height, a confirmation or finality.
@@ -136,6 +146,9 @@ async fn execute(command: Command, words: &[OsString]) -> Result<CommandOutput, 
         Command::Sim(command) => return lab::run(|| sim::run(&command)),
         Command::Compare(args) => return lab::run(|| compare::run(&args)),
         Command::Faucet(args) => return faucet::run(&args).await,
+        Command::Tx(command) => return tx::run(&command).await,
+        Command::Fees(command) => return fees::run(&command).await,
+        Command::Mempool(command) => return mempool::run(&command).await,
         Command::Wait(args) => return wait::run(&args).await,
         Command::Time(command) => return time::run(&command).await,
     }

@@ -5,6 +5,7 @@
 mod chain;
 mod checks;
 mod faucet;
+mod fees;
 mod load;
 mod logs;
 mod members;
@@ -16,6 +17,7 @@ mod state;
 mod status;
 mod stop;
 mod time;
+mod transactions;
 mod wait;
 
 use std::time::Duration;
@@ -97,6 +99,11 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(routes!(members::change))
         .routes(routes!(logs::show))
         .routes(routes!(time::set))
+        .routes(idempotent(routes!(time::advance)))
+        .routes(idempotent(routes!(transactions::double_spend)))
+        .routes(routes!(transactions::remove))
+        .routes(routes!(fees::set))
+        .routes(idempotent(routes!(fees::fill)))
         .routes(routes!(nodes::add))
         .routes(routes!(nodes::set_state))
         .routes(routes!(nodes::set_link))

@@ -8,6 +8,7 @@
 mod args;
 mod bootstrap;
 mod clock;
+mod delete;
 pub(crate) mod detach;
 mod difficulty;
 mod endpoints;
@@ -53,8 +54,10 @@ use tokio::sync::watch;
 
 pub use args::UpArgs;
 pub(crate) use clock::{machine_time, save_clock};
+pub(crate) use delete::{LOCK_FILE, delete_files};
 pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
+pub(crate) use remembered::is_manual;
 
 use clock::restore_clock;
 use endpoints::last_endpoints;
@@ -117,7 +120,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         network,
         shutdown: &shutdown,
         socket,
-        control,
+        control: control.clone(),
         control_endpoint,
         operator: Arc::new(operator),
         nigiri_url,
@@ -130,7 +133,11 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     if let Some(compat) = compat {
         compat.await??;
     }
-    ended.and(served.await?)
+    let ended = ended.and(served.await?);
+    if control.deletes_files() {
+        delete_files(data.path())?;
+    }
+    ended
 }
 
 /// Stops the network when standard input ends. What comes over it is not read for anything else.

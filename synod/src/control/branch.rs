@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use synod_api::HashHex;
 use synod_primitives::{
     Amount, Block, BlockHash, CompactTarget, Header, MerkleRoot, Script, Transaction, TxOut, Txid,
     sha256d,
@@ -112,7 +113,7 @@ pub(super) struct Choice {
     /// Leaves out all of them.
     pub(super) leaves_all: bool,
     /// What is left out, in the order of the chain.
-    pub(super) left_out: Vec<Txid>,
+    left_out: Vec<Txid>,
     /// The same, and what has to be left out.
     dropped: HashSet<Txid>,
 }
@@ -124,6 +125,13 @@ impl Choice {
             left_out: Vec::new(),
             dropped: dropped.collect(),
         }
+    }
+
+    /// Returns what is left out, as the API shows it.
+    pub(super) fn left_out_ids(&self) -> Vec<HashHex> {
+        let ids = self.left_out.iter();
+        ids.map(|it| HashHex::from_internal(it.to_bytes()))
+            .collect()
     }
 
     /// Returns whether a payment is mined again. Descendants of a dropped payment are dropped too.

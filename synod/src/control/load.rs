@@ -8,13 +8,15 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
-use synod_api::control::{LoadReport, MAX_LOAD_PAYMENTS, MAX_LOAD_TPS, SendLoad};
+use synod_api::control::{
+    LoadReport, MAX_LOAD_PAYMENTS, MAX_LOAD_TPS, SendLoadWithFee as SendLoad,
+};
 use synod_api::node::ChainStatus;
 
 use self::coins::Payer;
 use self::sender::Schedule;
 use super::network::{RunningNetwork, Services, stopped};
-use super::{NetworkArgs, quorum};
+use super::{NetworkArgs, fees, quorum};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -28,6 +30,9 @@ pub struct LoadArgs {
     /// For how long, such as 30s or 10m.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_duration)]
     duration: Duration,
+    /// The fee rate of the payments in sat/vB, 1 to 900 [default: about 2].
+    #[arg(long, value_name = "RATE")]
+    fee_rate: Option<f64>,
     #[command(flatten)]
     network: NetworkArgs,
 }
@@ -40,6 +45,7 @@ pub async fn run(args: &LoadArgs) -> Result<CommandOutput, Failure> {
     let load = SendLoad {
         tps: args.tps,
         duration_ms: u64::try_from(args.duration.as_millis()).unwrap_or(u64::MAX),
+        sat_per_vb: args.fee_rate,
     };
     let report = send(&args.network, load).await?;
     let refused: u64 = report.refused.values().sum();
@@ -61,8 +67,8 @@ pub async fn run(args: &LoadArgs) -> Result<CommandOutput, Failure> {
 /// They are too many, no network runs, or it gives no coins.
 pub(crate) async fn send(args: &NetworkArgs, load: SendLoad) -> Result<LoadReport, Failure> {
     let wanted = count(load)?;
+    let payer = Payer::new(load.sat_per_vb.map(fees::check_rate).transpose()?)?;
     let mut network = RunningNetwork::find(args).await?;
-    let payer = Payer::new()?;
     network.services.first_node()?;
     let coins = quorum::require(
         network.services.clone(),
@@ -144,7 +150,14 @@ mod tests {
 
     #[test]
     fn a_load_has_one_payment_at_least_and_three_million_at_most() {
-        let count = |tps, duration_ms| count(SendLoad { tps, duration_ms }).ok();
+        let count = |tps, duration_ms| {
+            count(SendLoad {
+                tps,
+                duration_ms,
+                sat_per_vb: None,
+            })
+            .ok()
+        };
         assert_eq!([count(1, 1), count(3, 1500)], [Some(1), Some(5)]);
         assert_eq!(count(1000, 3_000_000), Some(MAX_LOAD_PAYMENTS));
         for (tps, ms) in [

@@ -1,10 +1,10 @@
 //! `synod mine`: mines blocks immediately, with the transactions in all nodes' mempools.
 
 use std::collections::HashSet;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use futures_util::future::join_all;
 use serde_json::json;
 use synod_api::miner::MAX_MINE_BLOCKS;
 use synod_api::{HashHex, MinerClient, NodeClient};
@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
-use super::{NetworkArgs, quorum};
+use super::{NetworkArgs, produce, quorum};
 use crate::failure::{Exit, Failure};
 use crate::layout::FAUCET_BLOCKS;
 use crate::output::CommandOutput;
@@ -53,7 +53,7 @@ pub struct MineArgs {
 /// Mines, and returns when all nodes and the explorer have the blocks.
 ///
 /// # Errors
-/// No network runs, its blocks are not mined, too few members are reachable, or the address is wrong.
+/// No network runs, too few members are reachable, or the address is wrong.
 pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
     let mut network = RunningNetwork::find(&args.network).await?;
     let source = Source::of(&mut network.services, args).await?;
@@ -67,7 +67,7 @@ async fn mine(
 ) -> Result<CommandOutput, Failure> {
     let node = match source {
         Source::Node(node, _) => node,
-        Source::Miner(_) | Source::Members(_) => network.services.first_node()?,
+        Source::Miner(_) | Source::Signers(..) => network.services.first_node()?,
     };
     catch_up(&network.services, node).await;
     if let Source::Node(node, _) = source {
@@ -158,8 +158,8 @@ enum Source {
     Miner(MinerClient),
     /// A node, for an address of the caller's choice.
     Node(NodeClient, String),
-    /// The members that decide: all of them have to want a block.
-    Members(Vec<NodeClient>),
+    /// The validators or members of these nodes, in the network of this data directory.
+    Signers(PathBuf, Vec<NodeClient>),
 }
 
 impl Source {
@@ -170,19 +170,16 @@ impl Source {
             .map(|it| network.select_node(it))
             .transpose()?;
         network.first_node()?;
-        if network.has_members() {
+        let Some(miner) = &network.endpoints.miner else {
             if args.to.is_some() {
-                let message = "each member's blocks pay the address that its node has for it";
+                let message = "signed blocks pay the address of their validator or member";
                 return Err(Failure::new(Exit::Refused, "not-mined", message)
                     .hint("leave --to out, or use `synod faucet`"));
             }
-            let nodes = network.nodes.iter().map(|node| node.client.clone());
-            return Ok(Self::Members(nodes.collect()));
-        }
-        let Some(miner) = &network.endpoints.miner else {
-            let message = "cannot mine: validators seal the blocks of this network";
-            return Err(Failure::new(Exit::Refused, "not-mined", message)
-                .hint("wait for the next ones with `synod wait --height H`"));
+            if !network.has_members() {
+                network.check_shared_clock("not-mined").await?;
+            }
+            return Ok(Self::Signers(network.data.clone(), network.clients()));
         };
         let client = MinerClient::new(&miner.url).and_then(|it| it.with_token(&miner.token));
         let client =
@@ -213,15 +210,7 @@ impl Source {
         let mined = match self {
             Self::Miner(miner) => miner.mine(blocks).await.map(|it| it.blocks),
             Self::Node(node, address) => node.dev_mine(blocks, address).await.map(|it| it.blocks),
-            Self::Members(nodes) => {
-                let asked = nodes.iter().map(|node| node.dev_mine(blocks, ""));
-                let mined = join_all(asked).await.into_iter();
-                // The first node's list is valid for all nodes: they decide on the same blocks.
-                mined
-                    .map(|it| it.map(|it| it.blocks))
-                    .next()
-                    .unwrap_or_else(|| Ok(Vec::new()))
-            }
+            Self::Signers(data, nodes) => return produce::blocks(data, nodes, blocks).await,
         };
         mined.map_err(|error| Failure::of_request("no block was mined", &error))
     }
@@ -251,7 +240,8 @@ async fn gather_payments(network: &mut RunningNetwork, miner: &NodeClient) -> Re
     Ok(())
 }
 
-async fn mempool(node: &NodeClient) -> Result<HashSet<HashHex>, Failure> {
+/// Reads the ids of all transactions in a mempool.
+pub(super) async fn mempool(node: &NodeClient) -> Result<HashSet<HashHex>, Failure> {
     let (mut found, mut cursor) = (HashSet::new(), None);
     loop {
         let page = node.mempool_entries(cursor.as_deref(), MEMPOOL_PAGE).await;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use synod_api::control::NodeState;
 use synod_api::endpoints::{AllEndpoints, EndpointsFile};
 use synod_api::{ClientError, ControlClient, ExplorerClient, NodeClient};
+use synod_chainspec::EngineKind;
 use tokio::time::timeout;
 
 use super::locate::{NetworkArgs, START_ONE};
@@ -189,6 +190,53 @@ impl Services {
     /// Returns whether the network is permissioned.
     pub(super) fn has_members(&self) -> bool {
         synod_registry::find(&self.endpoints.engine).is_some_and(|it| it.has_members)
+    }
+
+    /// Returns whether validators or members sign the blocks.
+    pub(super) fn is_sealed(&self) -> bool {
+        synod_registry::find(&self.endpoints.engine).is_some_and(EngineKind::is_sealed)
+    }
+
+    /// Returns the clients of the nodes that the command addresses.
+    pub(super) fn clients(&self) -> Vec<NodeClient> {
+        self.nodes.iter().map(|it| it.client.clone()).collect()
+    }
+
+    /// Returns the running nodes of all sides.
+    ///
+    /// # Errors
+    /// None runs.
+    pub(super) fn running(&self) -> Result<impl Iterator<Item = &NodeClient>, Failure> {
+        self.first_node()?;
+        let running = self
+            .all_nodes
+            .iter()
+            .filter(|it| it.state == NodeState::Running);
+        Ok(running.map(|it| &it.client))
+    }
+
+    /// Describes a connected peer that is not one of the network's nodes, if there is one.
+    ///
+    /// # Errors
+    /// A service does not respond.
+    pub(super) async fn outside_peer(&self) -> Result<Option<String>, Failure> {
+        let nodes = self.control()?.nodes().await;
+        let nodes =
+            nodes.map_err(|error| Failure::of_request("the nodes are not known", &error))?;
+        super::peers::find_outside(&nodes.nodes).await
+    }
+
+    /// Refuses to move the clock of a network with peers that would keep the machine's; `code` is the failure's.
+    ///
+    /// # Errors
+    /// There is such a peer, or a node does not respond.
+    pub(super) async fn check_shared_clock(&self, code: &str) -> Result<(), Failure> {
+        let Some(peer) = self.outside_peer().await? else {
+            return Ok(());
+        };
+        let message = format!("the clock cannot be moved: {peer}, which has its own");
+        Err(Failure::new(Exit::Refused, code, message)
+            .hint("disconnect it, or wait for blocks with `synod wait --height H`"))
     }
 
     /// Returns whether the nodes are on several sides.

@@ -15,7 +15,12 @@ pub(super) async fn to_blocks(network: &Services) -> Option<String> {
     if let Err(failure) = quorum::check(network).await {
         return Some(failure.to_string());
     }
-    let miner = MinerClient::new(&network.endpoints.miner.as_ref()?.url).ok()?;
+    let Some(miner) = &network.endpoints.miner else {
+        let advice =
+            "blocks are made only on request (--mine manual); run `synod mine` in another terminal";
+        return is_manual(network).await.then(|| advice.to_owned());
+    };
+    let miner = MinerClient::new(&miner.url).ok()?;
     let status = miner.status().await.ok()?;
     let reason = match status.policy {
         _ if !status.running => {
@@ -53,7 +58,7 @@ pub(super) async fn to_sync(network: &Services) -> Option<String> {
 pub(super) async fn to_finality(network: &Services) -> Option<String> {
     let mut nodes = network.all_nodes.iter();
     // A stopped node alone is no obstacle: its validators use another one.
-    let reason = if network.has_members() {
+    let reason = if network.has_members() || is_manual(network).await {
         return to_blocks(network).await;
     } else if network.is_partitioned() {
         "the network is partitioned, and finality needs more than two thirds of the validators on one side"
@@ -63,6 +68,18 @@ pub(super) async fn to_finality(network: &Services) -> Option<String> {
         return None;
     };
     Some(format!("{reason}; {}", network.remedy()))
+}
+
+/// Returns whether blocks are only made on request.
+pub(super) async fn is_manual(network: &Services) -> bool {
+    let Some(miner) = &network.endpoints.miner else {
+        return crate::up::is_manual(&network.data).unwrap_or(false);
+    };
+    let Ok(miner) = MinerClient::new(&miner.url) else {
+        return false;
+    };
+    let status = miner.status().await;
+    status.is_ok_and(|it| it.policy == MiningPolicy::Manual)
 }
 
 async fn has_empty_mempool(network: &Services) -> bool {

@@ -2,21 +2,22 @@
 //!
 //! The new blocks are made here, from those that they compete with, and posted to one node. Nothing is undone by hand:
 //! a node keeps its chain until the other branch has more work. So the new branch copies times and targets of the
-//! old one, and has one block more.
+//! old one, and has one block more. Where validators seal the blocks, `reseal` has them make the new branch.
 
 use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
+use synod_api::control::ReplacedBlocks;
 use synod_api::node::{BlockTransactions, SubmitStatus, TemplateQuery};
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Amount, Block, BlockHash, CompactTarget, Transaction, TxIn, Txid, Witness};
 
-use super::NetworkArgs;
 use super::branch::{Choice, Draft};
 use super::condition::Condition;
 use super::mine::catch_up;
-use super::network::{RunningNetwork, Services};
+use super::network::RunningNetwork;
+use super::{NetworkArgs, reseal};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -44,13 +45,19 @@ pub struct ReorgArgs {
     pub(crate) network: NetworkArgs,
 }
 
+/// A transaction that takes the place of a confirmed one.
+pub(super) struct Conflict {
+    pub(super) victim: Txid,
+    pub(super) transaction: Transaction,
+    pub(super) fee_sat: i64,
+}
+
 /// Replaces the last blocks, and returns when all nodes and the explorer have the new ones.
 ///
 /// # Errors
-/// No network runs, its blocks are final, or the chain is too short.
+/// No network runs, one of the blocks is final, or the chain is too short.
 pub async fn run(args: &ReorgArgs) -> Result<CommandOutput, Failure> {
     let mut network = RunningNetwork::find(&args.network).await?;
-    check_engine(&network.services)?;
     let node = network.services.first_node()?.clone();
     catch_up(&network.services, &node).await;
     let height = node.chain().await.map_err(unread)?.height;
@@ -63,34 +70,50 @@ pub async fn run(args: &ReorgArgs) -> Result<CommandOutput, Failure> {
         .drop
         .iter()
         .map(|it| Txid::from_bytes(it.to_internal()));
-    let mut branch = Branch {
-        fork,
-        height: fork,
-        tip: hash_of(&node.block_at(fork).await.map_err(unread)?.header.hash),
-        replaced: Vec::new(),
-        blocks: Vec::new(),
-        choice: Choice::new(dropped, args.keep_mempool),
-        node,
-    };
-    branch.overtake().await?;
-    let tip = shown(branch.tip);
-    Condition::Block(tip)
-        .wait(&mut network, SPREAD_LIMIT)
-        .await?;
-    Ok(branch.to_output())
+    let choice = Choice::new(dropped, args.keep_mempool);
+    let report = replace(&mut network, fork, choice, None).await?;
+    let (old, new) = (report.replaced.len(), report.blocks.len());
+    let mut text = format!("after height {fork}, {new} new blocks replace {old}");
+    if let Some(last) = report.blocks.last() {
+        text.push_str(&format!("; the last is {last}"));
+    }
+    for txid in &report.unconfirmed {
+        text.push_str(&format!("\nunconfirmed again: {txid}"));
+    }
+    Ok(CommandOutput::new(json!(report), text))
 }
 
-/// Refuses networks whose blocks are not mined.
-fn check_engine(network: &Services) -> Result<(), Failure> {
-    let engine = &network.endpoints.engine;
-    if synod_registry::find(engine).is_some_and(|it| !it.is_sealed()) {
-        return Ok(());
+/// Replaces the blocks above a height, and returns when all nodes and the explorer have the new ones.
+///
+/// # Errors
+/// One of the blocks is final, or a node refuses a new one.
+pub(super) async fn replace(
+    network: &mut RunningNetwork,
+    fork: u32,
+    choice: Choice,
+    conflict: Option<Conflict>,
+) -> Result<ReplacedBlocks, Failure> {
+    let report = if network.services.is_sealed() {
+        reseal::replace(&network.services, fork, choice, conflict).await?
+    } else {
+        let node = network.services.first_node()?.clone();
+        let mut branch = Branch {
+            fork,
+            height: fork,
+            tip: hash_of(&node.block_at(fork).await.map_err(unread)?.header.hash),
+            replaced: Vec::new(),
+            blocks: Vec::new(),
+            choice,
+            conflict,
+            node,
+        };
+        branch.overtake().await?;
+        branch.into_report()
+    };
+    if let Some(tip) = report.blocks.last() {
+        Condition::Block(*tip).wait(network, SPREAD_LIMIT).await?;
     }
-    let message = format!(
-        "blocks of engine {engine} become final, and their signers sign no competing block"
-    );
-    Err(Failure::new(Exit::Refused, "final", message)
-        .hint("bring up another network with --preset regtest"))
+    Ok(report)
 }
 
 /// Checks that payments to drop are in the blocks that are replaced.
@@ -119,6 +142,7 @@ struct Branch {
     replaced: Vec<HashHex>,
     blocks: Vec<HashHex>,
     choice: Choice,
+    conflict: Option<Conflict>,
 }
 
 impl Branch {
@@ -159,6 +183,10 @@ impl Branch {
             if self.choice.keeps(payment) {
                 kept.push(payment.clone());
                 continue;
+            }
+            if let Some(conflict) = self.conflict.take_if(|it| it.victim == payment.txid()) {
+                reward += conflict.fee_sat;
+                kept.push(conflict.transaction);
             }
             let txid = HashHex::from_internal(payment.txid().to_bytes());
             let known = self.node.transaction(txid).await.map_err(unread)?;
@@ -242,26 +270,13 @@ impl Branch {
         Ok(posted.status)
     }
 
-    fn to_output(&self) -> CommandOutput {
-        let left_out = self.choice.left_out.iter();
-        let unconfirmed: Vec<HashHex> = left_out
-            .map(|it| HashHex::from_internal(it.to_bytes()))
-            .collect();
-        let (old, new, fork) = (self.replaced.len(), self.blocks.len(), self.fork);
-        let mut text = format!(
-            "after height {fork}, {new} new blocks replace {old}; the last is {}",
-            shown(self.tip)
-        );
-        for txid in &unconfirmed {
-            text.push_str(&format!("\nunconfirmed again: {txid}"));
+    fn into_report(self) -> ReplacedBlocks {
+        ReplacedBlocks {
+            fork_height: self.fork,
+            unconfirmed: self.choice.left_out_ids(),
+            replaced: self.replaced,
+            blocks: self.blocks,
         }
-        let data = json!({
-            "fork_height": fork,
-            "replaced": self.replaced,
-            "blocks": self.blocks,
-            "unconfirmed": unconfirmed,
-        });
-        CommandOutput::new(data, text)
     }
 }
 
@@ -285,11 +300,11 @@ fn shown(hash: BlockHash) -> HashHex {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-fn unread(error: ClientError) -> Failure {
+pub(super) fn unread(error: ClientError) -> Failure {
     Failure::of_request("the chain cannot be read", &error)
 }
 
-fn malformed(error: impl std::fmt::Display) -> Failure {
+pub(super) fn malformed(error: impl std::fmt::Display) -> Failure {
     Failure::new(
         Exit::Internal,
         "malformed",

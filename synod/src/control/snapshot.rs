@@ -12,8 +12,8 @@ use crate::failure::Failure;
 use crate::output::CommandOutput;
 use crate::unix_time::UnixTime;
 
-/// What a revert means under proof of stake (ADR 17).
-const NO_MORE_FINALITY: &str = "the validators keep sealing, but refuse votes that contradict those from before the revert: \
+/// What a revert means under proof of stake with outside peers (ADR 17).
+const NO_MORE_FINALITY: &str = "with an outside peer the validators keep sealing, but refuse votes that contradict those from before the revert: \
                                 new blocks may never become final";
 
 /// What to do with snapshots.
@@ -41,7 +41,7 @@ pub struct SnapshotArgs {
 /// Saves, shows, deletes a snapshot or goes back to it; returns when all services run again.
 ///
 /// # Errors
-/// No network runs, the name is taken or unknown, or the network can have no snapshots.
+/// No network runs, the name is taken or unknown, or an outside peer has seen what a revert would contradict.
 pub async fn run(command: &SnapshotCommand) -> Result<CommandOutput, Failure> {
     let network = match command {
         SnapshotCommand::List(network) => network,
@@ -71,11 +71,12 @@ pub async fn run(command: &SnapshotCommand) -> Result<CommandOutput, Failure> {
             ))
         }
         SnapshotCommand::Revert(args) => {
+            let has_validators = !services.endpoints.validators.is_empty();
+            let keeps_history = has_validators && services.outside_peer().await?.is_some();
             let now = control.revert_to_snapshot(&args.name).await;
             let now = now.map_err(|error| Failure::of_request("the network stays", &error))?;
-            let has_validators = !services.endpoints.validators.is_empty();
             let output = CommandOutput::new(json!(now), format!("back at {}", line(&now)));
-            Ok(output.warn(has_validators.then(|| NO_MORE_FINALITY.to_owned())))
+            Ok(output.warn(keeps_history.then(|| NO_MORE_FINALITY.to_owned())))
         }
         SnapshotCommand::Delete(args) => {
             let deleted = control.delete_snapshot(&args.name).await;

@@ -2,14 +2,15 @@
 //!
 //! The clock can be frozen only if block production does not depend on it: under regtest's rules the miner makes
 //! blocks at any time. If the target depends on block timestamps, a frozen clock raises the difficulty, and
-//! validators seal in slots of real time.
+//! under the other engines timeouts and slots need a running one. There the clock only moves forward, since keys
+//! do not sign for a time that has passed.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::control::NodeState;
-use synod_api::node::DevClock;
+use synod_api::node::{DevClock, MemberRole};
 use synod_chainspec::ChainSpec;
 use synod_engine_pow::Pow;
 
@@ -24,15 +25,19 @@ use crate::up::{machine_time, save_clock};
 
 /// How many seconds a block may be ahead of a node's clock (Bitcoin Core's `MAX_FUTURE_BLOCK_TIME`).
 const MAX_FUTURE_S: u32 = 2 * 60 * 60;
+/// The timeout for members to hear from each other after the clock was moved.
+const HEARTBEAT_LIMIT: Duration = Duration::from_secs(5);
+/// How often that is checked.
+const HEARTBEAT_POLL: Duration = Duration::from_millis(5);
 
 /// What to do with the clock.
 #[derive(Subcommand)]
 pub enum TimeCommand {
     /// Show the network's time.
     Show(NetworkArgs),
-    /// Set the clock to a time and stop it there.
+    /// Set the clock to a time; under pow it stops there.
     Set(SetArgs),
-    /// Move the clock forward, and keep it there.
+    /// Move the clock forward; under pow it stops there. The median time past follows six blocks later.
     Advance(AdvanceArgs),
     /// Stop the clock where it is.
     Freeze(NetworkArgs),
@@ -55,9 +60,9 @@ pub struct SetArgs {
 pub struct AdvanceArgs {
     /// How far, such as 90s, 10m, 2h or 1d.
     #[arg(value_name = "TIME", value_parser = parse_duration)]
-    by: Duration,
+    pub(crate) by: Duration,
     #[command(flatten)]
-    network: NetworkArgs,
+    pub(crate) network: NetworkArgs,
 }
 
 /// Shows or changes the time of all nodes.
@@ -81,14 +86,56 @@ pub async fn run(command: &TimeCommand) -> Result<CommandOutput, Failure> {
         TimeCommand::Freeze(_) => Some(clock.unix),
         TimeCommand::Reset(_) => None,
     };
-    check_rules(&network)?;
-    check_chain(&network, wanted.unwrap_or(machine_time()?)).await?;
-    for node in &network.nodes {
-        let set = node.client.dev_time(wanted).await;
-        set.map_err(|error| Failure::of_request("the clock was not set", &error))?;
+    let unix = wanted.unwrap_or(machine_time()?);
+    if network.is_sealed() {
+        let is_freeze = matches!(command, TimeCommand::Freeze(_));
+        if is_freeze && !clock.is_fixed {
+            check_rules(&network)?;
+        }
+        move_forward(&network, clock, unix).await?;
+    } else {
+        check_rules(&network)?;
+        check_chain(&network, unix).await?;
+        for node in &network.nodes {
+            let set = node.client.dev_time(wanted).await;
+            set.map_err(|error| Failure::of_request("the clock was not set", &error))?;
+        }
     }
-    save_clock(&network.data, wanted)?;
-    Ok(to_output(read(&network).await?))
+    let clock = read(&network).await?;
+    save_clock(&network.data, clock)?;
+    Ok(to_output(clock))
+}
+
+/// Moves the clock of a network whose blocks are signed.
+async fn move_forward(network: &Services, clock: DevClock, unix: u32) -> Result<(), Failure> {
+    if unix < clock.unix {
+        let message = format!(
+            "under {} the clock only moves forward, and it shows {}",
+            network.endpoints.engine,
+            UnixTime(clock.unix)
+        );
+        return Err(Failure::new(Exit::Refused, "too-early", message)
+            .hint("revert to a snapshot to go back"));
+    }
+    check_chain(network, unix).await?;
+    network.check_shared_clock("needs-clock").await?;
+    let moved = network.first_node()?.dev_forward(unix).await;
+    moved.map_err(|error| Failure::of_request("the clock was not set", &error))?;
+    // A leader dates its blocks by the clocks that the other members reported last.
+    let started = Instant::now();
+    for node in network.nodes.iter().filter(|_| network.has_members()) {
+        while started.elapsed() < HEARTBEAT_LIMIT
+            && let Ok(status) = node.client.members().await
+        {
+            let members = status.members.iter();
+            let heard = members.filter(|it| it.role != MemberRole::Silent).count();
+            if heard >= network.nodes.len().min(status.quorum as usize) {
+                break;
+            }
+            tokio::time::sleep(HEARTBEAT_POLL).await;
+        }
+    }
+    Ok(())
 }
 
 async fn read(network: &Services) -> Result<DevClock, Failure> {
@@ -123,9 +170,9 @@ pub(crate) fn reason_for_running_clock(spec: &ChainSpec) -> Option<&'static str>
         pow.retarget
             .then_some("the work of its blocks follows their times")
     } else if engine.kind().has_members {
-        Some("its members compare the times of blocks with this machine's clock")
+        Some("its members need a running clock for their timeouts")
     } else {
-        Some("its validators seal by the slots of this machine's clock")
+        Some("its validators need a running clock for their slots")
     }
 }
 
@@ -138,7 +185,7 @@ fn check_rules(network: &Services) -> Result<(), Failure> {
     let Some(reason) = reason_for_running_clock(&spec) else {
         return Ok(());
     };
-    let message = format!("the time of this network cannot be changed: {reason}");
+    let message = format!("the clock of this network cannot be stopped: {reason}");
     Err(Failure::new(Exit::Refused, "needs-clock", message)
         .hint("bring up another one with --preset regtest"))
 }

@@ -38,7 +38,7 @@ pub(super) async fn mine(
 #[utoipa::path(
     post, path = "/control/v1/reorg", tag = "network", operation_id = "replaceBlocks",
     summary = "Replace the last blocks",
-    description = "Mines a competing branch with more work, to which all nodes reorganize. The \
+    description = "Makes a longer competing branch, to which all nodes reorganize; final blocks are refused. The \
                    response is sent when all nodes and the explorer have its last block.",
     security(("bearer" = [])),
     request_body = ReplaceBlocks,

@@ -31,8 +31,8 @@ pub(super) async fn doctor(
     post, path = "/control/v1/scenario", tag = "network", operation_id = "runScenario",
     summary = "Run and check scenario steps",
     description = "Runs commands on this network in order, and stops at the first \
-                   with an unexpected result. The steps are those of a scenario's file; their commands are faucet, load, \
-                   members, mine, net, node, reorg, snapshot, status, time and wait.",
+                   with an unexpected result. The steps are those of a scenario's file; their commands are faucet, fees, load, \
+                   members, mempool, mine, net, node, reorg, snapshot, status, time, tx and wait.",
     security(("bearer" = [])),
     request_body = RunScenario,
     responses((status = 200, description = "The result of each step, even if one failed", body = ScenarioReport), ControlProblem)

@@ -4,6 +4,7 @@ use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
 use synod_service::{ApiError, Json};
 
+use crate::control::tx::UNKNOWN_TRANSACTION;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -19,11 +20,18 @@ synod_service::problems! {
         /// The time limit has passed
         Timeout = 504,
     }
+
+    /// Why a step finds no transaction.
+    TransactionProblem {
+        /// The transaction is unknown, or not in a mempool where the step needs it there
+        NotFound = 404 => UNKNOWN_TRANSACTION,
+    }
 }
 
 impl From<Failure> for ApiError {
     fn from(failure: Failure) -> Self {
         let status = match failure.exit() {
+            Exit::Refused if failure.code() == UNKNOWN_TRANSACTION => StatusCode::NOT_FOUND,
             Exit::Refused => StatusCode::CONFLICT,
             Exit::Usage => StatusCode::UNPROCESSABLE_ENTITY,
             Exit::Unreachable => StatusCode::BAD_GATEWAY,

@@ -1,10 +1,12 @@
 //! The state that the routes share with the process that runs the network.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use synod_api::control::{NetworkNodes, NetworkSnapshot};
 use synod_service::Shutdown;
+use synod_wallet::service::Wallets;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::control::NetworkArgs;
@@ -40,6 +42,10 @@ struct Shared {
     orders: mpsc::Sender<SuiteOrder>,
     /// None while the services are temporarily stopped.
     nodes: Mutex<Option<Arc<NodeControl>>>,
+    /// The wallets of the running wallet service.
+    wallets: Mutex<Weak<Wallets>>,
+    /// Whether the network's files are deleted when it has stopped.
+    deletes_files: AtomicBool,
 }
 
 impl ControlState {
@@ -51,6 +57,8 @@ impl ControlState {
             shutdown: shutdown.clone(),
             orders,
             nodes: Mutex::default(),
+            wallets: Mutex::default(),
+            deletes_files: AtomicBool::new(false),
         };
         (Self(Arc::new(shared)), ordered)
     }
@@ -67,10 +75,40 @@ impl ControlState {
     /// They are temporarily stopped.
     pub(super) fn nodes(&self) -> Result<Arc<NodeControl>, Failure> {
         let place = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        place.clone().ok_or_else(|| {
-            let message = "the network's services are starting or stopping";
-            Failure::new(Exit::NotRunning, "not-running", message)
-        })
+        place.clone().ok_or_else(restarting)
+    }
+
+    /// Sets the current wallets.
+    pub(crate) fn set_wallets(&self, wallets: &Arc<Wallets>) {
+        let mut place = self
+            .0
+            .wallets
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        *place = Arc::downgrade(wallets);
+    }
+
+    /// Returns the wallets.
+    ///
+    /// # Errors
+    /// The services are temporarily stopped.
+    pub(super) fn wallets(&self) -> Result<Arc<Wallets>, Failure> {
+        let place = self
+            .0
+            .wallets
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        place.upgrade().ok_or_else(restarting)
+    }
+
+    /// Has the network's files deleted when it has stopped.
+    pub(super) fn delete_files_at_end(&self) {
+        self.0.deletes_files.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether the network's files are to be deleted.
+    pub(crate) fn deletes_files(&self) -> bool {
+        self.0.deletes_files.load(Ordering::Relaxed)
     }
 
     pub(super) fn data(&self) -> &Path {
@@ -97,4 +135,9 @@ impl ControlState {
         sent.map_err(|_| ended())?;
         done.await.map_err(|_| ended())?
     }
+}
+
+fn restarting() -> Failure {
+    let message = "the network's services are starting or stopping";
+    Failure::new(Exit::NotRunning, "not-running", message)
 }

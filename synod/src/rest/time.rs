@@ -1,12 +1,14 @@
-//! `GET` and `PUT /control/v1/time`.
+//! `GET` and `PUT /control/v1/time`, and `POST /control/v1/time/advance`.
+
+use std::time::Duration;
 
 use axum::extract::State;
-use synod_api::control::{NetworkTime, SetNetworkTime};
+use synod_api::control::{AdvanceTime, NetworkTime, SetNetworkTime};
 use synod_service::{ApiError, Json};
 
-use super::problems::{ControlProblem, body};
+use super::problems::{ControlProblem, body, check_range};
 use super::state::ControlState;
-use crate::control::time::{self, SetArgs, TimeCommand};
+use crate::control::time::{self, AdvanceArgs, SetArgs, TimeCommand};
 use crate::unix_time::UnixTime;
 
 /// Shows the time.
@@ -24,8 +26,8 @@ pub(super) async fn show(State(state): State<ControlState>) -> Result<Json<Netwo
 #[utoipa::path(
     put, path = "/control/v1/time", tag = "network", operation_id = "setNetworkTime",
     summary = "Set the network's time",
-    description = "Stops the clock of all nodes and the miner at a given time, or lets it run again. Only networks with \
-                   regtest's rules can do without the machine's clock.",
+    description = "Stops the clock of all nodes and the miner at a given time, or lets it run again. That needs \
+                   regtest's rules under `pow`. Under the other engines the clock only moves forward, and is not stopped.",
     security(("bearer" = [])),
     request_body = SetNetworkTime,
     responses((status = 200, description = "The time", body = NetworkTime), ControlProblem)
@@ -43,4 +45,26 @@ pub(super) async fn set(
         None => TimeCommand::Reset(network),
     };
     body(time::run(&command).await)
+}
+
+/// Moves the time forward.
+#[utoipa::path(
+    post, path = "/control/v1/time/advance", tag = "network", operation_id = "advanceNetworkTime",
+    summary = "Advance the network's time",
+    description = "Moves the clock of all nodes forward. The next block has the new time, and the median time past, \
+                   which time locks are checked against, has it six blocks later.",
+    security(("bearer" = [])),
+    request_body = AdvanceTime,
+    responses((status = 200, description = "The time", body = NetworkTime), ControlProblem)
+)]
+pub(super) async fn advance(
+    State(state): State<ControlState>,
+    Json(request): Json<AdvanceTime>,
+) -> Result<Json<NetworkTime>, ApiError> {
+    check_range("seconds", request.seconds, u32::MAX)?;
+    let args = AdvanceArgs {
+        by: Duration::from_secs(request.seconds.into()),
+        network: state.network(),
+    };
+    body(time::run(&TimeCommand::Advance(args)).await)
 }

@@ -14,9 +14,9 @@ use super::values::{difference, fill_in, filled_in};
 use crate::failure::{Exit, Failure};
 
 /// The commands that control a running network and end by themselves.
-const CONTROL_COMMANDS: [&str; 11] = [
-    "faucet", "load", "members", "mine", "net", "node", "reorg", "snapshot", "status", "time",
-    "wait",
+const CONTROL_COMMANDS: [&str; 14] = [
+    "faucet", "fees", "load", "members", "mempool", "mine", "net", "node", "reorg", "snapshot",
+    "status", "time", "tx", "wait",
 ];
 /// Their options that lead to another network.
 const OTHER_NETWORK_OPTIONS: [&str; 2] = ["--data", "--explorer"];

@@ -143,7 +143,7 @@ pub struct UpArgs {
     /// Mine a block at this interval, such as 5s or 500ms, even with an empty mempool; in a permissioned network, the time after which an idle network makes an empty block [default: 10s].
     #[arg(long, value_parser = parse_duration)]
     pub block_time: Option<Duration>,
-    /// When blocks are mined [default: interval with --block-time, else auto, or as at the last start].
+    /// When blocks are made; under other engines than pow, auto or manual [default: interval with --block-time, else auto, or as at the last start].
     #[arg(long, value_name = "POLICY")]
     pub mine: Option<Mine>,
     /// How many miners compete, each at the next node [default: 1, or as at the last start].
@@ -212,9 +212,7 @@ impl UpArgs {
             return;
         }
         self.ports.get_or_insert(Ports::Auto);
-        let is_sealed =
-            self.engine.is_some_and(EngineKind::is_sealed) || self.preset == Some(Preset::Sealed);
-        if self.mining_policy().is_none() && !is_sealed {
+        if self.mining_policy().is_none() {
             self.mine = Some(Mine::Manual);
         }
     }

@@ -1,4 +1,4 @@
-//! The fixed time of a network's clock, which persists across restarts.
+//! The setting of a network's clock, which persists across restarts.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -6,27 +6,45 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, anyhow};
+use synod_api::node::DevClock;
 use synod_node::clock;
 
 use super::secrets::write_private;
 use crate::control::time::check_time;
 
-/// The file with the time in Unix seconds, while the clock is frozen.
+/// The file with the time in Unix seconds while the clock is frozen, or with [`AHEAD`] and seconds.
 pub(super) const CLOCK_FILE: &str = "clock";
+/// What precedes the seconds by which a running clock is ahead of the machine's.
+const AHEAD: &str = "ahead ";
 
-/// Saves the time at which the clock is frozen, or that it is running.
+/// Saves a reading of the clock.
 ///
 /// # Errors
 /// The file cannot be written.
-pub(crate) fn save_clock(data: &Path, fixed: Option<u32>) -> Result<()> {
+pub(crate) fn save_clock(data: &Path, clock: DevClock) -> Result<()> {
     let path = data.join(CLOCK_FILE);
-    match fixed {
-        Some(unix) => write_private(&path, &unix.to_string()),
-        None => match fs::remove_file(&path) {
+    match clock.unix.saturating_sub(machine_time()?) {
+        _ if clock.is_fixed => write_private(&path, &clock.unix.to_string()),
+        0 => match fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error).context("the clock"),
             _ => Ok(()),
         },
+        ahead_s => write_private(&path, &format!("{AHEAD}{ahead_s}")),
     }
+}
+
+/// Freezes the clock of a network with validators if its blocks are made on request, so that no slot passes between
+/// them, and lets it run otherwise.
+///
+/// # Errors
+/// The file cannot be written.
+pub(super) fn pace_slots(data: &Path, is_fixed: bool) -> Result<()> {
+    if clock::is_fixed() == is_fixed {
+        return Ok(());
+    }
+    let unix = u32::try_from(clock::now())?;
+    save_clock(data, DevClock { unix, is_fixed })?;
+    restore_clock(data)
 }
 
 /// Stops the clock at the time of `--time`, for chains with this median time.
@@ -35,7 +53,8 @@ pub(crate) fn save_clock(data: &Path, fixed: Option<u32>) -> Result<()> {
 /// No block could follow at that time, or the file cannot be written.
 pub(super) fn fix_clock(data: &Path, unix: u32, median_time: u32) -> Result<()> {
     check_time(unix, median_time).map_err(|failure| anyhow!("--time: {failure}"))?;
-    save_clock(data, Some(unix))?;
+    let is_fixed = true;
+    save_clock(data, DevClock { unix, is_fixed })?;
     restore_clock(data)
 }
 
@@ -52,10 +71,16 @@ pub(super) fn restore_clock(data: &Path) -> Result<()> {
         }
         text => text.with_context(|| path.display().to_string())?,
     };
-    let unix = text.trim().parse();
+    let ahead = text.strip_prefix(AHEAD);
+    let unix = ahead.unwrap_or(&text).trim().parse();
     let unix =
         unix.map_err(|_| anyhow!("{} does not hold a time in Unix seconds", path.display()))?;
-    clock::set(Some(unix));
+    if ahead.is_some() {
+        clock::set(None);
+        clock::forward_to(clock::now() + u64::from(unix));
+    } else {
+        clock::set(Some(unix));
+    }
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, genesis_block};
 use synod_engine_pow::Pow;
 use synod_service::{DataDir, WebOrigin};
 
-use super::args::{DEFAULT_NODES, Preset, UpArgs};
+use super::args::{DEFAULT_NODES, Mine, Preset, UpArgs};
 use super::clock::machine_time;
 use super::difficulty::start_bits;
 use super::members;
@@ -42,6 +42,8 @@ pub(super) struct Network {
     pub(super) is_reproducible: bool,
     /// The time of `--time`, until the clock is set to it.
     pub(super) new_time: Option<u32>,
+    /// Whether `--mine manual` applies.
+    pub(super) is_manual: bool,
     /// The keys of a network whose blocks are sealed; `None` under proof of work.
     pub(super) sealing: Option<Sealing>,
 }
@@ -112,6 +114,7 @@ impl Network {
             start_time,
             is_reproducible: args.seed.is_some() && new_time.is_some(),
             new_time,
+            is_manual: args.mine == Some(Mine::Manual),
             sealing,
         })
     }
@@ -202,7 +205,8 @@ fn check_clock(spec: &ChainSpec, unix: u32) -> Result<()> {
 /// Refuses the options for miners where there are none.
 fn check_mining(args: &UpArgs, engine: &EngineKind) -> Result<()> {
     for (flag, is_given) in [
-        ("--mine", args.mine.is_some()),
+        ("--mine interval", args.mine == Some(Mine::Interval)),
+        ("--mine on-tx", args.mine == Some(Mine::OnTx)),
         ("--miners", args.miners.is_some()),
         ("--threads", args.threads.is_some()),
         ("--full-speed", args.full_speed),
@@ -213,6 +217,12 @@ fn check_mining(args: &UpArgs, engine: &EngineKind) -> Result<()> {
             "{flag} is for --engine pow; {name} has no miners"
         );
     }
+    let has_lightning = args.lightning.is_some_and(|it| it > 0);
+    ensure!(
+        !(has_lightning && engine.is_sealed() && args.mine == Some(Mine::Manual)),
+        "under {}, --lightning needs blocks to open its channels; add --mine auto",
+        engine.name
+    );
     ensure!(
         args.block_time.is_none() || !engine.is_sealed() || engine.has_members,
         "--block-time is not for --engine {}; its blocks follow --slot-time",

@@ -3,13 +3,14 @@
 use anyhow::Result;
 use synod_api::{NodeClient, Payout};
 use synod_node::app::TOKEN_FILE;
+use synod_node::config::Steering;
 use synod_node::{NodeConfig, OpenedNode};
 use synod_service::DataDir;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use super::bootstrap;
-use super::clock::fix_clock;
+use super::clock::{fix_clock, pace_slots};
 use super::group::{FirstEnded, Group};
 use super::listeners::url;
 use super::network::Network;
@@ -41,6 +42,9 @@ pub(super) async fn start(
     payout: &Payout,
     ended: &FirstEnded,
 ) -> Result<Nodes> {
+    if network.spec.consensus.engine.slot_s().is_some() {
+        pace_slots(data.path(), network.is_manual)?;
+    }
     let urls = listeners.iter().map(url).collect::<Result<Vec<_>>>()?;
     let opened = open_all(data, network, &urls, payout).await?;
     let handles: Vec<_> = opened
@@ -116,6 +120,11 @@ fn config(data: &DataDir, network: &Network, index: u16, payout: &Payout) -> Res
     config.dev = true;
     config.allowed_origin.clone_from(&network.allowed_origins);
     token::of_service(data.path(), &config.data.join(TOKEN_FILE))?;
+    config.steering = if network.is_manual {
+        Steering::OnRequest
+    } else {
+        Steering::Clock
+    };
     // Sides of a partition mine different blocks, and yet the same ones in each run.
     config.extra_nonce = Some(u64::from(index) << 32);
     config.payout = payout.clone();

@@ -14,7 +14,7 @@ use super::network::Network;
 use super::secrets::write_private;
 
 /// The file in the data directory.
-const OPTIONS_FILE: &str = "options.json";
+pub(super) const OPTIONS_FILE: &str = "options.json";
 /// The newest version of the file that this build supports.
 const VERSION: u64 = 1;
 
@@ -85,6 +85,14 @@ pub(super) fn save(args: &UpArgs, network: &Network, data: &Path) -> Result<()> 
     };
     let text = serde_json::to_string_pretty(&options)?;
     write_private(&data.join(OPTIONS_FILE), &text)
+}
+
+/// Returns whether a network was last started with `--mine manual`.
+///
+/// # Errors
+/// The file cannot be read.
+pub(crate) fn is_manual(data: &Path) -> Result<bool> {
+    Ok(read(&data.join(OPTIONS_FILE))?.mine == Some(Mine::Manual))
 }
 
 fn read(path: &Path) -> Result<Options> {

@@ -7,15 +7,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_api::wallet::{CreatePayment, Recipient};
-use synod_api::{AmountSat, MinerClient, WalletClient};
+use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::DataDir;
 use synod_wallet::service::Wallets;
 use synod_wallet_core::keys::ScriptKind;
 use tokio::time::{sleep, timeout};
 
-use super::args::UpArgs;
+use super::args::{Mine, UpArgs};
 use super::services::Services;
+use crate::control::produce;
 use crate::layout::FAUCET_WALLET;
 
 /// The folder with a file for each such wallet, so that later starts open it automatically. It holds the
@@ -84,11 +85,11 @@ pub(super) fn record_funds(data: &DataDir, funds: &[(String, AmountSat)]) -> Res
 ///
 /// # Errors
 /// The faucet has too little, or no block comes.
-pub(super) async fn fund(services: &Services, funds: &[(String, AmountSat)]) -> Result<()> {
+pub(super) async fn fund(services: &Services, args: &UpArgs, data: &DataDir) -> Result<()> {
     let (url, token) = &services.wallet;
     let client = WalletClient::new(url)?.with_token(token)?;
     let mut unpaid = BTreeMap::new();
-    for (name, amount) in funds.iter().filter(|(_, amount)| amount.to_sat() > 0) {
+    for (name, amount) in args.wallet.iter().filter(|(_, it)| it.to_sat() > 0) {
         let wallet = services.wallets.find(name).await?;
         wallet.refresh(services.wallets.explorer()).await?;
         if client.history(name, None).await?.items.is_empty() {
@@ -119,6 +120,12 @@ pub(super) async fn fund(services: &Services, funds: &[(String, AmountSat)]) -> 
     paid.context("the faucet cannot pay the first coins of the wallets")?;
     if let Some((url, token)) = services.miners.first() {
         MinerClient::new(url)?.with_token(token)?.mine(1).await?;
+    } else if args.mine == Some(Mine::Manual) {
+        let nodes = services.nodes.iter();
+        let nodes = nodes.map(|(url, token)| NodeClient::new(url)?.with_token(token));
+        let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+        let made = produce::blocks(data.path(), &nodes, 1).await;
+        made.map_err(|failure| anyhow!("{failure}"))?;
     }
     let confirmed = timeout(LIMIT, confirmed(&client, unpaid.into_keys()));
     let late = |_| anyhow!("the first coins of the wallets are in no block after {LIMIT:?}");

@@ -13,23 +13,23 @@ use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
 use super::clock::CLOCK_FILE;
 use super::secrets::write_private;
+use super::validators::VALIDATORS;
 use super::{lightning, miners};
 use crate::failure::{Exit, Failure};
 
 /// The folder of the snapshots in the data directory.
-const SNAPSHOTS: &str = "snapshots";
+pub(super) const SNAPSHOTS: &str = "snapshots";
 /// The file with a snapshot's metadata.
 const ABOUT_FILE: &str = "snapshot.json";
 /// The folders that a snapshot contains.
-///
-/// Security: those of validators are excluded. Their keys never change, and the record of what these have signed must never go back.
-const FOLDERS: [&str; 6] = [
+pub(super) const FOLDERS: [&str; 7] = [
     "nodes",
     miners::FIRST_FOLDER,
     miners::OTHERS_FOLDER,
     "explorer",
     "wallet",
     lightning::FOLDER,
+    VALIDATORS,
 ];
 /// A copy for a revert that is not complete.
 const INCOMPLETE: &str = "revert.incomplete";
@@ -135,14 +135,20 @@ pub(super) fn save(data: &Path, snapshot: &NetworkSnapshot) -> Result<()> {
 
 /// Puts the files of a snapshot into the place of those of a network that does not run.
 ///
+/// Security: the validators' signing history goes back too only if `rewinds_keys`. That is safe while no node outside the
+/// network has their later signatures (ADR 17).
+///
 /// # Errors
 /// They cannot be copied; then the present ones stay.
-pub(super) fn revert(data: &Path, name: &str) -> Result<()> {
+pub(super) fn revert(data: &Path, name: &str, rewinds_keys: bool) -> Result<()> {
     let copy = data.join(INCOMPLETE);
     remove(&copy)?;
     if let Err(error) = copy_parts(&data.join(SNAPSHOTS).join(name), &copy) {
         let _ = remove(&copy);
         return Err(error);
+    }
+    if !rewinds_keys {
+        remove(&copy.join(VALIDATORS))?;
     }
     fs::rename(copy, data.join(COMPLETE))?;
     finish_revert(data)
@@ -298,6 +304,19 @@ mod tests {
         );
         delete(data, "one").expect("deleted");
         assert!(find(data, "one").is_err() && list(data).expect("read").snapshots.is_empty());
+    }
+
+    #[test]
+    fn the_signing_history_goes_back_only_on_request() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (data, history) = (folder.path(), "validators/1/protection.sqlite");
+        write(data, history, "old");
+        save(data, &snapshot("one")).expect("saved");
+        write(data, history, "new");
+        for (rewinds_keys, wanted) in [(false, "new"), (true, "old")] {
+            revert(data, "one", rewinds_keys).expect("reverted");
+            assert_eq!(read(data, history).as_deref(), Some(wanted));
+        }
     }
 
     #[test]

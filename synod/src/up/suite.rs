@@ -20,6 +20,7 @@ use super::listeners::{Listeners, bind_node};
 use super::network::Network;
 use super::services::Services;
 use super::{remembered, seeded_wallets, snapshots};
+use crate::control::peers;
 use crate::failure::{Exit, Failure};
 use crate::process::ControlSocket;
 use crate::rest::{ControlState, Reply, SnapshotOrder, SuiteOrder};
@@ -62,8 +63,8 @@ impl Suite<'_> {
         let endpoints = self.last.clone().context("they are ready")?;
         let link = self.operator.link(&endpoints.explorer.url);
         show_endpoints(&self.with_interfaces(endpoints), &link, self.args)?;
-        while let Some((order, reply)) = self.next_order(&mut services).await? {
-            let done = self.execute_order(order, services).await?;
+        while let Some((order, rewinds_keys, reply)) = self.next_order(&mut services).await? {
+            let done = self.execute_order(order, rewinds_keys, services).await?;
             match self.start(Instant::now(), false).await? {
                 Some(started) => services = started,
                 None => return Ok(()),
@@ -88,7 +89,7 @@ impl Suite<'_> {
             services.wait_until_ready(READY_TIMEOUT).await?;
             services.start_lightning(args, data, last).await?;
             if is_first {
-                seeded_wallets::fund(&services, &args.wallet).await?;
+                seeded_wallets::fund(&services, args, data).await?;
                 seeded_wallets::record_funds(data, &args.wallet)?;
                 args.faults.begin(&services.node_control).await?;
             }
@@ -106,6 +107,7 @@ impl Suite<'_> {
         let ready_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.publish(&services, ready_ms)?;
         self.control.set_nodes(Some(services.node_control.clone()));
+        self.control.set_wallets(&services.wallets);
         if let Some(socket) = &self.socket {
             socket.announce(true);
         }
@@ -161,7 +163,7 @@ impl Suite<'_> {
     async fn next_order(
         &mut self,
         services: &mut Services,
-    ) -> Result<Option<(SnapshotOrder, Reply<NetworkSnapshot>)>> {
+    ) -> Result<Option<(SnapshotOrder, bool, Reply<NetworkSnapshot>)>> {
         let failed = loop {
             let order = tokio::select! {
                 () = self.shutdown.stopping() => break None,
@@ -171,8 +173,8 @@ impl Suite<'_> {
             // The caller may have stopped waiting.
             match order {
                 SuiteOrder::AddNode(reply) => drop(reply.send(self.add_node(services).await)),
-                SuiteOrder::Snapshot(order, reply) => match self.check(&order, services) {
-                    Ok(()) => return Ok(Some((order, reply))),
+                SuiteOrder::Snapshot(order, reply) => match self.check(&order, services).await {
+                    Ok(rewinds_keys) => return Ok(Some((order, rewinds_keys, reply))),
                     Err(failure) => drop(reply.send(Err(failure))),
                 },
             }
@@ -189,29 +191,36 @@ impl Suite<'_> {
         }
     }
 
-    /// Checks that a command can be executed.
-    fn check(&self, order: &SnapshotOrder, services: &Services) -> Result<(), Failure> {
-        let engine = self.network.spec.consensus.engine.kind();
-        // There each block is a vote, so none could follow a revert (ADR 17).
-        if engine.has_members || engine.has_elections {
-            let message = "this network does not support snapshots: after a revert its keys would sign for \
-                           blocks that contradict what they have signed";
-            return Err(Failure::new(Exit::Refused, "signs-twice", message)
-                .hint("bring up another one with --preset regtest, or --engine pos"));
-        }
+    /// Checks that a command can be executed; returns whether a revert rewinds the signing history.
+    async fn check(&self, order: &SnapshotOrder, services: &Services) -> Result<bool, Failure> {
+        let nodes = services.node_control.list().nodes;
         match order {
             SnapshotOrder::Save(name) => snapshots::check_new(self.data.path(), name)?,
             SnapshotOrder::Revert(name) => {
                 snapshots::find(self.data.path(), name)?;
-                return Ok(());
+                let engine = self.network.spec.consensus.engine.kind();
+                if !engine.is_sealed() {
+                    return Ok(false);
+                }
+                let Some(peer) = peers::find_outside(&nodes).await? else {
+                    return Ok(true);
+                };
+                // Where each block is a vote, none could follow a revert that keeps the history (ADR 17).
+                if engine.has_checkpoint_votes {
+                    return Ok(false);
+                }
+                let message = format!(
+                    "{peer}, which would see this network's keys contradict their signatures after a revert"
+                );
+                return Err(Failure::new(Exit::Refused, "signs-twice", message)
+                    .hint("stop that peer and discard its data"));
             }
         }
-        let nodes = services.node_control.list().nodes;
         if nodes
             .iter()
             .all(|it| it.state == NodeState::Running && it.side == nodes[0].side)
         {
-            return Ok(());
+            return Ok(false);
         }
         let message = "a snapshot requires all nodes to be running and connected";
         Err(Failure::new(Exit::Refused, "parted", message)
@@ -222,6 +231,7 @@ impl Suite<'_> {
     async fn execute_order(
         &mut self,
         order: SnapshotOrder,
+        rewinds_keys: bool,
         mut services: Services,
     ) -> Result<Result<NetworkSnapshot, Failure>> {
         if let Some(socket) = &self.socket {
@@ -248,7 +258,7 @@ impl Suite<'_> {
                 Ok(snapshot)
             }
             SnapshotOrder::Revert(name) => {
-                snapshots::revert(&data, &name)?;
+                snapshots::revert(&data, &name, rewinds_keys)?;
                 snapshots::find(&data, &name)
             }
         });

@@ -11,7 +11,7 @@ use synod_validator::protection::{
     Protection, ProtectionError, ProtectionOptions, ProtectionPaths,
 };
 use synod_validator::signer::{LocalSigner, Signer};
-use synod_validator::{NodeEndpoint, ValidatorConfig};
+use synod_validator::{Clock, NodeEndpoint, ValidatorConfig};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
@@ -22,7 +22,7 @@ use super::sealing::{Sealing, validator_name};
 use super::{secrets, token};
 
 /// The folder of the validators' data directories.
-const VALIDATORS: &str = "validators";
+pub(super) const VALIDATORS: &str = "validators";
 /// The file in it with the passphrase of all key files.
 const PASSPHRASE_FILE: &str = "passphrase";
 /// Where `synod-validator` has its key files in a data directory.
@@ -63,7 +63,9 @@ pub(super) async fn start(
         let (data, signer) = opened.await?.with_context(|| name.clone())?;
         let token = token::of_service(context.data.path(), &data.join("token"))?;
         endpoints.push((url(&listener)?, token.reveal().to_owned()));
+        let closing = signer.clone();
         let config = ValidatorConfig {
+            clock: Clock::from_wall(synod_node::clock::now_ms),
             payout: Some(context.payout.clone()),
             allowed_origins: context.args.allowed_origin.clone(),
             // The keys are of this directory alone, which is locked, and under protection that
@@ -76,8 +78,10 @@ pub(super) async fn start(
         let stop = group.stop.clone();
         group.spawn(async move {
             let ended = synod_validator::run(config, listener, stop).await;
+            // A snapshot copies its files next.
+            let closed = closing.close().await;
             drop(data);
-            ended.context(name)
+            ended.context(name.clone()).and(closed.context(name))
         });
     }
     Ok(endpoints)

@@ -105,7 +105,7 @@ fn what_cannot_be_brought_up_is_told_also_as_json_from_the_background() {
     let (code, text) = refused(here, "up --config typo.toml");
     assert!(code == USAGE && text.contains("no option engin"), "{text}");
     for (options, part) in [
-        ("--engine raft --mine manual --data a", "has no miners"),
+        ("--engine raft --mine on-tx --data a", "has no miners"),
         ("--preset regtest --wallet faucet=1btc", "network's own"),
         (
             "--preset regtest --wallet rich=9000btc",
@@ -169,16 +169,21 @@ fn a_load_needs_no_blocks_and_says_what_was_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, &["--preset=regtest", "--nodes=2", "--mine=manual"]);
+    let height = || service(&ask(here, "status"), "node-1")["height"].clone();
+    let before = height();
     // More than the 25 that a mempool takes in a row.
     let load = ask(here, "load --tps 10 --duration 6s");
     assert_eq!((&load["wanted"], &load["blocks"]), (&json!(60), &json!(0)));
     assert_eq!(load["refused"], json!({}));
+    assert_eq!((&load["accepted"], height()), (&json!(60), before));
+    // The faucet pays once for 24 payments.
+    let sent = 60 + 3;
     let block = tokio::runtime::Runtime::new()
         .expect("a runtime")
         .block_on(async {
             // Some payments reach the miner's node from the other one.
             let (first, started) = (&network.nodes()[0], Instant::now());
-            while load["accepted"] != first.mempool().await.expect("it answers").transactions {
+            while first.mempool().await.expect("it answers").transactions != sent {
                 assert!(started.elapsed() < TIMEOUT, "{load}");
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
@@ -188,14 +193,13 @@ fn a_load_needs_no_blocks_and_says_what_was_refused() {
             node.block_raw(tip).await.expect("it has it")
         });
     // The number of transactions follows the header; one is the coinbase.
-    assert_eq!(json!(block[80] - 1), load["accepted"]);
-    assert!(block[80] > 26);
+    assert_eq!(u64::from(block[80] - 1), sent);
 
     let (code, text) = refused(here, "load --tps 20000 --duration 1d");
     assert!(code == USAGE && text.contains("3000000"), "{text}");
     let output = std::thread::scope(|scope| {
         let loading = scope.spawn(|| type_in(here, "load --tps 20 --duration 6s --json"));
-        while service(&ask(here, "status"), "node-2")["mempool"].as_u64() < Some(3) {
+        while service(&ask(here, "status"), "node-2")["mempool"].as_u64() < Some(5 + 3) {
             assert!(!loading.is_finished());
         }
         ask(here, "node kill node-2");

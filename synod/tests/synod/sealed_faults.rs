@@ -5,6 +5,9 @@ use std::time::{Duration, Instant};
 
 use synod_api::node::ChainStatus;
 use synod_api::{NodeClient, ValidatorClient};
+use synod_node::NodeConfig;
+use synod_service::Shutdown;
+use tokio::net::TcpListener;
 
 use crate::support::typed::{REFUSED, ask, refused};
 use crate::support::{Network, TIMEOUT};
@@ -60,7 +63,7 @@ async fn validators_seal_on_both_sides_of_a_partition_and_finish_one_branch_afte
 }
 
 #[tokio::test]
-async fn after_a_revert_validators_seal_again_and_refuse_what_contradicts_their_votes() {
+async fn after_a_revert_validators_seal_and_finalize_again() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--engine=pos --epoch-slots=2");
@@ -82,27 +85,36 @@ async fn after_a_revert_validators_seal_again_and_refuse_what_contradicts_their_
         &format!("wait --tx {}", paid["txid"].as_str().expect("an id")),
     );
     let validator = ValidatorClient::new(&network.endpoints.validators[0].url).expect("a root");
-    let started = Instant::now();
-    while validator.status().await.expect("it answers").refused == 0 {
-        assert!(started.elapsed() < TIMEOUT, "it was never asked to vote");
-        grow(node, 1).await;
-    }
-    assert_eq!(validator.status().await.expect("it answers").voted, 0);
+    ask(here, "wait --final");
+    assert_eq!(validator.status().await.expect("it answers").refused, 0);
     assert_nobody_was_caught(&network).await;
     network.stop();
 }
 
-#[test]
-fn where_each_block_is_a_vote_there_are_no_snapshots() {
-    for options in [&["--engine=dpos", "--validators=1"][..], &["--engine=raft"]] {
-        let folder = tempfile::tempdir().expect("a folder");
-        let here = folder.path();
-        let network = Network::start(&here.join(".synod"), &[options, &["--nodes=1"]].concat());
-        let (code, text) = refused(here, "snapshot save one");
-        assert!(
-            code == REFUSED && text.contains("--preset regtest"),
-            "{text}"
-        );
-        network.stop();
+#[tokio::test(flavor = "multi_thread")]
+async fn with_an_outside_peer_neither_the_clock_nor_the_signing_history_moves() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let network = start(here, "--engine=dpos --mine=manual");
+    ask(here, "snapshot save one");
+    let mut config = NodeConfig::new(here.join("outside"));
+    config.network = here.join(".synod/network.toml").display().to_string();
+    config.peer = vec![network.endpoints.nodes[0].url.clone()];
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let outside = NodeClient::new(&format!("http://{}", listener.local_addr().expect("bound")));
+    let (opened, stop) = (synod_node::open(&config).await, Shutdown::new());
+    let running = synod_node::run(config, opened.expect("a node"), listener, stop.clone());
+    let running = tokio::spawn(running);
+    let (outside, started) = (outside.expect("a root"), Instant::now());
+    while chain(&outside).await.height == 0 {
+        assert!(started.elapsed() < TIMEOUT, "it does not sync");
+        tokio::time::sleep(Duration::from_millis(20)).await;
     }
+    for line in ["snapshot revert one", "mine", "time advance 1h"] {
+        let (code, text) = refused(here, line);
+        assert!(code == REFUSED && text.contains("outside peer"), "{text}");
+    }
+    stop.begin();
+    running.await.expect("it ends").expect("cleanly");
+    network.stop();
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use synod_api::endpoints::EndpointsFile;
-use synod_api::{AmountSat, ExplorerClient, MinerClient, NodeClient, WalletClient};
+use synod_api::{AmountSat, ControlClient, ExplorerClient, MinerClient, NodeClient, WalletClient};
 use synod_harness::{Process, Signal};
 
 pub(crate) use synod_harness::TIMEOUT;
@@ -36,6 +36,12 @@ impl Network {
         assert!(ended.success(), "{ended}");
     }
 
+    /// Waits until it has ended by itself.
+    pub(crate) fn wait(mut self) {
+        let ended = self.process.wait();
+        assert!(ended.success(), "{ended}");
+    }
+
     /// Ends its process at once, as a crash does.
     pub(crate) fn kill(mut self) {
         self.process.kill();
@@ -58,6 +64,12 @@ impl Network {
         let wallet = &self.endpoints.wallet;
         let client = WalletClient::new(&wallet.url).expect("a root");
         client.with_token(&wallet.token).expect("a token")
+    }
+
+    pub(crate) fn control(&self) -> ControlClient {
+        let control = self.endpoints.control.as_ref().expect("a control plane");
+        let client = ControlClient::new(&control.url).expect("a root");
+        client.with_token(&control.token).expect("a token")
     }
 
     pub(crate) fn explorer(&self) -> ExplorerClient {

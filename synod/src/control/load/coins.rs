@@ -1,7 +1,8 @@
 //! The coins of a load, and the key that spends them.
 //!
 //! Each payment spends a coin and makes the next one. Mempools take 25 of such a row until a block comes, so there are
-//! enough coins for all payments without a block, up to [`MAX_COINS`].
+//! enough coins for all payments without a block, up to [`MAX_COINS`]. Where blocks are only made on request, the coins
+//! themselves stay unconfirmed.
 
 use std::time::Duration;
 
@@ -14,10 +15,10 @@ use synod_wallet_core::bitcoin::{
     Witness, absolute, ecdsa, transaction,
 };
 
-use crate::control::NetworkArgs;
 use crate::control::condition::Condition;
 use crate::control::mine::{self, MineArgs};
 use crate::control::network::RunningNetwork;
+use crate::control::{NetworkArgs, funding, obstacle};
 use crate::failure::Failure;
 
 /// The payments that each coin is made for, where there are enough coins.
@@ -26,9 +27,11 @@ const PAYMENTS_PER_COIN: u64 = 20;
 const MAX_COINS: u64 = 20_000;
 /// The coins that one transaction makes: 62 kvB, well below what a mempool takes.
 const COINS_PER_SPLIT: u64 = 2_000;
-/// The fee of a payment, about 2 sat/vB.
+/// The virtual size of a payment.
+const PAYMENT_VB: u64 = 110;
+/// The default fee of a payment, about 2 sat/vB.
 const PAYMENT_FEE: Amount = Amount::from_sat(250);
-/// The fee for each coin that is made.
+/// The fee for each coin that is made, at that rate.
 const COIN_FEE: Amount = Amount::from_sat(70);
 /// What is left of a coin in the end: more than dust.
 const REST: Amount = Amount::from_sat(400);
@@ -60,12 +63,14 @@ pub(super) struct Payer {
     secret: SecretKey,
     public: CompressedPublicKey,
     script: ScriptBuf,
+    /// The fee of each payment.
+    fee: Amount,
 }
 
 impl Payer {
     /// # Errors
     /// The operating system's random number generator failed.
-    pub(super) fn new() -> anyhow::Result<Self> {
+    pub(super) fn new(sat_per_kvb: Option<u64>) -> anyhow::Result<Self> {
         let mut random = [0; 32];
         getrandom::fill(&mut random)
             .map_err(|error| anyhow::anyhow!("cannot get random bytes: {error}"))?;
@@ -76,12 +81,15 @@ impl Payer {
             secret,
             public,
             script: ScriptBuf::new_p2wpkh(&public.wpubkey_hash()),
+            fee: sat_per_kvb.map_or(PAYMENT_FEE, |it| {
+                Amount::from_sat((it * PAYMENT_VB).div_ceil(1000))
+            }),
         })
     }
 
     /// Returns a payment of a coin to the payer's own address, and the coin that it makes.
     pub(super) fn pay(&self, coin: Coin) -> (Vec<u8>, Coin) {
-        let payment = self.spend(coin, [coin.value - PAYMENT_FEE].into_iter());
+        let payment = self.spend(coin, [coin.value - self.fee].into_iter());
         let next = Coin::all_of(&payment).next().expect("it has an output");
         (serialize(&payment), next)
     }
@@ -109,7 +117,8 @@ impl Payer {
         spending
     }
 
-    /// Gets confirmed coins for a number of payments from the faucet; under proof of work it mines for that.
+    /// Gets coins for a number of payments from the faucet; under proof of work it mines for that, unless the policy is
+    /// `manual`.
     ///
     /// # Errors
     /// The faucet does not pay, or no block comes.
@@ -119,21 +128,47 @@ impl Payer {
         network: &mut RunningNetwork,
         payments: u64,
     ) -> Result<Vec<Coin>, Failure> {
+        if obstacle::is_manual(&network.services).await {
+            return self.get_unconfirmed_coins(network, payments).await;
+        }
+        let split_fee = self.fee.max(PAYMENT_FEE);
+        let coin_fee = COIN_FEE * split_fee.to_sat() / PAYMENT_FEE.to_sat();
         let count = payments.div_ceil(PAYMENTS_PER_COIN).min(MAX_COINS);
-        let value = PAYMENT_FEE * payments.div_ceil(count) + REST;
+        let value = self.fee * payments.div_ceil(count) + REST;
         let splits = count.div_ceil(COINS_PER_SPLIT);
-        let all = (value + COIN_FEE) * count + PAYMENT_FEE * splits + REST;
+        let all = (value + coin_fee) * count + split_fee * splits + REST;
         let mut rest = self.request_from_faucet(network, all).await?;
         let mut coins = Vec::new();
         for split in 0..splits {
             let made = (count - split * COINS_PER_SPLIT).min(COINS_PER_SPLIT);
-            let change = rest.value - (value + COIN_FEE) * made - PAYMENT_FEE;
+            let change = rest.value - (value + coin_fee) * made - split_fee;
             let splitting = self.spend(rest, (0..made).map(|_| value).chain([change]));
             confirm(args, network, &splitting).await?;
             coins.extend(Coin::all_of(&splitting));
             rest = coins.pop().expect("the change is the last");
         }
         Ok(coins)
+    }
+
+    async fn get_unconfirmed_coins(
+        &self,
+        network: &RunningNetwork,
+        payments: u64,
+    ) -> Result<Vec<Coin>, Failure> {
+        let per_coin = funding::MAX_DESCENDANTS as u64;
+        let value = self.fee * per_coin + REST;
+        let coin = TxOut {
+            value,
+            script_pubkey: self.script.clone(),
+        };
+        let groups = (0..payments.div_ceil(per_coin)).map(|_| vec![coin.clone()]);
+        let groups: Vec<_> = groups.collect();
+        let sat_per_vb = self.fee.to_sat() as f64 / PAYMENT_VB as f64;
+        let places = funding::fund(&network.services, &groups, sat_per_vb).await?;
+        Ok(places
+            .into_iter()
+            .map(|place| Coin { place, value })
+            .collect())
     }
 
     async fn request_from_faucet(

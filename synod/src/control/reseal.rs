@@ -1,0 +1,117 @@
+//! A reorganization where validators seal the blocks.
+//!
+//! No key signs anything that it must not. All nodes invalidate the old blocks, and the validators seal the new branch
+//! in later slots, as they would after losing blocks in a partition.
+
+use futures_util::future::try_join_all;
+use synod_api::control::ReplacedBlocks;
+use synod_api::{HashHex, NodeClient};
+use synod_primitives::Block;
+
+use super::branch::Choice;
+use super::network::Services;
+use super::reorg::{Conflict, malformed, unread};
+use super::{mine, produce};
+use crate::failure::{Exit, Failure};
+
+/// The fee delta that keeps a transaction, and any package with it, out of blocks: minus all coins there are.
+const HOLD_SAT: i64 = -2_100_000_000_000_000;
+
+/// Replaces the blocks above a height by one more.
+///
+/// # Errors
+/// The validators cannot leave one of the blocks, or not all nodes are reachable.
+pub(super) async fn replace(
+    network: &Services,
+    fork: u32,
+    mut choice: Choice,
+    conflict: Option<Conflict>,
+) -> Result<ReplacedBlocks, Failure> {
+    let (first, nodes) = (network.first_node()?, network.clients());
+    let height = check(network, fork).await?;
+    let mut replaced = Vec::new();
+    for height in fork + 1..=height {
+        let raw = first.block_raw_at(height).await.map_err(unread)?;
+        let block = Block::decode(&raw).map_err(malformed)?;
+        replaced.push(HashHex::from_internal(block.hash().to_bytes()));
+        for payment in block.transactions().iter().skip(1) {
+            choice.keeps(payment);
+        }
+    }
+    // As under proof of work, what was unconfirmed stays so.
+    produce::share_mempools(&nodes).await?;
+    let unconfirmed = choice.left_out_ids();
+    let mut held = unconfirmed.clone();
+    held.extend(mine::mempool(first).await?);
+    add_fee_deltas(&nodes, &held, HOLD_SAT).await?;
+    let blocks = seal_branch(network, &replaced, conflict).await;
+    add_fee_deltas(&nodes, &held, -HOLD_SAT).await?;
+    Ok(ReplacedBlocks {
+        fork_height: fork,
+        blocks: blocks?,
+        replaced,
+        unconfirmed,
+    })
+}
+
+/// Checks that the blocks above a height can be replaced; returns the height of the tip.
+async fn check(network: &Services, fork: u32) -> Result<u32, Failure> {
+    let status = network.first_node()?.finality_status().await;
+    let status = status.map_err(unread)?;
+    let tip = status.tip.height;
+    let last_final = status.finalized.map_or(0, |it| it.height);
+    // Fork choice never leaves these, and the keys that built on them may not sign for a branch without them.
+    let sources = status.epochs.iter().filter_map(|it| it.source.height);
+    let locked = sources
+        .chain(status.prevoted_height)
+        .fold(last_final, u32::max);
+    if fork < locked {
+        let (code, message) = if fork < last_final {
+            ("final", format!("block {last_final} is final"))
+        } else {
+            let why = "its validators would have to equivocate to replace it";
+            (
+                "locked",
+                format!("a quorum has voted for block {locked}, and {why}"),
+            )
+        };
+        let depth = tip.saturating_sub(locked);
+        let hint = format!(
+            "the greatest depth is now {depth}; a network with --preset regtest has no finality"
+        );
+        return Err(Failure::new(Exit::Refused, code, message).hint(hint));
+    }
+    if network.nodes.len() < network.all_nodes.len() {
+        let message = "replacing sealed blocks requires all nodes to be running and connected";
+        return Err(Failure::new(Exit::Refused, "parted", message).hint(network.remedy()));
+    }
+    network.check_shared_clock("needs-clock").await?;
+    Ok(tip)
+}
+
+async fn seal_branch(
+    network: &Services,
+    replaced: &[HashHex],
+    conflict: Option<Conflict>,
+) -> Result<Vec<HashHex>, Failure> {
+    let (nodes, Some(lowest)) = (network.clients(), replaced.first()) else {
+        return Ok(Vec::new());
+    };
+    let left = try_join_all(nodes.iter().map(|it| it.dev_invalidate(*lowest))).await;
+    left.map_err(|error| Failure::of_request("the old blocks were not replaced", &error))?;
+    if let Some(conflict) = conflict {
+        let raw = conflict.transaction.raw();
+        let sent = try_join_all(nodes.iter().map(|it| it.submit_transaction(raw.clone()))).await;
+        sent.map_err(|error| Failure::of_request("the double spend is rejected", &error))?;
+    }
+    let count = u32::try_from(replaced.len() + 1).map_err(malformed)?;
+    produce::blocks(&network.data, &nodes, count).await
+}
+
+async fn add_fee_deltas(nodes: &[NodeClient], txids: &[HashHex], sat: i64) -> Result<(), Failure> {
+    for txid in txids {
+        let added = try_join_all(nodes.iter().map(|it| it.add_fee_delta(*txid, sat))).await;
+        added.map_err(|error| Failure::of_request("a priority was not changed", &error))?;
+    }
+    Ok(())
+}

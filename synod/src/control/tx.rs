@@ -1,0 +1,111 @@
+//! `synod tx`: double-spends a payment, or drops it from the mempools.
+
+pub(crate) mod double_spend;
+
+use clap::{Args, Subcommand};
+use futures_util::future::try_join_all;
+use serde_json::json;
+use synod_api::HashHex;
+use synod_api::control::{DoubleSpend, DroppedTransactions};
+
+use super::NetworkArgs;
+use super::network::RunningNetwork;
+use crate::failure::{Exit, Failure};
+use crate::output::CommandOutput;
+
+/// The code of a step whose transaction is not there.
+pub(crate) const UNKNOWN_TRANSACTION: &str = "unknown-transaction";
+
+/// What to do with a transaction.
+#[derive(Subcommand)]
+pub enum TxCommand {
+    /// Replace a payment of the faucet or the wallet service by a conflicting one, with a reorganization if it is confirmed.
+    DoubleSpend {
+        /// The address that gets the coins [default: the wallet that paid].
+        #[arg(long, value_name = "ADDRESS")]
+        to: Option<String>,
+        /// The payment.
+        #[command(flatten)]
+        target: TxArgs,
+    },
+    /// Drop a transaction and its descendants from all mempools, which reject them until the next block.
+    Drop(TxArgs),
+}
+
+/// Names a transaction of a network.
+#[derive(Args)]
+pub struct TxArgs {
+    /// The transaction's id.
+    txid: HashHex,
+    #[command(flatten)]
+    network: NetworkArgs,
+}
+
+/// Runs the command, and returns when all services show its result.
+///
+/// # Errors
+/// No network runs, or the transaction is unknown, final or not the network's to sign.
+pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
+    match command {
+        TxCommand::DoubleSpend { to, target } => {
+            // The keys are in the network's process.
+            let control = RunningNetwork::find(&target.network)
+                .await?
+                .services
+                .control()?;
+            let how = DoubleSpend { to: to.clone() };
+            let spent = control.double_spend(target.txid, &how).await;
+            let spent = spent.map_err(|error| Failure::of_request("no double spend", &error))?;
+            let place = spent
+                .reorg
+                .as_ref()
+                .map_or("the mempools".to_owned(), |it| {
+                    format!("block {} of a new branch", it.fork_height + 1)
+                });
+            let text = format!("{} replaces {} in {place}", spent.replaced_by, spent.txid);
+            Ok(CommandOutput::new(json!(spent), text))
+        }
+        TxCommand::Drop(target) => {
+            let report = drop_everywhere(&target.network, target.txid).await?;
+            let lines = report.dropped.iter().map(|it| format!("dropped {it}\n"));
+            Ok(CommandOutput::new(json!(report), lines.collect::<String>()))
+        }
+    }
+}
+
+/// Drops a transaction from the mempools of all running nodes.
+///
+/// # Errors
+/// No network runs, or no mempool has the transaction.
+pub(crate) async fn drop_everywhere(
+    args: &NetworkArgs,
+    txid: HashHex,
+) -> Result<DroppedTransactions, Failure> {
+    let network = RunningNetwork::find(args).await?.services;
+    let failed = |error| Failure::of_request("the transaction was not dropped", &error);
+    let mut is_pending = false;
+    for node in network.running()? {
+        match node.mempool_entry(txid).await {
+            Ok(_) => is_pending = true,
+            Err(error) if error.status() == Some(404) => {}
+            Err(error) => return Err(failed(error)),
+        }
+    }
+    if !is_pending {
+        let message = format!("transaction {txid} is in no mempool");
+        return Err(Failure::new(Exit::Refused, UNKNOWN_TRANSACTION, message)
+            .hint("if it is confirmed, return it there with `synod reorg --depth N --drop TXID`"));
+    }
+    let reports = try_join_all(network.running()?.map(|it| it.dev_drop(txid))).await;
+    let mut dropped = Vec::new();
+    for txid in reports
+        .map_err(failed)?
+        .into_iter()
+        .flat_map(|it| it.dropped)
+    {
+        if !dropped.contains(&txid) {
+            dropped.push(txid);
+        }
+    }
+    Ok(DroppedTransactions { dropped })
+}

@@ -1,0 +1,126 @@
+//! The steps of a test as commands, and what they refuse.
+
+use std::fs;
+
+use serde_json::json;
+use synod_api::control::{RunScenario, StopNetwork};
+
+use crate::support::Network;
+use crate::support::typed::{NOT_RUNNING, REFUSED, StopAtEnd, USAGE, ask, refused};
+
+const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
+const THIEF: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+
+#[tokio::test]
+async fn each_step_is_a_command_and_a_step_of_a_scenario() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let network = Network::start(&here.join(".synod"), &["--test", "--nodes=1"]);
+    let node = &network.nodes()[0];
+    let pay = || {
+        let paid = ask(here, &format!("faucet {SHOP} 1btc"));
+        paid["txid"].as_str().expect("an id").to_owned()
+    };
+    let spent = ask(here, &format!("tx double-spend {} --to {THIEF}", pay()));
+    let conflict = spent["replaced_by"].as_str().expect("an id");
+    let found = node.transaction(conflict.parse().expect("an id")).await;
+    let outputs = found.expect("it is pending").outputs;
+    assert_eq!(outputs[0].address.as_deref(), Some(THIEF));
+    assert_eq!((outputs.len(), &spent["wallet"]), (1, &json!("faucet")));
+
+    ask(here, "mine");
+    let unknown = "11".repeat(32);
+    for (line, exit, part) in [
+        (format!("tx drop {conflict}"), REFUSED, "no mempool"),
+        (format!("tx double-spend {unknown}"), REFUSED, "no block"),
+        (
+            format!("tx double-spend {conflict} --to x"),
+            REFUSED,
+            "not an address",
+        ),
+        ("fees set 0.5".to_owned(), USAGE, "1 to 900"),
+        ("fees set NaN".to_owned(), USAGE, "1 to 900"),
+        ("mempool fill --fee-rate 901".to_owned(), USAGE, "1 to 900"),
+        ("mempool fill --blocks 4".to_owned(), USAGE, "1 to 3"),
+        (
+            "load --tps 5000 --duration 1s".to_owned(),
+            REFUSED,
+            "synod mine",
+        ),
+    ] {
+        let (code, text) = refused(here, &line);
+        assert!(code == exit && text.contains(part), "{line}: {text}");
+    }
+
+    let height = node.chain().await.expect("a chain").height;
+    ask(here, "load --tps 50 --duration 100ms --fee-rate 40");
+    assert_eq!(node.chain().await.expect("a chain").height, height);
+    let entries = node.mempool_entries(None, 100).await.expect("a page").items;
+    assert_eq!(entries.len(), 1 + 5);
+    for entry in entries {
+        assert_eq!(entry.fee_sat.to_sat() / u64::from(entry.vsize - 1), 40);
+    }
+
+    let drop = format!("tx drop {}", pay());
+    let steps = [&drop, "fees set 12.5", "snapshot save dear", "fees clear"];
+    let steps = json!({"steps": steps.map(|run| json!({"run": run}))});
+    let steps: RunScenario = serde_json::from_value(steps).expect("a scenario");
+    let report = network.control().scenario(&steps).await.expect("it runs");
+    assert!(report.steps.iter().all(|it| it.ok), "{report:?}");
+    assert_eq!(node.fees().await.expect("estimates").estimates[&6], 1.0);
+    ask(here, "snapshot revert dear");
+    let node = &network.nodes()[0];
+    assert_eq!(node.fees().await.expect("estimates").estimates[&6], 12.5);
+    network.stop();
+}
+
+#[test]
+fn validators_that_follow_the_clock_seal_on_request_too_and_keep_the_time_over_a_restart() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    let up = "up --detach --ports auto --engine pos --nodes 1 --validators 1 --slot-time 1h";
+    ask(here, up);
+    let start = ask(here, "time show")["unix"].as_u64().expect("a time");
+    assert_eq!(
+        ask(here, "mine 3")["blocks"].as_array().map(Vec::len),
+        Some(3)
+    );
+    for (line, part) in [("time freeze", "running clock"), ("time reset", "forward")] {
+        let (code, text) = refused(here, line);
+        assert!(code == REFUSED && text.contains(part), "{line}: {text}");
+    }
+    ask(here, "down");
+    ask(here, up);
+    let time = ask(here, "time show");
+    assert!(time["unix"].as_u64() > Some(start + 2 * 3600), "{time}");
+    assert_eq!(time["is_fixed"], false);
+}
+
+#[tokio::test]
+async fn down_with_delete_removes_the_network_and_nothing_else() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (here, data) = (folder.path(), folder.path().join(".synod"));
+    let _end = StopAtEnd(here);
+    let up = "up --detach --test --no-ephemeral --nodes 1";
+    ask(here, up);
+    ask(here, "snapshot save one");
+    assert_eq!(ask(here, "down --delete")["deleted"], true);
+    assert!(!data.exists());
+
+    ask(here, up);
+    ask(here, "down");
+    fs::write(data.join("notes"), "mine").expect("written");
+    ask(here, "down --delete");
+    assert_eq!(fs::read_dir(&data).expect("it stays").count(), 1);
+    fs::create_dir(data.join("wallet")).expect("made");
+    assert_eq!(refused(here, "down --delete --data .synod").0, NOT_RUNNING);
+    assert!(data.join("wallet").exists());
+
+    let other = here.join("other");
+    let network = Network::start(&other, &["--preset=regtest", "--nodes=1"]);
+    let stopping = network.control().stop(StopNetwork { delete: true }).await;
+    stopping.expect("it stops");
+    network.wait();
+    assert!(!other.exists());
+}
