@@ -8,6 +8,9 @@ use crate::{AmountSat, HashHex, HexBytes};
 /// Transactions to test or submit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(example = json!({"dry_run": true, "transactions": [
+    "020000000111111111111111111111111111111111111111111111111111111111111111110000000000fdffffff01e803000000000000160014751e76e8199196d454941c45d1b3a323f1433bd600000000",
+]}))]
 pub struct Admit {
     /// 1 to 25 transactions, parents first.
     #[schema(min_items = 1, max_items = 25)]

@@ -18,6 +18,7 @@ pub struct MempoolTxids {
 /// The entries to look up: `POST /v1/mempool/lookup`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(example = json!({"txids": ["4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b"]}))]
 pub struct LookUpEntries {
     /// At most 1000 transaction ids.
     #[schema(max_items = 1000)]
