@@ -1,5 +1,6 @@
 """Unmodified clients of Bitcoin Core's JSON-RPC and ZMQ interfaces."""
 
+import contextlib
 import hashlib
 import json
 import socket
@@ -144,8 +145,9 @@ def test_pyzmq_receives_every_block_of_a_burst_after_a_malformed_subscriber(serv
     with socket.create_connection(("127.0.0.1", served.zmq_port), timeout=PATIENCE_S) as malformed:
         greeting = b"\xff" + bytes(8) + b"\x7f\x03\x00NULL".ljust(55, b"\x00")
         malformed.sendall(greeting + b"\x06" + struct.pack(">Q", 2**60))
-        while malformed.recv(1024):
-            pass
+        with contextlib.suppress(ConnectionResetError):
+            while malformed.recv(1024):
+                pass
     with subscribe(f"tcp://127.0.0.1:{served.zmq_port}", "rawblock", lambda: rpc.generatetoaddress(1, SOMEBODY)) as subscriber:
         hashes = rpc.generatetoaddress(200, SOMEBODY)
         topics, bodies, sequences = zip(*(subscriber.recv_multipart() for _ in hashes), strict=True)
