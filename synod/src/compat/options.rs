@@ -73,7 +73,7 @@ impl Options {
             Some(None) => {}
             Some(Some(file)) => self.read_file(&directory.join(file))?,
             None if directory.join("bitcoin.conf").exists() => {
-                self.read_file(&directory.join("bitcoin.conf"))?
+                self.read_file(&directory.join("bitcoin.conf"))?;
             }
             None => {}
         }
