@@ -18,7 +18,7 @@ use super::options::{Options, Source, host_and_port, http_url};
 use super::print_about;
 use arguments::{indent, parameters};
 
-const OPTIONS: &str = "\
+pub(super) const OPTIONS: &str = "\
     chain color conf datadir generate named regtest rpcclienttimeout rpcconnect rpccookiefile rpcpassword rpcport rpcuser \
     rpcwait rpcwaittimeout rpcwallet signet stdin stdinrpcpass testnet testnet4";
 /// Core's default for `-rpcclienttimeout`, in seconds.

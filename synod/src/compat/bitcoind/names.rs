@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail, ensure};
 
+use crate::compat::bitcoin_cli;
 use crate::compat::options::{Options, Source};
 
 /// Options that have their effect.
@@ -53,7 +54,8 @@ pub(super) fn check(options: &Options) -> Result<Vec<String>> {
         } else if source == Source::CommandLine {
             bail!("Error parsing command line arguments: Invalid parameter -{name}");
         } else {
-            unknown.push(name.to_owned());
+            // The file is also `bitcoin-cli`'s.
+            unknown.extend((!is_in(bitcoin_cli::OPTIONS)).then(|| name.to_owned()));
             continue;
         };
         ensure!(
