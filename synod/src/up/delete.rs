@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 
 use super::clock::CLOCK_FILE;
+use super::interfaces::{CONF_FILE, has_users_conf};
 use super::remembered::OPTIONS_FILE;
 use super::snapshots::{self, FOLDERS, SNAPSHOTS};
 use crate::layout::{ENDPOINTS_FILE, SEED_FILE, SPEC_FILE};
@@ -36,7 +37,8 @@ pub(crate) fn delete_files(data: &Path) -> Result<()> {
     snapshots::finish_revert(data)?;
     // A folder of that name with other contents is the user's.
     let saved = snapshots::list(data).is_ok().then_some(SNAPSHOTS);
-    for name in FOLDERS.into_iter().chain(saved).chain(FILES) {
+    let conf = (!has_users_conf(data)).then_some(CONF_FILE);
+    for name in FOLDERS.into_iter().chain(saved).chain(conf).chain(FILES) {
         let path = data.join(name);
         let removed = if path.is_dir() {
             fs::remove_dir_all(&path)

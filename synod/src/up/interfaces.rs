@@ -1,6 +1,7 @@
 //! The interfaces of Bitcoin Core and Electrum: their ports, and the JSON-RPC service, which follows the first node.
 
 use std::io::Write as _;
+use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use synod_api::endpoints::{CompatEndpoints, RpcEndpoint, TokenEndpoint};
@@ -24,7 +25,9 @@ const NIGIRI_TRANSACTIONS_PORT: u16 = 28_333;
 const NIGIRI_LOGIN: (&str, &str) = ("admin1", "123");
 const USER: &str = "synod";
 /// With this file, `bitcoin-cli -datadir` and libraries that read Core's configuration find the network.
-const CONF_FILE: &str = "bitcoin.conf";
+pub(super) const CONF_FILE: &str = "bitcoin.conf";
+/// Its first line.
+const HEADER: &str = "# Written by `synod up`.\n";
 
 /// The bound listeners, and what the JSON-RPC service needs besides the other services.
 pub(super) struct Interfaces {
@@ -133,10 +136,8 @@ impl RpcService {
 
     /// The file is not synced, since every start writes it. One that the user wrote is kept.
     fn write_conf(&self, data: &DataDir) -> std::io::Result<()> {
-        const HEADER: &str = "# Written by `synod up`.\n";
         let path = data.join(CONF_FILE);
-        if std::fs::read(&path).is_ok_and(|it| !it.is_empty() && !it.starts_with(HEADER.as_bytes()))
-        {
+        if has_users_conf(data.path()) {
             return Ok(());
         }
         let (port, RpcEndpoint { user, password, .. }) =
@@ -148,6 +149,12 @@ impl RpcService {
         file.write_all(text.as_bytes())?;
         file.commit_without_sync().map(drop)
     }
+}
+
+/// Returns whether a data directory has a `bitcoin.conf` that `synod up` did not write.
+pub(super) fn has_users_conf(data: &Path) -> bool {
+    let text = std::fs::read(data.join(CONF_FILE));
+    text.is_ok_and(|it| !it.is_empty() && !it.starts_with(HEADER.as_bytes()))
 }
 
 /// Binds the usual port, or under `--ports auto` the last one. Only Nigiri's ports are required: a network that never uses
