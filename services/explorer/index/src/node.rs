@@ -168,6 +168,13 @@ impl Node {
         cached.as_ref()?.1.clone()
     }
 
+    /// Reads the node's minimum relay fee rate in sat/kvB; `None` if it does not report one promptly.
+    pub async fn min_relay_fee_sat_kvb(&self) -> Option<u64> {
+        let client = self.client();
+        let status = tokio::time::timeout(PAGE_TIMEOUT, client.node_status());
+        Some(status.await.ok()?.ok()?.min_relay_fee_sat_kvb)
+    }
+
     /// Reads the node's fee estimates; `None` if it does not respond promptly.
     pub async fn fees_soon(&self) -> Option<synod_api::node::FeeEstimates> {
         let client = self.client();

@@ -1,7 +1,6 @@
 //! The methods that return fee rates. All but the histogram's are in BTC/kvB.
 
 use serde_json::json;
-use synod_api::node::MempoolStatus;
 
 use super::message::{Code, Params, RpcError, RpcResult};
 use super::session::Session;
@@ -23,17 +22,18 @@ impl Session {
     }
 
     pub(super) async fn relay_fee(&self) -> RpcResult {
-        let status = self.mempool_status().await?;
-        Ok(json!(coins(status.minimum_fee_sat_kvb as f64)))
+        Ok(self.mempool_info().await?["minrelaytxfee"].take())
     }
 
-    /// The node reports one minimum, which is its relay fee unless the mempool is full.
     pub(super) async fn mempool_info(&self) -> RpcResult {
-        let status = self.mempool_status().await?;
-        let minimum = coins(status.minimum_fee_sat_kvb as f64);
+        let node = &self.explorer.node;
+        let status = node.mempool_limits().await;
+        let status = status.ok_or_else(|| RpcError::new(Code::Busy, "the node is unreachable"))?;
+        // Nodes before 0.3.0 report only the current minimum, which is the same unless the mempool is full.
+        let relay = node.min_relay_fee_sat_kvb().await;
         Ok(json!({
-            "mempoolminfee": minimum,
-            "minrelaytxfee": minimum,
+            "mempoolminfee": coins(status.minimum_fee_sat_kvb as f64),
+            "minrelaytxfee": coins(relay.unwrap_or(status.minimum_fee_sat_kvb) as f64),
             "incrementalrelayfee": coins(status.incremental_fee_sat_kvb as f64),
         }))
     }
@@ -41,10 +41,5 @@ impl Session {
     pub(super) async fn fee_histogram(&mut self) -> RpcResult {
         let pool = self.snapshot().await?.pool;
         Ok(json!(pool.projection().histogram))
-    }
-
-    async fn mempool_status(&self) -> RpcResult<MempoolStatus> {
-        let status = self.explorer.node.mempool_limits().await;
-        status.ok_or_else(|| RpcError::new(Code::Busy, "the node is unreachable"))
     }
 }
