@@ -7,6 +7,7 @@
 
 mod bitcoin_cli;
 mod bitcoind;
+mod electrs;
 mod options;
 
 use std::ffi::OsString;
@@ -39,6 +40,7 @@ pub(crate) fn dispatch(words: &[OsString]) -> Option<ExitCode> {
     let ended = match Path::new(program).file_name()?.to_str()? {
         "bitcoind" => bitcoind::main(arguments).map_err(|error| ("Error", error)),
         "bitcoin-cli" => bitcoin_cli::run(arguments).map_err(|error| ("error", error)),
+        "electrs" => electrs::main(arguments).map_err(|error| ("Error", error)),
         _ => return None,
     };
     Some(ended.unwrap_or_else(|(prefix, error)| {
