@@ -29,6 +29,8 @@ fi
 lacks c++ && packages+=(g++)
 python3 -c 'import venv, ensurepip' 2>/dev/null || packages+=(python3 python3-venv)
 [ -d /usr/lib/postgresql ] || packages+=(postgresql)
+# As a pattern, like the browser below: not every distribution has it.
+lacks electrum && packages+=('?exact-name(electrum)')
 # These start system services, which a developer's own machine may not want.
 if [ -n "${CI:-}" ]; then
     lacks dockerd && packages+=(docker.io docker-compose iproute2)
