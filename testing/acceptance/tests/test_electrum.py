@@ -21,35 +21,56 @@ def regtest(tmp_path_factory):
     assert network.stop() == 0
 
 
-def test_bdk_receives_pays_bumps_and_follows_a_reorganization(regtest):
-    wallet = outside.Bdk("wpkh", WORDS).wallet
-    client = bdk.ElectrumClient(regtest.endpoints["electrum"])
+class Bdk:
+    """A BDK wallet with one unconfirmed coin, and its Electrum client."""
 
-    def sync():
-        wallet.apply_update(client.full_scan(wallet.start_full_scan().build(), 5, 5, True))
-        balance = wallet.balance()
+    def __init__(self, network, kind, amount_sat):
+        self.wallet = outside.Bdk(kind, WORDS).wallet
+        self.client = bdk.ElectrumClient(network.endpoints["electrum"])
+        network.faucet(str(self.wallet.peek_address(bdk.KeychainKind.EXTERNAL, 3).address), amount_sat)
+        self.wallet.apply_update(self.client.full_scan(self.wallet.start_full_scan().build(), 5, 5, True))
+
+    def sync(self):
+        """Returns the confirmed and the total balance."""
+        self.wallet.apply_update(self.client.sync(self.wallet.start_sync_with_revealed_spks().build(), 5, True))
+        balance = self.wallet.balance()
         return balance.confirmed.to_sat(), balance.total.to_sat()
 
-    def send(psbt):
-        assert wallet.sign(psbt)
-        return client.transaction_broadcast(psbt.extract_tx()), psbt.fee()
+    def pay(self, address, amount_sat):
+        recipient = bdk.Address(address, bdk.Network.REGTEST).script_pubkey()
+        builder = bdk.TxBuilder().add_recipient(recipient, bdk.Amount.from_sat(amount_sat))
+        return self.send(builder.fee_rate(bdk.FeeRate.from_sat_per_vb(2)))
 
-    regtest.faucet(str(wallet.reveal_next_address(bdk.KeychainKind.EXTERNAL).address), 1_000_000)
-    assert sync() == (0, 1_000_000)
-    regtest.control.mine()
-    assert sync() == (1_000_000, 1_000_000)
+    def bump(self, txid):
+        self.sync()
+        return self.send(bdk.BumpFeeTxBuilder(bdk.Txid.from_string(txid), bdk.FeeRate.from_sat_per_vb(20)))
 
-    recipient = bdk.Address(SOMEBODY, bdk.Network.REGTEST).script_pubkey()
-    builder = bdk.TxBuilder().add_recipient(recipient, bdk.Amount.from_sat(600_000))
-    first, fee = send(builder.fee_rate(bdk.FeeRate.from_sat_per_vb(2)).finish(wallet))
-    assert sync() == (0, 400_000 - fee)
-    bumped, fee = send(bdk.BumpFeeTxBuilder(first, bdk.FeeRate.from_sat_per_vb(20)).finish(wallet))
-    assert get(f"{regtest.api}/mempool/txids").json == [str(bumped)]
+    def send(self, builder):
+        psbt = builder.finish(self.wallet)
+        assert self.wallet.sign(psbt)
+        return str(self.client.transaction_broadcast(psbt.extract_tx()))
+
+
+def fee_of(network, txid):
+    return get(f"{network.api}/tx/{txid}").json["fee"]
+
+
+def test_bdk_receives_pays_bumps_and_follows_a_reorganization(regtest):
+    wallet = Bdk(regtest, "wpkh", 1_000_000)
+    assert wallet.sync() == (0, 1_000_000)
     regtest.control.mine()
-    assert sync() == (400_000 - fee, 400_000 - fee)
+    assert wallet.sync() == (1_000_000, 1_000_000)
+
+    first = wallet.pay(SOMEBODY, 600_000)
+    assert wallet.sync() == (0, 400_000 - fee_of(regtest, first))
+    bumped = wallet.bump(first)
+    change = 400_000 - fee_of(regtest, bumped)
+    assert wallet.sync() == (0, change)
+    regtest.control.mine()
+    assert wallet.sync() == (change, change)
 
     regtest.control.reorg(1, keep_mempool=True)
-    assert sync() == (0, 400_000 - fee)
+    assert wallet.sync() == (0, change)
 
 
 class Electrum:
@@ -57,13 +78,11 @@ class Electrum:
 
     def __init__(self, folder, server):
         self.port = free_port()
-        config = {
-            "server": f"{server}:t", "oneserver": True, "auto_connect": False, "use_exchange_rate": False, "check_updates": False,
-            "rpcport": self.port, "rpcuser": "test", "rpcpassword": "test",
-        }
+        config = {"use_exchange_rate": False, "rpcport": self.port, "rpcuser": "test", "rpcpassword": "test"}
         (folder / "regtest").mkdir()
         (folder / "regtest" / "config").write_text(json.dumps(config))
-        self.process = Process(["electrum", "--regtest", "--dir", str(folder), "daemon", "-v"], folder / "electrum.log")
+        daemon = ["daemon", "-v", "--oneserver", "--server", f"{server}:t"]
+        self.process = Process(["electrum", "--regtest", "--dir", str(folder), *daemon], folder / "electrum.log")
 
     def __call__(self, method, **params):
         login = {"Authorization": "Basic " + b64encode(b"test:test").decode()}
@@ -92,27 +111,28 @@ def electrum(tmp_path, regtest):
         electrum.process.kill()
 
 
-def test_electrum_receives_pays_bumps_and_follows_a_reorganization(regtest, electrum):
+def test_electrum_receives_pays_and_follows_a_replacement_and_a_reorganization(regtest, electrum):
+    """The sender bumps the fee: Debian has disabled Electrum's own `bumpfee` (CVE-2026-117601)."""
     electrum("create")
     assert electrum("load_wallet")
-    received = regtest.faucet(electrum("getunusedaddress"), 1_000_000)
+    sender = Bdk(regtest, "tr", 2_000_000)
+    regtest.control.mine()
+    sender.sync()
+    first = sender.pay(electrum("getunusedaddress"), 1_000_000)
+    electrum.wait_for_history({first: 0})
+    received = sender.bump(first)
     electrum.wait_for_history({received: 0})
     regtest.control.mine()
     electrum.wait_for_history({received: 1})
 
-    payment = electrum("payto", destination=SOMEBODY, amount="0.006", feerate=2, rbf=True)
-    first = electrum("broadcast", tx=payment)
-    electrum.wait_for_history({received: 1, first: 0})
-    bumped = electrum("broadcast", tx=electrum("bumpfee", tx=payment, new_fee_rate=20))
-    assert first not in get(f"{regtest.api}/mempool/txids").json
-    electrum.wait_for_history({received: 1, bumped: 0})
+    paid = electrum("broadcast", tx=electrum("payto", destination=SOMEBODY, amount="0.006", feerate=2))
+    electrum.wait_for_history({received: 1, paid: 0})
     regtest.control.mine()
-    electrum.wait_for_history({received: 2, bumped: 1})
+    electrum.wait_for_history({received: 2, paid: 1})
 
     regtest.control.reorg(1, keep_mempool=True)
-    electrum.wait_for_history({received: 3, bumped: 0})
+    electrum.wait_for_history({received: 3, paid: 0})
     regtest.control.mine()
-    electrum.wait_for_history({received: 4, bumped: 1})
-    change = 400_000 - get(f"{regtest.api}/tx/{bumped}").json["fee"]
-    assert round(float(electrum("getbalance")["confirmed"]) * 1e8) == change
+    electrum.wait_for_history({received: 4, paid: 1})
+    assert round(float(electrum("getbalance")["confirmed"]) * 1e8) == 400_000 - fee_of(regtest, paid)
     assert electrum("getinfo")["spv_nodes"] == 1
