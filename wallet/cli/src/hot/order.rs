@@ -24,7 +24,7 @@ pub struct Order {
     pub request_id: Option<String>,
     /// Sentences for the review.
     pub notes: Vec<String>,
-    /// The label of the signed transaction.
+    /// The label of the transaction.
     pub label: Option<String>,
     /// The refusals that are overridden.
     pub overrides: Overrides,
@@ -113,12 +113,9 @@ impl Ready<'_> {
         let coins = review.inputs.iter().map(|input| input.outpoint).collect();
         let (_, transaction) = psbt::finalize(keys.sign(review.permit(overrides)?)?.psbt)?;
         let txid = transaction.compute_txid();
-        // Before the payment, so that no reader sees it without its label.
-        if let Some(label) = &self.preview.label
-            && let Err(error) = self.wallet.set_label(&txid.to_string(), label).await
-        {
-            tracing::warn!(wallet = self.wallet.name, %txid, %error, "the label of a payment was not stored");
-        }
+        self.wallet
+            .store_label(txid, self.preview.label.as_deref())
+            .await;
         let signed = NewPayment {
             request_id: self.preview.request_id,
             request: self.preview.request,
@@ -226,6 +223,7 @@ impl HotWallet {
             created_at: now,
             expires_at: Some(now + DRAFT_HOLD_SECONDS),
         };
+        self.store_label(review.txid, order.label.as_deref()).await;
         let id = self.store_payment(&mut locked, &draft).await?;
         let row = self.store.find_payment(id).await?;
         let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;
@@ -267,6 +265,15 @@ impl HotWallet {
             instead_of,
             preconditions,
         })
+    }
+
+    /// Stores a label before its payment, so that no reader sees the payment without it. A failure does not stop the payment.
+    async fn store_label(&self, txid: Txid, label: Option<&str>) {
+        if let Some(label) = label
+            && let Err(error) = self.set_label(&txid.to_string(), label).await
+        {
+            tracing::warn!(wallet = self.name, %txid, %error, "the label of a payment was not stored");
+        }
     }
 
     /// Stores a payment, its coins and the change address in one transaction.

@@ -4,7 +4,7 @@ use std::{cmp::Reverse, collections::HashMap};
 
 use serde_json::json;
 use synod_wallet_core::{
-    bitcoin::{Transaction, Txid, absolute::LockTime},
+    bitcoin::{Transaction, TxIn, Txid, absolute::LockTime},
     psbt::Overrides,
     wallet::{Funded, RawFunding, RawTransaction, Wallet},
 };
@@ -19,11 +19,22 @@ impl Order {
             ..Overrides::default()
         };
         let request = json!({"raw": transaction.compute_txid()}).to_string();
-        Self::new(request, overrides, move |wallet, _| {
-            let transaction = Transaction {
+        Self::new(request, overrides, move |wallet, rejected| {
+            let mut transaction = Transaction {
                 lock_time: LockTime::from_height(wallet.height()).unwrap_or(LockTime::ZERO),
                 ..transaction.clone()
             };
+            // A retry spends a coin of the first attempt, so that at most one of them can confirm.
+            if let Some(first) = rejected.and_then(|it| it.input.first())
+                && transaction.input.is_empty()
+                && wallet.has_coin(first.previous_output)
+            {
+                transaction.input.push(TxIn {
+                    previous_output: first.previous_output,
+                    sequence: first.sequence,
+                    ..TxIn::default()
+                });
+            }
             wallet.describe_raw(wallet.fund_raw(transaction, &funding)?.transaction)
         })
     }

@@ -20,7 +20,7 @@ const DEFAULT_WALLET: &str = "faucet";
 #[serde(default, deny_unknown_fields)]
 struct Example {
     wallet: Option<String>,
-    query: BTreeMap<String, Value>,
+    parameters: BTreeMap<String, Value>,
     body: Option<Value>,
 }
 
@@ -50,10 +50,10 @@ pub(super) fn add(mut routes: OpenApiRouter<AppState>) -> OpenApiRouter<AppState
 impl Example {
     fn add_to(mut self, operation: &mut Operation) {
         let wallet = self.wallet.as_deref().unwrap_or(DEFAULT_WALLET);
-        self.query.insert("name".to_owned(), wallet.into());
+        self.parameters.insert("name".to_owned(), wallet.into());
         for parameter in operation.parameters.iter_mut().flatten() {
             if let RefOr::T(parameter) = parameter
-                && let Some(value) = self.query.remove(&parameter.name)
+                && let Some(value) = self.parameters.remove(&parameter.name)
             {
                 *parameter = ParameterBuilder::from(parameter.clone())
                     .example(Some(value))

@@ -119,7 +119,7 @@ async fn save_scripts(connection: &mut Connection, changes: &ChangeSet) -> Resul
 /// Inserts rows by a statement, given as its parts before and after `VALUES`.
 ///
 /// Speed: each statement is a round trip to the database's thread, so many rows share one.
-async fn insert_all<T: Sync>(
+pub(super) async fn insert_all<T: Sync>(
     connection: &mut Connection,
     (insert, on_conflict): (&'static str, &'static str),
     rows: &[T],

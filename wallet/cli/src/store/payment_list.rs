@@ -12,7 +12,7 @@ use synod_wallet_core::{
     wallet::ChangeSet,
 };
 
-use super::{Store, StoreError, row::hash};
+use super::{Store, StoreError, change_set::insert_all, row::hash};
 
 const TABLE: &str = "payment_list";
 
@@ -54,10 +54,14 @@ pub(super) async fn append_changes(
     let txids = changes.tx_graph.txs.iter().map(|it| it.compute_txid());
     let mut txids: Vec<Txid> = txids.collect();
     txids.sort_by_key(|txid| heights.get(txid).copied().unwrap_or(u32::MAX));
-    for txid in txids {
-        append(connection, txid, None).await?;
-    }
-    Ok(())
+    let statement = (
+        "INSERT INTO payment_list (txid) ",
+        " ON CONFLICT (txid) DO NOTHING",
+    );
+    insert_all(connection, statement, &txids, |row, txid| {
+        row.push_bind(txid.as_byte_array().as_slice());
+    })
+    .await
 }
 
 /// Appends an entry, unless it is listed.

@@ -7,7 +7,9 @@ use crate::{running::Running, support::address};
 /// Operations that need the caller's own device, transaction or backup, or never end.
 const NEED_OWN_DATA: [&str; 5] = ["{txid}", "{payment}", "/signers", "/restore", "/events"];
 /// The operations that depend on each other, in order; all others follow `createWallet`.
-const LAST: [&str; 7] = [
+const LAST: [&str; 9] = [
+    "unloadTestWallet",
+    "loadTestWallet",
     "sweepKeys",
     "bondStake",
     "delegateStake",
@@ -32,7 +34,7 @@ fn path_of(path: &str, operation: &Value) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_example_succeeds() {
+async fn every_example_succeeds_and_takes_effect_once_per_key() {
     let running = Running::start().await;
     running.faucet(&[5_000_000_000; 3]).await;
     running.mock.chain().has_stake = true;
@@ -42,11 +44,8 @@ async fn every_example_succeeds() {
         let methods = methods.as_object().expect("methods").iter();
         operations.extend(methods.map(|(method, operation)| (path, method, operation)));
     }
-    operations.retain(|(path, _, it)| {
-        ["wallets", "stake", "contracts"]
-            .iter()
-            .any(|tag| it["tags"][0] == *tag)
-            && !NEED_OWN_DATA.iter().any(|part| path.contains(part))
+    operations.retain(|(path, ..)| {
+        path.starts_with("/v1/") && !NEED_OWN_DATA.iter().any(|part| path.contains(part))
     });
     operations.sort_by_key(|(_, _, it)| {
         let id = &it["operationId"];
@@ -75,12 +74,23 @@ async fn every_example_succeeds() {
                 running.mock.fund(&address(contract), &[100_000]);
             }
         }
+        let is_keyed = operation["parameters"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|it| it["name"] == "Idempotency-Key");
+        let request = request.header("idempotency-key", operation["operationId"].to_string());
+        let repeat = request.try_clone().filter(|_| is_keyed);
         let response = request.send().await.expect("a response");
         assert!(
             response.status().is_success(),
             "{path}: {:?}",
             response.text().await
         );
+        if let Some(repeat) = repeat {
+            let repeated = repeat.send().await.expect("a response").text().await;
+            assert_eq!(repeated.ok(), response.text().await.ok(), "{path}");
+        }
         // Time for an unbonding to end.
         for _ in 0..5 {
             running.mock.mine();

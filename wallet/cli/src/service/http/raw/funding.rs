@@ -1,6 +1,9 @@
 //! `POST /v1/wallets/{name}/transactions[/fund|/sign]`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
 use synod_api::HexBytes;
 use synod_api::wallet::PaymentBody;
 use synod_api::wallet::raw::{
@@ -18,7 +21,7 @@ use synod_wallet_core::{
 use super::synced;
 use crate::hot::{HotError, Order};
 use crate::responses::amount;
-use crate::service::bodies::{broadcast_deadline, fee_rate, label, paid_body};
+use crate::service::bodies::{broadcast_deadline, fee_rate, idempotency_key, label, paid_body};
 use crate::service::problems::{LabelProblem, PaymentProblem, WalletProblem};
 use crate::service::{AppState, error::of_hot};
 
@@ -31,7 +34,10 @@ use crate::service::{AppState, error::of_hot};
     operation_id = "sendWalletTransaction",
     tag = "test-wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name.")),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+    ),
     request_body = SendTransaction,
     responses(
         (status = 201, description = "The payment, which was broadcast.", body = PaymentBody),
@@ -44,22 +50,17 @@ use crate::service::{AppState, error::of_hot};
 pub(super) async fn send(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    headers: HeaderMap,
     Json(body): Json<SendTransaction>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
     let deadline = broadcast_deadline(&state);
     let wallet = synced(&state, &name).await?;
     wallet.test_keys()?;
-    let label = label(body.label)?;
-    let order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
+    let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
+    order.label = label(body.label)?;
+    order.request_id = idempotency_key(&headers)?;
     let paid = wallet.pay(state.wallets.explorer(), &order, deadline);
-    let paid = paid.await?;
-    // The payment is made, so an error response would invite a second one.
-    if let Some(label) = label
-        && let Err(error) = wallet.hot().set_label(&paid.txid.to_string(), &label).await
-    {
-        tracing::warn!(wallet = name, txid = %paid.txid, %error, "the label of a payment was not stored");
-    }
-    Ok(paid_body(&paid))
+    Ok(paid_body(&paid.await?))
 }
 
 /// Add inputs and change to a raw transaction
