@@ -1,0 +1,177 @@
+//! Every request that Swagger UI offers under "Try it out" runs as given.
+
+use std::net::TcpListener;
+
+use reqwest::{Client, Method, Url};
+use serde_json::{Value, json};
+use synod_api::endpoints::EndpointsFile;
+
+use crate::documents::{Operation, operations};
+use crate::support::TIMEOUT;
+use crate::support::typed::{StopAtEnd, ask};
+
+/// Routes that no fixed request can satisfy: they need something signed, or a block, key or peer of the
+/// caller's own network.
+const NEED_OWN_DATA: [&str; 15] = [
+    "post /v1/blocks",
+    "post /v1/transactions",
+    "post /v1/mining/submit",
+    "post /v1/votes",
+    "post /v1/evidence",
+    "post /v1/peers",
+    "post /v1/members/changes",
+    "get /v1/duties",
+    "post /dev/v1/chain/",
+    "post /api/tx",
+    "post /control/v1/members/changes",
+    "post /p2p/",
+    "get /p2p/",
+    "get /api/v1/ws",
+    // It would end the network.
+    "post /control/v1/stop",
+];
+/// What the explorer has only under other engines.
+const OF_OTHER_ENGINES: [&str; 4] = [
+    "/v1/evidence",
+    "/v1/finality",
+    "/v1/members",
+    "/v1/validators",
+];
+
+/// Returns the example that a schema, parameter or media type states.
+fn stated(value: &Value) -> Option<&Value> {
+    value.get("example").or(value["examples"].get(0))
+}
+
+/// Makes up a value as Swagger UI does: the stated example, or else one with all fields.
+fn sample<'a>(operation: &Operation<'a>, schema: &'a Value) -> Value {
+    let schema = operation.resolve(schema);
+    if let Some(given) = stated(schema)
+        .or(schema.get("default"))
+        .or(schema["enum"].get(0))
+    {
+        return given.clone();
+    }
+    let is = |kind: &str| schema["type"] == kind || schema["type"][0] == kind;
+    if let Some(fields) = schema["properties"].as_object() {
+        let fields = fields
+            .iter()
+            .map(|(name, it)| (name.clone(), sample(operation, it)));
+        Value::Object(fields.collect())
+    } else if is("array") {
+        json!([sample(operation, &schema["items"])])
+    } else if is("integer") || is("number") {
+        schema.get("minimum").cloned().unwrap_or(json!(0))
+    } else if is("boolean") {
+        json!(true)
+    } else {
+        json!("string")
+    }
+}
+
+/// Fills in the required parameters, and the optional ones that have an example.
+fn url(root: &str, operation: &Operation<'_>) -> Url {
+    let (mut path, mut query) = (operation.path.to_owned(), Vec::new());
+    let text = |value: &Value| value.as_str().map_or(value.to_string(), str::to_owned);
+    for parameter in operation.parameters() {
+        let name = text(&parameter["name"]);
+        let given = stated(parameter).or(stated(&parameter["schema"])).cloned();
+        let made_up =
+            || (parameter["required"] == true).then(|| sample(operation, &parameter["schema"]));
+        match (given.or_else(made_up), parameter["in"].as_str()) {
+            (Some(value), Some("path")) => {
+                path = path.replace(&format!("{{{name}}}"), &text(&value));
+            }
+            (Some(Value::Array(all)), Some("query")) => {
+                query.extend(all.iter().map(|it| (name.clone(), text(it))));
+            }
+            (Some(value), Some("query")) => query.push((name, text(&value))),
+            _ => {}
+        }
+    }
+    Url::parse_with_params(&format!("{root}{path}"), query).expect("a URL")
+}
+
+fn body(operation: &Operation<'_>) -> Option<Value> {
+    let json = operation.spec["requestBody"]["content"].get("application/json")?;
+    Some(
+        stated(json)
+            .cloned()
+            .unwrap_or_else(|| sample(operation, &json["schema"])),
+    )
+}
+
+/// Returns whether the request is right, and only what it is about does not exist in this network.
+fn is_absent(operation: &Operation<'_>, status: u16, text: &str) -> bool {
+    let names_resource = operation.path.contains('{') || OF_OTHER_ENGINES.contains(&operation.path);
+    (status == 404 && names_resource) || (status == 409 && text.contains("\"engine-without-"))
+}
+
+/// Sends the examples of a service in the order of a reader who creates things, looks at them and removes
+/// them. Returns those that failed.
+async fn try_out(root: &str, token: &str, receiver: &str) -> Vec<String> {
+    let client = Client::builder()
+        .timeout(TIMEOUT * 3)
+        .build()
+        .expect("a client");
+    let document = client.get(format!("{root}/openapi.json")).send().await;
+    let document: Value = document.expect("a response").json().await.expect("JSON");
+    let mut all = operations(&document);
+    all.sort_by_key(|it| {
+        ["post", "put", "get", "delete"]
+            .iter()
+            .position(|method| *method == it.method)
+    });
+    let mut failed = Vec::new();
+    for operation in all {
+        let name = format!("{} {}", operation.method, operation.path);
+        if NEED_OWN_DATA.iter().any(|it| name.starts_with(it)) {
+            continue;
+        }
+        let method = Method::from_bytes(operation.method.to_uppercase().as_bytes());
+        let mut request = client.request(method.expect("a method"), url(root, &operation));
+        if let Some(mut body) = body(&operation) {
+            // A webhook must not call whatever listens on the example's port.
+            if let Some(url) = body.get_mut("url") {
+                *url = json!(receiver);
+            }
+            request = request.json(&body);
+        }
+        let response = request.bearer_auth(token).send().await.expect(&name);
+        let status = response.status();
+        if !status.is_success() {
+            let text = response.text().await.expect(&name);
+            if !is_absent(&operation, status.as_u16(), &text) {
+                failed.push(format!("{name}: {status} {text}"));
+            }
+        }
+    }
+    failed
+}
+
+#[tokio::test]
+async fn every_example_runs_as_given() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let data = folder.path().join(".synod");
+    let _stop = StopAtEnd(folder.path());
+    ask(
+        folder.path(),
+        "up --detach --ports auto --preset regtest --nodes 2 --mine manual",
+    );
+    let all = std::fs::read_to_string(data.join("endpoints.json")).expect("the endpoints");
+    let all = EndpointsFile::parse("endpoints.json", &all).expect("the endpoints");
+    let receiver = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let receiver_url = format!("http://{}", receiver.local_addr().expect("an address"));
+    let (control, miner) = (all.control.expect("control"), all.miner.expect("a miner"));
+    let mut failed = Vec::new();
+    // The examples of the miner stop it, so they come last.
+    for root in [
+        &all.nodes[0].url,
+        &miner.url,
+        &all.explorer.url,
+        &control.url,
+    ] {
+        failed.extend(try_out(root, &control.token, &receiver_url).await);
+    }
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
+}
