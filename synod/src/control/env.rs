@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use serde_json::json;
-use synod_api::endpoints::EndpointsFile;
+use synod_api::endpoints::{CompatEndpoints, EndpointsFile};
 
 use super::locate::NetworkArgs;
-use super::network::{RunningNetwork, unreadable};
+use super::network::{RunningNetwork, read_all_endpoints, unreadable};
 use crate::failure::Failure;
 use crate::output::CommandOutput;
 
@@ -31,14 +31,16 @@ type Variables = BTreeMap<String, Option<String>>;
 pub async fn run(args: &EnvArgs) -> Result<CommandOutput, Failure> {
     let services = RunningNetwork::find(&args.network).await?.services;
     let data = std::path::absolute(&services.data).map_err(|it| unreadable(&services.data, &it))?;
-    let mut variables = variables(&services.endpoints);
+    let all = read_all_endpoints(&data)?;
+    let mut variables = of_services(&all.services);
+    variables.extend(of_interfaces(all.compat));
     variables.insert("SYNOD_DATA".to_owned(), data.to_str().map(str::to_owned));
     let lines: Vec<String> = variables.iter().map(statement).collect();
     variables.retain(|_, value| value.is_some());
     Ok(CommandOutput::new(json!(variables), lines.join("\n")))
 }
 
-fn variables(all: &EndpointsFile) -> Variables {
+fn of_services(all: &EndpointsFile) -> Variables {
     let control = all.control.as_ref();
     let single = [
         ("SYNOD_TOKEN", control.map(|it| &it.token)),
@@ -50,8 +52,7 @@ fn variables(all: &EndpointsFile) -> Variables {
         ("SYNOD_URL_ESPLORA", Some(&all.explorer.esplora_root)),
         ("SYNOD_URL_NIGIRI", all.nigiri.as_ref()),
     ];
-    let single = single.map(|(name, value)| (name.to_owned(), value.cloned()));
-    let mut variables = Variables::from(single);
+    let mut variables = named(&single);
     let first_miner = all.miner.iter().map(|it| &it.url);
     let miners = first_miner.chain(all.other_miners.iter().map(|it| &it.url));
     let groups: [(&str, Vec<&String>); 4] = [
@@ -73,6 +74,32 @@ fn variables(all: &EndpointsFile) -> Variables {
         }
     }
     variables
+}
+
+fn of_interfaces(all: CompatEndpoints) -> Variables {
+    let rpc = all.rpc.as_ref();
+    let single = [
+        ("SYNOD_URL_RPC", rpc.map(|it| &it.url)),
+        // `synod-rpc` reads these two.
+        ("SYNOD_RPC_USER", rpc.map(|it| &it.user)),
+        ("SYNOD_RPC_PASSWORD", rpc.map(|it| &it.password)),
+        ("SYNOD_URL_ELECTRUM", all.electrum.as_ref()),
+    ];
+    let mut variables = named(&single);
+    for (topic, url) in all.zmq {
+        // Security: the shell evaluates the name, which is not quoted.
+        if topic.bytes().all(|it| it.is_ascii_alphanumeric()) {
+            variables.insert(format!("SYNOD_URL_ZMQ_{}", topic.to_uppercase()), Some(url));
+        }
+    }
+    variables
+}
+
+fn named(values: &[(&str, Option<&String>)]) -> Variables {
+    let values = values.iter();
+    values
+        .map(|(name, value)| ((*name).to_owned(), value.cloned()))
+        .collect()
 }
 
 /// Writes a statement for a POSIX shell. A variable without a value may be left over from another network.

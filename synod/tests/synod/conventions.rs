@@ -1,6 +1,7 @@
 //! The conventions of docs/api.md on running networks: one token, `synod env`, origins, idempotency, lists.
 
 use std::collections::BTreeMap;
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 
@@ -192,6 +193,7 @@ async fn the_services_of_a_network_share_the_conventions() {
     ];
     shell.assert_open_to_front_end(&lines).await;
     assert_indexes(&shell).await;
+    assert_interfaces(&shell).await;
     assert_idempotent(&shell).await;
     let names = ["a", "b"].map(|it| json!({"type": "tx", "ref": it.repeat(64), "label": it}));
     ok(shell.request("POST EXPLORER/v1/names").json(&names)).await;
@@ -201,15 +203,32 @@ async fn the_services_of_a_network_share_the_conventions() {
             .json(&json!({"depth": 1})))
         .await;
     }
+    for _ in 0..2 {
+        let payment = json!({"address": ADDRESS, "amount": 1000});
+        ok(shell.request("POST EXPLORER/faucet").json(&payment)).await;
+    }
     for (line, field) in [
         ("GET NODE/v1/chain/tips", "tips"),
         ("GET NODE/v1/chain/headers", "items"),
         ("GET EXPLORER/v1/names", ""),
+        ("GET NODE/v1/mempool/txids", "txids"),
         ("GET CONTROL/control/v1/nodes", "nodes"),
     ] {
         shell.assert_pages(line, field).await;
     }
     network.stop();
+}
+
+async fn assert_interfaces(shell: &Shell) {
+    let all = &shell.variables;
+    let call = shell
+        .anonymous("POST RPC/")
+        .json(&json!({"method": "getzmqnotifications", "id": 1}));
+    let call = call.basic_auth(&all["SYNOD_RPC_USER"], Some(&all["SYNOD_RPC_PASSWORD"]));
+    let topics = ok(call).await.to_string();
+    assert!(topics.contains(&all["SYNOD_URL_ZMQ_RAWBLOCK"]), "{topics}");
+    let electrum = all["SYNOD_URL_ELECTRUM"].strip_prefix("tcp://");
+    TcpStream::connect(electrum.expect("a TCP address")).expect("it listens");
 }
 
 async fn assert_indexes(shell: &Shell) {

@@ -5,7 +5,7 @@ use serde_json::Value;
 /// The prefixes of routes that follow other specifications: Esplora, mempool.space and the peer protocol.
 const FOREIGN: [&str; 2] = ["/api/", "/p2p/"];
 /// The last path segments of POST routes that move money or mine.
-const SPENDING: [&str; 19] = [
+const SPENDING: [&str; 22] = [
     "mine",
     "reorg",
     "faucet",
@@ -13,6 +13,9 @@ const SPENDING: [&str; 19] = [
     "scenario",
     "double-spend",
     "fill",
+    "advance",
+    "slot",
+    "decide",
     "payments",
     "{mending}",
     "spend",
@@ -26,6 +29,8 @@ const SPENDING: [&str; 19] = [
     "force-close",
     "settle",
 ];
+/// Those whose last segment is also that of a route for signed data, which its hash identifies.
+const SPENDING_PATHS: [&str; 2] = ["/dev/v1/blocks", "/v1/wallets/{name}/transactions"];
 /// Responses that describe one thing and contain an array named like their route.
 const NOT_LISTS: [&str; 2] = ["members", "accounts"];
 
@@ -96,7 +101,8 @@ impl<'a> Operation<'a> {
     }
 
     fn is_idempotent_if_spending(&self) -> bool {
-        let is_spending = self.method == "post" && SPENDING.contains(&self.name());
+        let is_spending = self.method == "post"
+            && (SPENDING.contains(&self.name()) || SPENDING_PATHS.contains(&self.path));
         !is_spending
             || (self.has_parameter("Idempotency-Key") && self.spec["responses"]["409"].is_object())
     }
