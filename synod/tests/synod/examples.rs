@@ -12,10 +12,9 @@ use crate::support::typed::{StopAtEnd, ask};
 
 /// Routes that no fixed request can satisfy: they need something signed, or a block, key or peer of the
 /// caller's own network.
-const NEED_OWN_DATA: [&str; 16] = [
+const NEED_OWN_DATA: [&str; 15] = [
     "post /v1/blocks",
     "post /v1/transactions",
-    "post /v1/mempool/admit",
     "post /v1/mining/submit",
     "post /v1/votes",
     "post /v1/evidence",
