@@ -55,6 +55,7 @@ use tokio::sync::watch;
 pub use args::UpArgs;
 pub(crate) use clock::{machine_time, save_clock};
 pub(crate) use delete::{LOCK_FILE, delete_files};
+pub(crate) use ephemeral::delete_killed;
 pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use remembered::is_manual;

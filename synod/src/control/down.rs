@@ -14,7 +14,7 @@ use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::SEED_FILE;
 use crate::output::CommandOutput;
-use crate::up::{LOCK_FILE, delete_files};
+use crate::up::{LOCK_FILE, delete_files, delete_killed};
 
 /// How often the lock of a network that is exiting is tried.
 const LOCK_POLL: Duration = Duration::from_millis(5);
@@ -55,6 +55,9 @@ pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
 
 /// Deletes a network's files once its process has released them.
 async fn delete(data: &Path, limit: Duration) -> Result<(), Failure> {
+    if delete_killed(data)? {
+        return Ok(());
+    }
     let started = Instant::now();
     // Without the file no process has the directory.
     let lock = File::open(data.join(LOCK_FILE)).ok();

@@ -19,6 +19,8 @@ use anyhow::{Context as _, Result, ensure};
 use synod_primitives::hex;
 use synod_service::DataDir;
 
+use super::delete::LOCK_FILE;
+use super::interfaces::CONF_FILE;
 use crate::layout::{CONTROL_TOKEN_FILE, ENDPOINTS_FILE, EPHEMERAL_FOLDER, SEED_FILE, SPEC_FILE};
 
 /// Linux's file system in memory.
@@ -29,9 +31,7 @@ const MIN_FREE_BYTES: u64 = 1 << 30;
 const PREFIX: &str = "synod-ephemeral-";
 /// The file that marks a folder as an ephemeral network's. It is created once the folder is locked.
 const MARKER_FILE: &str = "delete-when-unlocked";
-/// The file that [`DataDir`] locks.
-const LOCK_FILE: &str = "lock";
-/// The files that are linked from the data directory.
+/// The files that are linked from the data directory. Where one of them is a file, a durable network is stored.
 const LINKED: [&str; 4] = [ENDPOINTS_FILE, CONTROL_TOKEN_FILE, SPEC_FILE, SEED_FILE];
 
 /// The locked data directory of a network. The files of an ephemeral one are deleted when this value is dropped.
@@ -91,7 +91,9 @@ impl NetworkFiles {
         if folder != link {
             symlink(folder, link)?;
         }
-        for name in LINKED {
+        // The user's own configuration stays.
+        let conf = fs::symlink_metadata(self.named.join(CONF_FILE)).is_err();
+        for name in LINKED.into_iter().chain(conf.then_some(CONF_FILE)) {
             symlink(link_target(name), self.named.join(name))?;
         }
         Ok(())
@@ -115,13 +117,30 @@ impl Drop for NetworkFiles {
     }
 }
 
+/// Deletes what a killed ephemeral network left, given its folder in a data directory. Returns whether it was one.
+///
+/// # Errors
+/// The data directory is in use, or a file cannot be deleted.
+pub(crate) fn delete_killed(folder: &Path) -> Result<bool> {
+    let is_ephemeral = folder.ends_with(EPHEMERAL_FOLDER) && folder.join(MARKER_FILE).exists();
+    let Some(named) = folder.parent().filter(|_| is_ephemeral) else {
+        return Ok(false);
+    };
+    let _locked = NetworkFiles::open(named, false)?;
+    free_abandoned(Path::new(MEMORY));
+    fs::remove_file(named.join(LOCK_FILE))?;
+    // It stays if the user has put files into it.
+    let _ = fs::remove_dir(named);
+    Ok(true)
+}
+
 fn link_target(name: &str) -> PathBuf {
     Path::new(EPHEMERAL_FOLDER).join(name)
 }
 
 /// Removes an ephemeral network from a locked data directory; does nothing if there is none.
 fn unlink(data: &Path) -> io::Result<()> {
-    for name in LINKED {
+    for name in LINKED.into_iter().chain([CONF_FILE]) {
         if fs::read_link(data.join(name)).is_ok_and(|it| it == link_target(name)) {
             fs::remove_file(data.join(name))?;
         }

@@ -29,6 +29,8 @@ async fn a_test_network_keeps_its_defaults_beside_other_options_and_leaves_nothi
         token.trim(),
         endpoints.control.expect("a control plane").token
     );
+    let conf = fs::read_to_string(data.join("bitcoin.conf")).expect("where bitcoin-cli looks");
+    assert!(conf.contains("rpcport="));
     assert_eq!(endpoints.network, "regtest");
     assert!(!endpoints.nodes[0].url.ends_with(":9330"));
     let miner = MinerClient::new(&endpoints.miner.expect("a miner").url).expect("a root");
@@ -98,8 +100,10 @@ async fn nothing_of_a_killed_ephemeral_network_is_resumed_and_a_durable_one_is_n
     assert!(!abandoned.exists());
     assert!(!storage(&other).join("validators/1/keys").exists());
     ask(here, "snapshot save restart --data other");
-    staked.stop();
-    assert!(!other.exists());
+    let abandoned = storage(&other);
+    staked.kill();
+    ask(here, "down --delete --data other");
+    assert!(!other.exists() && !abandoned.exists());
 }
 
 #[tokio::test]
