@@ -43,7 +43,7 @@ export class Control {
   }
 }
 
-function failure(status, text) {
+export function failure(status, text) {
   try {
     const { code, detail, hint } = JSON.parse(text);
     return new ControlError(status, code, detail, hint);

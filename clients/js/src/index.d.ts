@@ -1,5 +1,15 @@
 /** What `/control/v1` answers; names and fields are those of its OpenAPI document. */
 
+import type { EventStream } from '../types/events.js';
+import type { Explorer } from '../types/explorer.js';
+import type { Event } from '../types/schemas.js';
+import type { Wallet } from '../types/wallet.js';
+
+export type { EventStream, Explorer, Wallet };
+export type { Inbox, WebhookMessage } from '../types/inbox.js';
+export type * as schemas from '../types/schemas.js';
+export { WALLET_PASSPHRASE } from '../types/wallet.js';
+
 /** A service of a network. */
 export interface ServiceStatus {
   name: string;
@@ -100,9 +110,13 @@ export function networkFor(
   ...options: string[]
 ): Promise<Network>;
 
+/** As `networkFor`, but each option changes only its own default, and the network keeps nothing on disk. */
+export const testNetwork: typeof networkFor;
+
 /** Controls a running network. */
 export class Network {
   readonly endpoints: Endpoints;
+  readonly explorer: Explorer;
   /** Brings up a network on free ports, with its files in a folder; options are those of `synod up`. */
   static up(folder: string, ...options: string[]): Promise<Network>;
   /** Controls the network of a data directory, which goes on afterwards. */
@@ -111,6 +125,14 @@ export class Network {
   stop(): Promise<void>;
   /** All services, and how far they are. */
   status(): Promise<ServiceStatus[]>;
+  /** Stops any network, also an attached one, and may delete its files. */
+  down(options?: { delete?: boolean }): Promise<void>;
+  /** An existing wallet, such as one from `--wallet NAME=AMOUNT`. */
+  wallet(name: string): Wallet;
+  /** Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block. */
+  createWallet(name: string, amountSat?: number): Promise<Wallet>;
+  /** Opens the event stream of a node, counted from 0. */
+  events(node?: number): Promise<EventStream<Event>>;
   /** Pays an address; returns the transaction's id. */
   faucet(address: string, amountSat: number): Promise<string>;
   /** Mines blocks, and returns their hashes when all nodes and the explorer have them. */
@@ -125,12 +147,22 @@ export class Network {
   }): Promise<Reached>;
   /** Replaces the last blocks by a branch with more work. */
   reorg(wanted: { depth: number; drop?: string[]; keepMempool?: boolean }): Promise<ReplacedBlocks>;
+  /** Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id. */
+  doubleSpend(txid: string, options?: { to?: string }): Promise<string>;
+  /** Removes a transaction and its descendants from all mempools, and returns their ids. */
+  drop(txid: string): Promise<string[]>;
+  /** Sets the rate in sat/vB that all fee estimates report; with null they follow the mempool again. */
+  setFees(feeRate: number | null): Promise<void>;
+  /** Fills the next blocks with transactions at a rate in sat/vB, and returns their number. */
+  fillMempool(options?: { feeRate?: number; blocks?: number }): Promise<number>;
   /** Sends payments at a steady rate, and returns at the end. */
-  load(wanted: { tps: number; durationMs: number }): Promise<LoadReport>;
+  load(wanted: { tps: number; durationMs: number; feeRate?: number }): Promise<LoadReport>;
   /** The time of all nodes. */
   time(): Promise<NetworkTime>;
   /** Stops the clock at a moment, in Unix seconds; null lets it run again. */
   setTime(unix: number | null): Promise<NetworkTime>;
+  /** Moves the clock forward. */
+  advanceTime(seconds: number): Promise<NetworkTime>;
   /** The nodes, and what they do. */
   nodes(): Promise<NetworkNode[]>;
   /** Starts one more node, and returns it when it has the chain. */

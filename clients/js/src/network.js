@@ -8,6 +8,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { Control } from './control.js';
+import { EventStream } from './events.js';
+import { Explorer } from './explorer.js';
+import { Service } from './service.js';
+import { WALLET_PASSPHRASE, Wallet } from './wallet.js';
 
 /** How long services may take to end in order. */
 const STOP_MS = 60_000;
@@ -22,8 +26,13 @@ export async function networkFor(test, ...options) {
     await network?.stop();
     await rm(folder, { recursive: true });
   });
-  network = await Network.up(folder, ...options);
+  network = await Network.up(folder, ...(options.length ? options : ['--test']));
   return network;
+}
+
+/** As `networkFor`, but each option changes only its own default, and the network keeps nothing on disk. */
+export function testNetwork(test, ...options) {
+  return networkFor(test, '--test', ...options);
 }
 
 /** Controls a running network. */
@@ -36,6 +45,7 @@ export class Network {
     this.endpoints = endpoints;
     this.#control = new Control(endpoints.control.url, endpoints.control.token);
     this.#stop = stop;
+    this.explorer = new Explorer(endpoints.explorer.url);
   }
 
   /**
@@ -57,8 +67,10 @@ export class Network {
     });
     // A test that throws, or forgets to stop it, leaves nothing behind either.
     const kill = () => child.kill('SIGKILL');
-    process.once('exit', kill);
-    ended.then(() => process.off('exit', kill));
+    // After SIGTERM an ephemeral network still deletes its files.
+    const terminate = () => child.kill('SIGTERM');
+    process.once('exit', terminate);
+    ended.then(() => process.off('exit', terminate));
     try {
       const [line] = await Promise.race([
         once(createInterface({ input: child.stdout }), 'line'),
@@ -99,6 +111,36 @@ export class Network {
     return (await this.#control.request('GET', 'status')).services;
   }
 
+  /** Stops any network, also an attached one, and may delete its files. */
+  async down(options = {}) {
+    await this.#control.request('POST', 'stop', { delete: options.delete });
+    await this.stop();
+  }
+
+  /** An existing wallet, such as one from `--wallet NAME=AMOUNT`. */
+  wallet(name) {
+    return new Wallet(this.endpoints.wallet.url, this.endpoints.wallet.token, name);
+  }
+
+  /** Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block. */
+  async createWallet(name, amountSat = 0) {
+    const { url, token } = this.endpoints.wallet;
+    await new Service(url, token).call('POST', '/v1/wallets', { name, passphrase: WALLET_PASSPHRASE });
+    const wallet = this.wallet(name);
+    await wallet.call('POST', '/unlock', { passphrase: WALLET_PASSPHRASE });
+    if (amountSat) {
+      const txid = await this.faucet(await wallet.newAddress(), amountSat);
+      await this.mine();
+      await this.wait({ txid });
+    }
+    return wallet;
+  }
+
+  /** Opens the event stream of a node, counted from 0. */
+  events(node = 0) {
+    return EventStream.open(new Service(this.endpoints.nodes[node].url), '/v1/events');
+  }
+
   /** Pays an address; returns the transaction's id. */
   async faucet(address, amountSat) {
     const body = { address, amount_sat: amountSat };
@@ -121,9 +163,30 @@ export class Network {
     return this.#control.request('POST', 'reorg', { depth, drop, keep_mempool: keepMempool });
   }
 
+  /** Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id. */
+  async doubleSpend(txid, { to } = {}) {
+    const path = `transactions/${encodeURIComponent(txid)}/double-spend`;
+    return (await this.#control.request('POST', path, { to })).replaced_by;
+  }
+
+  /** Removes a transaction and its descendants from all mempools, and returns their ids. */
+  async drop(txid) {
+    return (await this.#control.request('DELETE', `transactions/${encodeURIComponent(txid)}`)).dropped;
+  }
+
+  /** Sets the rate in sat/vB that all fee estimates report; with null they follow the mempool again. */
+  async setFees(feeRate) {
+    await this.#control.request('PUT', 'fees', { sat_per_vb: feeRate });
+  }
+
+  /** Fills the next blocks with transactions at a rate in sat/vB, and returns their number. */
+  async fillMempool({ feeRate, blocks } = {}) {
+    return (await this.#control.request('POST', 'mempool/fill', { sat_per_vb: feeRate, blocks })).transactions;
+  }
+
   /** Sends payments at a steady rate, and returns at the end. */
-  async load({ tps, durationMs }) {
-    return this.#control.request('POST', 'load', { tps, duration_ms: durationMs });
+  async load({ tps, durationMs, feeRate }) {
+    return this.#control.request('POST', 'load', { tps, duration_ms: durationMs, sat_per_vb: feeRate });
   }
 
   /** The time of all nodes. */
@@ -134,6 +197,11 @@ export class Network {
   /** Stops the clock at a moment; null lets it run again. */
   async setTime(unix) {
     return this.#control.request('PUT', 'time', { unix });
+  }
+
+  /** Moves the clock forward. */
+  async advanceTime(seconds) {
+    return this.#control.request('POST', 'time/advance', { seconds });
   }
 
   /** The nodes, and what they do. */

@@ -10,10 +10,17 @@ from .answers import (
     ServiceStatus,
 )
 from .control import ControlError
+from .events import EventStream
+from .explorer import Explorer
+from .inbox import Inbox, WebhookMessage
 from .network import Network
+from .wallet import WALLET_PASSPHRASE, Wallet
 
 __all__ = [
     "ControlError",
+    "EventStream",
+    "Explorer",
+    "Inbox",
     "LoadReport",
     "Network",
     "NetworkNode",
@@ -22,4 +29,7 @@ __all__ = [
     "Reached",
     "ReplacedBlocks",
     "ServiceStatus",
+    "WALLET_PASSPHRASE",
+    "Wallet",
+    "WebhookMessage",
 ]

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import subprocess
 from types import TracebackType
-from typing import Any, Dict, Iterable, List, Optional, Type, Union
+from typing import TYPE_CHECKING, Any, Dict, Iterable, List, Optional, Type, Union
 
 from .answers import (
     LoadReport,
@@ -21,6 +21,13 @@ from .answers import (
     read,
 )
 from .control import Control
+from .events import EventStream
+from .explorer import Explorer
+from .service import Service
+from .wallet import WALLET_PASSPHRASE, Wallet
+
+if TYPE_CHECKING:
+    from .types import Event
 
 # How long services may take to end in order.
 STOP_S = 60
@@ -45,12 +52,14 @@ class Network:
         self.endpoints = endpoints
         self._process = process
         self._control = Control(endpoints["control"]["url"], endpoints["control"]["token"])
+        self.explorer = Explorer(endpoints["explorer"]["url"])
 
     @classmethod
     def up(cls, folder: Union[str, "os.PathLike[str]"], *options: str) -> "Network":
         """Brings up a network on free ports, with its files in a folder; options are those of `synod up`.
 
-        Without options it has regtest's rules, and blocks come only when asked for. Its log is `up.log` in the folder.
+        Without options it has regtest's rules, and blocks come only when asked for. Options replace these defaults,
+        unless the first is `--test`. Its log is `up.log` in the folder.
         """
         folder = pathlib.Path(folder)
         command = [_program(), "up", "--ci", "--until-input-ends", "--ports", "auto", "--data", str(folder / "data")]
@@ -111,6 +120,31 @@ class Network:
         """All services, and how far they are."""
         return [read(ServiceStatus, it) for it in self._control.request("GET", "status")["services"]]
 
+    def down(self, delete: bool = False) -> None:
+        """Stops any network, also an attached one, and may delete its files."""
+        self._control.request("POST", "stop", {"delete": delete})
+        self.stop()
+
+    def wallet(self, name: str) -> Wallet:
+        """An existing wallet, such as one from `--wallet NAME=AMOUNT`."""
+        return Wallet(self.endpoints["wallet"]["url"], self.endpoints["wallet"]["token"], name)
+
+    def create_wallet(self, name: str, amount_sat: int = 0) -> Wallet:
+        """Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block."""
+        service = Service(self.endpoints["wallet"]["url"], self.endpoints["wallet"]["token"])
+        service.call("POST", "/v1/wallets", {"name": name, "passphrase": WALLET_PASSPHRASE})
+        wallet = self.wallet(name)
+        wallet.call("POST", "/unlock", {"passphrase": WALLET_PASSPHRASE})
+        if amount_sat:
+            txid = self.faucet(wallet.new_address(), amount_sat)
+            self.mine()
+            self.wait(txid=txid)
+        return wallet
+
+    def events(self, node: int = 0) -> "EventStream[Event]":
+        """Opens the event stream of a node, counted from 0."""
+        return EventStream(Service(self.endpoints["nodes"][node]["url"]), "/v1/events")
+
     def faucet(self, address: str, amount_sat: int) -> str:
         """Pays an address; returns the transaction's id."""
         body = {"address": address, "amount_sat": amount_sat}
@@ -144,9 +178,25 @@ class Network:
         body = {"depth": depth, "drop": list(drop), "keep_mempool": keep_mempool}
         return read(ReplacedBlocks, self._control.request("POST", "reorg", body))
 
-    def load(self, tps: int, seconds: float) -> LoadReport:
+    def double_spend(self, txid: str, to: Optional[str] = None) -> str:
+        """Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id."""
+        return str(self._control.request("POST", f"transactions/{txid}/double-spend", {"to": to})["replaced_by"])
+
+    def drop(self, txid: str) -> List[str]:
+        """Removes a transaction and its descendants from all mempools, and returns their ids."""
+        return list(self._control.request("DELETE", f"transactions/{txid}")["dropped"])
+
+    def set_fees(self, fee_rate: Optional[float]) -> None:
+        """Sets the rate in sat/vB that all fee estimates report; with None they follow the mempool again."""
+        self._control.request("PUT", "fees", {"sat_per_vb": fee_rate})
+
+    def fill_mempool(self, fee_rate: float = 20, blocks: int = 1) -> int:
+        """Fills the next blocks with transactions at a rate in sat/vB, and returns their number."""
+        return int(self._control.request("POST", "mempool/fill", {"sat_per_vb": fee_rate, "blocks": blocks})["transactions"])
+
+    def load(self, tps: int, seconds: float, fee_rate: Optional[float] = None) -> LoadReport:
         """Sends payments at a steady rate, and returns at the end."""
-        body = {"tps": tps, "duration_ms": int(seconds * 1000)}
+        body = {"tps": tps, "duration_ms": int(seconds * 1000), "sat_per_vb": fee_rate}
         return read(LoadReport, self._control.request("POST", "load", body, more_s=seconds))
 
     def time(self) -> NetworkTime:
@@ -156,6 +206,10 @@ class Network:
     def set_time(self, unix: Optional[int]) -> NetworkTime:
         """Stops the clock at a moment; None lets it run again."""
         return read(NetworkTime, self._control.request("PUT", "time", {"unix": unix}))
+
+    def advance_time(self, seconds: int) -> NetworkTime:
+        """Moves the clock forward."""
+        return read(NetworkTime, self._control.request("POST", "time/advance", {"seconds": seconds}))
 
     def nodes(self) -> List[NetworkNode]:
         """The nodes, and what they do."""

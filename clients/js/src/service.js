@@ -1,0 +1,79 @@
+/** HTTP requests to one service of a network. */
+
+import { request } from 'node:http';
+import { text } from 'node:stream/consumers';
+
+import { failure } from './control.js';
+
+/** Sends requests to the routes below a URL. */
+export class Service {
+  #token;
+
+  /**
+   * @param {string} url
+   * @param {string} [token]
+   */
+  constructor(url, token) {
+    this.url = url;
+    this.#token = token;
+  }
+
+  /**
+   * Sends a request, and returns its unread response unless that is an error.
+   * @param {string} method
+   * @param {string} path
+   * @param {unknown} [body]
+   * @param {string} [idempotencyKey]
+   * @returns {Promise<import('node:http').IncomingMessage>}
+   */
+  async send(method, path, body, idempotencyKey) {
+    const isText = typeof body === 'string';
+    const headers = {
+      'content-type': isText ? 'text/plain' : 'application/json',
+      ...(this.#token && { authorization: `Bearer ${this.#token}` }),
+      ...(idempotencyKey !== undefined && { 'idempotency-key': idempotencyKey }),
+    };
+    const response = await new Promise((resolve, reject) => {
+      request(this.url + path, { method, headers, agent: false }, resolve)
+        .on('error', reject)
+        .end(isText ? body : JSON.stringify(body));
+    });
+    if (response.statusCode >= 300) {
+      throw failure(response.statusCode, await text(response));
+    }
+    return response;
+  }
+
+  /**
+   * Calls any route, and returns its JSON or text. Throws a `ControlError` if the service refuses.
+   * @param {string} method
+   * @param {string} path
+   * @param {unknown} [body]
+   * @param {string} [idempotencyKey]
+   * @returns {Promise<any>}
+   */
+  async call(method, path, body, idempotencyKey) {
+    const response = await this.send(method, path, body, idempotencyKey);
+    const content = await text(response);
+    return content && response.headers['content-type']?.includes('json') ? JSON.parse(content) : content || undefined;
+  }
+
+  /**
+   * Returns the items of all pages of a list.
+   * @param {string} path
+   * @param {Record<string, string>} [filter]
+   * @returns {Promise<any[]>}
+   */
+  async items(path, filter = {}) {
+    const query = new URLSearchParams(filter);
+    const items = [];
+    for (;;) {
+      const page = await this.call('GET', `${path}?${query}`);
+      items.push(...page.items);
+      if (!page.next_cursor) {
+        return items;
+      }
+      query.set('cursor', page.next_cursor);
+    }
+  }
+}

@@ -1,0 +1,192 @@
+/** A wallet of the wallet service. */
+
+import { EventStream } from './events.js';
+import { Service } from './service.js';
+
+/** @import * as schemas from '../types/schemas.js' */
+/** @typedef {{ feeRate?: number, idempotencyKey?: string }} SpendOptions */
+
+/** The passphrase of the wallets that `Network.createWallet` creates; their coins are worth nothing. */
+export const WALLET_PASSPHRASE = 'a wallet for tests';
+
+/**
+ * One wallet. Amounts are in satoshis and fee rates in sat/vB.
+ * A method that moves money returns the transaction's id. Repeated with the same `idempotencyKey`, it pays only once.
+ */
+export class Wallet extends Service {
+  #service;
+
+  /**
+   * @param {string} url
+   * @param {string} token
+   * @param {string} name
+   */
+  constructor(url, token, name) {
+    super(`${url}/v1/wallets/${encodeURIComponent(name)}`, token);
+    this.name = name;
+    this.#service = new Service(url, token);
+  }
+
+  /**
+   * A new address; payments to it carry its label.
+   * @param {string} [label]
+   * @returns {Promise<string>}
+   */
+  async newAddress(label) {
+    return (await this.call('POST', '/addresses', { label })).address;
+  }
+
+  /**
+   * Its balance.
+   * @returns {Promise<schemas.FullBalance>}
+   */
+  balance() {
+    return this.call('GET', '/balance');
+  }
+
+  /**
+   * Its unspent outputs.
+   * @returns {Promise<schemas.CoinBody[]>}
+   */
+  coins() {
+    return this.items('/coins');
+  }
+
+  /**
+   * Pays an address.
+   * @param {string} address
+   * @param {number} amountSat
+   * @param {SpendOptions & { label?: string }} [options]
+   */
+  pay(address, amountSat, options = {}) {
+    return this.#spend('/payments', { recipients: [{ address, amount_sat: amountSat }], label: options.label }, options);
+  }
+
+  /**
+   * A payment that it sent or received.
+   * @param {string} txid
+   * @returns {Promise<schemas.WalletPayment>}
+   */
+  payment(txid) {
+    return this.call('GET', `/payments/${encodeURIComponent(txid)}`);
+  }
+
+  /**
+   * All its payments, or those to an address, newest first.
+   * @param {string} [address]
+   * @returns {Promise<schemas.WalletPayment[]>}
+   */
+  payments(address) {
+    return this.items('/payments', address === undefined ? {} : { address });
+  }
+
+  /**
+   * Replaces an unconfirmed payment by one with a higher fee.
+   * @param {string} txid
+   * @param {SpendOptions} [options]
+   */
+  bump(txid, options = {}) {
+    return this.#spend(`/payments/${encodeURIComponent(txid)}/bump`, {}, options);
+  }
+
+  /**
+   * Replaces an unconfirmed payment by one to itself.
+   * @param {string} txid
+   * @param {SpendOptions} [options]
+   */
+  cancel(txid, options = {}) {
+    return this.#spend(`/payments/${encodeURIComponent(txid)}/cancel`, {}, options);
+  }
+
+  /**
+   * Its stake, under pos and dpos.
+   * @returns {Promise<schemas.WalletStake>}
+   */
+  stake() {
+    return this.call('GET', '/stake');
+  }
+
+  /**
+   * Registers a validator or candidate, with the key and anchor that `synod-validator key new` prints.
+   * @param {string} delegate
+   * @param {string} anchor
+   * @param {number} amountSat
+   * @param {SpendOptions & { name?: string }} [options]
+   */
+  bond(delegate, anchor, amountSat, options = {}) {
+    return this.#spend('/stake/bond', { delegate, anchor, amount_sat: amountSat, name: options.name }, options);
+  }
+
+  /**
+   * Delegates coins to a registered key, or votes for it.
+   * @param {string} delegate
+   * @param {number} amountSat
+   * @param {SpendOptions} [options]
+   */
+  delegate(delegate, amountSat, options = {}) {
+    return this.#spend('/stake/delegate', { delegate, amount_sat: amountSat }, options);
+  }
+
+  /**
+   * Starts the unbonding period of its stake with a key.
+   * @param {string} delegate
+   * @param {SpendOptions} [options]
+   */
+  unbond(delegate, options = {}) {
+    return this.#spend('/stake/unbond', { delegate }, options);
+  }
+
+  /**
+   * Returns stake outputs to the balance; by default all whose unbonding period is over.
+   * @param {SpendOptions & { outputs?: string[] }} [options]
+   */
+  withdraw(options = {}) {
+    return this.#spend('/stake/withdraw', { outputs: options.outputs }, options);
+  }
+
+  /**
+   * A new public key for a contract.
+   * @returns {Promise<string>}
+   */
+  async contractKey() {
+    return (await this.call('POST', '/contracts/keys')).key;
+  }
+
+  /**
+   * Compiles a contract from a template or a policy. Pay its `address` to fund it.
+   * @param {schemas.CompileContract} terms
+   * @returns {Promise<schemas.ContractFileBody>}
+   */
+  compileContract(terms) {
+    return this.#service.call('POST', '/v1/contracts', terms);
+  }
+
+  /**
+   * Spends the coins of a contract, or returns a PSBT if others must sign.
+   * @param {schemas.ContractFileBody} contract
+   * @param {string} to
+   * @param {{ branch?: string, secrets?: string[] }} [options]
+   * @returns {Promise<schemas.SpentContract>}
+   */
+  spendContract(contract, to, options = {}) {
+    return this.call('POST', '/contracts/spend', { contract, to, ...options });
+  }
+
+  /**
+   * Opens the stream of its payments and balances.
+   * @returns {Promise<EventStream<schemas.FullWalletEvent>>}
+   */
+  events() {
+    return EventStream.open(this, '/events');
+  }
+
+  /**
+   * @param {string} path
+   * @param {object} body
+   * @param {SpendOptions} options
+   * @returns {Promise<string>}
+   */
+  async #spend(path, body, { feeRate, idempotencyKey }) {
+    return (await this.call('POST', path, { ...body, fee_rate_sat_vb: feeRate }, idempotencyKey)).txid;
+  }
+}

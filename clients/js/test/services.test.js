@@ -1,0 +1,48 @@
+/** Wallets, explorer, events and test steps. */
+
+import assert from 'node:assert/strict';
+import test from 'node:test';
+
+import { testNetwork } from 'synod-client';
+
+test('a payment is followed through wallets, explorer, events and a webhook', async (t) => {
+  const network = await testNetwork(t, '--nodes', '1', '--wallet', 'alice=1btc');
+  const { explorer } = network;
+  const [alice, bob] = [network.wallet('alice'), await network.createWallet('bob', 30_000)];
+  assert.deepEqual((await bob.coins()).map((coin) => coin.amount_sat), [30_000]);
+  const [address, height] = [await bob.newAddress('rent & more'), await explorer.height()];
+  const [ofBob, ofExplorer, ofNode] = [await bob.events(), await explorer.events(), await network.events()];
+  const inbox = await explorer.inbox({ address });
+
+  const options = { feeRate: 5, idempotencyKey: 'rent' };
+  const first = await alice.pay(address, 50_000, options);
+  assert.equal(await alice.pay(address, 50_000, options), first);
+  assert.equal((await ofBob.next('payment')).payment.label, 'rent & more');
+  const txid = await alice.bump(first, { feeRate: 10 });
+  assert.deepEqual([(await explorer.mempool()).count, await explorer.height()], [1, height]);
+
+  const [block] = await network.mine();
+  assert.deepEqual((await ofBob.next('confirmed')).payment, await bob.payment(txid));
+  assert.equal((await ofExplorer.next('tip')).hash, block);
+  assert.equal((await ofNode.next('block_connected')).hash, block);
+  assert.equal((await inbox.next('payment.confirmed')).data.txid, txid);
+  await assert.rejects(ofExplorer.next('reorg', { timeoutMs: 100 }), /no reorg event/);
+  assert.deepEqual((await explorer.utxos(address)).map((coin) => coin.value), [50_000]);
+  assert.equal((await alice.balance()).total_sat, 100_000_000 - 50_000 - (await explorer.transaction(txid)).fee);
+
+  const conflict = await network.doubleSpend(txid);
+  assert.equal((await alice.payment(txid)).replaced_by, conflict);
+  assert.equal((await inbox.next('payment.double_spent')).data.conflicting_txid, conflict);
+  await inbox.close();
+  assert.deepEqual(await explorer.webhooks(), []);
+  await assert.rejects(network.wallet('nobody').balance(), { name: 'ControlError', status: 404 });
+
+  await network.setFees(12);
+  assert.equal((await explorer.feeEstimates())[6], 12);
+  const dropped = await network.faucet(address, 9000);
+  assert.deepEqual(await network.drop(dropped), [dropped]);
+  await network.setTime(2_000_000_000);
+  assert.equal((await network.advanceTime(60)).unix, 2_000_000_060);
+  await network.down();
+  await assert.rejects(ofBob.next('never'), /has ended/);
+});

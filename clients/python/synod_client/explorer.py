@@ -1,0 +1,77 @@
+"""The explorer: the chain, its events and webhooks."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
+from .events import EventStream
+from .inbox import Inbox
+from .service import Service, segment
+
+if TYPE_CHECKING:
+    from .types import Block, Delivery, FinalityStatus, LiveEvent, Mempool, ScriptStats, Tx, Utxo, Webhook
+
+
+class Explorer(Service):
+    """The explorer of a network."""
+
+    def height(self) -> int:
+        """The height of the tip."""
+        return int(self.call("GET", "/api/blocks/tip/height"))
+
+    def block(self, hash: str) -> Block:
+        """A block."""
+        return cast("Block", self.call("GET", f"/api/block/{segment(hash)}"))
+
+    def transaction(self, txid: str) -> Tx:
+        """A transaction of the chain or the mempool."""
+        return cast("Tx", self.call("GET", f"/api/tx/{segment(txid)}"))
+
+    def address(self, address: str) -> ScriptStats:
+        """The totals of an address."""
+        return cast("ScriptStats", self.call("GET", f"/api/address/{segment(address)}"))
+
+    def utxos(self, address: str) -> list[Utxo]:
+        """The unspent outputs of an address."""
+        return list(self.call("GET", f"/api/address/{segment(address)}/utxo"))
+
+    def mempool(self) -> Mempool:
+        """The totals of the mempool."""
+        return cast("Mempool", self.call("GET", "/api/mempool"))
+
+    def fee_estimates(self) -> dict[int, float]:
+        """Fee rates in sat/vB, by confirmation target in blocks."""
+        return {int(target): rate for target, rate in self.call("GET", "/api/fee-estimates").items()}
+
+    def finality(self) -> FinalityStatus:
+        """The last final block."""
+        return cast("FinalityStatus", self.call("GET", "/v1/finality"))
+
+    def broadcast(self, transaction: str) -> str:
+        """Sends a transaction in hex, and returns its id."""
+        return str(self.call("POST", "/api/tx", transaction))
+
+    def events(self) -> EventStream[LiveEvent]:
+        """Opens the stream of new tips, reorganizations and mempool changes."""
+        return EventStream(self, "/v1/events")
+
+    def add_webhook(self, url: str, address: str | None = None, confirmations: int | None = None) -> Webhook:
+        """Has the payments of an address, or else blocks, posted to a URL. Only this response contains the secret."""
+        body = {"url": url, "address": address or "", "confirmations": confirmations, "format": "events"}
+        return cast("Webhook", self.call("POST", "/v1/webhooks", body))
+
+    def webhooks(self) -> list[Webhook]:
+        """All webhooks."""
+        return list(self.call("GET", "/v1/webhooks"))
+
+    def deliveries(self, webhook_id: int) -> list[Delivery]:
+        """The delivery log of a webhook, newest first."""
+        return list(self.items(f"/v1/webhooks/{webhook_id}/deliveries"))
+
+    def remove_webhook(self, webhook_id: int) -> None:
+        """Removes a webhook."""
+        self.call("DELETE", f"/v1/webhooks/{webhook_id}")
+
+    def inbox(self, address: str | None = None, confirmations: int | None = None) -> Inbox:
+        """Adds a webhook whose messages the test reads."""
+        return Inbox(self, address, confirmations)

@@ -1,0 +1,101 @@
+"""Wallets, explorer, events and test steps through the Python client, its generated types, and examples/shop."""
+
+import pathlib
+import shutil
+import subprocess
+import sys
+
+import pytest
+from synod_client import ControlError, Network
+
+from network import PATIENCE_S, ROOT, SOMEBODY
+
+
+def run(*command, cwd):
+    done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, timeout=10 * PATIENCE_S)
+    assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-2000:]
+    return done.stdout
+
+
+def test_the_example_shop_passes_under_every_engine():
+    output = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", cwd=ROOT / "examples" / "shop")
+    # Nine tests under six engines, and three under three.
+    assert "63 passed" in output
+
+
+@pytest.mark.skipif(shutil.which("npm") is None, reason="Node.js is not installed")
+def test_the_generated_types_are_up_to_date(tmp_path):
+    shutil.copytree(ROOT / "clients", tmp_path / "clients")
+    for folder in "openapi", "testing":
+        (tmp_path / folder).symlink_to(ROOT / folder)
+    run(sys.executable, "clients/generate.py", cwd=tmp_path)
+    for generated in [tmp_path / "clients/python/synod_client/types.py", *tmp_path.glob("clients/js/types/*")]:
+        name = generated.relative_to(tmp_path)
+        assert generated.read_text() == (ROOT / name).read_text(), f"{name} is outdated; run clients/generate.py"
+
+
+@pytest.fixture
+def synod_options():
+    return ["--nodes", "1"]
+
+
+@pytest.mark.synod("--wallet", "alice=1btc")
+def test_a_payment_is_followed_through_wallets_explorer_and_events(synod_network):
+    network, explorer = synod_network, synod_network.explorer
+    assert len(network.nodes()) == 1
+    alice, bob = network.wallet("alice"), network.create_wallet("bob", 30_000)
+    assert [coin["amount_sat"] for coin in bob.coins()] == [30_000]
+    address, height = bob.new_address("rent & more"), explorer.height()
+
+    with bob.events() as of_bob, explorer.events() as of_explorer, network.events() as of_node:
+        txid = alice.pay(address, 50_000, fee_rate=5)
+        assert of_bob.next("payment")["payment"]["label"] == "rent & more"
+        # The options did not turn on automatic mining.
+        assert (explorer.mempool()["count"], explorer.height()) == (1, height)
+        [block] = network.mine()
+        assert of_bob.next("confirmed")["payment"] == bob.payment(txid)
+        assert of_explorer.next("tip")["hash"] == of_node.next("block_connected")["hash"] == block
+        with pytest.raises(TimeoutError, match="reorg"):
+            of_explorer.next("reorg", timeout_s=0.1)
+
+    assert explorer.block(block)["height"] == height + 1
+    assert [(coin["txid"], coin["value"]) for coin in explorer.utxos(address)] == [(txid, 50_000)]
+    assert explorer.address(address)["chain_stats"]["funded_txo_sum"] == 50_000
+    assert alice.balance()["total_sat"] == 100_000_000 - 50_000 - explorer.transaction(txid)["fee"]
+
+    mistake = alice.pay(SOMEBODY, 9000)
+    cancellation = alice.cancel(mistake)
+    assert alice.payment(mistake)["replaced_by"] == cancellation
+    assert explorer.broadcast(explorer.call("GET", f"/api/tx/{cancellation}/hex")) == cancellation
+    with pytest.raises(ControlError) as refusal:
+        network.wallet("no/such?wallet").balance()
+    assert refusal.value.status in (404, 422)
+
+    network.set_fees(12)
+    assert explorer.fee_estimates()[6] == 12
+    with explorer.inbox() as inbox:
+        [block] = network.mine()
+        assert inbox.next("block.connected").data["block_hash"] == block
+        [webhook] = explorer.webhooks()
+        assert [it["payload"]["type"] for it in explorer.deliveries(webhook["id"])] == ["block.connected"]
+    assert explorer.webhooks() == []
+
+
+@pytest.mark.synod("--engine", "pos", "--validators", "1", "--wallet", "alice=100btc")
+def test_a_wallet_delegates_and_unbonds(synod_network):
+    alice = synod_network.wallet("alice")
+    [validator] = synod_network.explorer.call("GET", "/v1/validators")["validators"]
+    amount = alice.stake()["terms"]["min_delegation_sat"]
+    alice.delegate(validator["delegate"], amount)
+    synod_network.mine()
+    assert alice.stake()["bonded_sat"] == amount
+    alice.unbond(validator["delegate"])
+    synod_network.mine()
+    assert [output["kind"] for output in alice.stake()["stake"]] == ["unbonding"]
+
+
+def test_down_deletes_a_durable_network(tmp_path: pathlib.Path):
+    with Network.up(tmp_path, "--test", "--no-ephemeral", "--nodes", "1") as network:
+        assert (tmp_path / "data" / "network.toml").exists()
+        network.down(delete=True)
+    assert not (tmp_path / "data").exists()
