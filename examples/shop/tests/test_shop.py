@@ -1,0 +1,135 @@
+"""The cases in which a shop loses money. No test sleeps or polls."""
+
+import pytest
+from shop import VAULT_DELAY_S, is_authentic
+from synod_client import ControlError
+
+PRICE = 50_000
+
+# Under these engines a block is final only some time after it is made, or never.
+with_forks = pytest.mark.parametrize("shared_network", ["pow", "pos", "dpos"], indirect=True)
+with_instant_finality = pytest.mark.parametrize("shared_network", ["bft", "raft", "paxos"], indirect=True)
+
+
+def test_an_order_is_paid_after_two_blocks(network, shop, customer):
+    order = shop.order(PRICE)
+    assert shop.status(order) == "unpaid"
+    customer.pay(order.address, PRICE)
+    assert shop.status(order) == "pending"
+    network.mine(2)
+    assert shop.status(order) == "paid"
+
+
+def test_one_satoshi_too_little_is_not_enough_until_the_rest_arrives(network, shop, customer):
+    order = shop.order(PRICE)
+    customer.pay(order.address, PRICE - 1)
+    network.mine(2)
+    assert shop.status(order) == "unpaid"
+    customer.pay(order.address, 1000)
+    network.mine(2)
+    assert shop.status(order) == "paid"
+
+
+@with_forks
+def test_a_reorganization_makes_a_payment_pending_again(network, shop, customer):
+    order = shop.order(PRICE)
+    txid = customer.pay(order.address, PRICE)
+    network.mine(2)
+    assert shop.status(order) == "paid"
+    network.reorg(depth=2, drop=[txid])
+    assert shop.status(order) == "pending"
+
+
+@with_instant_finality
+def test_a_final_payment_needs_one_block_and_cannot_be_reverted(network, shop, customer):
+    order = shop.order(PRICE)
+    txid = customer.pay(order.address, PRICE)
+    network.mine()
+    assert shop.status(order) == "paid"
+    with pytest.raises(ControlError, match="final"):
+        network.double_spend(txid)
+
+
+def test_a_pending_payment_is_double_spent(network, shop, customer):
+    order = shop.order(PRICE)
+    txid = customer.pay(order.address, PRICE)
+    assert shop.status(order) == "pending"
+    network.double_spend(txid)
+    network.mine(2)
+    assert shop.status(order) == "unpaid"
+
+
+@with_forks
+def test_one_confirmation_does_not_protect_against_a_double_spend(network, shop, customer):
+    order = shop.order(PRICE)
+    txid = customer.pay(order.address, PRICE)
+    network.mine()
+    assert shop.status(order) == "pending"
+    network.double_spend(txid)
+    assert shop.status(order) == "unpaid"
+
+
+def test_a_payment_is_dropped_from_the_mempools(network, shop, customer):
+    order = shop.order(PRICE)
+    txid = customer.pay(order.address, PRICE)
+    assert shop.status(order) == "pending"
+    network.drop(txid)
+    assert shop.status(order) == "unpaid"
+
+
+def test_a_fee_spike_delays_a_payment_until_its_fee_is_raised(network, shop, customer):
+    order = shop.order(PRICE)
+    network.fill_mempool(fee_rate=20, blocks=2)
+    cheap = customer.pay(order.address, PRICE, fee_rate=2)
+    network.mine()
+    assert shop.wallet.payment(cheap)["confirmations"] == 0
+    raised = customer.bump(cheap, fee_rate=50)
+    network.mine()
+    assert shop.wallet.payment(raised)["confirmations"] == 1
+    assert shop.wallet.payment(cheap)["replaced_by"] == raised
+
+
+def test_a_refund_pays_the_current_fee_rate_and_is_sent_once(network, shop, customer):
+    order, address = shop.order(PRICE), customer.new_address()
+    network.set_fees(40)
+    txid = shop.refund(order, address)
+    assert shop.refund(order, address) == txid
+    [refund] = customer.payments(address)
+    assert refund["amount_sat"] == PRICE
+    assert refund["fee_sat"] / refund["vsize"] == pytest.approx(40, rel=0.02)
+
+
+def test_the_vault_opens_only_after_its_delay(network, shop, customer):
+    vault = shop.save(1_000_000, recovery_key=customer.contract_key())
+    network.mine()
+    with pytest.raises(ControlError, match="contract-closed"):
+        shop.withdraw(vault)
+    # Timelocks compare with the median time of the last 11 blocks.
+    network.advance_time(VAULT_DELAY_S + 3600)
+    network.mine(6)
+    txid = shop.withdraw(vault)
+    network.mine()
+    assert network.explorer.transaction(txid)["status"]["confirmed"]
+
+
+def test_a_signed_webhook_reports_the_payment(network, shop, customer):
+    order = shop.order(PRICE)
+    with network.explorer.inbox(order.address) as inbox:
+        txid = customer.pay(order.address, PRICE)
+        network.mine()
+        message = inbox.next("payment.confirmed")
+    assert (message.data["txid"], message.data["received_sat"]) == (txid, PRICE)
+    assert is_authentic(inbox.secret, message.headers, message.body)
+    assert not is_authentic(inbox.secret, message.headers, message.body.replace(b"50000", b"90000"))
+
+
+def test_a_payment_made_during_a_partition_is_confirmed_after_it(network, shop, customer):
+    order = shop.order(PRICE)
+    network.part(["node-1"])
+    txid = customer.pay(order.address, PRICE)
+    network.mine(2, node="node-2")
+    assert shop.status(order) == "pending"
+    network.heal()
+    network.wait(txid=txid, confirmations=0)
+    network.mine(2)
+    assert shop.status(order) == "paid"
