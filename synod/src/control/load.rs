@@ -16,7 +16,7 @@ use synod_api::node::ChainStatus;
 use self::coins::Payer;
 use self::sender::Schedule;
 use super::network::{RunningNetwork, Services, stopped};
-use super::{NetworkArgs, fees, quorum};
+use super::{NetworkArgs, fees, obstacle, produce, quorum};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -87,6 +87,9 @@ pub(crate) async fn send(args: &NetworkArgs, load: SendLoad) -> Result<LoadRepor
         () = process.ended() => return Err(stopped(&services.data)),
     };
     let seconds = schedule.finish().await.as_secs_f64();
+    if obstacle::is_manual(services).await {
+        produce::share_mempools(&nodes).await?;
+    }
     let after = chain(services).await?;
     Ok(LoadReport {
         wanted,

@@ -223,7 +223,8 @@ impl Services {
         let nodes = self.control()?.nodes().await;
         let nodes =
             nodes.map_err(|error| Failure::of_request("the nodes are not known", &error))?;
-        super::peers::find_outside(&nodes.nodes).await
+        let token = self.endpoints.control.as_ref().map_or("", |it| &it.token);
+        super::peers::find_outside(&nodes.nodes, token).await
     }
 
     /// Refuses to move the clock of a network with peers that would keep the machine's; `code` is the failure's.

@@ -6,18 +6,22 @@ use synod_api::node::PeerDirection;
 
 use crate::failure::Failure;
 
-/// Returns a description of a connected peer that is not one of the network's own nodes, if there is one.
+/// Returns a description of a connected peer that is not one of the network's own nodes, if there is one. `token` is the
+/// network's.
 ///
 /// # Errors
 /// A node does not respond.
-pub(crate) async fn find_outside(nodes: &[NetworkNode]) -> Result<Option<String>, Failure> {
+pub(crate) async fn find_outside(
+    nodes: &[NetworkNode],
+    token: &str,
+) -> Result<Option<String>, Failure> {
     let unread = |error| Failure::of_request("the peers cannot be read", &error);
     // Then the nodes dial each other through proxies.
     let has_faults = nodes.iter().any(|it| it.delay_ms + it.drop_percent > 0);
     let is_own = |url: &str| nodes.iter().any(|it| it.url == url.trim_end_matches('/'));
     for node in nodes.iter().filter(|it| it.state != NodeState::Stopped) {
-        let client = NodeClient::new(&node.url).map_err(unread)?;
-        for peer in client.peers().await.map_err(unread)? {
+        let client = NodeClient::new(&node.url).and_then(|it| it.with_token(token));
+        for peer in client.map_err(unread)?.peers().await.map_err(unread)? {
             let is_proxy = has_faults && peer.direction == PeerDirection::Outbound;
             if peer.is_connected && !is_proxy && !peer.url.as_deref().is_some_and(is_own) {
                 let url = peer.url.as_deref().unwrap_or("without an address");

@@ -202,7 +202,8 @@ impl Suite<'_> {
                 if !engine.is_sealed() {
                     return Ok(false);
                 }
-                let Some(peer) = peers::find_outside(&nodes).await? else {
+                let Some(peer) = peers::find_outside(&nodes, &self.control_endpoint.token).await?
+                else {
                     return Ok(true);
                 };
                 // Where each block is a vote, none could follow a revert that keeps the history (ADR 17).

@@ -254,7 +254,7 @@ impl Shop {
 
 async fn run_under(engine: &str) {
     let folder = tempfile::tempdir().expect("a folder");
-    let wallets = ["--wallet=shop=0", "--wallet=customer=1btc"];
+    let wallets = ["--wallet=shop=1000sat", "--wallet=customer=1btc"];
     let options = [&["--test", "--nodes=2", "--engine", engine][..], &wallets].concat();
     let network = Network::start(folder.path(), &options);
     let shop = Shop {
