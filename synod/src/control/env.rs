@@ -12,6 +12,7 @@ use synod_api::endpoints::{CompatEndpoints, EndpointsFile};
 use super::locate::NetworkArgs;
 use super::network::{RunningNetwork, read_all_endpoints, unreadable};
 use crate::failure::Failure;
+use crate::layout::EPHEMERAL_FOLDER;
 use crate::output::CommandOutput;
 
 /// Arguments of `synod env`.
@@ -34,7 +35,10 @@ pub async fn run(args: &EnvArgs) -> Result<CommandOutput, Failure> {
     let all = read_all_endpoints(&data)?;
     let mut variables = of_services(&all.services);
     variables.extend(of_interfaces(all.compat));
-    variables.insert("SYNOD_DATA".to_owned(), data.to_str().map(str::to_owned));
+    // The folder of an ephemeral network ends with it, and is not where the next one starts.
+    let outer = data.parent().filter(|_| data.ends_with(EPHEMERAL_FOLDER));
+    let data = outer.unwrap_or(&data).to_str().map(str::to_owned);
+    variables.insert("SYNOD_DATA".to_owned(), data);
     let lines: Vec<String> = variables.iter().map(statement).collect();
     variables.retain(|_, value| value.is_some());
     Ok(CommandOutput::new(json!(variables), lines.join("\n")))

@@ -183,9 +183,10 @@ async fn the_services_of_a_network_share_the_conventions() {
     let file = here.join("network.toml");
     std::fs::write(&file, format!("allowed_origin = [\"{FRONT_END}\"]")).expect("written");
     let config = format!("--config={}", file.display());
-    let options = ["--preset=regtest", "--nodes=2", "--mine=manual", &config];
+    let options = ["--test", "--nodes=2", &config];
     let network = Network::start(&here.join(".synod"), &options);
     let shell = Shell::new(here);
+    assert!(shell.variables["SYNOD_DATA"].ends_with("/.synod"));
     let lines = [
         "POST MINER/v1/start",
         "GET EXPLORER/v1/webhooks",
@@ -211,6 +212,7 @@ async fn the_services_of_a_network_share_the_conventions() {
         ("GET NODE/v1/chain/tips", "tips"),
         ("GET NODE/v1/chain/headers", "items"),
         ("GET EXPLORER/v1/names", ""),
+        ("GET EXPLORER/v1/reorgs", "items"),
         ("GET NODE/v1/mempool/txids", "txids"),
         ("GET CONTROL/control/v1/nodes", "nodes"),
     ] {

@@ -5,11 +5,10 @@ use serde_json::Value;
 /// The prefixes of routes that follow other specifications: Esplora, mempool.space and the peer protocol.
 const FOREIGN: [&str; 2] = ["/api/", "/p2p/"];
 /// The last path segments of POST routes that move money or mine.
-const SPENDING: [&str; 22] = [
+const SPENDING: [&str; 21] = [
     "mine",
     "reorg",
     "faucet",
-    "load",
     "scenario",
     "double-spend",
     "fill",
@@ -29,10 +28,14 @@ const SPENDING: [&str; 22] = [
     "force-close",
     "settle",
 ];
-/// Those whose last segment is also that of a route for signed data, which its hash identifies.
-const SPENDING_PATHS: [&str; 2] = ["/dev/v1/blocks", "/v1/wallets/{name}/transactions"];
+/// Those whose last segment is also that of a route that needs no key.
+const SPENDING_PATHS: [&str; 3] = [
+    "/control/v1/load",
+    "/dev/v1/blocks",
+    "/v1/wallets/{name}/transactions",
+];
 /// Responses that describe one thing and contain an array named like their route.
-const NOT_LISTS: [&str; 2] = ["members", "accounts"];
+const NOT_LISTS: [&str; 3] = ["members", "accounts", "stake"];
 
 /// An operation of an OpenAPI document.
 pub(crate) struct Operation<'a> {

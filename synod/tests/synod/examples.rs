@@ -10,9 +10,9 @@ use crate::documents::{Operation, operations};
 use crate::support::TIMEOUT;
 use crate::support::typed::{StopAtEnd, ask};
 
-/// Routes that no fixed request can satisfy: they need something signed, or a block, key or peer of the
+/// Routes that no fixed request can satisfy: they need something signed, or a block, payment, key or peer of the
 /// caller's own network.
-const NEED_OWN_DATA: [&str; 15] = [
+const NEED_OWN_DATA: [&str; 16] = [
     "post /v1/blocks",
     "post /v1/transactions",
     "post /v1/mining/submit",
@@ -24,6 +24,7 @@ const NEED_OWN_DATA: [&str; 15] = [
     "post /dev/v1/chain/",
     "post /api/tx",
     "post /control/v1/members/changes",
+    "post /control/v1/transactions/",
     "post /p2p/",
     "get /p2p/",
     "get /api/v1/ws",
@@ -167,9 +168,9 @@ async fn every_example_runs_as_given() {
     // The examples of the miner stop it, so they come last.
     for root in [
         &all.nodes[0].url,
-        &miner.url,
         &all.explorer.url,
         &control.url,
+        &miner.url,
     ] {
         failed.extend(try_out(root, &control.token, &receiver_url).await);
     }

@@ -130,13 +130,14 @@ pub(crate) async fn list(
         return Err(ApiError::bad_request("`limit` must be 1 to 100.").with("field", "limit"));
     }
     let mut snapshot = explorer.snapshot().await.map_err(Refusal::from)?;
-    let records = snapshot
+    let mut records = snapshot
         .reader
-        .reorgs(query.before, limit)
+        .reorgs(query.before, limit + 1)
         .await
         .map_err(Refusal::from)?;
-    let is_full = records.len() == limit as usize;
-    let next_before = records.last().map(|record| record.id).filter(|_| is_full);
+    let has_more = records.len() > limit as usize;
+    records.truncate(limit as usize);
+    let next_before = records.last().map(|record| record.id).filter(|_| has_more);
     let mut items = Vec::with_capacity(records.len());
     for record in records {
         let item = body(&mut snapshot, &record).await;
