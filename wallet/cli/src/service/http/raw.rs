@@ -8,7 +8,7 @@ mod transactions;
 use std::sync::Arc;
 
 use synod_api::wallet::raw::KeyPosition;
-use synod_service::{ApiError, body_limit, idempotent, routes};
+use synod_service::{ApiError, body_limit, routes};
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{Address, Script},
@@ -28,7 +28,7 @@ const MAX_BODY_BYTES: usize = 2 << 20;
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     let transactions = OpenApiRouter::new()
-        .routes(idempotent(routes!(transactions::list, funding::send)))
+        .routes(routes!(transactions::list, funding::send))
         .routes(routes!(funding::fund))
         .routes(routes!(funding::sign));
     OpenApiRouter::new()
