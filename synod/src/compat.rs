@@ -31,6 +31,9 @@ pub enum CompatCommand {
         /// The directory, which is created if it is missing.
         #[arg(value_name = "DIR")]
         directory: PathBuf,
+        /// Print one JSON document.
+        #[arg(long)]
+        json: bool,
     },
 }
 
@@ -51,7 +54,7 @@ pub(crate) fn dispatch(words: &[OsString]) -> Option<ExitCode> {
 }
 
 /// Creates the links. Those of an earlier run are replaced; any other file is left alone.
-pub(crate) fn run(CompatCommand::Link { directory }: &CompatCommand) -> Result<CommandOutput> {
+pub(crate) fn run(CompatCommand::Link { directory, .. }: &CompatCommand) -> Result<CommandOutput> {
     let program = std::env::current_exe().context("cannot find this program's file")?;
     let in_directory = || format!("cannot create links in {}", directory.display());
     std::fs::create_dir_all(directory).with_context(in_directory)?;
