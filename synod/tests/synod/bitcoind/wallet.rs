@@ -31,6 +31,7 @@ async fn wallets_pay_fund_sign_and_bump_as_in_core() {
     two_wallets_sign_one_transaction(&miner, &bob).await;
     a_disconnected_coinbase_is_an_orphan(&bob).await;
     wrong_calls_have_cores_codes(&bob).await;
+    concurrent_payments_spend_each_others_change(&miner, &bob).await;
 }
 
 async fn coinbase_outputs_mature_after_101_confirmations(wallet: &Rpc) {
@@ -261,6 +262,15 @@ async fn a_disconnected_coinbase_is_an_orphan(bob: &Rpc) {
         bob.call("getbalances", json!([])).await["mine"]["immature"],
         0.0
     );
+}
+
+async fn concurrent_payments_spend_each_others_change(miner: &Rpc, bob: &Rpc) {
+    let address = bob.call("getnewaddress", json!([])).await;
+    miner.call("sendtoaddress", json!([address, 1])).await;
+    miner.mine().await;
+    let pay = |_| bob.call("sendtoaddress", json!([ELSEWHERE, 0.01]));
+    futures_util::future::join_all((0..12).map(pay)).await;
+    assert_eq!(bob.call("getmempoolinfo", json!([])).await["size"], 12);
 }
 
 async fn wrong_calls_have_cores_codes(bob: &Rpc) {

@@ -210,6 +210,7 @@ impl Wallets {
             unlocked: std::sync::Mutex::new(opening.unlocked),
             synced: Mutex::new(None),
             needs_sync: false.into(),
+            funding: Mutex::default(),
             watch: OnceLock::new(),
             closed: Shutdown::new(),
         };

@@ -36,6 +36,8 @@ pub struct OpenWallet {
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
+    /// Held while a raw transaction is funded and sent, so that the next one can spend its change.
+    pub(crate) funding: Mutex<()>,
     /// Created for the first subscriber.
     pub(super) watch: OnceLock<WalletEvents>,
     /// Ends streams when the wallet is renamed or deleted.

@@ -59,6 +59,7 @@ pub(super) async fn send(
     let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
     order.label = label(body.label)?;
     order.request_id = idempotency_key(&headers)?;
+    let _turn = wallet.funding.lock().await;
     let paid = wallet.pay(state.wallets.explorer(), &order, deadline);
     Ok(paid_body(&paid.await?))
 }
@@ -88,6 +89,7 @@ pub(super) async fn fund(
     let wallet = synced(&state, &name).await?;
     wallet.test_keys()?;
     let funding = funding(&body)?;
+    let _turn = wallet.funding.lock().await;
     let funded = wallet.hot().fund_raw(decode(&body.raw)?, &funding);
     let funded = funded.await.map_err(of_hot)?;
     Ok(Json(FundedTransaction {
