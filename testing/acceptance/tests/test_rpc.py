@@ -172,5 +172,12 @@ def test_a_network_mines_and_sets_its_clock_under_every_engine(engine, tmp_path)
         later = rpc.getblockheader(hashes[1])["time"] + 3600
         rpc.setmocktime(later)
         assert rpc.getblockheader(rpc.generatetoaddress(1, SOMEBODY)[0])["time"] >= later
+        if engine != "pow":
+            refused = [("generateblock", SOMEBODY, []), ("getblocktemplate", {"rules": ["segwit"]})]
+            refused += [("invalidateblock", hashes[0])] if engine in ("bft", "raft", "paxos") else []
+            for method, *params in refused:
+                with pytest.raises(JSONRPCException) as failure:
+                    getattr(rpc, method)(*params)
+                assert failure.value.code == -1
     finally:
         assert network.stop() == 0

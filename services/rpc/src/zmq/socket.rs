@@ -83,3 +83,61 @@ impl Socket {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use synod_harness::in_time;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+
+    use super::*;
+
+    /// Subscribes to everything by ZMTP 3.0, and waits until messages arrive.
+    async fn subscribe(socket: &mut Socket, address: std::net::SocketAddr) -> TcpStream {
+        let mut greeting = b"\xff\0\0\0\0\0\0\0\0\x7f\x03\0NULL".to_vec();
+        greeting.resize(64, 0);
+        let (ready, all) = (
+            b"\x04\x19\x05READY\x0bSocket-Type\0\0\0\x03SUB",
+            b"\0\x01\x01",
+        );
+        let mut stream = TcpStream::connect(address).await.expect("a connection");
+        let hello = [&greeting[..], ready, all].concat();
+        stream.write_all(&hello).await.expect("sent");
+        // A subscription is not acknowledged, so probes are sent until one arrives.
+        let mut received = Vec::new();
+        while !received.windows(5).any(|it| it == b"probe") {
+            socket.send(ZmqTopic::RawBlock, "probe".into()).await;
+            let read = stream.read_buf(&mut received);
+            let _ = tokio::time::timeout(std::time::Duration::from_millis(20), read).await;
+        }
+        stream
+    }
+
+    #[tokio::test]
+    async fn a_stalled_subscriber_is_dropped_and_does_not_delay_another() {
+        const BLOCK_BYTES: u64 = 4 << 20;
+        const BLOCKS: u64 = 32;
+        let listener = synod_service_testing::listen().await;
+        let address = listener.local_addr().expect("bound");
+        let topics = vec![ZmqTopic::RawBlock];
+        let mut socket = Socket::open(ZmqEndpoint { listener, topics })
+            .await
+            .expect("open");
+        in_time(async {
+            let mut stalled = subscribe(&mut socket, address).await;
+            let mut reading = subscribe(&mut socket, address).await;
+            let (block, mut sink) = (
+                Bytes::from(vec![0; BLOCK_BYTES as usize]),
+                tokio::io::sink(),
+            );
+            for _ in 0..BLOCKS {
+                socket.send(ZmqTopic::RawBlock, block.clone()).await;
+                let read = tokio::io::copy(&mut (&mut reading).take(BLOCK_BYTES), &mut sink).await;
+                assert_eq!(read.expect("read"), BLOCK_BYTES);
+            }
+            let read = tokio::io::copy(&mut stalled, &mut sink).await;
+            assert!(read.expect("closed") < BLOCKS * BLOCK_BYTES / 2);
+        })
+        .await;
+    }
+}

@@ -1,15 +1,21 @@
 //! ZMQ notifications.
 
 use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use axum::body::Body;
+use axum::extract::Request;
 use bitcoin::consensus::serialize;
 use bitcoin::{Block, Transaction};
 use corepc_types::v28::GetZmqNotifications;
+use futures_util::StreamExt;
 use serde_json::json;
+use synod_api::NodeClient;
 use synod_harness::in_time;
-use synod_rpc::{ZmqEndpoint, ZmqTopic};
-use synod_service_testing::listen;
+use synod_rpc::{Config, ZmqEndpoint, ZmqTopic};
+use synod_service_testing::{listen, serve_on};
 use zeromq::{Socket, SocketRecv, SubSocket};
 
 use crate::support::{NOBODY, Rpc, hex, spend, txid};
@@ -21,10 +27,14 @@ struct Subscriber {
 }
 
 impl Subscriber {
-    async fn start() -> (Rpc, Self) {
+    async fn start(change: impl FnOnce(&mut Config)) -> (Rpc, Self) {
         let (listener, topics) = (listen().await, ZmqTopic::ALL.to_vec());
         let address = format!("tcp://{}", listener.local_addr().expect("bound"));
-        let rpc = Rpc::start_with(|it| it.zmq.push(ZmqEndpoint { listener, topics })).await;
+        let rpc = Rpc::start_with(|config| {
+            config.zmq.push(ZmqEndpoint { listener, topics });
+            change(config);
+        });
+        let rpc = rpc.await;
         let listed = rpc
             .shaped::<Vec<GetZmqNotifications>>("getzmqnotifications", json!([]))
             .await;
@@ -91,7 +101,7 @@ impl Subscriber {
 
 #[tokio::test]
 async fn transactions_and_tips_are_published_as_by_core() {
-    let (rpc, mut subscriber) = Subscriber::start().await;
+    let (rpc, mut subscriber) = Subscriber::start(|_| ()).await;
     let coin = &rpc.coinbases(1).await[0];
     subscriber.skip_all(&rpc).await;
 
@@ -126,4 +136,50 @@ async fn transactions_and_tips_are_published_as_by_core() {
         subscriber.expect_transactions(&block.txdata).await;
     }
     subscriber.expect_tip(&second).await;
+}
+
+/// Passes requests on to a node. While `is_losing` is set, `resync` replaces the events of blocks.
+fn lossy_proxy(node: String, is_losing: Arc<AtomicBool>) -> axum::Router {
+    axum::Router::new().fallback(move |request: Request| async move {
+        let (parts, body) = request.into_parts();
+        let body = axum::body::to_bytes(body, usize::MAX)
+            .await
+            .expect("a body");
+        let request = reqwest::Client::new().request(parts.method, format!("{node}{}", parts.uri));
+        let response = request.headers(parts.headers).body(body).send().await;
+        let response = response.expect("a response");
+        let status = response.status();
+        let chunks = response.bytes_stream().map(move |chunk| {
+            let resync = "data: {\"id\":0,\"type\":\"resync\",\"newest_id\":0}\n\n";
+            let text = String::from_utf8_lossy(chunk.as_deref().unwrap_or_default());
+            if text.contains("block_connected") && is_losing.load(Ordering::SeqCst) {
+                Ok(resync.into())
+            } else {
+                chunk
+            }
+        });
+        (status, Body::from_stream(chunks))
+    })
+}
+
+#[tokio::test]
+async fn blocks_are_published_when_their_events_are_lost() {
+    let (listener, is_losing) = (listen().await, Arc::new(AtomicBool::new(false)));
+    let (rpc, mut subscriber) = Subscriber::start(|config| {
+        let proxy = lossy_proxy(config.node.root().to_owned(), Arc::clone(&is_losing));
+        config.node = NodeClient::new(&serve_on(listener, proxy).url).expect("a client");
+    })
+    .await;
+    subscriber.skip_all(&rpc).await;
+    is_losing.store(true, Ordering::SeqCst);
+    let hashes = rpc.call("generatetoaddress", json!([3, NOBODY])).await;
+    // Transactions of the mempool may have been lost, which their sequence numbers must show.
+    for topic in ["hashtx", "rawtx"] {
+        *subscriber.sequences.get_mut(topic).expect("received") += 1;
+    }
+    for hash in hashes.as_array().expect("a list") {
+        let block = rpc.block(hash).await;
+        subscriber.expect_transactions(&block.txdata).await;
+        subscriber.expect_tip(&block).await;
+    }
 }
