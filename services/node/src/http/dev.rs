@@ -42,7 +42,7 @@ pub(crate) fn routes(token: Option<&Token>) -> OpenApiRouter<AppState> {
     let routes = token
         .map_or_else(step_routes, |it| it.protect(step_routes()))
         .routes(idempotent(routes!(mine::mine_blocks)))
-        .routes(idempotent(routes!(block::mine_block)))
+        .merge(block::routes())
         .routes(routes!(time::get_time, time::set_time));
     on_loopback(routes.merge(chain_routes()))
 }

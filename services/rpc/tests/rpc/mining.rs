@@ -172,3 +172,15 @@ async fn generateblock_mines_exactly_the_given_transactions() {
         json!([txid(&left_out)])
     );
 }
+
+#[tokio::test]
+async fn generateblock_takes_a_transaction_that_nearly_fills_the_block() {
+    let rpc = Rpc::start().await;
+    let mut large = spend(&rpc.coinbases(1).await[0], 0);
+    large.output[0].script_pubkey = ScriptBuf::from(vec![0x6a; 990_000]);
+    let mined = rpc
+        .call("generateblock", json!([NOBODY, [hex(&large)]]))
+        .await;
+    let block = rpc.call("getblock", json!([mined["hash"]])).await;
+    assert_eq!(block["tx"][1], txid(&large));
+}

@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use synod_api::HexBytes;
+use synod_api::node::MAX_BLOCK_BYTES;
 use synod_api::node::dev_block::{DevBlock, DevBlockMined};
 use synod_node_core::{BlockTemplate, Node, Refusal, StorageError};
 use synod_primitives::{Block, Script};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, body_limit, idempotent, routes};
+use utoipa_axum::router::OpenApiRouter;
 
 use crate::http::error;
 use crate::http::problems::BadTransaction;
@@ -16,6 +18,14 @@ use crate::http::submit::decode_transaction;
 use crate::locks::read;
 use crate::mining::{search, search_unknown, submit_blocks};
 use crate::state::AppState;
+
+/// The transactions of a full block in hex, with the JSON around each.
+const MAX_BODY_BYTES: usize = 2 * MAX_BLOCK_BYTES + (1 << 20);
+
+pub(super) fn routes() -> OpenApiRouter<AppState> {
+    let routes = OpenApiRouter::new().routes(idempotent(routes!(mine_block)));
+    routes.layer(body_limit(MAX_BODY_BYTES))
+}
 
 /// Mines one block with chosen contents.
 #[utoipa::path(
