@@ -13,6 +13,6 @@ const [count, unknown] = await client.command([
   { method: "getrawtransaction", parameters: ["11".repeat(32)] },
 ]);
 const outOfRange = await client.getBlockHash(count + 1).catch((error) => error.code);
-const refused = await new Client({ ...login, password: "wrong" }).uptime().catch((error) => error.code);
+const refused = await new Client({ ...login, password: "wrong" }).getBlockCount().catch((error) => error.code);
 const payout = named.tx[0].vout[0].scriptPubKey.address;
 console.log(JSON.stringify({ hash, height: named.height, payout, count, unknown: unknown.code, outOfRange, refused }));

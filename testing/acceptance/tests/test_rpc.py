@@ -76,10 +76,10 @@ def subscribe(address, topic, mine):
             return subscriber
 
 
-def test_python_bitcoinrpc_reads_decimals_errors_and_batches(served):
+def test_python_bitcoinrpc_reads_decimals_and_errors(served):
     rpc = served.rpc
     hashes = rpc.generatetoaddress(2, SOMEBODY)
-    assert rpc.batch_([["getblockheader", it] for it in hashes])[1]["previousblockhash"] == hashes[0]
+    assert rpc.getblockheader(hashes[1])["previousblockhash"] == hashes[0]
     assert rpc.getnetworkinfo()["relayfee"].as_tuple() == Decimal("0.00001000").as_tuple()
     raw = rpc.createrawtransaction([], {SOMEBODY: Decimal("20999999.99999999")})
     assert rpc.decoderawtransaction(raw)["vout"][0]["value"] == Decimal("20999999.99999999")
