@@ -16,6 +16,7 @@ fix:
     cargo fmt --all
     SYNOD_UPDATE_OPENAPI=1 cargo test --workspace openapi
     SYNOD_UPDATE_REFERENCE=1 testing/acceptance/run.sh tests/test_reference.py
+    testing/acceptance/.venv/bin/python clients/generate.py
 
 # Brings up a network: three nodes, miner, explorer, wallet.
 up *ARGS:

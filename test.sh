@@ -3,7 +3,7 @@
 #
 #   ./test.sh              formatting, lints, all Rust tests, and third-party clients against running networks
 #   ./test.sh --quick      without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
-#   ./test.sh --extended   the rest: Lightning, the fuzzer, API documentation, all container profiles
+#   ./test.sh --extended   the rest: Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
 set -uo pipefail
 cd "$(dirname "$0")"
 source testing/steps.sh
@@ -41,6 +41,7 @@ case "$*" in
     suite "Lightning" services/lightning/test.sh -k "both_sides_close_a_channel and pow or generated_client or test_page"
     in_background suite "container profiles" env SYNOD_PROFILES="dpos bft raft paxos members.yml" \
         testing/acceptance/run.sh tests/test_containers.py -k "profile_of_an_engine or members_run_alone"
+    suite "third-party regtest suites" testing/compat/run.sh
     # A short, seeded run shows that every target builds and starts; it needs no optimization.
     check "fuzzer" env CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_DEBUG=false FUZZ_OPTIONS="-seed=1 -runs=200" \
         testing/fuzz/run.sh 10
