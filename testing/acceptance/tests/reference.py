@@ -82,7 +82,7 @@ def rest():
         parts += [f"## {document['info']['title']}", f"`openapi/{file.name}`", table(["route", "what it does", "token"], rows)]
     introduction = (
         "Bodies, parameters and errors are in the OpenAPI documents, which each running service shows at `/docs`. A token is sent as "
-        "`Authorization: Bearer TOKEN`; under `synod up` all are in `endpoints.json`."
+        "`Authorization: Bearer TOKEN`; under `synod up` `synod env` exports one for all services."
     )
     return page("REST", introduction, parts)
 
