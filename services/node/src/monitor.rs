@@ -15,6 +15,7 @@ use synod_gossip::PeerState;
 use synod_primitives::Height;
 
 use crate::clock;
+use crate::config::Steering;
 use crate::http::chain::is_syncing;
 use crate::locks::lock;
 use crate::state::AppState;
@@ -150,6 +151,8 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         ]);
     } else if !is_syncing(state, &view) {
         let stall = consensus::stall(&state.spec, &view, monitor.started, now);
+        // No block is due unless it is requested.
+        let stall = stall.filter(|_| state.stake.steering != Steering::OnRequest);
         let lag = consensus::finality_lag(&state.spec, &view);
         all.extend([(Kind::Halted, stall), (Kind::FinalityLag, lag)]);
     }

@@ -88,7 +88,8 @@ pub(crate) async fn send(args: &NetworkArgs, load: SendLoad) -> Result<LoadRepor
     };
     let seconds = schedule.finish().await.as_secs_f64();
     if obstacle::is_manual(services).await {
-        produce::share_mempools(&nodes).await?;
+        // A node that has stopped meanwhile shows in the report.
+        let _ = produce::share_mempools(&nodes).await;
     }
     let after = chain(services).await?;
     Ok(LoadReport {

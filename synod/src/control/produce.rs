@@ -17,6 +17,10 @@ use crate::up::save_clock;
 
 /// The timeout for a validator of the addressed nodes to seal a block.
 const BLOCK_LIMIT: Duration = Duration::from_secs(60);
+/// The most slots in a row without a block: several turns of each of 32 validators.
+const MAX_EMPTY_SLOTS: u32 = 200;
+/// The code of the failure when either limit is reached.
+pub(super) const NOT_SEALED: &str = "not-sealed";
 /// The pause after a slot without a block, in which a validator may have been reconnecting.
 const EMPTY_SLOT_PAUSE: Duration = Duration::from_millis(20);
 /// The timeout for a block to reach the other nodes before the next slot.
@@ -58,19 +62,20 @@ pub(crate) async fn blocks(
 
 /// Runs slots until the chain has a height.
 async fn run_slots(nodes: &[NodeClient], mut tip: ChainStatus, last: u32) -> Result<(), Failure> {
-    let mut since = Instant::now();
+    let (mut since, mut empty_slots) = (Instant::now(), 0);
     while let Some(first) = nodes.first().filter(|_| tip.height < last) {
         let now = first.dev_clock().await.map_err(failed)?.unix.max(tip.time);
         let slots = try_join_all(nodes.iter().map(|node| node.dev_slot(now)));
         slots.await.map_err(failed)?;
         let before = std::mem::replace(&mut tip, level_chains(nodes).await?);
         if tip.height > before.height {
-            since = Instant::now();
-        } else if since.elapsed() < BLOCK_LIMIT {
+            (since, empty_slots) = (Instant::now(), 0);
+        } else if since.elapsed() < BLOCK_LIMIT && empty_slots < MAX_EMPTY_SLOTS {
+            empty_slots += 1;
             sleep(EMPTY_SLOT_PAUSE).await;
         } else {
-            let message = format!("no validator has sealed a block for {BLOCK_LIMIT:?}");
-            return Err(Failure::new(Exit::Timeout, "timeout", message)
+            let message = format!("no validator has sealed a block in {empty_slots} slots");
+            return Err(Failure::new(Exit::Timeout, NOT_SEALED, message)
                 .hint("`synod status` shows the validators, and `synod logs` their errors"));
         }
     }

@@ -46,9 +46,13 @@ pub(super) async fn replace(
     add_fee_deltas(&nodes, &held, HOLD_SAT).await?;
     let blocks = seal_branch(network, &replaced, conflict).await;
     add_fee_deltas(&nodes, &held, -HOLD_SAT).await?;
+    let blocks = match (blocks, replaced.last()) {
+        (Err(failure), Some(tip)) => return Err(restore(&nodes, *tip, failure).await),
+        (blocks, _) => blocks?,
+    };
     Ok(ReplacedBlocks {
         fork_height: fork,
-        blocks: blocks?,
+        blocks,
         replaced,
         unconfirmed,
     })
@@ -106,6 +110,26 @@ async fn seal_branch(
     }
     let count = u32::try_from(replaced.len() + 1).map_err(malformed)?;
     produce::blocks(&network.data, &nodes, count).await
+}
+
+/// Returns to the old branch after the new one has failed; returns the failure to report.
+async fn restore(nodes: &[NodeClient], tip: HashHex, failure: Failure) -> Failure {
+    if let Err(error) = try_join_all(nodes.iter().map(|it| it.dev_reconsider(tip))).await {
+        return Failure::of_request(
+            &format!(
+                "{}, and the old blocks were not restored",
+                failure.message()
+            ),
+            &error,
+        );
+    }
+    if failure.code() != produce::NOT_SEALED {
+        return failure;
+    }
+    // A delegate seals a height only once, and earlier reorganizations may have used up all of them.
+    let message = "no validator seals at these heights again, so the old blocks stay";
+    Failure::new(Exit::Refused, "locked", message)
+        .hint("run `synod mine 10` first, or choose a smaller depth")
 }
 
 async fn add_fee_deltas(nodes: &[NodeClient], txids: &[HashHex], sat: i64) -> Result<(), Failure> {

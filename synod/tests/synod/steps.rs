@@ -6,7 +6,7 @@ use serde_json::json;
 use synod_api::control::{RunScenario, StopNetwork};
 
 use crate::support::Network;
-use crate::support::typed::{NOT_RUNNING, REFUSED, StopAtEnd, USAGE, ask, refused};
+use crate::support::typed::{NOT_RUNNING, REFUSED, StopAtEnd, USAGE, ask, refused, type_in};
 
 const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 const THIEF: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
@@ -95,6 +95,30 @@ fn validators_that_follow_the_clock_seal_on_request_too_and_keep_the_time_over_a
     let time = ask(here, "time show");
     assert!(time["unix"].as_u64() > Some(start + 2 * 3600), "{time}");
     assert_eq!(time["is_fixed"], false);
+}
+
+#[test]
+fn a_reorg_that_no_delegate_may_seal_leaves_the_chain_as_it_was() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let options = ["--test", "--engine=dpos", "--nodes=1"];
+    let network = Network::start(&here.join(".synod"), &options);
+    let tip = || ask(here, "wait --synced")["height"].clone();
+    ask(here, "mine 4");
+    // Each branch needs another of the four delegates for its first block.
+    let refusal = (1..=5).find_map(|depth| {
+        let before = tip();
+        let output = type_in(here, &format!("reorg --depth {depth}"));
+        (!output.status.success()).then_some((before, output))
+    });
+    let (before, output) = refusal.expect("a refusal");
+    assert_eq!(
+        (output.status.code(), tip()),
+        (Some(REFUSED), before),
+        "{output:?}"
+    );
+    ask(here, "mine 2");
+    network.stop();
 }
 
 #[tokio::test]
