@@ -23,6 +23,9 @@ use crate::{
     psbt::{KeychainPosition, PsbtError, sign_unreviewed},
 };
 
+/// The fee rate at which Bitcoin Core values the spending of change: the default of `-discardfee`, 10 sat/vB.
+const DISCARD_RATE: FeeRate = FeeRate::from_sat_per_kwu(2500);
+
 /// How a raw transaction is funded.
 #[derive(Debug, Clone)]
 pub struct RawFunding {
@@ -160,6 +163,7 @@ impl Wallet {
         let (required, optional) = (weighted(required), weighted(optional));
         let selection = self
             .least_waste()
+            .spending_change_at(DISCARD_RATE)
             .coin_select(required, optional, rate, target, change, &mut thread_rng())
             .map_err(|lack| BuildError::InsufficientFunds {
                 needed_sat: lack.needed.to_sat(),

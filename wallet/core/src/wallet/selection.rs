@@ -28,6 +28,8 @@ const PREFERRED_CHANGE_SAT: u64 = 50_000;
 pub(super) struct LeastWaste {
     /// For each unconfirmed transaction, an upper bound on the number of its unconfirmed ancestors, itself included.
     chains: HashMap<Txid, usize>,
+    /// The fee rate at which change is expected to be spent.
+    spend_rate: FeeRate,
 }
 
 /// What the parts of a transaction cost, in satoshis.
@@ -53,7 +55,10 @@ impl Wallet {
             let length = parents.copied().fold(1, usize::saturating_add);
             chains.insert(known.txid, length);
         }
-        LeastWaste { chains }
+        LeastWaste {
+            chains,
+            spend_rate: FeeRate::BROADCAST_MIN,
+        }
     }
 }
 
@@ -82,6 +87,11 @@ impl CoinSelectionAlgorithm for LeastWaste {
 }
 
 impl LeastWaste {
+    /// Sets the fee rate at which change is expected to be spent.
+    pub(super) fn spending_change_at(self, spend_rate: FeeRate) -> Self {
+        Self { spend_rate, ..self }
+    }
+
     /// Chooses among coins of one descriptor, the largest first. Confirmed coins win a tie, and coins at the end of a chain
     /// that nodes would not extend are left out.
     fn choose(
@@ -96,7 +106,7 @@ impl LeastWaste {
         let change_fee = rate * Weight::from_non_witness_data_size(change.len() as u64 + 9);
         let costs = Costs {
             input: input_fee(any, rate).to_sat(),
-            change: (change_fee + input_fee(any, FeeRate::BROADCAST_MIN)).to_sat(),
+            change: (change_fee + input_fee(any, self.spend_rate)).to_sat(),
             least_change: (change_fee + change.minimal_non_dust()).to_sat(),
         };
         let selections = [1, MAX_CHAIN].into_iter().filter_map(|limit| {
