@@ -5,6 +5,7 @@ mod balances;
 mod fees;
 mod funding;
 mod history;
+mod locks;
 mod manage;
 mod settings;
 mod signing;
@@ -22,6 +23,7 @@ use addresses::{getaddressinfo, getnewaddress};
 use balances::{getbalance, getbalances, getwalletinfo, listunspent};
 use funding::{bumpfee, fundrawtransaction, sendmany, sendtoaddress};
 use history::{gettransaction, listtransactions};
+use locks::{listlockunspent, lockunspent};
 use manage::{createwallet, listwalletdir, listwallets, loadwallet, unloadwallet};
 use signing::signrawtransactionwithwallet;
 
@@ -61,6 +63,7 @@ pub(crate) const METHODS: &[Method] = &[
     method!(gettransaction, [Param::text("txid"), json("include_watchonly"), json("verbose")],
         "Describes a transaction of the wallet."),
     method!(getwalletinfo, [], "Describes the wallet."),
+    method!(listlockunspent, [], "Lists the outputs that are locked."),
     method!(listtransactions, [text("label"), json("count"), json("skip"), json("include_watchonly")],
         "Lists the most recent payments, oldest first."),
     method!(listunspent, [json("minconf"), json("maxconf"), json("addresses"), json("include_unsafe"), json("query_options")],
@@ -68,6 +71,8 @@ pub(crate) const METHODS: &[Method] = &[
     method!(listwalletdir, [], "Lists the wallets that exist."),
     method!(listwallets, [], "Lists the wallets that are loaded."),
     method!(loadwallet, [Param::text("filename"), json("load_on_startup")], "Loads a wallet."),
+    method!(lockunspent, [Param::json("unlock"), json("transactions"), json("persistent")],
+        "Excludes outputs from coin selection, or includes them again."),
     method!(sendmany, [text("dummy"), Param::json("amounts"), json("minconf"), text("comment"), json("subtractfeefrom"),
         json("replaceable"), json("conf_target"), text("estimate_mode"), json("fee_rate"), json("verbose")],
         "Pays several addresses in one transaction."),

@@ -1,5 +1,6 @@
 //! `bitcoind` and `bitcoin-cli` from `synod compat link`, and JSON-RPC under `synod up`.
 
+mod coins;
 mod electrs;
 mod network;
 mod programs;

@@ -18,13 +18,13 @@ const METHOD_DEPRECATED: Code = Code(-32);
 const DEFAULT_MAX_CONFIRMATIONS: i64 = 9_999_999;
 
 /// A wallet's unspent outputs.
-struct Outputs {
+pub(super) struct Outputs {
     state: WalletState,
-    items: Vec<WalletOutput>,
+    pub(super) items: Vec<WalletOutput>,
 }
 
 impl Outputs {
-    async fn of(wallet: &Wallet<'_>) -> Result<Self> {
+    pub(super) async fn of(wallet: &Wallet<'_>) -> Result<Self> {
         let (mut items, mut cursor) = (Vec::new(), None);
         for _ in 0..MAX_PAGES {
             let page = wallet.client.outputs(&wallet.name, PAGE, cursor.as_deref());
