@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use bitcoin::hashes::{sha256, Hash as _};
 use bitcoin::hex::DisplayHex as _;
 use bitcoin::{Address, Amount};
-use bitcoind::anyhow::{bail, Result};
+use bitcoind::anyhow::{bail, Context as _, Result};
 use bitcoind::tempfile::TempDir;
 use bitcoind::{BitcoinD, Conf};
 use electrsd::ElectrsD;
@@ -65,37 +65,37 @@ impl Drop for ElectrumX {
     }
 }
 
-struct Client(BufReader<TcpStream>);
+type Request = (String, Value);
 
-impl Client {
-    fn connect(address: &str, version: &str) -> Result<Self> {
-        let stream = retry(|| Ok(TcpStream::connect(address)?))?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        let mut client = Self(BufReader::new(stream));
-        assert_eq!(
-            client.call("server.version", &json!(["test", version]))?[1],
-            version
-        );
-        Ok(client)
-    }
-
-    /// Returns the result, or the code of the error: the messages differ.
-    fn call(&mut self, method: &str, params: &Value) -> Result<Value> {
-        let request = json!({ "jsonrpc": "2.0", "id": 0, "method": method, "params": params });
-        self.0
-            .get_mut()
-            .write_all(format!("{request}\n").as_bytes())?;
+/// Negotiates a version and sends one batch: ElectrumX delays every small response by a second. Returns each result,
+/// or the code of its error, since the messages differ.
+fn exchange(address: &str, version: &str, requests: &[Request]) -> Result<Vec<Value>> {
+    let stream = TcpStream::connect(address)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    let mut lines = BufReader::new(&stream).lines();
+    let mut call = |message: Value| -> Result<Value> {
+        (&stream).write_all(format!("{message}\n").as_bytes())?;
         loop {
-            let mut line = String::new();
-            self.0.read_line(&mut line)?;
+            let line = lines.next().context("the connection was closed")??;
             let message: Value = serde_json::from_str(&line)?;
-            if let Some(result) = message.get("result") {
-                return Ok(result.clone());
-            } else if let Some(error) = message.get("error") {
-                return Ok(json!({ "error": error["code"] }));
+            if message.get("method").is_none() {
+                return Ok(message);
             }
         }
-    }
+    };
+    let request = |id: usize, method: &str, params: &Value| json!({ "jsonrpc": "2.0", "id": id, "method": method, "params": params });
+    let negotiated = call(request(0, "server.version", &json!(["test", version])))?;
+    assert_eq!(negotiated["result"][1], version);
+    let batch = requests.iter().enumerate();
+    let batch = batch.map(|(id, (method, params))| request(id, method, params));
+    let mut responses: Vec<Value> = serde_json::from_value(call(batch.collect())?)?;
+    assert_eq!(responses.len(), requests.len());
+    responses.sort_by_key(|response| response["id"].as_u64());
+    let outcome = |(response, (method, _)): (&Value, &Request)| match response.get("result") {
+        Some(result) => normalize(method, result.clone()),
+        None => json!({ "error": response["error"]["code"] }),
+    };
+    Ok(responses.iter().zip(requests).map(outcome).collect())
 }
 
 fn retry<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
@@ -130,8 +130,11 @@ fn remove_disassembly(value: &mut Value) {
 }
 
 /// Lists requests about the tip, the addresses and all their transactions.
-fn requests(ours: &mut Client, addresses: &[Address]) -> Result<Vec<(String, Value)>> {
-    let tip = ours.call("blockchain.headers.subscribe", &json!([]))?;
+fn requests(ours: &str, addresses: &[Address]) -> Result<Vec<Request>> {
+    let call = |method: &str, params: &Value| -> Result<Value> {
+        Ok(exchange(ours, "1.4", &[(method.to_owned(), params.clone())])?.remove(0))
+    };
+    let tip = call("blockchain.headers.subscribe", &json!([]))?;
     let tip = tip["height"].as_u64().expect("a height");
     let mut all = Vec::new();
     let mut add = |method: &str, params| all.push((format!("blockchain.{method}"), params));
@@ -170,7 +173,7 @@ fn requests(ours: &mut Client, addresses: &[Address]) -> Result<Vec<(String, Val
         ] {
             add(&format!("scripthash.{method}"), params.clone());
         }
-        let history = ours.call("blockchain.scripthash.get_history", &params)?;
+        let history = call("blockchain.scripthash.get_history", &params)?;
         for entry in history.as_array().expect("a list").iter().rev().take(8) {
             let height = entry["height"].as_u64().unwrap_or(0);
             add("transaction.get", json!([entry["tx_hash"]]));
@@ -184,18 +187,13 @@ fn requests(ours: &mut Client, addresses: &[Address]) -> Result<Vec<(String, Val
 /// Ours responds once, without a wait; ElectrumX polls, so it is asked until it agrees.
 fn compare(state: &str, servers: [&str; 2], addresses: &[Address]) -> Result<()> {
     for (version, relay_fee) in [("1.6", "mempool.get_info"), ("1.4", "blockchain.relayfee")] {
-        let mut ours = Client::connect(servers[0], version)?;
-        let mut all = requests(&mut ours, addresses)?;
+        let mut all = requests(servers[0], addresses)?;
         all.push((relay_fee.to_owned(), json!([])));
-        let mut responses = Vec::new();
-        for (method, params) in &all {
-            responses.push(normalize(method, ours.call(method, params)?));
-        }
-        let mut theirs = Client::connect(servers[1], version)?;
+        let ours = exchange(servers[0], version, &all)?;
         retry(|| {
-            for ((method, params), ours) in all.iter().zip(&responses) {
-                let theirs = normalize(method, theirs.call(method, params)?);
-                if theirs != *ours {
+            let theirs = exchange(servers[1], version, &all)?;
+            for (((method, params), ours), theirs) in all.iter().zip(&ours).zip(&theirs) {
+                if theirs != ours {
                     bail!("{state}, {version}: {method} {params}\nElectrumX: {theirs}\nSynod:     {ours}");
                 }
             }
