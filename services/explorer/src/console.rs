@@ -27,6 +27,15 @@ pub struct Console {
     pub producers: Vec<(String, usize)>,
 }
 
+impl Console {
+    /// Returns a client with a token for a node. One that was added after the start accepts the control token.
+    pub(crate) fn node(&self, url: &str) -> Option<NodeClient> {
+        let known = self.nodes.iter().find(|it| it.root() == url).cloned();
+        let token = self.operator.control_token.reveal();
+        known.or_else(|| NodeClient::new(url).ok()?.with_token(token).ok())
+    }
+}
+
 /// Access to the control API from a browser. It outlives the restarts of the explorer that snapshots cause.
 #[derive(Debug)]
 pub struct Operator {

@@ -4,6 +4,9 @@ use std::path::Path;
 
 use synod_api::NodeClient;
 use synod_api::endpoints::EndpointsFile;
+use synod_explorer::{ExplorerConfig, Listeners};
+use synod_service::Shutdown;
+use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
 use crate::support::TIMEOUT;
@@ -19,6 +22,19 @@ struct Browser {
 }
 
 impl Browser {
+    fn new(endpoints: EndpointsFile, code: &str) -> Self {
+        // A snapshot closes open connections.
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .pool_max_idle_per_host(0);
+        Self {
+            client: client.build().expect("a client"),
+            endpoints,
+            code: code.to_owned(),
+            token: String::new(),
+        }
+    }
+
     /// Starts a network and opens the link that it prints.
     async fn open(here: &Path, options: &str) -> Self {
         let output = type_in(here, &format!("up --detach --ports auto {options}"));
@@ -28,16 +44,7 @@ impl Browser {
         let endpoints = EndpointsFile::parse("endpoints.json", &file).expect("valid");
         let link = format!("{}/network#key=", endpoints.explorer.url);
         let (_, rest) = printed.split_once(&link).expect("the link");
-        // A snapshot closes open connections.
-        let client = reqwest::Client::builder()
-            .no_proxy()
-            .pool_max_idle_per_host(0);
-        let mut browser = Self {
-            client: client.build().expect("a client"),
-            endpoints,
-            code: rest.lines().next().expect("the code").to_owned(),
-            token: String::new(),
-        };
+        let mut browser = Self::new(endpoints, rest.lines().next().expect("the code"));
         let (status, token) = browser.post("session", &browser.code, "").await;
         assert_eq!(status, 200, "{token}");
         browser.token = token;
@@ -73,11 +80,7 @@ impl Browser {
                     .get(format!("{}{path}", self.endpoints.explorer.url));
                 if let Ok(response) = request.send().await {
                     let html = response.text().await.unwrap_or_default();
-                    let parts = html.split('<').filter_map(|it| Some(it.split_once('>')?.1));
-                    text = parts
-                        .flat_map(str::split_whitespace)
-                        .collect::<Vec<_>>()
-                        .join(" ");
+                    text = text_of(&html);
                     if text.contains(phrase) {
                         return html;
                     }
@@ -92,6 +95,14 @@ impl Browser {
     async fn shows(&self, phrase: &str) -> String {
         self.sees("/network", phrase).await
     }
+}
+
+fn text_of(html: &str) -> String {
+    let parts = html.split('<').filter_map(|it| Some(it.split_once('>')?.1));
+    parts
+        .flat_map(str::split_whitespace)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Returns the value of the first hidden field of a name.
@@ -154,6 +165,38 @@ async fn faults_are_injected_and_shown(browser: &Browser) {
     browser.shows("node-1 miner In sync").await;
 }
 
+/// Starts another explorer for the first node, as a user does by hand.
+async fn peers_are_shown_without_their_addresses(endpoints: &EndpointsFile, here: &Path) {
+    let (node, peer) = (&endpoints.nodes[0], &endpoints.nodes[1]);
+    let client = NodeClient::new(&node.url).and_then(|it| it.with_token(&node.token));
+    let with_token = (client.ok(), "In sync Block");
+    for (peers_source, shown) in [(None, "Peer 1 Connected"), with_token] {
+        let main = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let mut endpoints = endpoints.clone();
+        endpoints.explorer.url = format!("http://{}", main.local_addr().expect("bound"));
+        let config = ExplorerConfig {
+            peers_source,
+            ..ExplorerConfig::new(&node.url, here.join("by-hand"))
+        };
+        let (listeners, stop) = (
+            Listeners {
+                main,
+                esplora_root: None,
+                electrum: None,
+            },
+            Shutdown::new(),
+        );
+        let running = tokio::spawn(synod_explorer::run(config, listeners, stop.clone()));
+        let visitor = Browser::new(endpoints, "");
+        let html = visitor.shows("This node In sync").await;
+        let (_, listed) = html.split_once("data-node=\"Peer ").expect("a peer");
+        assert!(text_of(listed).contains(shown), "{listed}");
+        assert!(!html.contains(peer.url.trim_start_matches("http://")));
+        stop.begin();
+        running.await.expect("no panic").expect("a clean stop");
+    }
+}
+
 #[tokio::test]
 async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -161,6 +204,8 @@ async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     let _end = StopAtEnd(here);
     let browser = Browser::open(here, "--preset regtest --nodes 2 --miners 2 --mine manual").await;
     only_an_authorized_browser_operates(&browser, here).await;
+    browser.shows("Links: node-2").await;
+    peers_are_shown_without_their_addresses(&browser.endpoints, here).await;
     faults_are_injected_and_shown(&browser).await;
     let second = &browser.endpoints.other_miners[0];
     let miner =
@@ -217,7 +262,56 @@ async fn a_halted_bft_network_shows_the_prevotes_that_it_has() {
         }
     };
     let round = timeout(TIMEOUT, stuck).await.expect("an open round");
-    assert!(round.height > 1);
+    assert!(round.precommits.len() < 3, "a quorum would have decided");
     let html = browser.sees("/", "Voting on block").await;
     assert!(html.contains("Prevotes") && html.contains(": no vote received"));
+}
+
+#[tokio::test]
+async fn demo_wallets_stake_and_take_their_stake_back() {
+    for (engine, action) in [("pos", "unbond"), ("dpos", "withdraw")] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let here = folder.path();
+        let _end = StopAtEnd(here);
+        let browser = Browser::open(
+            here,
+            &format!("--test --engine {engine} --nodes 1 --validators 1"),
+        )
+        .await;
+        browser.act("action=create&wallet=all").await;
+        browser.act("action=mine&blocks=1").await;
+        let html = browser.shows("Carol 10. 00000000 BTC Top up").await;
+        let (list, _) = html
+            .split_once("\">validator-1</option>")
+            .expect("the validator");
+        let (_, validator) = list.rsplit_once('"').expect("its hash");
+        browser
+            .act(&format!(
+                "action=delegate&wallet=demo-carol&validator={validator}&amount=5"
+            ))
+            .await;
+        browser.act("action=mine&blocks=1").await;
+        let button = if engine == "pos" {
+            "Unbond"
+        } else {
+            "Withdraw"
+        };
+        let html = browser
+            .shows(&format!("5. 00000000 BTC staked with validator-1 {button}"))
+            .await;
+        browser
+            .act(&format!(
+                "action={action}&wallet=demo-carol&output={}",
+                field(&html, "output")
+            ))
+            .await;
+        browser.act("action=mine&blocks=1").await;
+        browser
+            .shows(if engine == "pos" {
+                "unbonding until block"
+            } else {
+                "Carol 9.9999"
+            })
+            .await;
+    }
 }

@@ -46,8 +46,7 @@ struct Controls {
     script: &'static str,
     has_faults: bool,
     is_mined: bool,
-    /// `None` under an engine that does not support snapshots.
-    snapshots: Option<Vec<NetworkSnapshot>>,
+    snapshots: Vec<NetworkSnapshot>,
     demo: DemoWallets,
 }
 
@@ -159,20 +158,13 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
 impl Controls {
     async fn of(explorer: &Explorer, page: &Page, nodes: &[SeenNode]) -> Option<Self> {
         let console = explorer.console.as_ref()?;
-        let engine = explorer.follower.network().map(|it| it.engine.clone());
-        let snapshots = match engine.as_deref() {
-            Some("pow" | "pos") => {
-                let saved = console.operator.control.snapshots().await;
-                Some(saved.map(|it| it.snapshots).unwrap_or_default())
-            }
-            _ => None,
-        };
+        let saved = console.operator.control.snapshots().await;
         let is_faulty = |it: &SeenNode| it.side + it.delay_ms + it.drop_percent > 0;
         Some(Self {
             script: assets::controls_path(),
             has_faults: nodes.iter().any(is_faulty),
             is_mined: !page.has_validators && !page.has_members,
-            snapshots,
+            snapshots: saved.map(|it| it.snapshots).unwrap_or_default(),
             demo: DemoWallets::read(explorer, console, page).await,
         })
     }

@@ -497,6 +497,13 @@ catalogue! {
     pay: "Pay", "转账";
     top_up: "Top up", "充值";
     bump: "Bump fee", "追加手续费";
+    delegate: "Delegate", "委托质押";
+    unbond: "Unbond", "解除质押";
+    withdraw: "Withdraw", "提取";
+    staked_with: "{amount} staked with {validator}", "{amount} 已质押给 {validator}";
+    unbonding: "{amount} unbonding", "{amount} 解除质押中";
+    unbonding_until: "{amount} unbonding until block {height}", "{amount} 解除质押中，至区块 {height}";
+    unbonded: "{amount} unbonded", "{amount} 已解除质押";
     in_time: "in", "还有";
     stake_bonded: "Bonded to", "质押给";
     stake_unbonding: "Unbonding from", "解除质押中，原属";

@@ -179,12 +179,11 @@ async fn controlled_node(
     if listed.state == NodeState::Stopped {
         return (seen, Vec::new());
     }
-    // The token of a node that was added later is unknown; its links are seen from their other ends.
-    let known = console.nodes.iter().find(|it| it.root() == listed.url);
-    if let Some(client) = known.cloned().or_else(|| NodeClient::new(&listed.url).ok()) {
+    let client = console.node(&listed.url);
+    if let Some(client) = client.clone() {
         seen.query(Node::new(client), page).await;
     }
-    let peers = connected_peers(known.filter(|_| seen.is_reachable)).await;
+    let peers = connected_peers(client.as_ref().filter(|_| seen.is_reachable)).await;
     (seen, peers.unwrap_or_default())
 }
 

@@ -2,7 +2,8 @@
 
 use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_api::wallet::{
-    CreatePayment, CreateWallet, MendPayment, Mending, Recipient, UnlockWallet,
+    CreatePayment, CreateWallet, DelegateStake, MendPayment, Mending, Recipient, UnbondStake,
+    UnlockWallet, WithdrawStake,
 };
 use synod_api::{AmountSat, WalletClient};
 use synod_explorer_index::names::named;
@@ -98,8 +99,38 @@ async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), 
                 .mend(wallet, (txid, Mending::Bump), &MendPayment::default())
                 .await?;
         }
-        _ => return Err(invalid("action")),
+        _ => return stake(wallets, wallet, form).await,
     }
+    Ok(())
+}
+
+async fn stake(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
+    let outputs = vec![form.text("output").to_owned()];
+    match form.text("action") {
+        "delegate" => {
+            let stake = DelegateStake {
+                amount_sat: amount(form)?,
+                delegate: form.text("validator").to_owned(),
+                fee_rate_sat_vb: None,
+            };
+            wallets.delegate(wallet, &stake, None).await?
+        }
+        "unbond" => {
+            let stake = UnbondStake {
+                outputs,
+                ..UnbondStake::default()
+            };
+            wallets.unbond(wallet, &stake, None).await?
+        }
+        "withdraw" => {
+            let stake = WithdrawStake {
+                outputs,
+                ..WithdrawStake::default()
+            };
+            wallets.withdraw(wallet, &stake, None).await?
+        }
+        _ => return Err(invalid("action")),
+    };
     Ok(())
 }
 

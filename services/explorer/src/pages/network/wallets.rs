@@ -1,11 +1,14 @@
-//! The demo wallets: their balances, and their payments on the way from the mempool to finality.
+//! The demo wallets: their balances and stake, and their payments on the way from the mempool to finality.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use synod_api::wallet::{BalanceBody, HistoryEntry};
-use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
+use futures_util::future::try_join_all;
+use synod_api::node::ValidatorsQuery;
+use synod_api::wallet::{
+    BalanceBody, PaymentDirection, WalletPayment, WalletPaymentState, WalletStakeOutput,
+};
+use synod_api::{AmountSat, ClientError, WalletClient};
 use tokio::time::timeout;
 
 use crate::console::Console;
@@ -19,7 +22,11 @@ pub(super) const ACCOUNTS: [(&str, &str); 3] = [
     ("demo-bob", "Bob"),
     ("demo-carol", "Carol"),
 ];
-const MAX_PAYMENTS: usize = 6;
+const MAX_PAYMENTS: usize = 5;
+/// The payments that are read of each wallet; replaced ones are among them.
+const READ_PAYMENTS: &str = "30";
+/// The most stake outputs that are listed for a wallet.
+const MAX_STAKES: usize = 10;
 /// The confirmations that stand in for finality under proof of work.
 const SETTLED: u32 = 6;
 /// How long the page waits for the wallet service.
@@ -30,6 +37,8 @@ pub(super) struct DemoWallets {
     /// Empty until they are created.
     pub(super) accounts: Vec<Account>,
     pub(super) payments: Vec<Payment>,
+    /// The delegate hash and the name of each validator that coins can be delegated to.
+    pub(super) validators: Vec<(String, String)>,
     pub(super) is_unavailable: bool,
 }
 
@@ -37,44 +46,92 @@ pub(super) struct Account {
     pub(super) wallet: &'static str,
     pub(super) name: &'static str,
     pub(super) balance: Html,
-    /// What others have paid and no block has yet.
+    /// The part of it that others have paid and no block has yet.
     pub(super) incoming: Option<Html>,
+    pub(super) stakes: Vec<Stake>,
+}
+
+pub(super) struct Stake {
+    pub(super) outpoint: String,
+    pub(super) description: Html,
+    /// The action that takes it further towards the balance, and the button's text.
+    pub(super) next: Option<(&'static str, &'static str)>,
 }
 
 pub(super) struct Payment {
     pub(super) txid: String,
-    /// The payer's wallet and name, if it is a demo wallet.
-    pub(super) from: Option<(&'static str, &'static str)>,
-    pub(super) to: Option<&'static str>,
+    /// Such as "Alice → Bob".
+    pub(super) title: String,
     pub(super) amount: Html,
     pub(super) fee: String,
+    /// False while the wallet service finds no node that accepts it.
+    pub(super) is_sent: bool,
     pub(super) block: Option<Html>,
     /// "Final", or the confirmations under proof of work.
     pub(super) last_step: String,
     pub(super) is_settled: bool,
+    /// The wallet that can bump its fee.
+    pub(super) bumped_by: Option<&'static str>,
 }
 
-/// A transaction as each demo wallet that it touches lists it.
-type Entries<'e> = Vec<((&'static str, &'static str), &'e HistoryEntry)>;
+/// What the wallet service reports of one wallet.
+struct Report {
+    wallet: &'static str,
+    name: &'static str,
+    balance: BalanceBody,
+    payments: Vec<WalletPayment>,
+    stake: Vec<WalletStakeOutput>,
+}
 
-pub(super) fn coins(amount: AmountSat) -> Html {
+fn coins(amount: AmountSat) -> Html {
     html::amount(amount.to_sat().cast_signed())
 }
 
-async fn read_account(
-    wallets: &WalletClient,
-    name: &str,
-) -> Result<(BalanceBody, Vec<HistoryEntry>), ClientError> {
-    let (balance, history) = tokio::try_join!(wallets.balance(name), wallets.history(name, None))?;
-    Ok((balance, history.items))
+impl Report {
+    async fn read(
+        wallets: &WalletClient,
+        (wallet, name): (&'static str, &'static str),
+        page: &Page,
+    ) -> Result<Self, ClientError> {
+        use WalletPaymentState::{Confirmed, Pending, Unsent};
+        let balance = wallets.balance(wallet).await?;
+        let mut payments = wallets
+            .payments(wallet, &[("limit", READ_PAYMENTS)])
+            .await?
+            .items;
+        payments.retain(|it| matches!(it.state, Unsent | Pending | Confirmed));
+        // Stake cannot be read while no node runs; the rest can.
+        let stake = match page.has_validators {
+            true => wallets.stake(wallet).await.ok(),
+            false => None,
+        };
+        Ok(Self {
+            wallet,
+            name,
+            balance,
+            payments,
+            stake: stake.map(|it| it.stake).unwrap_or_default(),
+        })
+    }
+
+    fn has(&self, payment: &WalletPayment, direction: PaymentDirection) -> bool {
+        self.payments
+            .iter()
+            .any(|it| it.txid == payment.txid && it.direction == direction)
+    }
 }
 
 impl DemoWallets {
     pub(super) async fn read(explorer: &Explorer, console: &Console, page: &Page) -> Self {
-        let reads = ACCOUNTS.map(|(wallet, _)| read_account(&console.wallets, wallet));
-        let found = timeout(WALLET_TIMEOUT, join_all(reads)).await;
-        let found = found.map_or(Err(ClientError::Timeout), |it| it.into_iter().collect());
-        let found: Vec<_> = match found {
+        let reads = ACCOUNTS.map(|account| Report::read(&console.wallets, account, page));
+        let reads = async {
+            let reports = try_join_all(reads).await?;
+            Ok((reports, validators(explorer, page).await))
+        };
+        let (reports, validators) = match timeout(WALLET_TIMEOUT, reads)
+            .await
+            .unwrap_or(Err(ClientError::Timeout))
+        {
             Ok(found) => found,
             Err(error) => {
                 return Self {
@@ -83,70 +140,126 @@ impl DemoWallets {
                 };
             }
         };
-        let mut transactions: BTreeMap<HashHex, Entries> = BTreeMap::new();
-        let mut accounts = Vec::new();
-        for ((wallet, name), (balance, history)) in ACCOUNTS.into_iter().zip(&found) {
-            let incoming = balance.untrusted_pending_sat.to_sat();
-            accounts.push(Account {
-                wallet,
-                name,
-                balance: coins(balance.total_sat),
-                incoming: (incoming > 0).then(|| coins(balance.untrusted_pending_sat)),
-            });
-            for entry in history {
-                transactions
-                    .entry(entry.txid)
-                    .or_default()
-                    .push(((wallet, name), entry));
+        let account = |report: &Report| {
+            let incoming = report.balance.untrusted_pending_sat;
+            let stakes = report.stake.iter().take(MAX_STAKES);
+            Account {
+                wallet: report.wallet,
+                name: report.name,
+                balance: coins(report.balance.total_sat),
+                incoming: (incoming > AmountSat::ZERO).then(|| coins(incoming)),
+                stakes: stakes.map(|it| Stake::of(it, explorer, page)).collect(),
             }
-        }
-        let mut newest: Vec<Entries> = transactions.into_values().collect();
-        newest.sort_by_key(|it| {
-            std::cmp::Reverse((it[0].1.height.unwrap_or(u32::MAX), it[0].1.time))
-        });
-        let payment = |it: &Entries| Payment::of(it, explorer.follower.final_height(), page);
+        };
         Self {
-            accounts,
-            payments: newest.iter().take(MAX_PAYMENTS).map(payment).collect(),
+            accounts: reports.iter().map(account).collect(),
+            payments: newest_payments(&reports, page),
+            validators,
             is_unavailable: false,
         }
     }
 }
 
-impl Payment {
-    /// `entries` is not empty.
-    fn of(entries: &Entries, final_height: Option<u32>, page: &Page) -> Self {
-        let payer = entries.iter().find(|(_, it)| it.sent_sat > it.received_sat);
-        let payee = entries.iter().find(|(_, it)| it.sent_sat < it.received_sat);
-        let (_, entry) = payer.unwrap_or(&entries[0]);
-        let fee = entry.fee_sat.map(|it| it.to_sat().cast_signed());
-        let net = entry
-            .sent_sat
-            .to_sat()
-            .abs_diff(entry.received_sat.to_sat())
-            .cast_signed();
-        let (last_step, is_settled) = match final_height {
-            Some(last) => (
-                page.t.is_final.to_owned(),
-                entry.height.is_some_and(|it| it <= last),
+async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
+    if !page.has_validators {
+        return Vec::new();
+    }
+    let found = explorer.node.validators(&ValidatorsQuery::default()).await;
+    let mut named = Vec::new();
+    for it in found.map(|it| it.validators).unwrap_or_default() {
+        let delegate = it.delegate.to_string();
+        let name = explorer.names.of(&delegate).or(it.name);
+        named.push((delegate.clone(), name.unwrap_or(delegate)));
+    }
+    // Not by rank, which a delegation changes while the list is open.
+    named.sort_by(|a, b| a.1.cmp(&b.1));
+    named
+}
+
+/// Lists a payment between two demo wallets once, as its payer has it.
+fn newest_payments(reports: &[Report], page: &Page) -> Vec<Payment> {
+    let all = reports
+        .iter()
+        .flat_map(|report| report.payments.iter().map(move |it| (report, it)));
+    let is_listed_by_payer = |payment: &WalletPayment| {
+        payment.direction == PaymentDirection::Incoming
+            && reports
+                .iter()
+                .any(|it| it.has(payment, PaymentDirection::Outgoing))
+    };
+    let mut newest: Vec<_> = all.filter(|(_, it)| !is_listed_by_payer(it)).collect();
+    newest.sort_by_key(|(_, it)| Reverse((it.height.unwrap_or(u32::MAX), it.created_at)));
+    let newest = newest.into_iter().take(MAX_PAYMENTS);
+    newest
+        .map(|(report, it)| Payment::of(it, report, reports, page))
+        .collect()
+}
+
+impl Stake {
+    fn of(output: &WalletStakeOutput, explorer: &Explorer, page: &Page) -> Self {
+        let t = page.t;
+        let name = explorer.names.of(&output.delegate);
+        let values = [
+            ("amount", coins(output.amount_sat)),
+            (
+                "validator",
+                html::named_link("validator", &output.delegate, name.as_deref()),
             ),
-            None => {
-                let count = entry.confirmations.min(SETTLED);
-                (
-                    format!("{} {count}/{SETTLED}", page.t.confirmations),
-                    count == SETTLED,
-                )
-            }
+            (
+                "height",
+                html::text(&output.free_height.unwrap_or_default().to_string()),
+            ),
+        ];
+        let (pattern, next) = match (output.kind.as_str(), output.free_height) {
+            ("vote", _) => (t.staked_with, Some(("withdraw", t.withdraw))),
+            ("bond" | "delegation", _) => (t.staked_with, Some(("unbond", t.unbond))),
+            _ if output.is_free => (t.unbonded, Some(("withdraw", t.withdraw))),
+            (_, Some(_)) => (t.unbonding_until, None),
+            (_, None) => (t.unbonding, None),
         };
         Self {
-            txid: entry.txid.to_string(),
-            from: payer.map(|(account, _)| *account),
-            to: payee.map(|((_, name), _)| *name),
-            amount: html::amount(net - payer.and(fee).unwrap_or(0)),
-            fee: fee.map(html::sats).unwrap_or_default(),
-            block: entry.height.map(html::height_link),
+            outpoint: output.outpoint.clone(),
+            description: html::sentence(pattern, &values),
+            next: next.filter(|_| output.height.is_some()),
+        }
+    }
+}
+
+impl Payment {
+    fn of(payment: &WalletPayment, report: &Report, reports: &[Report], page: &Page) -> Self {
+        let (t, name) = (page.t, report.name);
+        let payee = reports
+            .iter()
+            .find(|it| it.has(payment, PaymentDirection::Incoming));
+        let title = match payment.direction {
+            PaymentDirection::Incoming => format!("→ {name}"),
+            PaymentDirection::Outgoing => format!("{name} → {}", payee.map_or("…", |it| it.name)),
+            PaymentDirection::Internal if page.has_validators => format!("{name} · {}", t.stake),
+            PaymentDirection::Internal => format!("{name} → {name}"),
+        };
+        let (last_step, is_settled) = if page.has_validators || page.has_members {
+            (t.is_final.to_owned(), payment.is_final)
+        } else {
+            let count = payment.confirmations.min(SETTLED);
+            (
+                format!("{} {count}/{SETTLED}", t.confirmations),
+                count == SETTLED,
+            )
+        };
+        let can_bump = payment.direction == PaymentDirection::Outgoing
+            && payment.state == WalletPaymentState::Pending;
+        Self {
+            txid: payment.txid.to_string(),
+            title,
+            amount: coins(payment.amount_sat),
+            fee: payment
+                .fee_sat
+                .map_or_else(String::new, |it| html::sats(it.to_sat().cast_signed())),
+            is_sent: payment.state != WalletPaymentState::Unsent,
+            block: payment.height.map(html::height_link),
             last_step,
             is_settled,
+            bumped_by: can_bump.then_some(report.wallet),
         }
     }
 }
