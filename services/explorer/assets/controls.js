@@ -51,8 +51,8 @@
     const response = await post("actions", token, body);
     if (response.ok) return report(response.status === 202 ? words.restarting : words.done, "done");
     if (response.status === 401) setToken("");
-    const { detail, hint } = await response.json();
-    report([detail, hint].filter(Boolean).join(" — "), "error");
+    // The problem's hint is left out: it names commands and routes.
+    report((await response.json()).detail, "error");
   };
 
   addEventListener("submit", async (event) => {

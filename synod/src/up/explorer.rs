@@ -82,9 +82,14 @@ fn names(network: &Network, labels: Option<&Path>, payout: &Payout) -> Result<Na
     }
     for index in 0..miner_count(network) {
         let payout = super::payout::of_miner(index, payout, &network.faucet_seed)?;
-        let later = payout.later.iter().map(|it| &it.address);
-        for address in later.chain([&payout.address]) {
-            names.add_default_address(address, &miner_name(index));
+        let mut addresses = match index {
+            0 => super::payout::of_earlier_starts(&payout, &network.faucet_seed)?,
+            _ => Vec::new(),
+        };
+        addresses.extend(payout.later.map(|it| it.address));
+        addresses.push(payout.address);
+        for address in addresses {
+            names.add_default_address(&address, &miner_name(index));
         }
     }
     Ok(names)

@@ -12,6 +12,8 @@ use crate::layout::FAUCET_BLOCKS;
 
 /// The account that later blocks pay; the faucet has account 0.
 const RESERVE_ACCOUNT: u32 = 1;
+/// The most addresses of earlier starts that get the miner's name.
+const MAX_EARLIER_STARTS: u32 = 20;
 
 /// Pays an address of the faucet first, and then the reserve of the network's seed.
 ///
@@ -37,6 +39,26 @@ pub(super) fn of_miner(index: u16, network: &Payout, seed: &[u8; 32]) -> Result<
         0 => Ok(network.clone()),
         _ => Ok(Payout::to(&reserve_address(seed, index.into())?)),
     }
+}
+
+/// Lists the faucet's addresses that earlier starts of the network paid: each start takes the next unused one.
+///
+/// # Errors
+/// The seed makes no keys.
+pub(super) fn of_earlier_starts(network: &Payout, seed: &[u8; 32]) -> Result<Vec<String>> {
+    let faucet = AccountKeys::from_seed(seed, ScriptKind::Wpkh, 0)?;
+    let descriptors = faucet.descriptors();
+    let mut earlier = Vec::new();
+    for index in 0..MAX_EARLIER_STARTS {
+        let address = descriptors
+            .address_at(KeychainKind::External, index)?
+            .to_string();
+        if address == network.address {
+            break;
+        }
+        earlier.push(address);
+    }
+    Ok(earlier)
 }
 
 fn reserve_address(seed: &[u8; 32], index: u32) -> Result<String> {

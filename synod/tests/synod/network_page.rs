@@ -222,7 +222,8 @@ async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     browser.act("action=mine&blocks=1").await;
     // The services restart, after which the browser is still authorized and the wallets are locked.
     browser.act("action=snapshot&name=funded").await;
-    browser.shows("Revert to funded").await;
+    let html = browser.shows("Revert to funded").await;
+    assert!(html.contains("<title>Block 101: miner</title>"));
     browser.shows("Bob 10. 00000000 BTC Top up").await;
     browser
         .act("action=pay&wallet=demo-alice&to=demo-bob&amount=0.25")
