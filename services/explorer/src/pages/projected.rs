@@ -77,7 +77,7 @@ async fn show(explorer: &Explorer, visit: &Visit, index: Option<usize>, from: us
     let views = members.filter_map(|(txid, _)| pool.get(txid));
     let views: Vec<_> = views.map(|it| Snapshot::pool_view(it)).collect();
     let href = |from: usize| format!("/mempool/block/{index}?from={from}#transactions");
-    let title = format!("{} {}", t.projected_block, tile.position);
+    let title = format!("{} +{}", t.projected_block, index + 1);
     let page = ProjectedPage {
         page: Page::new(explorer, visit, title)
             .in_section("mempool")

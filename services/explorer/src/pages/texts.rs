@@ -447,7 +447,7 @@ catalogue! {
     votes_decided: "Block {height} was decided in round {round}", "区块 {height} 已在第 {round} 轮确定";
     finality_line: "final", "最终确定";
     more_not_final: "more, not final yet", "个区块尚未最终确定";
-    legend_square: "One square for each transaction; its area is the virtual size.", "每个方块代表一笔交易，面积表示虚拟大小。";
+    legend_square: "One square for each transaction, sized by its virtual size.", "每个方块代表一笔交易，方块越大，虚拟大小越大。";
     network: "Network", "网络";
     nodes: "Nodes", "节点";
     topology: "Diagram of the nodes and their connections; the list of nodes has the same data", "节点及其连接的示意图；节点列表包含相同的数据";
