@@ -20,13 +20,13 @@ async function picture(file, options, view, arrange) {
 }
 
 try {
-  const light = { colorScheme: 'light', viewport: { width: 1280, height: 776 } };
+  const light = { colorScheme: 'light', viewport: { width: 1280, height: 624 } };
   await picture('explorer.png', ['--engine', 'pos', '--slot-time', '1s'], light, async page => {
     await press(page, 'Pay');
     await page.getByRole('link', { name: 'Home' }).click();
     await page.locator('.slots a').nth(49).waitFor({ state: 'attached' });
   });
-  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 930 } };
+  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 824 } };
   await picture('network.png', ['--engine', 'raft', '--nodes', '5', '--block-time', '1s'], dark, async page => {
     const first = await leader(page);
     await press(page, `Stop ${first}`);
