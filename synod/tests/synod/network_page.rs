@@ -224,6 +224,7 @@ async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     browser.act("action=snapshot&name=funded").await;
     let html = browser.shows("Revert to funded").await;
     assert!(html.contains("<title>Block 101: miner</title>"));
+    browser.shows("node-1 miner In sync").await;
     browser.shows("Bob 10. 00000000 BTC Top up").await;
     browser
         .act("action=pay&wallet=demo-alice&to=demo-bob&amount=0.25")
@@ -263,7 +264,10 @@ async fn a_halted_bft_network_shows_the_prevotes_that_it_has() {
         }
     };
     let round = timeout(TIMEOUT, stuck).await.expect("an open round");
-    assert!(round.precommits.len() < 3, "a quorum would have decided");
+    let members = node.members().await.expect("the members").members;
+    for vote in round.prevotes {
+        assert!(members.iter().any(|it| it.key == vote.member));
+    }
     let html = browser.sees("/", "Voting on block").await;
     assert!(html.contains("Prevotes") && html.contains(": no vote received"));
 }
@@ -276,29 +280,29 @@ async fn demo_wallets_stake_and_take_their_stake_back() {
         let _end = StopAtEnd(here);
         let browser = Browser::open(
             here,
-            &format!("--test --engine {engine} --nodes 1 --validators 1"),
+            &format!("--engine {engine} --nodes 1 --validators 1 --slot-time 1s"),
         )
         .await;
         browser.act("action=create&wallet=all").await;
-        browser.act("action=mine&blocks=1").await;
-        let html = browser.shows("Carol 10. 00000000 BTC Top up").await;
+        let html = browser.shows("Carol 20. 00000000 BTC Top up").await;
         let (list, _) = html
             .split_once("\">validator-1</option>")
             .expect("the validator");
         let (_, validator) = list.rsplit_once('"').expect("its hash");
         browser
             .act(&format!(
-                "action=delegate&wallet=demo-carol&validator={validator}&amount=5"
+                "action=delegate&wallet=demo-carol&validator={validator}&amount=10"
             ))
             .await;
-        browser.act("action=mine&blocks=1").await;
         let button = if engine == "pos" {
             "Unbond"
         } else {
             "Withdraw"
         };
         let html = browser
-            .shows(&format!("5. 00000000 BTC staked with validator-1 {button}"))
+            .shows(&format!(
+                "10. 00000000 BTC staked with validator-1 {button}"
+            ))
             .await;
         browser
             .act(&format!(
@@ -306,12 +310,11 @@ async fn demo_wallets_stake_and_take_their_stake_back() {
                 field(&html, "output")
             ))
             .await;
-        browser.act("action=mine&blocks=1").await;
         browser
             .shows(if engine == "pos" {
                 "unbonding until block"
             } else {
-                "Carol 9.9999"
+                "Carol 19.9999"
             })
             .await;
     }

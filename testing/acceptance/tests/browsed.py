@@ -141,6 +141,7 @@ class Sealed:
         self.url = self.network.pages
 
     def live(self):
+        operate(self.network, action="create", wallet="all")
         self.network.wait_confirmed(self.network.faucet(SOMEBODY, 10_000))
 
     @property
@@ -149,7 +150,7 @@ class Sealed:
         (delegate, *_) = re.findall(r"/validator/(\w+)", get(f"{self.url}/validators").text)
         return [page(path) for path in (
             "/", "/validators", "/validators?lang=zh", f"/validator/{delegate}", "/finality", "/evidence", f"/block/{height}",
-        )]
+        )] + [operated(self.network)]
 
     def stop(self):
         assert self.network.stop() == 0

@@ -488,7 +488,7 @@ catalogue! {
     restarting: "The services are restarting…", "服务正在重启…";
     no_response: "The explorer does not respond.", "区块浏览器没有响应。";
     demo_wallets: "Demo wallets", "演示钱包";
-    demo_text: "Alice, Bob and Carol get ten test coins each. Pay between them, and follow the payment from the mempool into a block.", "Alice、Bob 和 Carol 各获得 10 个测试币。在他们之间转账，并跟踪交易从内存池到入块的过程。";
+    demo_text: "Alice, Bob and Carol get test coins from the faucet. Pay between them, and follow the payment from the mempool into a block.", "Alice、Bob 和 Carol 将从水龙头获得测试币。在他们之间转账，并跟踪交易从内存池到入块的过程。";
     create_demo: "Create demo wallets", "创建演示钱包";
     wallets_unavailable: "The wallet service does not respond.", "钱包服务没有响应。";
     payments: "Payments", "转账";

@@ -69,6 +69,14 @@ async fn create(
             .await
             .map_err(ApiError::internal)?;
         fund(explorer, &address).await?;
+        // The minimum delegation is ten coins too, and needs a fee on top.
+        if explorer
+            .follower
+            .network()
+            .is_some_and(|it| it.has_validators())
+        {
+            fund(explorer, &address).await?;
+        }
     }
     Ok(())
 }

@@ -100,7 +100,7 @@ impl Report {
             .await?
             .items;
         payments.retain(|it| matches!(it.state, Unsent | Pending | Confirmed));
-        // Stake cannot be read while no node runs; the rest can.
+        // The balance is shown even if the stake cannot be read.
         let stake = match page.has_validators {
             true => wallets.stake(wallet).await.ok(),
             false => None,
