@@ -39,12 +39,11 @@ pub(super) async fn answer(
     headers: &HeaderMap,
 ) -> Result<Response, ApiError> {
     let known = BlockHash::from_bytes(hash.to_internal());
-    let raw = match load::raw(state, known).await {
-        Ok(raw) => raw,
-        Err(missing) => {
-            // Speed: the header is looked up only to report an unknown block as such.
-            load::by_hash(state, hash).await?;
-            return Err(missing);
+    let raw = match state.caches.raw_blocks.get(&known) {
+        Some(raw) => raw,
+        None => {
+            let located = load::by_hash(state, hash).await?;
+            load::raw(state, located.record.hash).await?
         }
     };
     Ok(cache::immutable(headers, &format!("\"{hash}\""), || {
