@@ -35,6 +35,8 @@ def ask(folder, service, left_out="importLabels"):
         "--exclude-path-regex", NOT_ASKED, "--exclude-operation-id", left_out, "--warnings", "off", "--no-color",
         # How fast a busy machine makes up requests says nothing of the service.
         "--suppress-health-check", "too_slow",
+        # Signing a message for a foreign address derives 20,000 keys, which is slow in a debug build.
+        "--request-timeout", "120",
     ]
     done = subprocess.run(arguments, cwd=folder, capture_output=True, text=True)
     return "" if done.returncode == 0 else done.stdout + done.stderr
