@@ -272,6 +272,8 @@ impl Services {
         for group in &mut self.groups {
             failure = failure.and(group.end().await);
         }
+        // Correctness: a database that is only dropped merges and deletes its log later, while a snapshot copies it.
+        self.wallets.close().await;
         failure
     }
 }

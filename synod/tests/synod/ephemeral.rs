@@ -42,6 +42,13 @@ async fn a_test_network_keeps_its_defaults_beside_other_options_and_leaves_nothi
     let node = NodeClient::new(&endpoints.nodes[0].url).expect("a root");
     let saved = ask(here, "snapshot save before")["height"].clone();
     assert_eq!(saved, 102);
+    // A database that was still open has left its write-ahead log in the copy.
+    let mut copies = vec![storage(&data).join("snapshots/before/wallet")];
+    while let Some(copy) = copies.pop() {
+        assert!(!copy.to_string_lossy().ends_with("-wal"), "{copy:?}");
+        let entries = fs::read_dir(&copy).into_iter().flatten();
+        copies.extend(entries.map(|it| it.expect("an entry").path()));
+    }
     ask(here, "mine 20");
     assert_eq!(node.chain().await.expect("it runs").height, 122);
     ask(here, "snapshot revert before");

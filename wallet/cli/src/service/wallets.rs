@@ -119,6 +119,14 @@ impl Wallets {
         }
     }
 
+    /// Closes the databases of all open wallets. When it returns, their files no longer change.
+    pub async fn close(&self) {
+        let mut open = self.open.lock().await;
+        for name in Vec::from_iter(open.keys().cloned()) {
+            manage::close(&mut open, &name).await;
+        }
+    }
+
     /// Returns a wallet; opens it, locked, when it is not open.
     ///
     /// # Errors
