@@ -6,7 +6,7 @@ use bdk_wallet::{
     IsDust as _, LocalOutput, Utxo, WeightedUtxo,
     bitcoin::{
         Amount, FeeRate, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Weight, Witness,
-        key::Secp256k1, psbt::PsbtSighashType, secp256k1::rand::thread_rng,
+        key::Secp256k1, psbt::PsbtSighashType, secp256k1::rand::rngs::OsRng,
     },
     chain::ChainPosition,
     coin_selection::CoinSelectionAlgorithm as _,
@@ -164,7 +164,7 @@ impl Wallet {
         let selection = self
             .least_waste()
             .spending_change_at(DISCARD_RATE)
-            .coin_select(required, optional, rate, target, change, &mut thread_rng())
+            .coin_select(required, optional, rate, target, change, &mut OsRng)
             .map_err(|lack| BuildError::InsufficientFunds {
                 needed_sat: lack.needed.to_sat(),
                 available_sat: lack.available.to_sat(),
