@@ -71,17 +71,25 @@ struct NodeCard {
 }
 
 impl NodeCard {
-    async fn of(seen: SeenNode, snapshot: &mut Snapshot, proposers: &Proposers, t: &Texts) -> Self {
+    /// `known` is the explorer's height before the nodes were queried; a later block makes no node late.
+    async fn of(
+        seen: SeenNode,
+        known: u32,
+        snapshot: &mut Snapshot,
+        proposers: &Proposers,
+        t: &Texts,
+    ) -> Self {
+        let behind = |height| Standing::Behind(known.saturating_sub(height));
         let (standing, tip) = match (seen.height, seen.hash) {
             (Some(height), Some(hash)) => {
                 let tip = Tip { height, hash };
                 let (standing, link) = Standing::of(seen.node.as_ref(), tip, snapshot).await;
-                (Some(standing), link)
+                match standing {
+                    Standing::Behind(_) => (Some(behind(height)), link),
+                    other => (Some(other), link),
+                }
             }
-            (height, _) => {
-                let behind = |it| Standing::Behind(snapshot.tip.height.saturating_sub(it));
-                (height.map(behind), Html::default())
-            }
+            (height, _) => (height.map(behind), Html::default()),
         };
         let (class, state) = match (seen.state, standing) {
             (NodeState::Stopped, _) => ("off", t.node_stopped.to_owned()),
@@ -129,6 +137,7 @@ pub(super) async fn network(State(explorer): State<Explorer>, visit: Visit) -> R
 async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let t = visit.language.texts();
     let page = Page::new(explorer, visit, t.network).in_section("network");
+    let known = explorer.snapshot().await?.tip.height;
     let Topology { nodes: seen, links } = topology::read(explorer, &page).await;
     let controls = Controls::of(explorer, &page, &seen).await;
     let mut snapshot = explorer.snapshot().await?;
@@ -141,7 +150,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         let is_linked = |other: &usize| links.contains(&(index.min(*other), index.max(*other)));
         let linked = (0..names.len()).filter(is_linked);
         let linked: Vec<&str> = linked.map(|it| names[it].as_str()).collect();
-        let mut card = NodeCard::of(seen, &mut snapshot, &consensus.proposers, t).await;
+        let mut card = NodeCard::of(seen, known, &mut snapshot, &consensus.proposers, t).await;
         card.links = linked.join(", ");
         nodes.push(card);
     }
