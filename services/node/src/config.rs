@@ -139,9 +139,10 @@ pub struct NodeConfig {
     /// Seconds between two saves of the mempool, at least 1; it is also saved at shutdown.
     #[serde(default = "default_mempool_save")]
     pub mempool_save_s: u64,
-    /// The mempool's policy, for programs that run the node in their own process.
+    /// The mempool's policy, for programs that run the node in their own process. By default it is
+    /// Bitcoin Core's, with the chain spec's `max_data_bytes`.
     #[serde(skip)]
-    pub policy: Policy,
+    pub policy: Option<Policy>,
     /// Limits for concurrent requests, and for the rate of one address.
     #[serde(default)]
     pub limits: RouteLimits,
@@ -205,7 +206,7 @@ impl NodeConfig {
             stop_at_height: None,
             coins_cache_bytes: default_coins_cache(),
             mempool_save_s: default_mempool_save(),
-            policy: Policy::default(),
+            policy: None,
             limits: RouteLimits::default(),
         }
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use synod_api::AmountSat;
 use synod_api::miner::MiningPolicy;
 use synod_api::payment_text::{BareNumber, parse_amount};
-use synod_chainspec::EngineKind;
+use synod_chainspec::{ChainSpec, EngineKind};
 use synod_miner::MiningSettings;
 use synod_service::WebOrigin;
 
@@ -101,7 +101,7 @@ pub struct UpArgs {
     /// The data directory; created if it is missing, otherwise its network is resumed.
     #[arg(long, env = "SYNOD_DATA", default_value = DEFAULT_DATA)]
     pub data: PathBuf,
-    /// Use the defaults for tests: --ephemeral, --ports auto, --mine manual, and under pow --preset regtest. Each is replaced by giving that option.
+    /// Use the defaults for tests: --ephemeral, --ports auto, --mine manual, --max-data-bytes 100000, and under pow --preset regtest. Each is replaced by giving that option.
     #[arg(long)]
     pub test: bool,
     /// Keep nothing: the network's files are in memory where possible, and are deleted when it stops.
@@ -122,6 +122,9 @@ pub struct UpArgs {
     /// The network's rules [default: devnet, sealed where validators seal blocks, or as at the last start].
     #[arg(long)]
     pub preset: Option<Preset>,
+    /// The longest `OP_RETURN` script that the nodes relay, which limits the size of records [default: 100000, 83 for the preset regtest without --test, or as at the last start].
+    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(..=i64::from(ChainSpec::MAX_DATA_BYTES)))]
+    pub max_data_bytes: Option<u32>,
     /// Lets scripts that were written for another program work; the rules are regtest's by default.
     #[arg(long, value_name = "PROGRAM")]
     pub compat: Option<Compat>,

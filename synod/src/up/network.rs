@@ -87,9 +87,13 @@ impl Network {
             };
             secrets::write_private(&spec_file, &spec.format())?;
         }
-        let spec = read_spec(&spec_file)?;
+        let mut spec = read_spec(&spec_file)?;
         check(&spec, (preset, engine), args, data.path())?;
         check_mining(args, spec.consensus.engine.kind())?;
+        if let Some(bytes) = args.max_data_bytes.filter(|it| *it != spec.max_data_bytes) {
+            spec.max_data_bytes = bytes;
+            secrets::write_private(&spec_file, &spec.format())?;
+        }
         let existing = count_folders(&data.join(NODES))?;
         let nodes = match (args.nodes, existing) {
             (Some(nodes), _) => nodes,
@@ -314,6 +318,9 @@ fn new_spec(
         Some(engine) => synod_registry::preset_with(preset.name(), engine)?,
         None => synod_registry::preset(preset.name())?,
     };
+    if args.test {
+        spec.max_data_bytes = ChainSpec::MAX_DATA_BYTES;
+    }
     // A seed gives the same blocks on every machine, so there the preset's target holds.
     if let Some(&pow) = spec.consensus.engine.downcast::<Pow>()
         && pow.retarget

@@ -30,6 +30,9 @@ struct SpecFile {
     engine: String,
     /// The blocks after which the coins of a block can be spent.
     coinbase_maturity: u32,
+    /// The longest `OP_RETURN` script that nodes relay, in bytes, at most 100,000; 83 if absent. No part of the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    max_data_bytes: Option<u32>,
     /// The new coins of each block.
     subsidy: SubsidyFile,
     /// The heights from which rules hold.
@@ -338,6 +341,11 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         return Err(SpecError::Value("bootstrap.bonds need a bootstrap.key"));
     }
     check(&file.name, &consensus)?;
+    let max_data_bytes = file.max_data_bytes.unwrap_or(ChainSpec::CORE_DATA_BYTES);
+    refuse(
+        max_data_bytes > ChainSpec::MAX_DATA_BYTES,
+        "max_data_bytes must be at most 100000",
+    )?;
     Ok(ChainSpec {
         name: file.name,
         recoveries: recovery::read(&file.recoveries, &consensus)?,
@@ -345,6 +353,7 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         trust: file.trust.into(),
         peers: file.peers,
         members: file.members,
+        max_data_bytes,
     })
 }
 
@@ -357,6 +366,8 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
         name: spec.name.clone(),
         engine: consensus.engine.name().to_owned(),
         coinbase_maturity: consensus.coinbase_maturity,
+        // The default is omitted, so that releases without this setting can read the file.
+        max_data_bytes: Some(spec.max_data_bytes).filter(|it| *it != ChainSpec::CORE_DATA_BYTES),
         subsidy: (&consensus.subsidy).into(),
         activation: (&consensus.activations).into(),
         bootstrap: consensus.bootstrap.map(|it| BootstrapFile {

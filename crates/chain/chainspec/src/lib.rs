@@ -1,8 +1,8 @@
 //! Chain specs: the parameters that all nodes of a network must share.
 //!
 //! A spec is a preset ([`ChainSpec::preset`]) or a TOML file ([`ChainSpec::parse`]), which may extend a
-//! preset (`base = "devnet"`). The consensus parameters determine the [`ChainId`]; names, peers and
-//! `[trust]` do not.
+//! preset (`base = "devnet"`). The consensus parameters determine the [`ChainId`]; names, peers,
+//! relay policy and `[trust]` do not.
 //!
 //! Parsing takes the list of available engines; `synod-registry` supplies all of them.
 //!
@@ -42,6 +42,8 @@ pub struct ChainSpec {
     /// Keys of the nodes that may communicate with each other, as X-only hex; if empty, any node
     /// may.
     pub members: Vec<String>,
+    /// The longest `OP_RETURN` script that nodes relay, in bytes. Blocks may contain longer ones.
+    pub max_data_bytes: u32,
 }
 
 /// The parameters of consensus; the chain id is their hash.
@@ -160,6 +162,10 @@ impl Snapshot {
 impl ChainSpec {
     /// The names of the presets.
     pub const PRESETS: [&'static str; 3] = ["devnet", "regtest", "sealed"];
+    /// Bitcoin Core 28's `max_data_bytes`, which also applies to a file without that setting.
+    pub const CORE_DATA_BYTES: u32 = 83;
+    /// The highest `max_data_bytes`: no larger transaction is relayed.
+    pub const MAX_DATA_BYTES: u32 = 100_000;
 
     /// Returns a preset by its name.
     ///

@@ -316,3 +316,17 @@ fn a_mistake_names_its_table_also_where_that_engine_is_not_in_force() {
     let in_force = format!("engine = \"paxos\"\n{alone}");
     assert!(refused(&in_force).contains("at least 2 members"));
 }
+
+#[test]
+fn the_data_limit_is_outside_the_chain_id_and_is_cores_in_older_files() {
+    let limit = |name| preset(name).expect("a preset").max_data_bytes;
+    assert_eq!(ChainSpec::PRESETS.map(limit), [100_000, 83, 100_000]);
+    let devnet = preset("devnet").expect("a preset");
+    let older = devnet.format().replace("max_data_bytes = 100000\n", "");
+    let spec = parse_spec(&older).expect("a spec");
+    assert_eq!(spec.max_data_bytes, 83);
+    assert_eq!(spec.chain_id(), devnet.chain_id());
+    assert_eq!(spec.format(), older);
+    let refused = parse_spec("base = \"devnet\"\nmax_data_bytes = 100001").expect_err("too high");
+    assert!(refused.to_string().contains("at most 100000"), "{refused}");
+}

@@ -6,6 +6,7 @@ use std::thread::JoinHandle;
 use anyhow::{Context, Result, anyhow};
 use synod_api::HashHex;
 use synod_chainspec::{ChainSpec, genesis_block};
+use synod_mempool::Policy;
 use synod_node_core::{ChainSettings, Node, Settings, StorageError};
 use synod_service::{EventLog, ServiceFuture, Token};
 use synod_sqlite::{Identity, Maintenance, Options, Reader, SqliteStorage, Store};
@@ -148,7 +149,7 @@ pub async fn open_node(
     let missing_spec = network::missing_text(&reader, spec).await?;
     let runtime = tokio::runtime::Handle::current();
     let storage = Box::new(SqliteStorage::new(writer, reader.clone(), runtime)?);
-    let settings = core_settings(config)?;
+    let settings = core_settings(config, spec)?;
     let spec = spec.clone();
     let trusts_tip = config.trusts_tip();
     // Replaying blocks takes long and blocks on the store: not on a thread of the runtime.
@@ -166,7 +167,7 @@ pub async fn open_node(
     Ok((node, reader, maintenance))
 }
 
-fn core_settings(config: &NodeConfig) -> Result<Settings> {
+fn core_settings(config: &NodeConfig, spec: &ChainSpec) -> Result<Settings> {
     let mut key = [0; 16];
     getrandom::fill(&mut key).map_err(|error| anyhow!("no randomness: {error}"))?;
     let key = u128::from_be_bytes(key);
@@ -176,6 +177,9 @@ fn core_settings(config: &NodeConfig) -> Result<Settings> {
             threads: config.thread_count(),
             hash_key: ((key >> 64) as u64, key as u64),
         },
-        policy: config.policy.clone(),
+        policy: config.policy.clone().unwrap_or_else(|| Policy {
+            max_data_carrier_bytes: Some(spec.max_data_bytes as usize),
+            ..Policy::default()
+        }),
     })
 }

@@ -53,13 +53,12 @@ fn check_output(index: u32, output: &TxOut, policy: &Policy) -> Result<bool, Not
     let is_standard = match &template {
         Template::Nonstandard => false,
         Template::Multisig { keys, .. } => keys.len() <= MAX_STANDARD_MULTISIG_KEYS,
-        Template::OpReturn => policy
-            .max_data_carrier_bytes
-            .is_some_and(|limit| script.len() <= limit),
         _ => true,
     };
+    let (size, limit) = (script.len(), policy.max_data_carrier_bytes.unwrap_or(0));
     match template {
         _ if !is_standard => Err(NotStandard::ScriptPubkey(index)),
+        Template::OpReturn if size > limit => Err(NotStandard::DataSize { index, size, limit }),
         Template::OpReturn => Ok(true),
         Template::Multisig { .. } if !policy.permit_bare_multisig => {
             Err(NotStandard::BareMultisig(index))

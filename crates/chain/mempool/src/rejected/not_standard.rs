@@ -23,6 +23,19 @@ pub enum NotStandard {
     /// A locking script follows no standard template.
     #[error("the locking script of output {0} is not standard")]
     ScriptPubkey(u32),
+    /// An output carries more data than this node relays.
+    #[error(
+        "the OP_RETURN script of output {index} has {size} bytes, and this node relays at most {limit}; \
+         raise max_data_bytes in the chain spec (synod up --max-data-bytes, bitcoind -datacarriersize)"
+    )]
+    DataSize {
+        /// The output.
+        index: u32,
+        /// The length of its script.
+        size: usize,
+        /// The longest script that is relayed.
+        limit: usize,
+    },
     /// An output is a bare multisig, which this node does not take.
     #[error("output {0} is a bare multisig")]
     BareMultisig(u32),
@@ -46,7 +59,7 @@ impl NotStandard {
             Self::Weight { .. } => "tx-size",
             Self::ScriptSigSize(_) => "scriptsig-size",
             Self::ScriptSigNotPushOnly(_) => "scriptsig-not-pushonly",
-            Self::ScriptPubkey(_) => "scriptpubkey",
+            Self::ScriptPubkey(_) | Self::DataSize { .. } => "scriptpubkey",
             Self::BareMultisig(_) => "bare-multisig",
             Self::Dust(_) => "dust",
             Self::MultiOpReturn => "multi-op-return",
