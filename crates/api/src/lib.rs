@@ -26,6 +26,7 @@ pub mod payout;
 pub mod problem;
 pub mod stake;
 pub mod sync;
+pub mod taproot_coins;
 pub mod validator;
 pub mod wallet;
 

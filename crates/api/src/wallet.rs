@@ -39,7 +39,10 @@ pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,
     WalletEvent, WalletEventKind,
 };
-pub use self::reserves::{ProveReserves, ReservesProof, ReservesVerdict, VerifyReserves};
+pub use self::reserves::{
+    PrivateReservesClaim, PrivateReservesProof, PrivateReservesVerification, ProvePrivateReserves,
+    ProveReserves, ReservesProof, ReservesVerdict, VerifyReserves,
+};
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
 pub use self::stake::{
     BondStake, DelegateStake, UnbondStake, WalletSlashedStake, WalletStake, WalletStakeOutput,

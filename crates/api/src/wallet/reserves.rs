@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::AmountSat;
+use crate::{AmountSat, HashHex};
 
 /// Requests a proof: `POST /v1/wallets/{name}/reserves`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -57,4 +57,64 @@ pub struct ReservesVerdict {
     pub height: Option<u32>,
     /// The other coins as `TXID:VOUT`: spent, unconfirmed or nonexistent.
     pub lost: Vec<String>,
+}
+
+/// Requests a proof that does not reveal the coin: `POST /v1/wallets/{name}/reserves/private`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ProvePrivateReserves {
+    /// The verifier's challenge; one that names the verifier and the day prevents reuse of the proof.
+    #[schema(max_length = 65536)]
+    pub message: String,
+    /// The amount that every coin of the proof holds at least.
+    pub amount_sat: AmountSat,
+    /// The number of distinct keys to hide among, including the prover's; 16 by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 2, maximum = 4096)]
+    pub anonymity_set: Option<u32>,
+}
+
+/// What a private proof claims: its author controls one of several taproot coins that were unspent at a block.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PrivateReservesClaim {
+    /// The amount that every coin holds at least.
+    pub amount_sat: AmountSat,
+    /// The number of coins, each with a different key.
+    pub anonymity_set: u32,
+    /// The block at which the coins were unspent.
+    pub block_hash: HashHex,
+}
+
+/// A zero-knowledge proof of reserves.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PrivateReservesProof {
+    /// The challenge.
+    pub message: String,
+    /// The proof; the only field that the verifier needs.
+    pub proof: String,
+    /// What it claims.
+    pub claim: PrivateReservesClaim,
+    /// The height of its block.
+    pub height: u32,
+    /// How many keys of the anonymity set belong to this wallet. Do not pass this on to the verifier.
+    pub own_keys: u32,
+    /// The proof library and its audit status.
+    pub notice: String,
+}
+
+/// The result of `POST /v1/reserves/private/verify`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PrivateReservesVerification {
+    /// True when the proof holds for the challenge, its block is on the active chain, and `lost` is empty.
+    pub valid: bool,
+    /// What the proof claims; null when it does not hold for the challenge.
+    pub claim: Option<PrivateReservesClaim>,
+    /// The height of its block; null when that is not on the active chain.
+    pub height: Option<u32>,
+    /// The coins, as `TXID:VOUT`, that were not unspent at the block with the claimed key and amount.
+    pub lost: Vec<String>,
+    /// The number of coins spent after the block, or in the mempool. The prover's may be one of them.
+    pub spent_since: u32,
+    /// The proof library and its audit status.
+    pub notice: String,
 }

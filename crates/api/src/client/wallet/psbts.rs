@@ -6,7 +6,8 @@ use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
-    CombinePsbts, CombinedPsbt, DrawPsbt, DrawnPsbt, FinalizePsbt, FinalizedPsbt, ProveReserves,
+    CombinePsbts, CombinedPsbt, DrawPsbt, DrawnPsbt, FinalizePsbt, FinalizedPsbt,
+    PrivateReservesProof, PrivateReservesVerification, ProvePrivateReserves, ProveReserves,
     ReservesProof, ReservesVerdict, ScanPsbt, ScannedPsbt, SignPsbt, SignedPsbt, SignerKeyBody,
     VerifyReserves,
 };
@@ -97,6 +98,27 @@ impl WalletClient {
         proof: &VerifyReserves,
     ) -> Result<ReservesVerdict, ClientError> {
         let path = ["v1", "reserves", "verify"];
+        let request = self.http.post(&path, proof);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Proves control of a coin without revealing it, by `POST /v1/wallets/{name}/reserves/private`.
+    pub async fn prove_private_reserves(
+        &self,
+        name: &str,
+        wanted: &ProvePrivateReserves,
+    ) -> Result<PrivateReservesProof, ClientError> {
+        let path = ["v1", "wallets", name, "reserves", "private"];
+        let request = self.http.post(&path, wanted);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Verifies such a proof by `POST /v1/reserves/private/verify`.
+    pub async fn verify_private_reserves(
+        &self,
+        proof: &VerifyReserves,
+    ) -> Result<PrivateReservesVerification, ClientError> {
+        let path = ["v1", "reserves", "private", "verify"];
         let request = self.http.post(&path, proof);
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }
