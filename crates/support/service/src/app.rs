@@ -1,19 +1,19 @@
 //! The router builder, which adds the shared middleware and the index, health, metrics and
 //! documentation routes.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::Router;
 use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::docs::{self, Documents};
+use crate::docs::{self, Documents, LazyDocument};
 use crate::documented::DocumentedStatuses;
 use crate::health::{self, Health};
 use crate::per_address::RequestRates;
 use crate::stack::{Gate, Stack};
 use crate::telemetry::Telemetry;
-use crate::{AccessPolicy, Limits, Metrics, RouteClass, metrics};
+use crate::{AccessPolicy, IdempotencyKeys, Limits, Metrics, RouteClass, metrics};
 
 /// Builds the router of a service.
 ///
@@ -112,8 +112,40 @@ impl App {
     }
 
     /// Returns the router, to be given to [`serve`](crate::serve).
-    pub fn build(self) -> Router {
-        let document = Arc::new(docs::complete(self.document));
+    pub fn build(mut self) -> Router {
+        let title = self.document.info.title.clone();
+        let described = std::mem::take(&mut self.document);
+        let document = docs::lazily(move || described);
+        let documented = cfg!(debug_assertions).then(|| {
+            LazyLock::force(&document);
+            DocumentedStatuses::new(Arc::clone(&document))
+        });
+        self.into_router(&title, document, documented)
+    }
+
+    /// As [`App::build`], but the OpenAPI document is built only if a client reads it, by calling `app` a second time.
+    ///
+    /// Debug builds check every response against the document, so they call `app` once and defer nothing.
+    pub fn deferred(app: impl Fn() -> Self + Send + 'static) -> Router {
+        if cfg!(debug_assertions) {
+            app().build()
+        } else {
+            Self::build_twice(app)
+        }
+    }
+
+    fn build_twice(app: impl Fn() -> Self + Send + 'static) -> Router {
+        let undescribed = docs::without_descriptions(&app);
+        let title = undescribed.document.info.title.clone();
+        undescribed.into_router(&title, docs::lazily(move || app().document), None)
+    }
+
+    fn into_router(
+        self,
+        title: &str,
+        document: LazyDocument,
+        documented: Option<DocumentedStatuses>,
+    ) -> Router {
         let documents = Documents::new(Arc::clone(&document));
         let (own, _) = OpenApiRouter::new()
             .merge(health::routes(self.health))
@@ -128,15 +160,72 @@ impl App {
         }
         let router = router.merge(own).merge(docs::routes(documents));
         let stack = Stack {
-            access: Arc::new(self.access),
+            access: self.access,
             metrics: self.metrics,
-            telemetry: Telemetry::from_environment(&document.info.title),
-            documented: cfg!(debug_assertions)
-                .then(|| DocumentedStatuses::new(Arc::clone(&document))),
+            telemetry: Telemetry::from_environment(title),
+            documented,
             document,
+            idempotency_keys: IdempotencyKeys::default(),
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,
         };
         stack.wrap(router)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use axum::body::{Body, to_bytes};
+    use axum::http::Request;
+    use tower::ServiceExt as _;
+
+    use super::*;
+
+    /// Read the bell
+    #[utoipa::path(get, path = "/bell", responses((status = 200, description = "Its state")))]
+    async fn show() -> &'static str {
+        "silent"
+    }
+
+    /// Ring the bell
+    #[utoipa::path(post, path = "/bell", responses((status = 200, description = "Its sound")))]
+    async fn ring() -> &'static str {
+        "ding"
+    }
+
+    fn app() -> App {
+        let routes = OpenApiRouter::new().routes(crate::idempotent(crate::routes!(show, ring)));
+        App::new(OpenApi::default(), &Limits::default()).routes(routes)
+    }
+
+    async fn body(router: &Router, method: &str, path: &str) -> String {
+        let request = Request::builder().method(method).uri(path);
+        let request = request.header("host", "localhost").body(Body::empty());
+        let response = router.clone().oneshot(request.expect("a request")).await;
+        let body = to_bytes(response.expect("a response").into_body(), usize::MAX).await;
+        String::from_utf8_lossy(&body.expect("a body")).into_owned()
+    }
+
+    #[tokio::test]
+    async fn a_deferred_document_is_built_once_when_it_is_read_and_is_complete() {
+        static DESCRIBED: AtomicUsize = AtomicUsize::new(0);
+        let router = App::build_twice(|| {
+            let app = app();
+            let is_described = app.document.paths.paths["/bell"].post.is_some();
+            DESCRIBED.fetch_add(is_described.into(), Ordering::Relaxed);
+            app
+        });
+        assert_eq!(body(&router, "GET", "/bell").await, "silent");
+        assert_eq!(body(&router, "POST", "/bell").await, "ding");
+        assert_eq!(DESCRIBED.load(Ordering::Relaxed), 0);
+        let eager = app().build();
+        for path in ["/", "/openapi.json"] {
+            let deferred = body(&router, "GET", path).await;
+            assert!(deferred.contains("Ring the bell"), "{deferred}");
+            assert_eq!(deferred, body(&eager, "GET", path).await);
+        }
+        assert_eq!(DESCRIBED.load(Ordering::Relaxed), 1);
     }
 }

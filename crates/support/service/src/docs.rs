@@ -1,6 +1,7 @@
 //! Serves the OpenAPI document at `/openapi.json` and a bundled Swagger UI at `/docs`.
 
 mod conventions;
+mod deferred;
 mod responses;
 mod schemas;
 
@@ -20,6 +21,8 @@ use utoipa::openapi::{Components, OpenApi, Server};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_swagger_ui::{Config, SwaggerFile};
 
+pub(crate) use self::deferred::{LazyDocument, lazily, without_descriptions};
+pub use self::deferred::{add_undescribed, describes_routes};
 pub(crate) use self::responses::problem_response;
 pub use self::responses::with_problems;
 use crate::{ApiError, Health, Metrics, cache, health, metrics};
@@ -70,7 +73,7 @@ pub fn to_json(document: &OpenApi) -> Result<String, serde_json::Error> {
 /// A document, and the settings of its page.
 #[derive(Clone)]
 pub(crate) struct Documents {
-    document: Arc<OpenApi>,
+    document: LazyDocument,
     /// Serialized on first use, so that startup does not wait for it.
     written: Arc<OnceLock<WrittenDocument>>,
     page: Arc<Config<'static>>,
@@ -82,7 +85,7 @@ struct WrittenDocument {
 }
 
 impl Documents {
-    pub(crate) fn new(document: Arc<OpenApi>) -> Self {
+    pub(crate) fn new(document: LazyDocument) -> Self {
         let page = Config::new(["/openapi.json"])
             .try_it_out_enabled(true)
             .validator_url("none");

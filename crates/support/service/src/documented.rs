@@ -1,22 +1,21 @@
 //! Checks in debug builds that the service's OpenAPI document lists the status of every response.
 
-use std::sync::Arc;
-
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use utoipa::openapi::{HttpMethod, OpenApi};
+use utoipa::openapi::HttpMethod;
 
 use crate::ApiError;
+use crate::docs::LazyDocument;
 
 /// The code of the response that replaces one with an undocumented status.
 const UNDOCUMENTED_STATUS: &str = "undocumented-status";
 
 /// The statuses that each operation documents.
 #[derive(Clone)]
-pub(crate) struct DocumentedStatuses(Arc<OpenApi>);
+pub(crate) struct DocumentedStatuses(LazyDocument);
 
 impl DocumentedStatuses {
-    pub(crate) fn new(document: Arc<OpenApi>) -> Self {
+    pub(crate) fn new(document: LazyDocument) -> Self {
         Self(document)
     }
 

@@ -40,7 +40,7 @@ where
     ErasedHandler(Box::leak(Box::new(call)))
 }
 
-/// As `utoipa_axum::routes!`, with each handler behind [`erase`].
+/// As `utoipa_axum::routes!`, with each handler behind [`erase`]. See also [`App::deferred`](crate::App::deferred).
 #[macro_export]
 macro_rules! routes {
     ($($module:ident::$handler:ident),+ $(,)?) => {{
@@ -50,6 +50,15 @@ macro_rules! routes {
     }};
     ($($handler:ident),+ $(,)?) => {{
         $(let $handler = $crate::erase($handler);)+
-        utoipa_axum::routes!($($handler),+)
+        if $crate::docs::describes_routes() {
+            utoipa_axum::routes!($($handler),+)
+        } else {
+            let routes = (Vec::new(), utoipa::openapi::Paths::new(), axum::routing::MethodRouter::new());
+            $(
+                let operation = utoipa_axum::paste!([<__path_ $handler>]);
+                let routes = $crate::docs::add_undescribed(routes, &operation, $handler);
+            )+
+            routes
+        }
     }};
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::extract::{ConnectInfo, MatchedPath, Request, State};
+use axum::extract::{ConnectInfo, DefaultBodyLimit, MatchedPath, Request, State};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -16,8 +16,8 @@ use synod_api::client::RequestContext;
 use synod_api::problem::code;
 use tokio::sync::Semaphore;
 use tracing::Instrument;
-use utoipa::openapi::OpenApi;
 
+use crate::docs::LazyDocument;
 use crate::documented::DocumentedStatuses;
 use crate::error::{ProblemMark, problem_body};
 use crate::per_address::{AddressSlot, AddressSlots, RequestRates};
@@ -42,14 +42,14 @@ pub fn body_limit(max_bytes: usize) -> Extension<BodyLimit> {
 }
 
 /// The state of the outermost middleware.
-#[derive(Clone)]
 pub(crate) struct Stack {
-    pub(crate) access: Arc<AccessPolicy>,
+    pub(crate) access: AccessPolicy,
     pub(crate) metrics: Metrics,
     pub(crate) telemetry: Option<Telemetry>,
     /// What responses are checked against, in debug builds.
     pub(crate) documented: Option<DocumentedStatuses>,
-    pub(crate) document: Arc<OpenApi>,
+    pub(crate) document: LazyDocument,
+    pub(crate) idempotency_keys: IdempotencyKeys,
     pub(crate) body_timeout: Duration,
     pub(crate) max_body_bytes: usize,
 }
@@ -60,11 +60,21 @@ impl Stack {
         router
             .fallback(no_such_route)
             .method_not_allowed_fallback(no_such_method)
-            .layer(axum::extract::DefaultBodyLimit::max(self.max_body_bytes))
-            .layer(body_limit(self.max_body_bytes))
-            .layer(Extension(BodyTimeout(self.body_timeout)))
-            .layer(Extension(IdempotencyKeys::default()))
-            .layer(middleware::from_fn_with_state(self, handle_request))
+            .layer(middleware::from_fn_with_state(
+                Arc::new(self),
+                handle_request,
+            ))
+    }
+
+    /// Adds the settings that extractors and inner middleware read.
+    ///
+    /// Speed: as layers, each of them would be allocated for every route, and cloned for every request.
+    fn extend(&self, request: &mut Request) {
+        DefaultBodyLimit::max(self.max_body_bytes).apply(request);
+        let extensions = request.extensions_mut();
+        extensions.insert(BodyLimit(self.max_body_bytes));
+        extensions.insert(BodyTimeout(self.body_timeout));
+        extensions.insert(self.idempotency_keys.clone());
     }
 }
 
@@ -81,10 +91,15 @@ async fn no_such_method() -> ApiError {
     )
 }
 
-async fn handle_request(State(stack): State<Stack>, mut request: Request, next: Next) -> Response {
+async fn handle_request(
+    State(stack): State<Arc<Stack>>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let started = Instant::now();
     let id = RequestId::of(request.headers());
     request.extensions_mut().insert(id.clone());
+    stack.extend(&mut request);
     let method = request.method().clone();
     let path = request.uri().path().to_owned();
     let origin = stack.access.allowed_origin(request.headers()).cloned();
