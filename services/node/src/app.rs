@@ -28,6 +28,7 @@ use crate::http::response_cache::ResponseCaches;
 use crate::mempool_store::MempoolStore;
 use crate::mining::Templates;
 use crate::monitor::Monitor;
+use crate::read_barrier::ReadBarrier;
 use crate::state::{AppState, Parts};
 use crate::tasks::{TaskInputs, Tasks, validate_snapshot};
 use crate::tls::Certificates;
@@ -105,6 +106,7 @@ async fn share_state(
         stake: opened.stake.state,
         caches: ResponseCaches::default(),
         token: opened.token,
+        read_barrier: ReadBarrier::default(),
         shutdown: shutdown.clone(),
     });
     let mempool_store = opened.mempool_store;

@@ -82,9 +82,10 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
 fn request_routes(
     limits: &RouteLimits,
     state: Option<&AppState>,
-) -> [(RouteClass, OpenApiRouter<AppState>); 14] {
+) -> [(RouteClass, OpenApiRouter<AppState>); 15] {
     [
         (limits.reads(), chain::routes()),
+        (limits.barriers(), chain::barrier_routes()),
         (limits.heavy_reads(), blocks::routes()),
         (limits.reads(), transactions::routes()),
         (limits.reads(), outputs::routes()),

@@ -15,6 +15,7 @@
 //! | [`mining`] | block templates, and mining inside this process |
 //! | [`peers`] | what the peer-to-peer protocol needs of this node |
 //! | [`http`] | the REST routes |
+//! | `read_barrier` | waits until a quorum of members confirms that the chain is current |
 //! | `monitor` | warnings for the operator: halts, forks, lost peers, expiring certificates |
 //! | `events` | events of the chain as API clients and peers get them |
 //! | [`mempool_store`], [`coin_stats`] | files that save a restart from losing or computing again |
@@ -37,6 +38,7 @@ pub mod mempool_store;
 pub mod mining;
 mod monitor;
 pub mod peers;
+mod read_barrier;
 pub mod stake;
 pub mod state;
 mod tasks;

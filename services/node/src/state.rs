@@ -15,6 +15,7 @@ use crate::http::response_cache::ResponseCaches;
 use crate::mining::Templates;
 use crate::monitor::Monitor;
 use crate::peers::GossipAdapter;
+use crate::read_barrier::ReadBarrier;
 use crate::stake::StakeState;
 use crate::tasks::validate_snapshot::SharedSnapshot;
 
@@ -54,6 +55,8 @@ pub struct Parts {
     pub(crate) snapshot: SharedSnapshot,
     /// The state behind the warnings for the operator.
     pub(crate) monitor: Monitor,
+    /// The rounds behind `/v1/chain/committed`.
+    pub(crate) read_barrier: ReadBarrier,
     /// Ends long polls and streams.
     pub shutdown: Shutdown,
 }

@@ -11,12 +11,13 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use malachitebft_core_types::{PolkaCertificate, PolkaSignature, Round};
+use malachitebft_core_types::{PolkaCertificate, PolkaSignature, Round, VoteType};
 use synod_engine::{Record, RecordKey};
 use synod_primitives::{Block, BlockHash, Height, Reader};
 use synod_seal::{SealKey, Signature};
 
 use crate::context::{BlockHeight, BlockId, Member, Types};
+use crate::message::kind_code;
 
 /// The record of the statements.
 const STATEMENTS: RecordKey = RecordKey(1);
@@ -75,6 +76,17 @@ impl Journal {
     /// Returns the height that the statements belong to.
     pub(crate) fn height(&self) -> Height {
         self.height
+    }
+
+    /// Returns the height of the statements if one is a precommit for a block, or else the height below.
+    pub(crate) fn precommitted_height(&self) -> Height {
+        let precommit = kind_code(VoteType::Precommit);
+        let mut statements = self.statements.iter();
+        if statements.any(|((_, kind), (hash, _))| *kind == precommit && *hash != BlockHash::ZERO) {
+            self.height
+        } else {
+            self.height.previous().unwrap_or_default()
+        }
     }
 
     /// Returns the height of a vote that this member has signed and this journal lacks.

@@ -486,6 +486,11 @@ impl Protocol for Tendermint {
         }
     }
 
+    fn voted_height(&self) -> Option<Height> {
+        let may_vote = self.driver.is_some();
+        may_vote.then(|| self.journal.precommitted_height())
+    }
+
     fn round_summary(&self) -> Option<RoundSummary> {
         self.current_round().or_else(|| self.previous_round.clone())
     }

@@ -17,6 +17,10 @@ pub struct TimerId(pub u32);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId(pub u64);
 
+/// Identifies a round of the read barrier. It is random, so that no earlier response matches it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BarrierNonce(pub [u8; 16]);
+
 /// A block that the node has stored, as far as an engine looks at it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoredBlock {
@@ -118,6 +122,9 @@ pub enum Input {
     /// Ping all members now, and the key that is about to join, if any. Their responses show in
     /// [`Engine::members`](crate::Engine::members).
     Probe(Option<SealKey>),
+    /// Begin a round of the read barrier instead of the one before, or repeat its request. The result shows
+    /// in [`Engine::passed_barrier`](crate::Engine::passed_barrier).
+    ReadBarrier(BarrierNonce),
     /// Timeouts allow for a round trip of at least so many milliseconds between members.
     MinRoundTrip(u64),
     /// This member proposes no empty block just because the network is idle.

@@ -71,7 +71,7 @@ mod time;
 mod validators;
 
 pub use header::{Ancestry, BranchEnd, FinalBlock, HeaderError};
-pub use input::{Connected, Input, RequestId, StoredBlock, TimerId};
+pub use input::{BarrierNonce, Connected, Input, RequestId, StoredBlock, TimerId};
 pub use label::{MessageLabel, MessagePurpose};
 pub use member_signer::MemberSigner;
 pub use members::{FinalityConflict, MemberOverview, MemberRole, MemberSummary, RoundSummary};
@@ -210,6 +210,12 @@ pub trait Engine: Send + Sync {
 
     /// Lists the members of a permissioned network; `None` for other engines.
     fn members(&self, _now: Millis) -> Option<MemberOverview> {
+        None
+    }
+
+    /// Returns the round of the last [`Input::ReadBarrier`] with the height of the tip, once a quorum has
+    /// confirmed that no higher block was decided when the round began.
+    fn passed_barrier(&self) -> Option<(BarrierNonce, Height)> {
         None
     }
 

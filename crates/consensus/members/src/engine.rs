@@ -1,16 +1,19 @@
 //! The implementation of `Engine` around a protocol.
 
 mod heartbeats;
+mod read_barrier;
 
 use bytes::Bytes;
 use synod_chainspec::ChainSpec;
 use synod_engine::{
-    Ancestry, BranchEnd, Engine, FinalBlock, Finality, HeaderError, Input, MemberOverview,
-    MessageLabel, Millis, Output, Record, RecordKey, STATE_RECORD, StoredBlock, TimerId,
+    Ancestry, BarrierNonce, BranchEnd, Engine, FinalBlock, Finality, HeaderError, Input,
+    MemberOverview, MessageLabel, Millis, Output, Record, RecordKey, STATE_RECORD, StoredBlock,
+    TimerId,
 };
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, PeerId, Target, Work};
 use synod_seal::{ApprovedChange, Certificate, MemberChange, SEALED_BITS, SealedHeader};
 
+use crate::barrier::{Barrier, BarrierMessage};
 use crate::chain::MemberChain;
 use crate::clock::SteadyClock;
 use crate::context::{Context, Link};
@@ -36,6 +39,7 @@ pub struct PermissionedEngine<P> {
     chain: MemberChain,
     protocol: P,
     link: Link,
+    barrier: Barrier,
     finalized: Option<FinalBlock>,
     clock: SteadyClock,
     /// When the engine was first given the time.
@@ -64,6 +68,7 @@ impl<P: Protocol> PermissionedEngine<P> {
             chain: MemberChain::new(settings),
             protocol: P::default(),
             link: Link::default(),
+            barrier: Barrier::default(),
             finalized: None,
             clock: SteadyClock::default(),
             started: None,
@@ -187,9 +192,12 @@ impl<P: Protocol> PermissionedEngine<P> {
         match heartbeat {
             Some(heartbeat) => self.receive_heartbeat(message.from, bytes, heartbeat),
             None if is_early => {}
-            None => self.with_protocol(|protocol, context| {
-                protocol.receive(context, &message.from, &message.payload);
-            }),
+            None => match BarrierMessage::decode(&message.payload) {
+                Some(barrier) => self.receive_barrier(message.from, barrier),
+                None => self.with_protocol(|protocol, context| {
+                    protocol.receive(context, &message.from, &message.payload);
+                }),
+            },
         }
     }
 
@@ -373,6 +381,10 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
         ))
     }
 
+    fn passed_barrier(&self) -> Option<(BarrierNonce, Height)> {
+        self.barrier.passed(&self.chain)
+    }
+
     fn certificate(&self, block: &FinalBlock) -> Option<Certificate> {
         self.chain.certificate(block).cloned()
     }
@@ -446,6 +458,7 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
                 self.link.transactions_since = has_some.then_some(since);
             }
             Input::Probe(candidate) => self.probe(candidate),
+            Input::ReadBarrier(nonce) => self.request_barrier(nonce),
             Input::MinRoundTrip(milliseconds) => self.link.peers.min_round_trip_ms = milliseconds,
             Input::NoIdleBlocks => self.link.skips_idle_blocks = true,
             Input::TrustBlocks => self.chain.trust_blocks(),

@@ -15,7 +15,7 @@ use synod_primitives::{BlockHash, Height, Reader};
 use crate::rollback::WriteMark;
 use crate::state_record::encode_block;
 
-const PREFIX: [u8; 4] = [0xff; 4];
+pub(crate) const PREFIX: [u8; 4] = [0xff; 4];
 const PING: u8 = 1;
 const PONG: u8 = 2;
 

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use synod_engine::MessageLabel;
 
+use crate::barrier::BarrierMessage;
 use crate::heartbeat::Heartbeat;
 use crate::message::Message;
 use crate::protocol::Protocol;
@@ -14,6 +15,9 @@ pub(crate) fn describe<P: Protocol>(bytes: &Bytes) -> Option<MessageLabel> {
             let mut label = match Heartbeat::decode(&message.payload) {
                 Some(Heartbeat::Ping { .. }) => MessageLabel::heartbeat("ping", String::new()),
                 Some(Heartbeat::Pong { .. }) => MessageLabel::heartbeat("pong", String::new()),
+                None if BarrierMessage::decode(&message.payload).is_some() => {
+                    MessageLabel::heartbeat("read barrier", String::new())
+                }
                 None => P::describe(&message.from, &message.payload)?,
             };
             label.to = message.to;

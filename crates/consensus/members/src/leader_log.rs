@@ -104,6 +104,9 @@ pub trait ReplicatedLog: Sized + Send + Sync {
     /// Takes what has come of all this.
     fn progress(&mut self) -> LogProgress;
 
+    /// Returns the entries that [`ReplicatedLog::progress`] has not returned as decided.
+    fn undecided(&self) -> Vec<Bytes>;
+
     /// Returns whether this member leads, and nothing in the log is undecided.
     fn is_ready(&self) -> bool;
 
@@ -413,6 +416,14 @@ impl<L: ReplicatedLog> Protocol for LeaderLog<L> {
     fn leadership(&self) -> Leadership {
         let log = self.log.as_ref();
         log.map_or_else(Leadership::default, |(_, log)| log.leadership())
+    }
+
+    fn voted_height(&self) -> Option<Height> {
+        let (_, log) = self.log.as_ref()?;
+        let entries = guard(|| log.undecided())?;
+        let blocks = entries.iter().filter_map(decode_entry);
+        let heights = blocks.map(|(_, height, _)| height);
+        heights.chain(self.last.map(|it| it.height)).max()
     }
 
     fn has_lost_memory(&self) -> bool {

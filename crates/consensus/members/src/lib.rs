@@ -18,6 +18,7 @@
 //! Depends on primitives, chainspec, seal and engine; knows nothing of coins, scripts or storage.
 
 mod approvals;
+mod barrier;
 mod chain;
 mod clock;
 mod context;

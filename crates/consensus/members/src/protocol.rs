@@ -69,6 +69,11 @@ pub trait Protocol: Default + Send + Sync {
     /// Returns the protocol's progress.
     fn leadership(&self) -> Leadership;
 
+    /// Returns the greatest height at which this member, also before a restart, has cast a vote that can be part
+    /// of a decision; any lower height if that is not above the tip. `None` while it may not vote, since its data
+    /// may then lack votes.
+    fn voted_height(&self) -> Option<Height>;
+
     /// Returns the votes of the latest round, if the protocol has voting rounds.
     fn round_summary(&self) -> Option<RoundSummary> {
         None

@@ -258,6 +258,10 @@ impl ReplicatedLog for PaxosLog {
         }
     }
 
+    fn undecided(&self) -> Vec<Bytes> {
+        self.storage.entries_from(self.returned)
+    }
+
     fn is_ready(&self) -> bool {
         self.is_leading() && self.node.get_accepted_idx() == self.returned
     }

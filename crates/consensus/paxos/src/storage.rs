@@ -79,6 +79,13 @@ impl LogStorage {
         std::mem::take(&mut inner.1).then(|| inner.0.clone())
     }
 
+    /// Returns the accepted entries from an index on.
+    pub(crate) fn entries_from(&self, index: usize) -> Vec<Bytes> {
+        let saved = &self.lock().0;
+        let entries = saved.entries.iter().skip(saved.place(index));
+        entries.map(|it| it.0.clone()).collect()
+    }
+
     fn change(&self, change: impl FnOnce(&mut Saved)) -> StorageResult<()> {
         let mut inner = self.lock();
         change(&mut inner.0);

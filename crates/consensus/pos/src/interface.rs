@@ -206,6 +206,7 @@ impl Engine for ProofOfStake {
             | Input::Transactions(_)
             | Input::TrustBlocks
             | Input::Probe(_)
+            | Input::ReadBarrier(_)
             | Input::MinRoundTrip(_)
             | Input::NoIdleBlocks
             | Input::Approve(_) => Vec::new(),

@@ -353,6 +353,12 @@ impl ReplicatedLog for RaftLog {
         progress
     }
 
+    fn undecided(&self) -> Vec<Bytes> {
+        let entries = self.node.raft.raft_log.all_entries().into_iter();
+        let undecided = entries.filter(|it| it.index > self.applied);
+        undecided.map(|it| it.data).collect()
+    }
+
     fn is_ready(&self) -> bool {
         let raft = &self.node.raft;
         raft.state == StateRole::Leader

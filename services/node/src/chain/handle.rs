@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use bytes::Bytes;
-use synod_engine::MemberOverview;
+use synod_engine::{BarrierNonce, MemberOverview};
 use synod_node_core::{
     Accepted, Admission, ChainView, Node, Refusal, SharedMempool, SharedUnadmitted, StorageError,
     SubmittedTransaction,
 };
-use synod_primitives::Wtxid;
+use synod_primitives::{Height, Wtxid};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::block_preparer::BlockPreparer;
@@ -62,6 +62,8 @@ pub(super) struct SharedFlags {
     pub(super) pruned_below: Arc<AtomicU32>,
     /// The members that decide on blocks, as of about a second ago.
     pub(super) members: Arc<ArcSwapOption<MemberOverview>>,
+    /// The round of the read barrier that is passed, and the height that passes it.
+    pub(super) barrier: watch::Sender<Option<(BarrierNonce, Height)>>,
     /// The transactions that entered the mempool last.
     pub(super) recent: super::recent_transactions::RecentTransactions,
 }
@@ -129,6 +131,11 @@ impl ChainHandle {
     #[must_use]
     pub fn members(&self) -> Option<Arc<MemberOverview>> {
         self.flags.members.load_full()
+    }
+
+    /// Watches the engine's read barrier.
+    pub(crate) fn passed_barrier(&self) -> watch::Receiver<Option<(BarrierNonce, Height)>> {
+        self.flags.barrier.subscribe()
     }
 
     /// Makes the chain thread check whether a full disk has space again.

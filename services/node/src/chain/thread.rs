@@ -138,6 +138,10 @@ impl ChainThread {
             reply(refusal);
         }
         self.publisher.notify(published);
+        let passed = self.node.chain().engine().passed_barrier();
+        self.flags
+            .barrier
+            .send_if_modified(|last| std::mem::replace(last, passed) != passed);
         Ok(())
     }
 

@@ -64,6 +64,11 @@ impl RouteLimits {
         class("reads", self.reads)
     }
 
+    /// Requests that wait for a quorum are counted separately, so that they cannot crowd out other reads.
+    pub(crate) fn barriers(&self) -> RouteClass {
+        class("barriers", self.reads)
+    }
+
     pub(crate) fn heavy_reads(&self) -> RouteClass {
         class("heavy-reads", self.heavy_reads)
     }

@@ -1,5 +1,6 @@
 //! The active chain.
 
+mod committed;
 mod headers;
 mod node;
 mod parameters;
@@ -13,6 +14,11 @@ use utoipa_axum::router::OpenApiRouter;
 pub(crate) use show::is_syncing;
 
 use crate::state::AppState;
+
+/// Returns the route that waits for a quorum.
+pub(crate) fn barrier_routes() -> OpenApiRouter<AppState> {
+    OpenApiRouter::new().routes(routes!(committed::get_committed))
+}
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()

@@ -7,6 +7,8 @@ mod votes;
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
+pub(super) use list::overview;
+
 use crate::state::AppState;
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {

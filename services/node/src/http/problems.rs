@@ -143,6 +143,14 @@ synod_service::problems! {
         NoMembers = 409 => NO_MEMBERS,
     }
 
+    /// Why the read barrier is not passed.
+    BarrierProblem {
+        /// This node is not a member
+        NotMember = 409 => "not-a-member",
+        /// No quorum confirmed this node's chain in time
+        NoQuorum = 503 => "no-quorum",
+    }
+
     /// Why a change of the members is not approved.
     ChangeProblem {
         /// This node is not one of the members that decide

@@ -179,6 +179,7 @@ impl Engine for DelegatedStake {
             | Input::Transactions(_)
             | Input::TrustBlocks
             | Input::Probe(_)
+            | Input::ReadBarrier(_)
             | Input::MinRoundTrip(_)
             | Input::NoIdleBlocks
             | Input::Approve(_) => {}

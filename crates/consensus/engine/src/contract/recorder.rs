@@ -8,8 +8,8 @@ use synod_seal::{Certificate, DelegateHash, StakeCoin, Vote};
 
 use super::Script;
 use crate::{
-    Ancestry, BranchEnd, Engine, FinalBlock, Finality, HeaderError, Input, MemberOverview,
-    MessageLabel, Millis, Output, StoredBlock, ValidatorOverview,
+    Ancestry, BarrierNonce, BranchEnd, Engine, FinalBlock, Finality, HeaderError, Input,
+    MemberOverview, MessageLabel, Millis, Output, StoredBlock, ValidatorOverview,
 };
 
 /// What went into an engine so far. Clones are the same recording.
@@ -134,6 +134,10 @@ impl Engine for Recorder {
 
     fn members(&self, now: Millis) -> Option<MemberOverview> {
         self.engine.members(now)
+    }
+
+    fn passed_barrier(&self) -> Option<(BarrierNonce, Height)> {
+        self.engine.passed_barrier()
     }
 
     fn certificate(&self, block: &FinalBlock) -> Option<Certificate> {

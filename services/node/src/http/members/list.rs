@@ -42,7 +42,7 @@ pub(super) async fn status(state: &AppState) -> Result<MemberStatus, ApiError> {
     Ok(body(engine, &overview(state).await?))
 }
 
-pub(super) async fn overview(state: &AppState) -> Result<MemberOverview, ApiError> {
+pub(crate) async fn overview(state: &AppState) -> Result<MemberOverview, ApiError> {
     let now = Millis(clock::now_ms());
     let overview = state
         .chain
