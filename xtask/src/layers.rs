@@ -122,6 +122,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-registry",
         ],
     ),
+    ("synod-records", &[]),
     ("synod-api", &[]),
     (
         "synod-gossip",
@@ -139,6 +140,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-node",
         &[
+            "synod-records",
             "synod-primitives",
             "synod-sigcheck",
             "synod-script",
@@ -176,6 +178,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-explorer-index",
         &[
+            "synod-records",
             "synod-schema",
             "synod-primitives",
             "synod-script",
@@ -187,6 +190,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-explorer",
         &[
+            "synod-records",
             "synod-explorer-index",
             "synod-primitives",
             "synod-script",
@@ -195,7 +199,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-service",
         ],
     ),
-    ("synod-wallet-core", &["synod-keyfile"]),
+    ("synod-wallet-core", &["synod-records", "synod-keyfile"]),
     (
         "synod-wallet-offline",
         &["synod-keyfile", "synod-wallet-core"],
@@ -203,6 +207,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet",
         &[
+            "synod-records",
             "synod-schema",
             "synod-wallet-core",
             "synod-wallet-offline",

@@ -24,6 +24,7 @@ pub mod p2p;
 pub mod payment_text;
 pub mod payout;
 pub mod problem;
+pub mod records;
 pub mod stake;
 pub mod sync;
 pub mod taproot_coins;

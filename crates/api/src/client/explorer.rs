@@ -1,5 +1,7 @@
 //! The client of the explorer's own routes and the most used ones of Esplora. For the others, use any Esplora client.
 
+mod records;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 

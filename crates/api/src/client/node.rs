@@ -277,6 +277,12 @@ impl NodeClient {
             .await
     }
 
+    /// Returns a block at least as high as any that the network had committed when the request began: `GET /v1/chain/committed`.
+    pub async fn committed(&self) -> Result<crate::node::BlockRef, ClientError> {
+        let path = ["v1", "chain", "committed"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
     /// Reads `GET /v1/evidence`.
     pub async fn evidence(&self) -> Result<EvidencePage, ClientError> {
         self.http

@@ -9,6 +9,7 @@ mod raw;
 mod records;
 mod signers;
 mod stake;
+mod stores;
 
 use reqwest::RequestBuilder;
 
