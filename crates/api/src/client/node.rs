@@ -71,6 +71,15 @@ impl NodeClient {
             .await
     }
 
+    /// Reads `GET /v1/chain/blocks?from=&limit=`: raw blocks of the active chain, each after its length in 4 bytes,
+    /// little-endian.
+    pub async fn blocks_raw(&self, from: u32, limit: u32) -> Result<Bytes, ClientError> {
+        let (from, limit) = (from.to_string(), limit.to_string());
+        let query = [("from", from.as_str()), ("limit", limit.as_str())];
+        let request = self.http.get(&["v1", "chain", "blocks"], &query);
+        self.http.bytes(request).await
+    }
+
     /// Reads `GET /v1/blocks/{hash}` with transaction ids.
     pub async fn block(&self, hash: HashHex) -> Result<BlockBody, ClientError> {
         self.http
