@@ -69,6 +69,8 @@ pub struct RecordStorePage {
 
 /// A version of a key. `GET /v1/stores/{store}/record` returns the current one, or 404 `record-not-found` for an absent key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+// `Record` is a built-in type of TypeScript, for generated clients.
+#[schema(as = RecordVersion)]
 pub struct Record {
     /// The store's name.
     pub store: String,
