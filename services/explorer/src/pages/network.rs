@@ -92,17 +92,18 @@ impl NodeCard {
             (height, _) => (height.map(behind), Html::default()),
         };
         let (class, state) = match (seen.state, standing) {
-            (NodeState::Stopped, _) => ("off", t.node_stopped.to_owned()),
-            (NodeState::Paused, _) => ("pending", t.node_paused.to_owned()),
+            (NodeState::Stopped, _) => ("off", t.network_page.node_stopped.to_owned()),
+            (NodeState::Paused, _) => ("pending", t.network_page.node_paused.to_owned()),
             _ if !seen.is_reachable => ("off", t.unreachable.to_owned()),
-            (_, Some(standing)) => standing.describe(t.in_sync, t),
-            (_, None) => ("ok", t.connected.to_owned()),
+            (_, Some(standing)) => standing.describe(t.network_page.in_sync, t),
+            (_, None) => ("ok", t.network_page.connected.to_owned()),
         };
         let is_own = |name: &String| *name == seen.name || seen.producers.contains(name);
         let mut newest_first = proposers.by_height.values().rev().enumerate();
         let own = newest_first.find(|(_, it)| is_own(&it.name));
         let delay = (seen.delay_ms > 0).then(|| format!("+{} ms", seen.delay_ms));
-        let loss = (seen.drop_percent > 0).then(|| format!("{} {} %", t.loss, seen.drop_percent));
+        let loss = (seen.drop_percent > 0)
+            .then(|| format!("{} {} %", t.network_page.loss, seen.drop_percent));
         let fault: Vec<String> = delay.into_iter().chain(loss).collect();
         let has_latest = !seen.producers.is_empty() && matches!(own, Some((0, _)));
         Self {

@@ -99,11 +99,11 @@ impl SeenNode {
     fn set_role(&mut self, status: &MemberStatus, member: Option<&MemberBody>, t: &Texts) {
         self.is_leader = member.is_some_and(|it| it.role == MemberRole::Leader);
         self.role = Some(match (self.is_leader, status.tolerates_lies) {
-            _ if member.is_none() => t.observer,
+            _ if member.is_none() => t.network_page.observer,
             (true, true) => t.proposer,
             (false, true) => t.voter,
             (true, false) => t.leads,
-            (false, false) if status.leader.is_none() => t.no_leader,
+            (false, false) if status.leader.is_none() => t.network_page.no_leader,
             (false, false) => t.follows,
         });
     }
@@ -196,7 +196,7 @@ async fn connected_peers(node: Option<&NodeClient>) -> Option<Vec<PeerBody>> {
 /// Security: peers are shown by number or member name, never by address.
 async fn of_followed_node(explorer: &Explorer, page: &Page) -> Topology {
     let t = page.t;
-    let mut own = SeenNode::named(t.followed_node.to_owned());
+    let mut own = SeenNode::named(t.network_page.followed_node.to_owned());
     own.is_followed = true;
     let neighbors = own.query(explorer.node.clone(), page).await;
     let member_name = |member: &MemberBody| {
@@ -211,7 +211,7 @@ async fn of_followed_node(explorer: &Explorer, page: &Page) -> Topology {
     if let Some(member) = own_member {
         own.name = member_name(member);
     }
-    let numbered = |number| SeenNode::named(format!("{} {number}", t.peer));
+    let numbered = |number| SeenNode::named(format!("{} {number}", t.network_page.peer));
     let as_member = |status: &MemberStatus, member: &MemberBody| {
         let mut seen = SeenNode::named(member_name(member));
         seen.set_role(status, Some(member), t);

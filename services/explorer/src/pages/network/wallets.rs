@@ -211,11 +211,20 @@ impl Stake {
             ),
         ];
         let (pattern, next) = match (output.kind.as_str(), output.free_height) {
-            ("vote", _) => (t.staked_with, Some(("withdraw", t.withdraw))),
-            ("bond" | "delegation", _) => (t.staked_with, Some(("unbond", t.unbond))),
-            _ if output.is_free => (t.unbonded, Some(("withdraw", t.withdraw))),
-            (_, Some(_)) => (t.unbonding_until, None),
-            (_, None) => (t.unbonding, None),
+            ("vote", _) => (
+                t.network_page.staked_with,
+                Some(("withdraw", t.network_page.withdraw)),
+            ),
+            ("bond" | "delegation", _) => (
+                t.network_page.staked_with,
+                Some(("unbond", t.network_page.unbond)),
+            ),
+            _ if output.is_free => (
+                t.network_page.unbonded,
+                Some(("withdraw", t.network_page.withdraw)),
+            ),
+            (_, Some(_)) => (t.network_page.unbonding_until, None),
+            (_, None) => (t.network_page.unbonding, None),
         };
         Self {
             outpoint: output.outpoint.clone(),

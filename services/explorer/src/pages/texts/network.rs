@@ -1,0 +1,60 @@
+//! The texts of the Network page.
+
+catalogue! {
+    NetworkTexts {}
+    nodes: "Nodes", "节点";
+    topology: "Diagram of the nodes and their connections; the list of nodes has the same data", "节点及其连接的示意图；节点列表包含相同的数据";
+    peer: "Peer", "对等节点";
+    followed_node: "This node", "本节点";
+    feeds_explorer: "followed by this explorer", "本浏览器的数据来源";
+    in_sync: "In sync", "已同步";
+    connected: "Connected", "已连接";
+    links: "Links", "连接";
+    node_stopped: "Stopped", "已停止";
+    node_paused: "Paused", "已暂停";
+    observer: "Not a member", "非成员";
+    no_leader: "No leader", "暂无领导者";
+    loss: "loss", "丢包";
+    peers_only: "What this explorer's node knows of its peers. A network of synod up also has controls here.", "本浏览器的节点所知的对等节点。由 synod up 启动的网络还可在此操作。";
+    view_only: "View only", "仅可查看";
+    view_only_text: "To operate this network, open the link that synod up printed (it works once), or enter the token in the file control.token of the data directory.", "要操作本网络，请打开 synod up 输出的链接（仅可使用一次），或输入数据目录中 control.token 文件里的令牌。";
+    needs_script: "The controls need JavaScript.", "操作功能需要 JavaScript。";
+    control_token: "Control token", "控制令牌";
+    sign_in: "Authorize", "授权";
+    sign_out: "Sign out", "退出";
+    key_refused: "This link was already used, or the token is wrong.", "该链接已被使用，或令牌有误。";
+    controls: "Controls", "操作";
+    stop: "Stop", "停止";
+    start: "Start", "启动";
+    partition: "Partition", "网络分区";
+    split_off: "Split off", "分离";
+    heal: "Heal network", "恢复网络";
+    delay: "Delay", "延迟";
+    apply: "Apply", "应用";
+    any_node: "any node", "任一节点";
+    mine_now: "Mine", "出块";
+    reorganize: "Reorganize", "重组";
+    snapshot: "Snapshot", "快照";
+    revert: "Revert to", "回滚到";
+    working: "Working…", "正在执行…";
+    done: "Done", "已完成";
+    restarting: "The services are restarting…", "服务正在重启…";
+    no_response: "The explorer does not respond.", "区块浏览器没有响应。";
+    demo_wallets: "Demo wallets", "演示钱包";
+    demo_text: "Alice, Bob and Carol get test coins from the faucet. Pay between them, and follow the payment from the mempool into a block.", "Alice、Bob 和 Carol 将从水龙头获得测试币。在他们之间转账，并跟踪交易从内存池到入块的过程。";
+    create_demo: "Create demo wallets", "创建演示钱包";
+    wallets_unavailable: "The wallet service does not respond.", "钱包服务没有响应。";
+    payments: "Payments", "转账";
+    payer: "From", "付款方";
+    payee: "To", "收款方";
+    pay: "Pay", "转账";
+    top_up: "Top up", "充值";
+    bump: "Bump fee", "追加手续费";
+    delegate: "Delegate", "委托质押";
+    unbond: "Unbond", "解除质押";
+    withdraw: "Withdraw", "提取";
+    staked_with: "{amount} staked with {validator}", "{amount} 已质押给 {validator}";
+    unbonding: "{amount} unbonding", "{amount} 解除质押中";
+    unbonding_until: "{amount} unbonding until block {height}", "{amount} 解除质押中，至区块 {height}";
+    unbonded: "{amount} unbonded", "{amount} 已解除质押";
+}
