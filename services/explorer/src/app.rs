@@ -96,6 +96,7 @@ async fn follow_and_serve(
     if config.reindex {
         indexer.clear().await?;
     }
+    indexer.apply_backlog().await?;
     let node = match &config.failover {
         Some(client) => Node::switchable(client.clone()),
         None => Node::new(NodeClient::new(&config.node_url)?),

@@ -17,6 +17,7 @@ use utoipa::OpenApi;
         (name = "esplora", description = "The Esplora API, compatible with electrs."),
         (name = "mempool-v1", description = "The extensions of mempool.space's API."),
         (name = "lightning", description = "mempool.space's API for announced Lightning channels."),
+        (name = "records", description = "Key-value records; the wallet service writes them."),
         (name = "synod", description = "Routes specific to Synod."),
         (name = "service", description = "Health and metrics, the same in every service."),
     ),

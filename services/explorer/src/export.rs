@@ -10,9 +10,12 @@ mod tables;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use synod_api::records::WriteOutcome;
+use synod_explorer_index::kv::payload_of;
 use synod_explorer_index::pool::PoolView;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{IndexLocation, Store};
+use synod_records::Payload;
 
 use self::sheet::partition_folder;
 use self::tables::Tables;
@@ -21,6 +24,8 @@ use self::tables::Tables;
 const PARTITION: u32 = 10_000;
 /// Blocks that are looked up at once.
 const STRIDE: u32 = 100;
+const NO_RECORDS: &str =
+    "cannot read the records of the index; if an earlier release wrote it, start the explorer once";
 
 /// Exports the chain.
 #[derive(clap::Args, Debug)]
@@ -85,6 +90,10 @@ async fn is_outdated(snapshot: &mut Snapshot, out: &Path, first: u32) -> anyhow:
     if !path.exists() {
         return Ok(false);
     }
+    // Exports of earlier releases have no records.
+    if !partition_folder(&out.join(tables::RECORDS_FOLDER), first).exists() {
+        return Ok(true);
+    }
     let last = snapshot.reader.block_at(first + PARTITION - 1).await?;
     // A file that cannot be read is that of an interrupted export.
     Ok(last.is_none_or(|it| tables::last_block_hash(&path) != Some(it.hash.to_string())))
@@ -101,6 +110,16 @@ async fn write_partition(
         for record in snapshot.reader.blocks_at(&heights).await? {
             let views = snapshot.block_txs(&record, 0, u32::MAX).await?;
             tables.add(&record, &views)?;
+            for (position, view) in views.iter().enumerate() {
+                let Some(Payload::Batch { changes, .. }) = payload_of(&view.transaction) else {
+                    continue;
+                };
+                let write = snapshot.kv_write(view.transaction.txid()).await;
+                let write = write.context(NO_RECORDS)?.context(NO_RECORDS)?;
+                if write.outcome == WriteOutcome::Applied {
+                    tables.add_changes((&record, position), &write, changes)?;
+                }
+            }
         }
     }
     tables.close()

@@ -35,6 +35,7 @@ mod preferences;
 mod projected;
 mod proposers;
 mod qr;
+mod records;
 mod relatives;
 mod reorg_payments;
 mod reorgs;
@@ -93,6 +94,9 @@ pub(crate) fn routes() -> Router<Explorer> {
             "/reorg/{id}/payments.csv",
             get(erase(reorg_payments::table)),
         )
+        .route("/stores", get(erase(records::stores)))
+        .route("/store/{name}", get(erase(records::store)))
+        .route("/store/{name}/record", get(erase(records::record)))
         .merge(visitor_routes())
         .merge(consensus_routes())
         .route("/search", get(erase(search::search)))

@@ -3,13 +3,15 @@
 //!
 //! `synod-explorer` renders the results as JSON and pages.
 //!
-//! May depend on: `synod-api`, `synod-service`, `synod-schema`, `synod-primitives`, `synod-script`, `synod-seal`.
+//! May depend on: `synod-api`, `synod-service`, `synod-schema`, `synod-primitives`, `synod-script`, `synod-seal`,
+//! `synod-records`.
 //! Must never know: routes and pages, the node's database, ledger rules, keys.
 
 pub mod clock;
 pub mod explore;
 pub mod follow;
 pub mod index;
+pub mod kv;
 pub mod lightning;
 pub mod names;
 pub mod node;

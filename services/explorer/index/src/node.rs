@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    ChainStatus, ChainTip, EvidencePage, FinalityStatus, MemberStatus, MemberVotes, MempoolStatus,
-    PackageResult, Retarget, Template, TemplateQuery, Topic, ValidatorPage, ValidatorsQuery,
+    BlockRef, ChainStatus, ChainTip, EvidencePage, FinalityProof, FinalityStatus, MemberStatus,
+    MemberVotes, MempoolStatus, PackageResult, Retarget, Template, TemplateQuery, Topic,
+    ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
@@ -47,6 +48,13 @@ pub struct NodeChain {
     pub work: Work,
 }
 
+impl NodeChain {
+    /// The last final block.
+    pub(crate) fn final_block(&self) -> Option<Tip> {
+        self.status.finalized.map(tip_of)
+    }
+}
+
 /// The node that the explorer follows.
 #[derive(Clone, Debug)]
 pub struct Node {
@@ -60,6 +68,13 @@ type CachedMempool = (Instant, Option<MempoolStatus>);
 
 fn block_hash(hash: HashHex) -> BlockHash {
     BlockHash::from_bytes(hash.to_internal())
+}
+
+fn tip_of(block: BlockRef) -> Tip {
+    Tip {
+        height: block.height,
+        hash: block_hash(block.hash),
+    }
 }
 
 fn txid(hash: HashHex) -> Txid {
@@ -293,6 +308,17 @@ impl Node {
     /// Reads the finality status.
     pub async fn finality(&self) -> Result<FinalityStatus, ClientError> {
         self.client().finality_status().await
+    }
+
+    /// Reads the proof that a block is final.
+    pub async fn finality_proof(&self, block: BlockHash) -> Result<FinalityProof, ClientError> {
+        let hash = HashHex::from_internal(block.to_bytes());
+        self.client().finality(hash).await
+    }
+
+    /// Returns a block at least as high as any that the network had committed before this call.
+    pub async fn committed(&self) -> Result<Tip, ClientError> {
+        self.client().committed().await.map(tip_of)
     }
 
     /// Reads the evidence of equivocation.

@@ -6,6 +6,7 @@ mod relatives;
 mod sample;
 mod sharded;
 mod view;
+mod writes;
 
 pub use entry::{PoolEntry, is_replaceable, script_key};
 pub use project::{ProjectedBlock, Projection};

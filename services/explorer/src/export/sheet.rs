@@ -13,6 +13,8 @@ use parquet::schema::types::Type;
 
 /// Rows of a group, which readers skip or read as a whole.
 const GROUP: usize = 200_000;
+/// Bytes of text after which a group ends early, since it is built in memory.
+const GROUP_BYTES: usize = 64 << 20;
 
 /// The file in a partition's folder.
 pub(super) const FILE: &str = "part-0.parquet";
@@ -91,6 +93,7 @@ pub(super) struct Sheet {
     writer: SerializedFileWriter<File>,
     columns: Vec<(Kind, Values)>,
     rows: usize,
+    text_bytes: usize,
 }
 
 impl Sheet {
@@ -114,6 +117,7 @@ impl Sheet {
                 .map(|(_, kind)| (*kind, Values::default()))
                 .collect(),
             rows: 0,
+            text_bytes: 0,
         })
     }
 
@@ -123,11 +127,14 @@ impl Sheet {
             match cell {
                 Cell::Number(number) => values.numbers.push(number),
                 Cell::Decimal(number) => values.decimals.push(number),
-                Cell::Text(text) => values.texts.push(text.into_bytes().into()),
+                Cell::Text(text) => {
+                    self.text_bytes += text.len();
+                    values.texts.push(text.into_bytes().into());
+                }
             }
         }
         self.rows += 1;
-        if self.rows == GROUP {
+        if self.rows == GROUP || self.text_bytes > GROUP_BYTES {
             self.write_group()?;
         }
         Ok(())
@@ -157,7 +164,7 @@ impl Sheet {
             column.close()?;
         }
         group.close()?;
-        self.rows = 0;
+        (self.rows, self.text_bytes) = (0, 0);
         Ok(())
     }
 

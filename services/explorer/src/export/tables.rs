@@ -6,16 +6,25 @@ use std::path::Path;
 use anyhow::Context;
 use parquet::file::reader::SerializedFileReader;
 use parquet::record::RowAccessor;
+use synod_api::records::RecordWrite;
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::store::BlockRecord;
 use synod_primitives::TxOut;
+use synod_records::Change;
 use synod_script::esplora_type;
 
 use super::sheet::{Column, FILE, Kind, PARTITION_PREFIX, Sheet};
 use crate::http::esplora::body::address_of;
 
 pub(super) const BLOCKS_FOLDER: &str = "blocks";
-const FOLDERS: [&str; 4] = [BLOCKS_FOLDER, "transactions", "inputs", "outputs"];
+pub(super) const RECORDS_FOLDER: &str = "records";
+const FOLDERS: [&str; 5] = [
+    BLOCKS_FOLDER,
+    "transactions",
+    "inputs",
+    "outputs",
+    RECORDS_FOLDER,
+];
 
 const BLOCKS: [Column; 12] = [
     ("height", Kind::Number),
@@ -60,6 +69,17 @@ const OUTPUTS: [Column; 6] = [
     ("type", Kind::Text),
     ("address", Kind::Text),
 ];
+const RECORDS: [Column; 9] = [
+    ("height", Kind::Number),
+    ("position", Kind::Number),
+    ("txid", Kind::Text),
+    ("store", Kind::Text),
+    ("key", Kind::Text),
+    ("value", Kind::Text),
+    ("is_deleted", Kind::Number),
+    ("writer", Kind::Text),
+    ("time", Kind::Number),
+];
 
 /// The files of a partition.
 pub(super) struct Tables {
@@ -67,17 +87,19 @@ pub(super) struct Tables {
     transactions: Sheet,
     inputs: Sheet,
     outputs: Sheet,
+    records: Sheet,
 }
 
 impl Tables {
     pub(super) fn create(out: &Path, first: u32) -> anyhow::Result<Self> {
         let sheet = |name: &str, columns| Sheet::create(&out.join(name), first, columns);
-        let [blocks, transactions, inputs, outputs] = FOLDERS;
+        let [blocks, transactions, inputs, outputs, records] = FOLDERS;
         Ok(Self {
             blocks: sheet(blocks, &BLOCKS)?,
             transactions: sheet(transactions, &TRANSACTIONS)?,
             inputs: sheet(inputs, &INPUTS)?,
             outputs: sheet(outputs, &OUTPUTS)?,
+            records: sheet(records, &RECORDS)?,
         })
     }
 
@@ -175,10 +197,35 @@ impl Tables {
         Ok(())
     }
 
+    /// Adds the changes of a batch that was applied.
+    pub(super) fn add_changes(
+        &mut self,
+        (record, position): (&BlockRecord, usize),
+        write: &RecordWrite,
+        changes: Vec<Change>,
+    ) -> anyhow::Result<()> {
+        for Change { key, value } in changes {
+            let is_deleted = u32::from(value.is_none());
+            self.records.row([
+                record.height.into(),
+                position.into(),
+                write.version.to_string().into(),
+                write.store.clone().into(),
+                key.into(),
+                value.unwrap_or_default().into(),
+                is_deleted.into(),
+                write.writer.clone().into(),
+                record.header.time.into(),
+            ])?;
+        }
+        Ok(())
+    }
+
     pub(super) fn close(self) -> anyhow::Result<()> {
         self.blocks.close()?;
         self.transactions.close()?;
         self.inputs.close()?;
+        self.records.close()?;
         self.outputs.close()
     }
 }

@@ -1,8 +1,9 @@
-//! The explorer's own API: faucet, reorganizations, validators, names, webhooks, events.
+//! The explorer's own API: faucet, reorganizations, validators, names, webhooks, records, events.
 
 mod events;
 pub(crate) mod faucet;
 pub(crate) mod names;
+mod records;
 pub(crate) mod reorgs;
 pub(crate) mod stake;
 mod webhook_deliveries;
@@ -27,11 +28,14 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(webhooks::list, webhooks::create))
         .routes(routes!(webhooks::delete))
         .routes(routes!(webhook_deliveries::list))
+        .merge(records::routes())
 }
 
 /// Routes that stream.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
-    OpenApiRouter::new().routes(routes!(events::stream))
+    OpenApiRouter::new()
+        .routes(routes!(events::stream))
+        .merge(records::streams())
 }
 
 impl From<Refusal> for ApiError {

@@ -18,6 +18,7 @@ use super::failure::{PageQuery, error_page};
 use super::inputs_outputs::output_path;
 use super::page::{Page, Visit, respond};
 use super::preferences::encode;
+use super::records;
 use super::search_by_prefix::{self, Hit};
 use super::search_input::{self, Part};
 use super::stake;
@@ -50,6 +51,8 @@ enum Finding {
     Several(Vec<Hit>),
     /// A height that the chain has not reached.
     AboveTip,
+    /// A store with this name, and nothing else in the chain.
+    Store,
     /// Nothing.
     Nothing,
 }
@@ -68,7 +71,7 @@ pub(crate) async fn search(
         return redirect(&format!("/wallet?q={}", encode(&query)));
     }
     let found = match explorer.snapshot().await {
-        Ok(mut snapshot) => find(&mut snapshot, &query).await,
+        Ok(mut snapshot) => find_or_store(&mut snapshot, &query).await,
         Err(error) => Err(error.into()),
     };
     let t = visit.language.texts();
@@ -76,13 +79,27 @@ pub(crate) async fn search(
         Ok(Finding::At(status)) => return redirect(&status),
         Ok(Finding::Several(hits)) => (None, hits),
         Ok(Finding::AboveTip) => (Some(t.above_tip), Vec::new()),
-        Ok(Finding::Nothing) => match stake::page_of(&explorer, &query).await {
-            Some(status) => return redirect(&status),
-            None => (
+        Ok(finding @ (Finding::Store | Finding::Nothing)) => {
+            if let Some(path) = stake::page_of(&explorer, &query).await {
+                return redirect(&path);
+            }
+            let (reason, mut hits) = (
                 search_input::refusal(&query, t),
                 hits_by_name(&explorer, &query),
-            ),
-        },
+            );
+            // Security: anyone can choose a store's name, so it hides neither other results nor a warning.
+            match finding {
+                Finding::Store if reason.is_none() && hits.is_empty() => {
+                    return redirect(&format!("/store/{query}"));
+                }
+                Finding::Store => hits.push(Hit {
+                    kind: "store",
+                    name: query.clone(),
+                }),
+                _ => {}
+            }
+            (reason, hits)
+        }
         Err(error) => return error_page(&explorer, &visit, error),
     };
     let (title, status) = match hits.is_empty() {
@@ -118,6 +135,13 @@ fn hits_by_name(explorer: &Explorer, query: &str) -> Vec<Hit> {
         name: it.reference,
     };
     found.into_iter().map(hit).collect()
+}
+
+async fn find_or_store(snapshot: &mut Snapshot, query: &str) -> Result<Finding, ExploreError> {
+    Ok(match find(snapshot, query).await? {
+        Finding::Nothing if records::find(snapshot, query).await?.is_some() => Finding::Store,
+        other => other,
+    })
 }
 
 async fn find(snapshot: &mut Snapshot, query: &str) -> Result<Finding, ExploreError> {

@@ -20,6 +20,7 @@ macro_rules! catalogue {
 
 mod general;
 mod network;
+mod records;
 
 pub(crate) use general::Texts;
 

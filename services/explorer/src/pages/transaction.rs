@@ -21,6 +21,7 @@ use super::inputs_outputs::{InputItem, OutputItem, lock_time, stake_fact};
 use super::naming::Naming;
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, depth, fact, mono, rich};
+use super::records::WriteCard;
 use super::relatives::Relatives;
 use super::summary::Progress;
 use super::texts::Texts;
@@ -83,6 +84,7 @@ struct TransactionPage {
     flow: Html,
     ends: Ends,
     rivals: Conflicts,
+    write: Option<WriteCard>,
     relatives: Option<Relatives>,
     /// The API has it too.
     is_known_to_api: bool,
@@ -132,6 +134,7 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, wanted: WantedRows
     let rivals = Conflicts::of(&mut snapshot, &view, now, t).await?;
     let spends = snapshot.outspends(&view).await?;
     let channel = channel::explain(&mut snapshot, &view.transaction, &spends, t).await?;
+    let write = WriteCard::of(explorer, &mut snapshot, &view, t).await?;
     let progress = Progress::of(explorer, &snapshot, t);
     let words = rivals.fate.clone();
     let words = words.unwrap_or_else(|| progress.words(&view));
@@ -154,6 +157,7 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, wanted: WantedRows
         relatives: Relatives::of(&snapshot, &view, t),
         ends: ends(explorer, &view, &spends, wanted, t),
         rivals,
+        write,
         naming: Naming::new(explorer, "tx", &txid.to_string(), name),
     };
     Ok(respond(StatusCode::OK, &page))

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::support::{Chain, FakeNode, database_for, p2wpkh, start_in};
 
-async fn export(data: &Path, out: &Path, from: &str) {
+pub(crate) async fn export(data: &Path, out: &Path, from: &str) {
     let database = database_for(data).await;
     let mut command = Command::new(env!("CARGO_BIN_EXE_synod-explorer"));
     command

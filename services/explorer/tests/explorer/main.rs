@@ -11,6 +11,7 @@ mod mempool;
 mod pages;
 mod postgres;
 mod proxy;
+mod records;
 mod reorganizations;
 mod sealed;
 mod shared;

@@ -77,6 +77,7 @@ async fn every_page_is_whole_on_a_chain_of_block_0_alone() {
         "/charts",
         "/miners",
         "/names",
+        "/stores",
         "/developer",
         "/network",
         "/address/bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080",

@@ -6,7 +6,7 @@ use synod_explorer::ExplorerConfig;
 use crate::support::{Chain, FakeNode, Running, database_for, p2wpkh, pay, start_with};
 
 /// Two explorers on one database, each with a node of its own; none where there is no server.
-async fn two(chain: &Chain) -> Option<[(FakeNode, Running); 2]> {
+pub(crate) async fn two(chain: &Chain) -> Option<[(FakeNode, Running); 2]> {
     let data = tempfile::tempdir().expect("a folder");
     let Some(database) = database_for(data.path()).await else {
         synod_prerequisites::skip("runs with the tests on PostgreSQL (SYNOD_POSTGRES)");

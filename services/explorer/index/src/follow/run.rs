@@ -272,6 +272,7 @@ impl Follower {
         }
         let finalized = chain.status.finalized.map(|it| Arc::new(it.height));
         self.shared.final_height.store(finalized);
+        self.indexer.finalize(chain.final_block()).await?;
         let height = self.indexer.tip().map_or(0, |tip| tip.height);
         let missing = chain.tip.height.saturating_sub(height);
         self.change_progress(|progress| progress.is_far_behind = missing > FAR_BEHIND);

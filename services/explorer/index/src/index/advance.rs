@@ -73,6 +73,8 @@ pub(super) struct Advance {
     pub(super) fork: Option<Fork>,
     /// What follows on the end, or on the fork.
     pub(super) blocks: Vec<SeenBlock>,
+    /// The node's last final block, which may be among them.
+    pub(super) final_block: Option<Tip>,
     /// Unix seconds.
     pub(super) now: i64,
 }
@@ -111,6 +113,14 @@ impl Advance {
         follow(&tx, &mut view, &confirmed, dropped, self.now)?;
         tx.keep_left(&view.take_left(), self.now)?;
         view.move_to(end.tip);
+        if let Some(fork) = &self.fork {
+            view.finalize(view.final_height.min(Some(fork.height)));
+        }
+        if let Some(last) = self.final_block
+            && self.blocks.iter().any(|(it, _)| it.hash() == last.hash)
+        {
+            view.finalize(Some(last.height));
+        }
         snapshots.commit(view, tx)?;
         Ok(Some(end))
     }

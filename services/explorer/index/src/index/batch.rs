@@ -11,7 +11,8 @@ use synod_primitives::{
 };
 
 use crate::store::{
-    FeeRates, HashPrefix, ScriptStats, SpentOutput, StoreError, TxNumber, UnspentOutput,
+    BlockPayload, FeeRates, HashPrefix, ScriptStats, SpentOutput, StoreError, TxNumber,
+    UnspentOutput,
 };
 
 /// What is known of a block beside its bytes.
@@ -102,6 +103,8 @@ pub(crate) struct Batch {
     pub spends: Vec<SpendRow>,
     /// Outputs made before the batch that it spends, in index order.
     pub spent: Vec<SpentOutput>,
+    /// What its transactions write to key-value stores, in chain order.
+    pub payloads: Vec<BlockPayload>,
     output_index: HashMap<OutPoint, usize>,
     outside: Vec<ExternalSpend>,
     touched: Vec<HistoryRow>,
@@ -114,6 +117,7 @@ impl Batch {
         for (position, transaction) in (0..).zip(block.transactions()) {
             let number = TxNumber::new(stamp.height, position);
             output_sat += self.push_transaction(transaction, number);
+            self.payloads.extend(BlockPayload::of(transaction, number));
         }
         self.blocks.push(BlockRow {
             height: stamp.height,

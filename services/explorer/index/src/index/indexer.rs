@@ -34,6 +34,8 @@ pub struct Indexer {
     writer: Arc<Mutex<Writer>>,
     snapshots: Snapshots,
     end: Option<End>,
+    /// The node's last final block, which the index may not have yet.
+    final_block: Option<Tip>,
     /// The virtual bytes that had arrived in the mempool at the last sample.
     sampled: u64,
 }
@@ -73,6 +75,7 @@ impl Indexer {
             writer: Arc::new(Mutex::new(writer)),
             snapshots,
             end: None,
+            final_block: None,
             sampled: 0,
         };
         let blocks = indexer.write(|writer| writer.last_blocks(MEDIAN_SPAN));
@@ -125,6 +128,9 @@ impl Indexer {
                 }
             }
             view.move_to(end.tip);
+            if adoption == Adoption::Moved {
+                view.finalize(None);
+            }
             Ok(Some((end, view, adoption)))
         });
         let Some((end, view, adoption)) = found.await? else {
@@ -133,6 +139,44 @@ impl Indexer {
         self.end = Some(end);
         self.snapshots.adopt(view);
         Ok(adoption)
+    }
+
+    /// Notes the node's last final block. Readers see it as final at once if the index has it, or else together with it.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) async fn finalize(&mut self, block: Option<Tip>) -> Result<(), IndexError> {
+        self.final_block = block;
+        let pool = self.snapshots.pool();
+        let Some((block, tip)) = block.zip(self.tip()) else {
+            return Ok(());
+        };
+        if pool.final_height == Some(block.height) || block.height > tip.height {
+            return Ok(());
+        }
+        if block == tip
+            || self.hashes(block.height, 1).await?.get(&block.height) == Some(&block.hash)
+        {
+            let mut view = PoolView::clone(&pool);
+            view.finalize(Some(block.height));
+            self.snapshots.publish(Arc::new(view));
+        }
+        Ok(())
+    }
+
+    /// Applies the writes to key-value stores in blocks that an earlier release indexed. Call it before anything else reads
+    /// or extends the index; it resumes where a stop interrupted it.
+    ///
+    /// # Errors
+    /// The database failed, or what it has is damaged.
+    pub async fn apply_backlog(&mut self) -> Result<(), IndexError> {
+        let step = |writer: &mut Writer| {
+            let tx = writer.begin()?;
+            let has_applied = tx.apply_backlog()?;
+            tx.commit().map(|()| has_applied)
+        };
+        while self.write(step).await? {}
+        Ok(())
     }
 
     /// Stores a sample of the mempool, once a minute.
@@ -236,6 +280,7 @@ impl Indexer {
             end: self.end.clone(),
             fork: switch.map(|switch| self.fork(switch, now)),
             blocks: blocks.into_iter().map(|block| (block, seen_at)).collect(),
+            final_block: self.final_block,
             now,
         };
         let snapshots = self.snapshots.clone();
@@ -268,6 +313,7 @@ impl Indexer {
                 end,
                 fork: None,
                 blocks,
+                final_block: None,
                 now,
             };
             advance.run(tx, &snapshots)

@@ -1,6 +1,10 @@
 //! A transaction of the mempool.
 
+use std::sync::Arc;
+
 use synod_primitives::{Script, Transaction, TxOut, sha256};
+
+use crate::kv::{KvWrite, payload_of};
 
 /// Sequence numbers up to this one allow a replacement (BIP125).
 const MAX_REPLACEABLE_SEQUENCE: u32 = 0xffff_fffd;
@@ -25,6 +29,8 @@ pub struct PoolEntry {
     pub arrival: u64,
     /// The scripts that it pays or spends from, each once.
     pub scripts: Vec<[u8; 32]>,
+    /// What it writes to a key-value store.
+    pub(crate) write: Option<Arc<KvWrite>>,
 }
 
 impl PoolEntry {
@@ -45,6 +51,12 @@ impl PoolEntry {
             .collect();
         scripts.sort_unstable();
         scripts.dedup();
+        let write = payload_of(&transaction).zip(prevouts.first());
+        let write = write.map(|(payload, spent)| KvWrite {
+            txid: transaction.txid(),
+            author: spent.script_pubkey.as_bytes().to_vec(),
+            payload,
+        });
         Self {
             transaction,
             prevouts,
@@ -52,6 +64,7 @@ impl PoolEntry {
             seen_at,
             arrival: 0,
             scripts,
+            write: write.map(Arc::new),
         }
     }
 

@@ -8,6 +8,7 @@ use synod_primitives::{OutPoint, Transaction, Txid};
 use super::entry::PoolEntry;
 use super::project::Projection;
 use super::sharded::SharedMap;
+use super::writes::PoolWrites;
 use crate::store::Tip;
 
 /// Transactions that [`PoolView::recent`] remembers.
@@ -18,11 +19,14 @@ const RECENT: usize = 16;
 pub struct PoolView {
     /// The last block of the index that this view belongs to.
     pub tip: Option<Tip>,
+    /// The height of the last block up to that tip that is known to be final.
+    pub final_height: Option<u32>,
     /// Grows with every change.
     pub sequence: u64,
     entries: SharedMap<Txid, Arc<PoolEntry>>,
     by_script: SharedMap<[u8; 32], Arc<BTreeSet<(u64, Txid)>>>,
     spenders: SharedMap<OutPoint, (Txid, u32)>,
+    pub(crate) writes: PoolWrites,
     recent: Vec<Txid>,
     /// Those that left without a block since tracking was requested, the newest last.
     left: Vec<Arc<PoolEntry>>,
@@ -39,10 +43,12 @@ impl Clone for PoolView {
     fn clone(&self) -> Self {
         Self {
             tip: self.tip,
+            final_height: self.final_height,
             sequence: self.sequence,
             entries: self.entries.clone(),
             by_script: self.by_script.clone(),
             spenders: self.spenders.clone(),
+            writes: self.writes.clone(),
             recent: self.recent.clone(),
             left: self.left.clone(),
             arrivals: self.arrivals,
@@ -148,6 +154,9 @@ impl PoolView {
             Arc::make_mut(&mut ids).insert((entry.arrival, txid));
             self.by_script.insert(*script, ids);
         }
+        if let Some(write) = &entry.write {
+            self.writes.insert(entry.arrival, write);
+        }
         self.vsize += entry.vsize();
         self.arrived_vsize += entry.vsize();
         self.fees_sat += entry.fee_sat;
@@ -183,6 +192,9 @@ impl PoolView {
         }
         for script in &entry.scripts {
             self.forget_script(script, entry.arrival, *txid);
+        }
+        if let Some(write) = &entry.write {
+            self.writes.remove(entry.arrival, write);
         }
         self.vsize -= entry.vsize();
         self.fees_sat -= entry.fee_sat;
@@ -236,6 +248,12 @@ impl PoolView {
     fn changed(&mut self) {
         self.sequence += 1;
         self.projection = OnceLock::new();
+    }
+
+    /// Sets the height of the last final block.
+    pub(crate) fn finalize(&mut self, height: Option<u32>) {
+        self.final_height = height;
+        self.changed();
     }
 
     /// Puts the view on another tip.

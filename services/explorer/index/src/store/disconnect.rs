@@ -59,6 +59,7 @@ impl WriteTx<'_> {
             }
         }
         self.insert_dropped(reorg, &dropped)?;
+        self.undo_payloads(fork.height)?;
         for part in &mut self.parts {
             part.last_height = part.last_height.min(fork.height);
         }

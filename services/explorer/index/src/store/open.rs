@@ -51,6 +51,11 @@ static SCHEMA: Schema = Schema::new(
             "webhook outbox",
             include_str!("../../../../../migrations/explorer/0007_webhook_outbox.sql"),
         ),
+        (
+            8,
+            "key-value stores",
+            include_str!("../../../../../migrations/explorer/0008_key_value_stores.sql"),
+        ),
     ],
 );
 

@@ -34,6 +34,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../migrations/explorer-postgres/0001_index.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0002_tx_keys.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0003_webhook_outbox.sql"),
+    include_str!("../../../../../migrations/explorer-postgres/0004_key_value_stores.sql"),
 ];
 
 /// A database server and the readers' connections to it.

@@ -26,7 +26,7 @@ pub struct StoredTransaction {
     pub transaction: Transaction,
 }
 
-fn stored(row: &Row) -> Result<StoredTransaction, StoreError> {
+pub(super) fn stored(row: &Row) -> Result<StoredTransaction, StoreError> {
     let number = TxNumber::from_column(row.try_get("id")?);
     let raw: Vec<u8> = row.try_get("raw")?;
     let txid = bytes_column(row, "transactions", "txid")?;

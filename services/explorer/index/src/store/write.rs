@@ -34,7 +34,7 @@ impl WriteTx<'_> {
         self.write_unspent(part, &batch)?;
         self.write_history(part, &batch.take_history())?;
         self.note_recent(part, &batch);
-        Ok(())
+        self.apply_payloads(batch.payloads)
     }
 
     /// Notes which outputs are the newest that nothing spends.

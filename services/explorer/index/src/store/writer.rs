@@ -155,7 +155,8 @@ impl Writer {
              DELETE FROM history; DELETE FROM stale_blocks; DELETE FROM reorgs;
              DELETE FROM dropped_transactions; DELETE FROM left_transactions;
              DELETE FROM left_inputs; DELETE FROM addresses; DELETE FROM audits;
-             DELETE FROM mempool_history;",
+             DELETE FROM mempool_history; DELETE FROM kv_writes; DELETE FROM kv_stores;
+             DELETE FROM kv_versions; DELETE FROM kv_keys; DELETE FROM kv_backlog;",
         )?;
         tx.commit()
     }

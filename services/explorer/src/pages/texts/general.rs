@@ -1,9 +1,10 @@
 //! The texts of the chain's pages, and those that all pages share.
 
 use super::network::NetworkTexts;
+use super::records::RecordTexts;
 
 catalogue! {
-    Texts { network_page: NetworkTexts }
+    Texts { network_page: NetworkTexts, records: RecordTexts }
     // The language as HTML names it.
     lang: "en", "zh-Hans";
     explorer: "Explorer", "区块浏览器";
@@ -188,7 +189,7 @@ catalogue! {
     not_found: "Not found", "未找到";
     not_found_text: "This page does not exist.", "没有这个页面。";
     search_none: "No results", "未找到结果";
-    search_tried: "Searched for a block height or hash, a transaction, an output (txid:vout), an address, a public key and a script hash. A prefix of a hash or address is enough.", "已查找：区块高度或哈希、交易、输出 (txid:vout)、地址、公钥、脚本哈希。输入哈希或地址的前缀即可。";
+    search_tried: "Searched for a block height or hash, a transaction, an output (txid:vout), an address, a public key, a script hash and the name of a store. A prefix of a hash or address is enough.", "已查找：区块高度或哈希、交易、输出 (txid:vout)、地址、公钥、脚本哈希、存储名称。输入哈希或地址的前缀即可。";
     search_several: "Several results", "多个结果";
     search_mistyped: "This address is mistyped or incomplete: its checksum does not match. Copy it again from where you got it.", "该地址有误或不完整：校验和不符。请重新复制。";
     search_secret: "This is a secret: a private key or seed phrase. Anyone who has it can spend your coins, and it is now in your browser history. Move the coins to a new wallet if they have value.", "这是私钥或助记词。任何得到它的人都能花费你的币，而且浏览器已记住它。如果这些币有价值，请转移到新的钱包。";

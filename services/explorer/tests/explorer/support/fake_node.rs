@@ -112,6 +112,8 @@ impl FakeNode {
             .route("/v1/finality", get(finality))
             .route("/v1/evidence", get(evidence))
             .route("/v1/members", get(members))
+            .route("/v1/chain/committed", get(committed))
+            .route("/v1/blocks/{hash}/finality", get(finality_proof))
             .route("/v1/events", get(events))
             .route("/v1/events/newest", get(newest_event))
             .layer(middleware::from_fn_with_state(self.clone(), unless_away))
@@ -163,6 +165,11 @@ impl FakeNode {
         inner.events += 1;
         event["id"] = inner.events.into();
         let _ = self.sender.send((inner.events, event));
+    }
+
+    /// Puts another chain in the place of the active one without an event.
+    pub(crate) fn set_chain_silently(&self, chain: Chain) {
+        self.lock().chain = chain;
     }
 
     /// Puts another chain in the place of the active one, and tells of it.
@@ -302,6 +309,26 @@ async fn members(State(node): State<FakeNode>) -> Response {
         Some(members) => Json(members.clone()).into_response(),
         None => problem(409, "engine-without-members"),
     }
+}
+
+/// Reports the final block as committed, unless the node has a warning.
+async fn committed(State(node): State<FakeNode>) -> Response {
+    let inner = node.lock();
+    match &inner.stake {
+        None => problem(409, "engine-without-members"),
+        Some(_) if !inner.warnings.is_empty() => problem(503, "no-quorum"),
+        Some(stake) => {
+            let hash = inner.chain.hash(stake.final_height).to_string();
+            Json(json!({ "height": stake.final_height, "hash": hash })).into_response()
+        }
+    }
+}
+
+async fn finality_proof(State(node): State<FakeNode>, Path(hash): Path<String>) -> Response {
+    of_stake(
+        &node,
+        |it| json!({ "hash": hash, "height": 0, "engine": it.engine, "proof": "c0de" }),
+    )
 }
 
 async fn tips(State(node): State<FakeNode>) -> Json<Value> {

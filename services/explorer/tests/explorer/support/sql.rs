@@ -7,7 +7,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _, P
 
 use super::database_for;
 
-/// Brings the tables of webhooks into the form of SQLite schema 6 and PostgreSQL schema 2.
+/// Brings the tables of webhooks into the form of SQLite schema 6 and PostgreSQL schema 2; there the later steps go too.
 pub(crate) const WEBHOOKS_BEFORE_OUTBOX: [&str; 2] = [
     "DROP TABLE webhook_messages; DROP TABLE webhook_payments; DROP TABLE webhooks;
      CREATE TABLE webhooks (id INTEGER PRIMARY KEY, url TEXT NOT NULL, subject TEXT NOT NULL,
@@ -16,7 +16,8 @@ pub(crate) const WEBHOOKS_BEFORE_OUTBOX: [&str; 2] = [
     "DROP TABLE webhook_messages; DROP TABLE webhook_payments; DROP TABLE webhooks;
      CREATE TABLE webhooks (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, url TEXT NOT NULL,
          subject TEXT NOT NULL, secret TEXT NOT NULL);
-     DELETE FROM schema_steps WHERE step = 3",
+     DROP TABLE kv_writes, kv_stores, kv_versions, kv_keys, kv_backlog;
+     DELETE FROM schema_steps WHERE step >= 3",
 ];
 
 /// Runs statements on the index of a data directory: the first text on SQLite, the second on PostgreSQL.

@@ -1,0 +1,260 @@
+//! `GET /stores`, `/store/{name}` and `/store/{name}/record`: key-value stores, their keys, and the history of a key.
+
+mod parts;
+mod write;
+
+use askama::Template;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde::Deserialize;
+use synod_api::records::{Record, RecordStore};
+use synod_explorer_index::explore::{ExploreError, OpenStore, ReadPoint};
+use synod_explorer_index::kv::key_of_cursor;
+use synod_explorer_index::snapshot::Snapshot;
+
+pub(super) use self::write::WriteCard;
+use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::html::{self, Html};
+use super::page::{Page, Visit, respond};
+use super::parts::{Fact, ROWS, fact, rich};
+use super::preferences::encode;
+use super::texts::Texts;
+use crate::http::state::Explorer;
+
+/// Versions on a page of a history, which shows whole values.
+const VERSIONS: usize = 10;
+
+/// Which part of a list is requested; a malformed cursor starts it over.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Selection {
+    prefix: String,
+    key: String,
+    cursor: String,
+}
+
+struct StoreRow {
+    link: Html,
+    owner: Html,
+    writers: usize,
+    state: Html,
+}
+
+#[derive(Template)]
+#[template(path = "stores.html")]
+struct StoresPage {
+    page: Page,
+    rows: Vec<StoreRow>,
+    later: Option<String>,
+}
+
+struct KeyRow {
+    key: Html,
+    value: Html,
+    version: Html,
+    state: Html,
+}
+
+#[derive(Template)]
+#[template(path = "store.html")]
+struct StorePage {
+    page: Page,
+    name: String,
+    state: Html,
+    facts: Vec<Fact>,
+    prefix: String,
+    rows: Vec<KeyRow>,
+    later: Option<String>,
+}
+
+struct VersionCard {
+    state: Html,
+    facts: Vec<Fact>,
+    /// `None` for a deletion.
+    value: Option<String>,
+}
+
+#[derive(Template)]
+#[template(path = "record.html")]
+struct RecordPage {
+    page: Page,
+    store: Html,
+    key: Html,
+    versions: Vec<VersionCard>,
+    later: Option<String>,
+}
+
+/// Finds a store, including a pending one.
+pub(super) async fn find(
+    snapshot: &mut Snapshot,
+    name: &str,
+) -> Result<Option<OpenStore>, ExploreError> {
+    if synod_records::check_name(name).is_err() {
+        return Ok(None);
+    }
+    Ok(snapshot.kv_store(name, ReadPoint::Latest).await?)
+}
+
+fn frame(explorer: &Explorer, visit: &Visit, title: &str, api: String) -> Page {
+    Page::new(explorer, visit, title)
+        .in_section("records")
+        .api(api)
+}
+
+fn no_such_store(explorer: &Explorer, visit: &Visit) -> Response {
+    let t = visit.language.texts();
+    not_found_page(explorer, visit, t.not_found, t.records.no_such_store)
+}
+
+/// Lists the stores.
+pub(crate) async fn stores(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    PageQuery(selection): PageQuery<Selection>,
+) -> Response {
+    let outcome = show_stores(&explorer, &visit, &selection.cursor).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+async fn show_stores(explorer: &Explorer, visit: &Visit, after: &str) -> PageResult {
+    let t = visit.language.texts();
+    let found = explorer.snapshot().await?.kv_stores(after, ROWS).await?;
+    let row = |store: &RecordStore| StoreRow {
+        link: parts::store_link(&store.name),
+        owner: parts::writer(explorer, &store.owner),
+        writers: store.writers.len(),
+        state: parts::state(store.state, t),
+    };
+    let page = StoresPage {
+        page: frame(explorer, visit, t.records.title, "/v1/stores".to_owned()),
+        rows: found.items.iter().map(row).collect(),
+        later: found.next_cursor.map(|it| format!("/stores?cursor={it}")),
+    };
+    Ok(respond(StatusCode::OK, &page))
+}
+
+/// Shows a store with its keys.
+pub(crate) async fn store(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    Path(name): Path<String>,
+    PageQuery(selection): PageQuery<Selection>,
+) -> Response {
+    let outcome = show_store(&explorer, &visit, name, selection).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+async fn show_store(
+    explorer: &Explorer,
+    visit: &Visit,
+    name: String,
+    selection: Selection,
+) -> PageResult {
+    let (t, mut snapshot) = (visit.language.texts(), explorer.snapshot().await?);
+    let Some(store) = find(&mut snapshot, &name).await? else {
+        return Ok(no_such_store(explorer, visit));
+    };
+    let (prefix, after) = (selection.prefix, key_of_cursor(&selection.cursor));
+    let after = after.as_deref().filter(|key| !key.is_empty());
+    let found = snapshot.kv_records(&store, &prefix, after, ROWS).await?;
+    let row = |record: &Record| KeyRow {
+        key: parts::key_link(&name, &record.key),
+        value: parts::preview(record.value.as_deref().unwrap_or_default()),
+        version: html::link("tx", &record.version.to_string()),
+        state: parts::state(record.state, t),
+    };
+    let (body, filter) = (&store.body, format!("prefix={}", encode(&prefix)));
+    let page = StorePage {
+        page: frame(
+            explorer,
+            visit,
+            &name,
+            format!("/v1/stores/{name}/records?{filter}"),
+        ),
+        state: parts::state(body.state, t),
+        facts: vec![
+            rich(t.records.owner, parts::writer(explorer, &body.owner)),
+            rich(
+                t.records.writers,
+                parts::writers(explorer, &body.writers, t),
+            ),
+            rich(
+                t.records.writers_set_by,
+                html::link("tx", &body.version.to_string()),
+            ),
+        ],
+        rows: found.items.iter().map(row).collect(),
+        later: found
+            .next_cursor
+            .map(|it| format!("/store/{name}?{filter}&cursor={it}")),
+        prefix,
+        name,
+    };
+    Ok(respond(StatusCode::OK, &page))
+}
+
+/// Shows the versions of a key.
+pub(crate) async fn record(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    Path(name): Path<String>,
+    PageQuery(selection): PageQuery<Selection>,
+) -> Response {
+    let outcome = show_record(&explorer, &visit, &name, &selection).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+async fn show_record(
+    explorer: &Explorer,
+    visit: &Visit,
+    name: &str,
+    selection: &Selection,
+) -> PageResult {
+    let (t, mut snapshot) = (visit.language.texts(), explorer.snapshot().await?);
+    let Some(store) = find(&mut snapshot, name).await? else {
+        return Ok(no_such_store(explorer, visit));
+    };
+    let (key, before) = (&selection.key, selection.cursor.parse().ok());
+    let Some(found) = snapshot.kv_history(&store, key, before, VERSIONS).await? else {
+        return Ok(not_found_page(
+            explorer,
+            visit,
+            t.not_found,
+            t.not_found_text,
+        ));
+    };
+    let filter = format!("key={}", encode(key));
+    let api = format!("/v1/stores/{name}/history?{filter}");
+    let page = RecordPage {
+        page: frame(explorer, visit, &parts::printable(key), api),
+        store: parts::store_link(name),
+        key: parts::key(key),
+        versions: found
+            .items
+            .iter()
+            .map(|it| version_card(explorer, it, t))
+            .collect(),
+        later: found
+            .next_cursor
+            .map(|it| format!("/store/{name}/record?{filter}&cursor={it}")),
+    };
+    Ok(respond(StatusCode::OK, &page))
+}
+
+fn version_card(explorer: &Explorer, record: &Record, t: &Texts) -> VersionCard {
+    let mut facts = vec![
+        rich(t.version, html::link("tx", &record.version.to_string())),
+        rich(t.records.writer, parts::writer(explorer, &record.writer)),
+    ];
+    facts.extend(record.height.map(|it| rich(t.block, html::height_link(it))));
+    let time = record.time.and_then(|it| i64::try_from(it).ok());
+    facts.extend(time.map(|it| rich(t.time, html::age(it, explorer.clock.now(), t))));
+    let size = |value: &String| synod_explorer_index::text::bytes(value.len() as u64);
+    facts.extend(record.value.as_ref().map(|it| fact(t.size, size(it))));
+    VersionCard {
+        state: parts::state(record.state, t),
+        facts,
+        value: record.value.as_deref().map(parts::printable),
+    }
+}

@@ -1,0 +1,120 @@
+//! What a transaction writes to a store, and its outcome, for the transaction's page.
+
+use synod_api::HashHex;
+use synod_api::records::{RecordState, RecordWrite, WriteOutcome};
+use synod_explorer_index::explore::{ExploreError, TxStatus, TxView};
+use synod_explorer_index::kv::{payload_of, writer_name};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_records::{Change, Condition, Payload};
+
+use super::parts;
+use crate::http::state::Explorer;
+use crate::pages::html::{self, Html};
+use crate::pages::parts::{Fact, ROWS, fact, rich};
+use crate::pages::texts::Texts;
+
+/// The card of a transaction with a payload.
+pub(crate) struct WriteCard {
+    pub(crate) facts: Vec<Fact>,
+    /// Keys and their new values.
+    pub(crate) changes: Vec<(Html, Html)>,
+}
+
+impl WriteCard {
+    /// Describes a transaction; `None` if it addresses no store.
+    pub(crate) async fn of(
+        explorer: &Explorer,
+        snapshot: &mut Snapshot,
+        view: &TxView,
+        t: &Texts,
+    ) -> Result<Option<Self>, ExploreError> {
+        let Some(payload) = payload_of(&view.transaction) else {
+            return Ok(None);
+        };
+        let write = match view.status {
+            TxStatus::Stale | TxStatus::Left { .. } => None,
+            _ => snapshot.kv_write(view.transaction.txid()).await?,
+        };
+        // Only an applied write is sure to have pages to link to.
+        let is_applied = write
+            .as_ref()
+            .is_some_and(|it| it.outcome == WriteOutcome::Applied);
+        let store = payload.store().unwrap_or_default();
+        let mut facts = vec![
+            match is_applied {
+                true => rich(t.records.store, parts::store_link(store)),
+                false => fact(t.records.store, store),
+            },
+            outcome(write.as_ref(), t),
+        ];
+        facts.extend(write.map(|it| rich(t.records.writer, parts::writer(explorer, &it.writer))));
+        facts.extend(action(explorer, &payload, t));
+        let row = |Change { key, value }: &Change| {
+            let key = match is_applied {
+                true => parts::key_link(store, key),
+                false => parts::key(key),
+            };
+            let deletion = || html::badge("stale", t.records.delete);
+            (key, value.as_deref().map_or_else(deletion, parts::preview))
+        };
+        let changes = match &payload {
+            Payload::Batch { changes, .. } => changes.iter().take(ROWS).map(row).collect(),
+            _ => Vec::new(),
+        };
+        Ok(Some(Self { facts, changes }))
+    }
+}
+
+fn outcome(write: Option<&RecordWrite>, t: &Texts) -> Fact {
+    let t = &t.records;
+    let (class, words) = match write.map(|it| it.outcome) {
+        Some(WriteOutcome::Applied) => ("ok", t.applied),
+        Some(WriteOutcome::Conflict) => ("stale", t.conflict),
+        Some(WriteOutcome::Unauthorized) => ("stale", t.unauthorized),
+        Some(WriteOutcome::NoStore) => ("stale", t.no_store),
+        Some(WriteOutcome::StoreExists) => ("stale", t.store_exists),
+        None => ("quiet", t.not_in_chain),
+    };
+    let is_pending = write.is_some_and(|it| it.state == RecordState::Pending);
+    let name = if is_pending { t.provisional } else { t.outcome };
+    rich(name, html::badge(class, words))
+}
+
+fn action(explorer: &Explorer, payload: &Payload, t: &Texts) -> Vec<Fact> {
+    let grant = |words: &str, scripts: &[Vec<u8>]| {
+        let writers: Vec<String> = scripts.iter().map(|it| writer_name(it)).collect();
+        let writers = parts::writers(explorer, &writers, t);
+        vec![
+            fact(t.records.action, words),
+            rich(t.records.writers, writers),
+        ]
+    };
+    match payload {
+        Payload::Marker => Vec::new(),
+        Payload::Create { writers, .. } => grant(t.records.creates, writers),
+        Payload::SetWriters { writers, .. } => grant(t.records.sets_writers, writers),
+        Payload::Batch {
+            conditions,
+            changes,
+            ..
+        } => {
+            let mut facts = vec![fact(t.records.action, t.records.changes)];
+            facts.extend(conditions.iter().take(ROWS).map(|it| condition(it, t)));
+            let hidden = conditions.len().saturating_sub(ROWS) + changes.len().saturating_sub(ROWS);
+            facts.extend((hidden > 0).then(|| fact(t.records.not_listed, hidden)));
+            facts
+        }
+    }
+}
+
+fn condition(condition: &Condition, t: &Texts) -> Fact {
+    let key = ("key", parts::key(&condition.key));
+    let sentence = match condition.version {
+        None => html::sentence(t.records.if_absent, &[key]),
+        Some(version) => {
+            let version = html::link("tx", &HashHex::from_internal(version).to_string());
+            html::sentence(t.records.if_version, &[key, ("version", version)])
+        }
+    };
+    rich(t.records.condition, sentence)
+}

@@ -1,0 +1,41 @@
+//! The texts about key-value records.
+
+catalogue! {
+    RecordTexts {}
+    title: "Records", "记录";
+    store: "Store", "存储";
+    stores_text: "Key-value stores on this chain. The owner of a store chooses its writers; writes by anyone else are ignored.", "本链上的键值存储。写入者由存储的所有者指定，其他人的写入将被忽略。";
+    no_stores: "No stores yet. Create one with synod-wallet record create.", "尚无存储。可用 synod-wallet record create 创建。";
+    no_such_store: "There is no such store.", "未找到该存储。";
+    owner: "Owner", "所有者";
+    writer: "Writer", "写入者";
+    writers: "Writers", "写入者";
+    only_owner: "Only the owner", "仅所有者";
+    writers_set_by: "Writers set by", "设置写入者的交易";
+    key: "Key", "键";
+    keys: "Keys", "键";
+    value: "Value", "值";
+    prefix: "Key prefix", "键前缀";
+    no_keys: "No keys.", "没有键。";
+    no_versions: "This key has never been written.", "该键从未被写入。";
+    deleted: "Deleted", "已删除";
+    pending: "Pending", "待确认";
+    write: "Record write", "记录写入";
+    action: "Action", "操作";
+    creates: "Create the store", "创建存储";
+    sets_writers: "Set the writers", "设置写入者";
+    changes: "Change keys", "修改键";
+    condition: "Condition", "条件";
+    if_absent: "{key} is absent", "{key} 不存在";
+    if_version: "{key} has version {version}", "{key} 的版本为 {version}";
+    delete: "Delete", "删除";
+    not_listed: "Conditions and changes not listed here", "未列出的条件和修改";
+    outcome: "Outcome", "结果";
+    provisional: "Expected outcome", "预期结果";
+    applied: "Applied", "已生效";
+    conflict: "Ignored: a condition failed", "已忽略：条件不满足";
+    unauthorized: "Ignored: not authorized", "已忽略：无权写入";
+    no_store: "Ignored: no such store", "已忽略：存储不存在";
+    store_exists: "Ignored: the name is taken", "已忽略：名称已被占用";
+    not_in_chain: "None: not on the active chain", "无：不在主链上";
+}
