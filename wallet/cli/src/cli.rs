@@ -17,7 +17,7 @@ use synod_wallet_offline::{
 use crate::{
     commands::{
         HotSession, address, amend, backup, contract, create, history, label, manage, money, psbt,
-        reserves, send, serve, stake, sweep, tx,
+        record, reserves, send, serve, stake, sweep, tx,
     },
     explorer::{DEFAULT_URL, Explorer, discover},
 };
@@ -92,6 +92,9 @@ enum Command {
     /// Create and verify proofs of reserves
     #[command(subcommand)]
     Reserves(reserves::ReservesCommand),
+    /// Write, read and watch key-value records
+    #[command(subcommand)]
+    Record(record::RecordCommand),
     /// Bond, delegate, unbond, withdraw and show stake
     #[command(subcommand)]
     Stake(stake::StakeCommand),
@@ -198,6 +201,7 @@ async fn execute(cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
         session,
         explorer,
         offline: cli.network.offline,
+        as_json: cli.common.json,
         invocation: invocation.clone(),
     };
     match cli.command {
@@ -218,6 +222,7 @@ async fn execute(cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
         Command::Cpfp(args) => amend::cpfp(&hot, &args).await,
         Command::Psbt(command) => psbt::run(&hot, command).await,
         Command::Reserves(command) => reserves::run(&hot, &command).await,
+        Command::Record(command) => record::run(&hot, command).await,
         Command::Stake(command) => stake::run(&hot, command).await,
         Command::Contract(command) => contract::run(&hot, &command).await,
         Command::Tx(command) => tx::run(&hot, &command).await,

@@ -11,6 +11,7 @@ pub(crate) mod manage;
 pub(crate) mod money;
 pub(crate) mod payees;
 pub(crate) mod psbt;
+pub(crate) mod record;
 pub(crate) mod recover;
 pub(crate) mod reserves;
 pub(crate) mod send;
@@ -38,6 +39,7 @@ pub(crate) struct HotSession {
     pub(crate) session: Session,
     pub(crate) explorer: Explorer,
     pub(crate) offline: bool,
+    pub(crate) as_json: bool,
     pub(crate) invocation: Invocation,
 }
 

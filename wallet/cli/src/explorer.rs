@@ -7,6 +7,7 @@ mod batch_sync;
 mod contract;
 pub(crate) mod discover;
 mod http;
+mod records;
 mod scan;
 mod scripts;
 mod transactions;
@@ -89,6 +90,8 @@ pub struct Explorer {
     timeout: Duration,
     /// Whether the explorer has the batch sync routes, once that is known.
     has_batch_sync: Arc<OnceLock<bool>>,
+    /// The client of the record routes, once it is needed.
+    records: Arc<OnceLock<synod_api::ExplorerClient>>,
 }
 
 impl Explorer {
@@ -104,6 +107,7 @@ impl Explorer {
             )?,
             timeout,
             has_batch_sync: Arc::default(),
+            records: Arc::default(),
         })
     }
 

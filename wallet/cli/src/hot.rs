@@ -17,6 +17,7 @@ mod pay;
 mod payments;
 mod raw;
 mod rebuild;
+mod records;
 mod reserves;
 mod stake;
 mod sync;
@@ -37,7 +38,6 @@ use synod_wallet_core::{
 };
 use tokio::sync::{Mutex, MutexGuard};
 
-pub(crate) use self::payments::PaymentFilter;
 pub use self::{
     amend::{AmendRequest, Amendment, MAX_ANCESTORS},
     coins::HeldCoin,
@@ -47,6 +47,7 @@ pub use self::{
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::SyncScope,
 };
+pub(crate) use self::{payments::PaymentFilter, records::RecordOrder};
 use crate::{
     explorer::{Explorer, ExplorerError},
     store::{PaymentRow, PaymentState, Store, StoreError},
@@ -130,6 +131,8 @@ pub struct HotWallet {
     state: Mutex<State>,
     /// Warnings that have not been shown to the user yet.
     notices: Mutex<Vec<String>>,
+    /// Held while a record transaction is built and sent.
+    record_turn: Mutex<()>,
 }
 
 #[derive(Debug)]
@@ -178,6 +181,7 @@ impl HotWallet {
             lock_path,
             state,
             notices: Mutex::default(),
+            record_turn: Mutex::default(),
         })
     }
 

@@ -14,6 +14,7 @@ pub mod explorer;
 mod holdings;
 pub mod hot;
 mod interrupt;
+mod records;
 pub mod recovery;
 mod responses;
 pub mod service;

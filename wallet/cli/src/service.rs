@@ -1,7 +1,7 @@
 //! The wallet service: wallets over REST, for programs on the same machine.
 //!
 //! Routes:
-//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/stake|/reserves|/contracts|/signers]]`,
+//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/stake|/stores|/reserves|/contracts|/signers]]`,
 //! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
 //! health, metrics and documentation. Files: the wallet directory (see the crate), and `wallet.token` (0600) in the data
 //! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
@@ -15,6 +15,7 @@ mod examples;
 mod follow;
 mod http;
 mod problems;
+mod records;
 mod signers;
 mod stake;
 mod sweep;
@@ -123,6 +124,7 @@ pub(crate) struct AppState {
     tags(
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
         (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
+        (name = "records", description = "Writes to key-value stores; the explorer serves the reads"),
         (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
         (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
         (name = "signers", description = "Hardware signers connected to the service's machine")

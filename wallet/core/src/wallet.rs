@@ -21,6 +21,7 @@ mod payments;
 mod preconditions;
 mod raw;
 mod raw_views;
+mod records;
 mod recovery;
 mod restore;
 mod selection;

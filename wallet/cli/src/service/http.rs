@@ -14,6 +14,7 @@ mod raw;
 mod reserves;
 mod signers;
 mod stake;
+mod stores;
 mod sweep;
 mod wallets;
 
@@ -56,6 +57,8 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(stake::delegate))
         .routes(routes!(stake::unbond))
         .routes(routes!(stake::withdraw))
+        .routes(routes!(stores::writer))
+        .merge(record_writes())
         .routes(routes!(sweep::create))
         .routes(routes!(payments::list, payments::create))
         .routes(routes!(payments::show, payments::give_up))
@@ -66,6 +69,14 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
 fn label_files() -> OpenApiRouter<AppState> {
     let routes = OpenApiRouter::new().routes(routes!(labels::import));
     routes.layer(body_limit(MAX_LABEL_FILE_BYTES))
+}
+
+fn record_writes() -> OpenApiRouter<AppState> {
+    OpenApiRouter::new()
+        .routes(routes!(stores::create))
+        .routes(routes!(stores::set_writers))
+        .routes(routes!(stores::write))
+        .layer(body_limit(stores::MAX_WRITE_BODY_BYTES))
 }
 
 fn long_bodies() -> OpenApiRouter<AppState> {

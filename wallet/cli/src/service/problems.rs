@@ -86,6 +86,22 @@ synod_service::problems! {
         Unselected = 422 => "stake-selection",
     }
 
+    /// Why a write of records was not applied.
+    RecordProblem {
+        /// A condition does not hold; nothing was changed
+        Conflict = 409 => "record-conflict",
+        /// A store with this name already exists
+        StoreExists = 409 => "store-exists",
+        /// The wallet is not a writer of the store
+        NotAWriter = 409 => "not-a-writer",
+        /// The wallet is not the owner of the store
+        NotOwner = 409 => "not-owner",
+        /// The network's consensus engine makes no block final
+        NoFinality = 409 => "no-finality",
+        /// The write is stored, but did not reach the requested state in time; it may still take effect
+        Undecided = 504 => "write-undecided",
+    }
+
     /// What is wrong with PSBTs.
     PsbtProblem {
         /// There are too few or too many PSBTs to combine

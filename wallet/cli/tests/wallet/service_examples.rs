@@ -4,8 +4,16 @@ use serde_json::{Value, json};
 
 use crate::{running::Running, support::address};
 
-/// Operations that need the caller's own device, transaction or backup, or never end.
-const NEED_OWN_DATA: [&str; 5] = ["{txid}", "{payment}", "/signers", "/restore", "/events"];
+/// Operations that need the caller's own device, transaction or backup, or never end. Those on stores need a real
+/// explorer, and run in the tests of `synod`.
+const NEED_OWN_DATA: [&str; 6] = [
+    "{txid}",
+    "{payment}",
+    "/signers",
+    "/restore",
+    "/events",
+    "/stores",
+];
 /// The operations that depend on each other, in order; all others follow `createWallet`.
 const LAST: [&str; 9] = [
     "unloadTestWallet",

@@ -1,7 +1,7 @@
 //! Fee bumping and cancellation of unconfirmed payments (replace-by-fee).
 
 use bdk_wallet::{
-    KeychainKind,
+    KeychainKind, TxOrdering,
     bitcoin::{Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, Txid},
     error::BuildFeeBumpError,
 };
@@ -10,6 +10,7 @@ use super::{
     BuildError, TransactionCost, Wallet,
     build::{create_error, tip_lock},
     builder_wallet::BuilderWallet,
+    records::is_record,
     view::CanonicalTransaction,
 };
 use crate::stake::StakeProgram;
@@ -81,6 +82,10 @@ impl Wallet {
             .nlocktime(tip_lock(self.height()))
             .unspendable(wallet_to_build.excluded)
             .drain_to(change);
+        // Correctness: the first input is a record's author.
+        if is_record(transaction) {
+            builder.ordering(TxOrdering::Untouched);
+        }
         let builder = builder.coin_selection(self.least_waste());
         let built = builder.finish().map_err(create_error);
         match (built, paid.as_slice()) {

@@ -79,7 +79,7 @@ impl Wallet {
             confirmations: self.confirmations(coin.height),
             is_immature: self.awaits_maturity(coin.is_coinbase, coin.height),
             is_trusted: coin.height.is_some() || coin.is_own,
-            is_locked: self.is_held(coin) || self.frozen.contains(&coin.outpoint),
+            is_locked: self.is_held(coin) || self.is_frozen(coin),
         });
         let mut coins: Vec<_> = coins.collect();
         coins.sort_by_key(|coin| (Reverse(coin.confirmations), coin.outpoint));

@@ -210,7 +210,7 @@ impl Wallet {
         self.is_mature(coin)
             && (coin.height.is_some() || coin.is_own || unconfirmed)
             && !self.is_held(coin)
-            && !self.frozen.contains(&coin.outpoint)
+            && !self.is_frozen(coin)
     }
 
     /// Returns whether a payment in the making holds a coin, or has yet to bring it to the network.
@@ -230,7 +230,7 @@ impl Wallet {
             index: coin.index,
             confirmations: self.confirmations(coin.height),
             is_spendable: self.is_spendable(coin),
-            is_frozen: self.frozen.contains(&coin.outpoint),
+            is_frozen: self.is_frozen(coin),
         }
     }
 }

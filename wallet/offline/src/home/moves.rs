@@ -29,7 +29,12 @@ const ENDINGS: [&str; 7] = [
     ".sqlite-journal",
 ];
 /// Files by which programs keep off each other.
-const LOCKS: [&str; 3] = [".wallet.lock", ".sqlite.lock", ".contracts.lock"];
+const LOCKS: [&str; 4] = [
+    ".wallet.lock",
+    ".records.lock",
+    ".sqlite.lock",
+    ".contracts.lock",
+];
 const RENAME: &str = ".rename";
 const DELETE: &str = ".delete";
 /// The longest wait for another program that works on the wallet.

@@ -98,7 +98,7 @@ impl OpenWallet {
     }
 
     /// Publishes events, and forces the next sync if the payment is unsent.
-    async fn announce_payment(&self, paid: Paid) -> Paid {
+    pub(crate) async fn announce_payment(&self, paid: Paid) -> Paid {
         if paid.unsent.is_some() {
             self.needs_sync.store(true, Ordering::Relaxed);
         }

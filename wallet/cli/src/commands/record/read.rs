@@ -1,0 +1,278 @@
+//! The `record` commands that read. They need no wallet.
+
+use std::{io::Write as _, path::PathBuf};
+
+use clap::{Args, ValueEnum};
+use serde_json::json;
+use synod_api::records::{
+    Consistency, Record, RecordHistoryQuery, RecordListQuery, RecordQuery, RecordWatchQuery,
+};
+use synod_wallet_core::text::displayable;
+use synod_wallet_offline::{
+    exit::{Exit, Failure},
+    io::write_output,
+    output::{Output, table},
+};
+
+use super::{reader, word};
+use crate::{
+    commands::HotSession,
+    records::{check_key, read_failure},
+};
+
+/// The most items that the explorer returns at once.
+const PAGE: u32 = 1000;
+/// The most stores that are listed.
+const MAX_STORES: usize = 100_000;
+/// The most characters of a value that a list shows.
+const SHOWN_CHARACTERS: usize = 60;
+
+/// The values of `--consistency`.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Level {
+    /// All writes that the explorer knows, including pending ones
+    Latest,
+    /// Writes in blocks
+    Confirmed,
+    /// Writes in final blocks
+    Final,
+    /// All that the network has committed; fails without a quorum (bft, raft, paxos)
+    Linearizable,
+}
+
+/// What every read names.
+#[derive(Debug, Clone, Args)]
+struct ReadArgs {
+    /// The store
+    store: String,
+    /// Which writes are included
+    #[arg(long, value_name = "LEVEL", default_value = "latest")]
+    consistency: Level,
+}
+
+impl ReadArgs {
+    fn consistency(&self) -> Option<Consistency> {
+        Some(match self.consistency {
+            Level::Latest => Consistency::Latest,
+            Level::Confirmed => Consistency::Confirmed,
+            Level::Final => Consistency::Final,
+            Level::Linearizable => Consistency::Linearizable,
+        })
+    }
+}
+
+/// Options of `record get`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct GetArgs {
+    #[command(flatten)]
+    read: ReadArgs,
+    /// The key
+    key: String,
+    /// Print the version instead of the value
+    #[arg(long)]
+    print_version: bool,
+    /// Save the record with a proof, for `synod-node check-record`
+    #[arg(long, value_name = "FILE")]
+    proof: Option<PathBuf>,
+    /// Overwrite the file of --proof
+    #[arg(long, requires = "proof")]
+    force: bool,
+}
+
+/// Options of `record list`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    read: ReadArgs,
+    /// What the keys begin with [default: all keys]
+    prefix: Option<String>,
+    /// The most keys to list
+    #[arg(long, value_name = "N", default_value_t = 10_000)]
+    limit: usize,
+}
+
+/// Options of `record history`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct HistoryArgs {
+    #[command(flatten)]
+    read: ReadArgs,
+    /// The key
+    key: String,
+    /// The most versions to list
+    #[arg(long, value_name = "N", default_value_t = 10_000)]
+    limit: usize,
+}
+
+/// Options of `record watch`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct WatchArgs {
+    /// The store
+    store: String,
+    /// What the keys begin with [default: all keys]
+    prefix: Option<String>,
+    /// Begin with the store's first change
+    #[arg(long)]
+    from_start: bool,
+    /// Exit after this many changes
+    #[arg(long, value_name = "N")]
+    count: Option<u64>,
+}
+
+pub(super) async fn stores(hot: &HotSession) -> Result<Output, Failure> {
+    let failed = |error| read_failure(&hot.explorer, error);
+    let client = hot.explorer.records().map_err(failed)?;
+    let (stores, warning) = collect(MAX_STORES, async |cursor| {
+        let page = client.stores(cursor.as_deref()).await.map_err(failed)?;
+        Ok((page.items, page.next_cursor))
+    })
+    .await?;
+    let text = table(
+        stores
+            .iter()
+            .map(|it| [it.name.clone(), word(it.state), it.owner.clone()]),
+    );
+    Ok(Output::new(stores, text).warn_all(warning))
+}
+
+pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failure> {
+    let store = &args.read.store;
+    check_key(&args.key)?;
+    let query = RecordQuery {
+        consistency: args.read.consistency(),
+        key: args.key,
+        proof: args.proof.as_ref().map(|_| true),
+    };
+    let record = reader(hot, store)?.record(store, &query).await;
+    let record = record.map_err(|error| read_failure(&hot.explorer, error))?;
+    if let Some(path) = &args.proof {
+        write_output(
+            path,
+            format!("{:#}\n", json!(record)).as_bytes(),
+            args.force,
+        )?;
+    }
+    if !hot.as_json {
+        let (state, writer) = (word(record.state), displayable(&record.writer));
+        eprintln!("{state}: version {} by {writer}", record.version);
+    }
+    let text = match args.print_version {
+        true => record.version.to_string(),
+        false => record.value.clone().unwrap_or_default(),
+    };
+    Ok(Output::new(record, text))
+}
+
+pub(super) async fn list(hot: &HotSession, args: ListArgs) -> Result<Output, Failure> {
+    let store = &args.read.store;
+    let client = reader(hot, store)?;
+    let (records, warning) = collect(args.limit, async |cursor| {
+        let query = RecordListQuery {
+            prefix: args.prefix.clone(),
+            consistency: args.read.consistency(),
+            limit: Some(PAGE),
+            cursor,
+        };
+        let page = client.records(store, &query).await;
+        let page = page.map_err(|error| read_failure(&hot.explorer, error))?;
+        Ok((page.items, page.next_cursor))
+    })
+    .await?;
+    let text = table(
+        records
+            .iter()
+            .map(|it| [displayable(&it.key), word(it.state), shown(it)]),
+    );
+    Ok(Output::new(records, text).warn_all(warning))
+}
+
+pub(super) async fn history(hot: &HotSession, args: HistoryArgs) -> Result<Output, Failure> {
+    let store = &args.read.store;
+    check_key(&args.key)?;
+    let client = reader(hot, store)?;
+    let (versions, warning) = collect(args.limit, async |cursor| {
+        let query = RecordHistoryQuery {
+            key: args.key.clone(),
+            consistency: args.read.consistency(),
+            limit: Some(PAGE),
+            cursor,
+        };
+        let page = client.record_history(store, &query).await;
+        let page = page.map_err(|error| read_failure(&hot.explorer, error))?;
+        Ok((page.items, page.next_cursor))
+    })
+    .await?;
+    let row = |it: &Record| {
+        [
+            it.version.to_string(),
+            word(it.state),
+            it.writer.clone(),
+            shown(it),
+        ]
+    };
+    let text = table(versions.iter().map(row));
+    Ok(Output::new(versions, text).warn_all(warning))
+}
+
+/// Prints a line for each change; with `--json` a record, or `{"reverted_to": HEIGHT}`.
+pub(super) async fn watch(hot: &HotSession, args: WatchArgs) -> Result<Output, Failure> {
+    let client = reader(hot, &args.store)?;
+    let mut query = RecordWatchQuery {
+        prefix: args.prefix,
+        after: args.from_start.then(|| "0".to_owned()),
+        wait_ms: None,
+    };
+    let print = |data: serde_json::Value, text: String| {
+        let line = if hot.as_json { data.to_string() } else { text };
+        let written = writeln!(std::io::stdout(), "{line}");
+        written.map_err(|error| {
+            Failure::new(Exit::Internal, "output", format!("cannot print: {error}"))
+        })
+    };
+    let (wanted, mut count) = (args.count.unwrap_or(u64::MAX), 0);
+    while count < wanted {
+        let news = client.watch_records(&args.store, &query).await;
+        let news = news.map_err(|error| read_failure(&hot.explorer, error))?;
+        if let Some(height) = news.reverted_to {
+            let text = format!("reorganization: changes above block {height} are undone");
+            print(json!({"reverted_to": height}), text)?;
+        }
+        for (change, _) in news.changes.iter().zip(count..wanted) {
+            let (height, key) = (change.height.unwrap_or_default(), displayable(&change.key));
+            print(
+                json!(change),
+                format!("{height}  {}  {key}  {}", word(change.state), shown(change)),
+            )?;
+            count += 1;
+        }
+        query.after = Some(news.position);
+    }
+    Ok(Output::new(json!({"changes": count}), ""))
+}
+
+/// Reads pages until there are no more or `limit` items; then it also returns a warning.
+async fn collect<T>(
+    limit: usize,
+    page: impl AsyncFn(Option<String>) -> Result<(Vec<T>, Option<String>), Failure>,
+) -> Result<(Vec<T>, Option<String>), Failure> {
+    let (mut all, mut cursor) = page(None).await?;
+    while cursor.is_some() && all.len() <= limit {
+        let (items, next) = page(cursor).await?;
+        all.extend(items);
+        cursor = next;
+    }
+    let warning = (all.len() > limit).then(|| format!("only the first {limit} are listed"));
+    all.truncate(limit);
+    Ok((all, warning))
+}
+
+/// Returns the beginning of a value, for one line.
+fn shown(record: &Record) -> String {
+    let Some(value) = &record.value else {
+        return "(deleted)".to_owned();
+    };
+    let (start, ellipsis) = match value.char_indices().nth(SHOWN_CHARACTERS) {
+        Some((end, _)) => (&value[..end], "…"),
+        None => (value.as_str(), ""),
+    };
+    displayable(&start.replace(['\n', '\t'], " ")) + ellipsis
+}

@@ -1,0 +1,83 @@
+//! Record transactions. Their author is the address that the first input spends, so each one spends a *marker*, a small coin
+//! at the wallet's first receiving address, and creates the next. That also keeps one wallet's writes in order.
+
+use bdk_wallet::{
+    KeychainKind,
+    bitcoin::{Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction},
+};
+use synod_records::Payload;
+
+use super::{BuildError, Funding, Wallet, build::OFFERED, view::Coin};
+
+/// The amount of a marker: above the dust limit of every address type.
+const MARKER_AMOUNT: Amount = Amount::from_sat(1000);
+/// The marker's position; the payload is the output before it.
+const MARKER_VOUT: u32 = 1;
+
+/// Returns whether a transaction's first output is a record payload.
+pub(super) fn is_record(transaction: &Transaction) -> bool {
+    let first = transaction.output.first();
+    first.is_some_and(|output| Payload::from_script(output.script_pubkey.as_bytes()).is_some())
+}
+
+impl Wallet {
+    /// Returns the coin that the next write spends; `None` until a [`Payload::Marker`] has created one.
+    pub fn record_marker(&self) -> Option<OutPoint> {
+        let markers = self.view().coins.iter().filter(|coin| self.is_marker(coin));
+        let newest = markers.max_by_key(|coin| (coin.height.unwrap_or(u32::MAX), coin.outpoint));
+        newest.map(|coin| coin.outpoint)
+    }
+
+    /// Returns whether a coin is left out of payments: its owner has frozen it, or it is a marker.
+    pub(super) fn is_frozen(&self, coin: &Coin) -> bool {
+        self.frozen.contains(&coin.outpoint) || self.is_marker(coin)
+    }
+
+    fn is_marker(&self, coin: &Coin) -> bool {
+        if (coin.keychain, coin.index, coin.outpoint.vout)
+            != (KeychainKind::External, 0, MARKER_VOUT)
+        {
+            return false;
+        }
+        let known = self.view().get(coin.outpoint.txid);
+        known.is_some_and(|it| self.spends_own_coins(&it.transaction) && is_record(&it.transaction))
+    }
+
+    /// Builds a transaction with a payload's script. It spends `marker` first; only a [`Payload::Marker`] needs none.
+    ///
+    /// # Errors
+    /// See [`BuildError`].
+    pub fn build_record(
+        &self,
+        payload: ScriptBuf,
+        marker: Option<OutPoint>,
+        fee_rate: FeeRate,
+    ) -> Result<Psbt, BuildError> {
+        let other = |error: &dyn std::error::Error| BuildError::Other(error.to_string());
+        let writer = self.descriptors.script_at(KeychainKind::External, 0);
+        let writer = writer.map_err(|error| other(&error))?;
+        let marker = marker.as_slice();
+        let (named, spendable) = (self.named_coins(marker)?, self.spendable_coins(&[]));
+        // The largest coin pays first, and the fields of a PSBT are in the order given.
+        let funding = Funding {
+            is_repeatable: true,
+            ..Funding::default()
+        };
+        let build = |offered: usize| {
+            let coins = named.iter().chain(spendable.iter().take(offered));
+            let mut parts = self.builder_wallet(&Vec::from_iter(coins.copied()), None)?;
+            let mut builder = parts.wallet.build_tx();
+            builder
+                .add_utxos(marker)
+                .map_err(|error| other(&error))?
+                .unspendable(parts.excluded)
+                .add_recipient(payload.clone(), Amount::ZERO)
+                .add_recipient(writer.clone(), MARKER_AMOUNT)
+                .drain_to(parts.change)
+                .fee_rate(fee_rate);
+            funding.finish(builder, self)
+        };
+        let built = build(1).or_else(|_| build(OFFERED));
+        built.map_err(|error| self.with_incoming(error))
+    }
+}
