@@ -4,6 +4,9 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use synod_records::{Access, Change, Condition, LimitError, Outcome, Payload};
 
+/// A payload of a given size, the limit of that size, and the error past it.
+type Case<'a> = (&'a dyn Fn(usize) -> Payload, usize, LimitError);
+
 fn put(key: &str, value: &str) -> Change {
     Change {
         key: key.to_owned(),
@@ -100,7 +103,7 @@ fn every_limit_is_accepted_and_one_more_is_refused() {
             vec![put("a", &text(65_536)), put("b", &text(size - 65_556))],
         )
     };
-    let cases: [(&dyn Fn(usize) -> Payload, usize, LimitError); 6] = [
+    let cases: [Case<'_>; 6] = [
         (&|n| create(&text(n), Vec::new()), 64, LimitError::Name),
         (
             &|n| create("s", vec![vec![0; 42]; n]),

@@ -38,7 +38,7 @@ impl RecordOrder {
                     "the writer's marker coin is gone; try again".to_owned(),
                 ));
             }
-            wallet.build_record(script.clone(), marker, fee_rate)
+            wallet.build_record(&script, marker, fee_rate)
         });
         order.request_id.clone_from(&self.request_id);
         order

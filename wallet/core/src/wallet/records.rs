@@ -3,7 +3,7 @@
 
 use bdk_wallet::{
     KeychainKind,
-    bitcoin::{Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction},
+    bitcoin::{Amount, FeeRate, OutPoint, Psbt, Script, Transaction},
 };
 use synod_records::Payload;
 
@@ -49,7 +49,7 @@ impl Wallet {
     /// See [`BuildError`].
     pub fn build_record(
         &self,
-        payload: ScriptBuf,
+        payload: &Script,
         marker: Option<OutPoint>,
         fee_rate: FeeRate,
     ) -> Result<Psbt, BuildError> {
@@ -71,7 +71,7 @@ impl Wallet {
                 .add_utxos(marker)
                 .map_err(|error| other(&error))?
                 .unspendable(parts.excluded)
-                .add_recipient(payload.clone(), Amount::ZERO)
+                .add_recipient(payload.to_owned(), Amount::ZERO)
                 .add_recipient(writer.clone(), MARKER_AMOUNT)
                 .drain_to(parts.change)
                 .fee_rate(fee_rate);
