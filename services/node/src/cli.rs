@@ -17,6 +17,9 @@ use crate::tools::recover::Changes;
 use crate::{NodeConfig, peers, tools};
 use arguments::{Cli, Command, NodeArgs, RunArgs, SnapshotCommand};
 
+/// The exit code of `check-record` for a valid proof whose blocks are not shown to be final.
+const INCLUSION_ONLY: u8 = 3;
+
 /// Describes the command line, for man pages and completions.
 #[must_use]
 pub fn command() -> clap::Command {
@@ -73,10 +76,17 @@ pub async fn run() -> Result<ExitCode> {
             file,
         } => recover(node, &Changes { remove, add }, &file).await?,
         Command::CheckFinality { node, file } => {
-            // It needs no data directory.
-            let here = ("data".to_owned(), Value::String(".".to_owned()));
-            let (config, _) = node.load_checked(Table::from_iter([here]))?;
-            println!("{}", tools::check_finality::run(&config, &file)?);
+            println!(
+                "{}",
+                tools::check_finality::run(&without_data(node)?, &file)?
+            );
+        }
+        Command::CheckRecord { node, owner, file } => {
+            let report = tools::check_record::run(&without_data(node)?, &owner, &file)?;
+            println!("{}", report.text);
+            if !report.is_final {
+                return Ok(ExitCode::from(INCLUSION_ONLY));
+            }
         }
         Command::Member(node) => {
             let (config, _) = node.load_with_origins(Table::new())?;
@@ -85,6 +95,12 @@ pub async fn run() -> Result<ExitCode> {
         Command::Config(node) => print_config(node)?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Loads the configuration of a command that needs no data directory.
+fn without_data(node: NodeArgs) -> Result<NodeConfig> {
+    let here = ("data".to_owned(), Value::String(".".to_owned()));
+    Ok(node.load_checked(Table::from_iter([here]))?.0)
 }
 
 async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {

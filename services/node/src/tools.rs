@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod check_finality;
+pub mod check_record;
 pub mod create_network;
 pub mod export;
 pub mod import;

@@ -109,6 +109,19 @@ pub(super) enum Command {
         /// The response in a file; - is standard input.
         file: PathBuf,
     },
+    /// Check the proof of a record, as the explorer returns it with `proof=true`, without any node.
+    ///
+    /// The exit code is 0 if the write is final, 1 if the proof is invalid, and 3 if it shows only inclusion in
+    /// a block, as under pow, pos and dpos.
+    CheckRecord {
+        #[command(flatten)]
+        node: NodeArgs,
+        /// The address that you know to own the store.
+        #[arg(long, value_name = "ADDRESS")]
+        owner: String,
+        /// The response in a file; - is standard input.
+        file: PathBuf,
+    },
     /// Print this node's key as a member of a permissioned network, and generate it the first time.
     Member(NodeArgs),
     /// Print the configuration that results from file, environment and arguments, and where each

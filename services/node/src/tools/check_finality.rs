@@ -5,7 +5,9 @@ use std::io::{Read, stdin};
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use synod_api::HexBytes;
 use synod_api::node::FinalityProof;
+use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
 use synod_node_core::check_certified;
 use synod_primitives::{BlockHash, Header};
@@ -21,46 +23,69 @@ const MAX_BYTES: u64 = 1 << 20;
 /// # Errors
 /// The file is none, or what it holds proves nothing under the network of the configuration.
 pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
+    let checked = read_response(file, MAX_BYTES).and_then(|text| {
+        let response =
+            serde_json::from_str(&text).context("not a response of /v1/blocks/{hash}/finality")?;
+        verify(
+            &config.spec()?,
+            named_members(config)?.as_deref(),
+            &response,
+        )
+    });
+    checked.with_context(|| file.display().to_string())
+}
+
+/// Reads the beginning of a file, or for `-` of standard input, without a byte order mark.
+pub(super) fn read_response(file: &Path, max_bytes: u64) -> Result<String> {
     let input: Box<dyn Read> = if file == Path::new("-") {
         Box::new(stdin())
     } else {
-        Box::new(File::open(file).with_context(|| file.display().to_string())?)
+        Box::new(File::open(file)?)
     };
     let mut text = String::new();
-    let read = input.take(MAX_BYTES).read_to_string(&mut text);
-    read.with_context(|| file.display().to_string())?;
-    check(config, &text).with_context(|| file.display().to_string())
+    input.take(max_bytes).read_to_string(&mut text)?;
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
-fn check(config: &NodeConfig, text: &str) -> Result<String> {
-    let text = text.trim_start_matches('\u{feff}');
-    let response: FinalityProof =
-        serde_json::from_str(text).context("not a response of /v1/blocks/{hash}/finality")?;
-    let spec = config.spec()?;
-    ensure!(
-        response.engine == spec.consensus.engine.name(),
-        "the proof is for engine {}, but network {} uses {}; specify its chain spec with --network",
-        response.engine,
-        spec.name,
-        spec.consensus.engine.name()
-    );
-    let certificate = Certificate::decode(response.proof.as_bytes())
-        .context("the response has no certificate: request it again shortly")?;
-    let headers = response.certificate.map(|it| it.headers);
-    let headers = headers.unwrap_or_default().into_iter().map(|bytes| {
-        let bytes: [u8; Header::SIZE] = bytes.as_bytes().try_into().ok()?;
-        Some(Header::decode(&bytes))
-    });
-    let headers: Option<Vec<Header>> = headers.collect();
-    let headers = headers.context("a header has 80 bytes")?;
+/// Returns the members that `--member` names instead of those of the spec.
+pub(super) fn named_members(config: &NodeConfig) -> Result<Option<Vec<SealKey>>> {
     let members: Vec<SealKey> = config
         .member
         .iter()
         .map(|key| Ok(SealKey(key.parse::<MemberId>()?.0)))
         .collect::<Result<_>>()?;
+    Ok((!members.is_empty()).then_some(members))
+}
+
+pub(super) fn decode_header(bytes: &HexBytes) -> Result<Header> {
+    let bytes = bytes.as_bytes().try_into().ok();
+    Ok(Header::decode(bytes.context("a header has 80 bytes")?))
+}
+
+pub(super) fn check_engine(spec: &ChainSpec, response: &FinalityProof) -> Result<()> {
+    ensure!(
+        response.engine == spec.consensus.engine.name(),
+        "the proof is for engine {}, but network {} uses {}; specify its chain spec with --network",
+        response.engine.escape_debug(),
+        spec.name,
+        spec.consensus.engine.name()
+    );
+    Ok(())
+}
+
+/// Verifies that the block of a response is final at its height; returns a summary.
+pub(super) fn verify(
+    spec: &ChainSpec,
+    members: Option<&[SealKey]>,
+    response: &FinalityProof,
+) -> Result<String> {
+    check_engine(spec, response)?;
+    let certificate = Certificate::decode(response.proof.as_bytes())
+        .context("the response has no certificate: request it again shortly")?;
+    let headers = response.certificate.iter().flat_map(|it| &it.headers);
+    let headers: Vec<Header> = headers.map(decode_header).collect::<Result<_>>()?;
     let hash = BlockHash::from_bytes(response.hash.to_internal());
-    let members = (!members.is_empty()).then_some(&members[..]);
-    check_certified(&spec, members, (hash, &headers), &certificate)?;
+    check_certified(spec, members, (hash, &headers), &certificate)?;
     let above = u32::try_from(headers.len())?;
     let height = certificate.height.0.checked_sub(above);
     let height = height.context("there are more headers than blocks")?;

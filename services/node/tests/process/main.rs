@@ -1,5 +1,6 @@
 //! The node program in child processes: commands, block validation, crashes and disk faults.
 
+mod check_record;
 mod compose;
 mod config;
 mod consensus;
