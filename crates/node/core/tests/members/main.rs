@@ -5,5 +5,6 @@ mod changes;
 mod cost;
 mod faults;
 mod messages;
+mod read_barrier;
 mod restarts;
 mod world;
