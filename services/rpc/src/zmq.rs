@@ -24,6 +24,8 @@ use socket::Socket;
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// How often the data of an event is requested before the event counts as lost.
 const MAX_ATTEMPTS: u32 = 150;
+/// The topics that have a message for each transaction.
+const TRANSACTIONS: [ZmqTopic; 2] = [ZmqTopic::HashTx, ZmqTopic::RawTx];
 
 /// A ZMQ topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -140,6 +142,19 @@ impl Publisher {
     /// Correctness: an event's data is read before its first message is sent, so a retry repeats none.
     async fn publish(&mut self, event: &EventKind) -> Result<()> {
         match event {
+            // Speed: what no subscriber would receive is not fetched, only counted.
+            EventKind::Transaction { .. } if !self.has_subscribers() => self.skip(&TRANSACTIONS),
+            EventKind::BlockConnected {
+                height,
+                transaction_count,
+                ..
+            } if !self.has_subscribers() => {
+                (0..*transaction_count).for_each(|_| self.skip(&TRANSACTIONS));
+                if !self.is_in_reorg {
+                    self.skip(&[ZmqTopic::HashBlock, ZmqTopic::RawBlock]);
+                }
+                self.height = *height;
+            }
             EventKind::Transaction { txid, .. } => self.publish_accepted(*txid).await?,
             EventKind::BlockConnected { hash, height, .. } => {
                 self.publish_block(*hash, !self.is_in_reorg).await?;
@@ -201,7 +216,7 @@ impl Publisher {
     async fn catch_up(&mut self) -> Result<()> {
         tracing::warn!("the node's events were too far ahead; ZMQ subscribers miss transactions");
         self.is_in_reorg = false;
-        self.skip(&[ZmqTopic::HashTx, ZmqTopic::RawTx]);
+        self.skip(&TRANSACTIONS);
         let tip = self.node.chain().await?.height;
         for height in tip.min(self.height + 1)..=tip {
             if let Some(header) = self.node.headers(height, 1).await?.items.first() {
@@ -210,6 +225,10 @@ impl Publisher {
             }
         }
         Ok(())
+    }
+
+    fn has_subscribers(&self) -> bool {
+        self.sockets.iter().any(Socket::has_subscribers)
     }
 
     fn has(&self, topic: ZmqTopic) -> bool {

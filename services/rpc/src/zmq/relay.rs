@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 
 /// The most subscribers of one address; further ones are closed at once.
-const MAX_SUBSCRIBERS: usize = 32;
+pub(super) const MAX_SUBSCRIBERS: usize = 32;
 /// The most bytes that wait for one subscriber: four full blocks with their transactions.
 const MAX_BACKLOG_BYTES: usize = 32 << 20;
 /// The most bytes that a subscriber may send, for its handshake and all its subscriptions.
@@ -29,8 +29,8 @@ const LONG_FRAME: u8 = 0b10;
 /// The pause after a failure to accept, such as a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Accepts subscribers until it is dropped.
-pub(super) async fn serve(listener: TcpListener, socket: SocketAddr) {
+/// Accepts subscribers until it is dropped. Each holds one of the `slots` while it is connected.
+pub(super) async fn serve(listener: TcpListener, socket: SocketAddr, slots: Arc<Semaphore>) {
     let mut relays = JoinSet::new();
     loop {
         let Ok((subscriber, address)) = listener.accept().await else {
@@ -38,11 +38,12 @@ pub(super) async fn serve(listener: TcpListener, socket: SocketAddr) {
             continue;
         };
         while relays.try_join_next().is_some() {}
-        if relays.len() >= MAX_SUBSCRIBERS {
+        let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else {
             tracing::debug!(%address, "too many ZMQ subscribers");
             continue;
-        }
+        };
         relays.spawn(async move {
+            let _slot = slot;
             if let Err(error) = relay(subscriber, socket).await {
                 tracing::debug!(%address, %error, "a ZMQ subscriber is disconnected");
             }

@@ -25,6 +25,8 @@ pub(super) struct Socket {
     /// The topics, each with its next sequence number.
     topics: Vec<(ZmqTopic, u32)>,
     budget: Arc<Semaphore>,
+    /// The free slots for subscribers.
+    slots: Arc<Semaphore>,
     /// Ends the relays when it is dropped.
     _relays: JoinSet<()>,
 }
@@ -45,7 +47,12 @@ impl Socket {
     pub(super) async fn open(endpoint: ZmqEndpoint) -> Result<Self, ServiceError> {
         let private = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let mut relays = JoinSet::new();
-        relays.spawn(relay::serve(endpoint.listener, private.local_addr()?));
+        let slots = Arc::new(Semaphore::new(relay::MAX_SUBSCRIBERS));
+        relays.spawn(relay::serve(
+            endpoint.listener,
+            private.local_addr()?,
+            Arc::clone(&slots),
+        ));
         let mut socket = PubSocket::new();
         let bound = socket.bind_listener(private).await;
         bound.map_err(|error| ServiceError::Zmq(error.to_string()))?;
@@ -53,8 +60,13 @@ impl Socket {
             socket,
             topics: endpoint.topics.into_iter().map(|it| (it, 0)).collect(),
             budget: Arc::new(Semaphore::new(BUDGET_BYTES as usize)),
+            slots,
             _relays: relays,
         })
+    }
+
+    pub(super) fn has_subscribers(&self) -> bool {
+        self.slots.available_permits() < relay::MAX_SUBSCRIBERS
     }
 
     pub(super) fn has(&self, topic: ZmqTopic) -> bool {

@@ -27,7 +27,8 @@ struct Subscriber {
 }
 
 impl Subscriber {
-    async fn start(change: impl FnOnce(&mut Config)) -> (Rpc, Self) {
+    /// Starts a service that publishes all topics; returns their address too.
+    async fn publish(change: impl FnOnce(&mut Config)) -> (Rpc, String) {
         let (listener, topics) = (listen().await, ZmqTopic::ALL.to_vec());
         let address = format!("tcp://{}", listener.local_addr().expect("bound"));
         let rpc = Rpc::start_with(|config| {
@@ -42,8 +43,18 @@ impl Subscriber {
             listed[3],
             json!({ "type": "pubrawtx", "address": address, "hwm": 0 })
         );
+        (rpc, address)
+    }
+
+    async fn start(change: impl FnOnce(&mut Config)) -> (Rpc, Self) {
+        let (rpc, address) = Self::publish(change).await;
+        let subscriber = Self::connect(&rpc, &address).await;
+        (rpc, subscriber)
+    }
+
+    async fn connect(rpc: &Rpc, address: &str) -> Self {
         let mut socket = SubSocket::new();
-        socket.connect(&address).await.expect("connected");
+        socket.connect(address).await.expect("connected");
         socket.subscribe("").await.expect("subscribed");
         // ZMQ does not acknowledge a subscription, so blocks are mined until one is received.
         let probe = Duration::from_millis(200);
@@ -54,7 +65,7 @@ impl Subscriber {
         })
         .await;
         let sequences = HashMap::new();
-        (rpc, Self { socket, sequences })
+        Self { socket, sequences }
     }
 
     /// Mines a block and skips all messages up to its last.
@@ -136,6 +147,20 @@ async fn transactions_and_tips_are_published_as_by_core() {
         subscriber.expect_transactions(&block.txdata).await;
     }
     subscriber.expect_tip(&second).await;
+}
+
+#[tokio::test]
+async fn sequence_numbers_count_what_happened_without_a_subscriber() {
+    let (rpc, address) = Subscriber::publish(|_| ()).await;
+    let coin = &rpc.coinbases(1).await[0];
+    rpc.send(&spend(coin, 1_000)).await;
+    rpc.mine().await;
+    let mut subscriber = Subscriber::connect(&rpc, &address).await;
+    subscriber.skip_all(&rpc).await;
+    let height = rpc.node.chain().await.expect("the chain").height;
+    assert_eq!(subscriber.sequences["rawblock"] + 1, height);
+    // A coinbase for each block, and the payment in the mempool and in its block.
+    assert_eq!(subscriber.sequences["rawtx"] + 1, height + 2);
 }
 
 /// Passes requests on to a node. While `is_losing` is set, `resync` replaces the events of blocks.
