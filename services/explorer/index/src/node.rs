@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
+use bytes::{Buf as _, Bytes};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
     BlockRef, ChainStatus, ChainTip, EvidencePage, FinalityProof, FinalityStatus, MemberStatus,
@@ -35,6 +35,9 @@ pub enum NodeError {
     /// A block or transaction is not what its name says.
     #[error("the data that the node returned for {0} does not match that hash")]
     WrongBytes(HashHex),
+    /// A range of blocks cannot be decoded.
+    #[error("the blocks that the node returned from height {0} on are malformed")]
+    MalformedBlocks(u32),
 }
 
 /// The node's chain as the explorer needs it.
@@ -79,6 +82,17 @@ fn tip_of(block: BlockRef) -> Tip {
 
 fn txid(hash: HashHex) -> Txid {
     Txid::from_bytes(hash.to_internal())
+}
+
+/// Decodes blocks that each follow their length.
+fn decode_blocks(mut body: Bytes) -> Option<Vec<Block>> {
+    let mut blocks = Vec::new();
+    while !body.is_empty() {
+        let length = body.try_get_u32_le().ok()? as usize;
+        let raw = (length <= body.len()).then(|| body.split_to(length))?;
+        blocks.push(Block::decode(&raw).ok()?);
+    }
+    Some(blocks)
 }
 
 impl Node {
@@ -138,6 +152,15 @@ impl Node {
             .iter()
             .map(|header| (header.height, block_hash(header.hash)))
             .collect())
+    }
+
+    /// Reads consecutive blocks of the node's active chain in one request; the node may give fewer. It gives none above its
+    /// tip, if they are pruned, or if it is older than 0.3.0.
+    pub(crate) async fn block_range(&self, from: u32, limit: u32) -> Result<Vec<Block>, NodeError> {
+        match self.client().blocks_raw(from, limit).await {
+            Err(error) if error.status() == Some(404) => Ok(Vec::new()),
+            body => decode_blocks(body?).ok_or(NodeError::MalformedBlocks(from)),
+        }
     }
 
     /// Reads blocks, several at once, in the order asked for.
@@ -345,4 +368,36 @@ impl Node {
 /// Converts a hash of the API to a transaction id.
 pub(crate) fn event_txid(hash: HashHex) -> Txid {
     txid(hash)
+}
+
+#[cfg(test)]
+mod tests {
+    use synod_primitives::{Header, OutPoint, Script, TxIn, Witness};
+
+    use super::*;
+
+    #[test]
+    fn a_range_decodes_only_if_it_ends_with_a_block_and_all_lengths_are_right() {
+        let input = TxIn {
+            prevout: OutPoint::new(Txid::from_bytes([1; 32]), 0),
+            script_sig: Script::default(),
+            sequence: 0,
+            witness: Witness::EMPTY,
+        };
+        let transaction = Transaction::new(2, vec![input], Vec::new(), 0);
+        let block = Block::new(Header::decode(&[0; Header::SIZE]), vec![transaction]);
+        let length = u32::try_from(block.size()).expect("a size").to_le_bytes();
+        let framed = [&length[..], block.raw()].concat();
+        let body = Bytes::from(framed.repeat(3));
+        for end in 0..=body.len() {
+            let count = decode_blocks(body.slice(..end)).map(|it| it.len());
+            let whole = (end % framed.len() == 0).then_some(end / framed.len());
+            assert_eq!(count, whole, "{end}");
+        }
+        for bit in 0..32 {
+            let mut changed = body.to_vec();
+            changed[bit / 8] ^= 1 << (bit % 8);
+            assert!(decode_blocks(changed.into()).is_none(), "{bit}");
+        }
+    }
 }

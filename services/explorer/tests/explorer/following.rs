@@ -386,3 +386,17 @@ async fn readiness_blames_the_database_and_not_the_node_when_the_index_cannot_be
     assert_eq!(explorer.text("/api/blocks/tip/height").await, "1");
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn a_chain_is_indexed_from_short_ranges_and_from_a_node_without_ranges() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(10, &p2wpkh(1));
+    for range_blocks in [Some(3), None] {
+        let node = FakeNode::serve(chain.clone()).await;
+        node.set_range_blocks(range_blocks);
+        let explorer = start(&node).await;
+        explorer.wait_tip(&chain.tip().hash().to_string()).await;
+        let path = format!("/api/scripthash/{}", scripthash(1));
+        assert_eq!(explorer.json(&path).await["chain_stats"]["tx_count"], 10);
+    }
+}

@@ -6,6 +6,7 @@ mod finality;
 mod json;
 pub(crate) mod load;
 pub(crate) mod lookup;
+mod range;
 mod raw;
 mod show;
 mod spent;
@@ -22,6 +23,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(show::get_block))
         .routes(routes!(raw::get_raw_block))
+        .routes(routes!(range::get_raw_blocks))
         .routes(routes!(spent::get_spent_coins))
         .routes(routes!(finality::get_finality))
         .routes(routes!(at::get_block_at))

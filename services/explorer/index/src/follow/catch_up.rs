@@ -33,8 +33,33 @@ pub(super) struct PrefetchedBatch {
     blocks: Vec<Block>,
 }
 
-/// Reads the blocks that follow on a height, as many as a batch takes.
-async fn read_batch(node: &Node, from: u32) -> Result<Vec<Block>, NodeError> {
+/// Reads the blocks from a height on, as many as a batch takes; `tip` is the node's last known height.
+async fn read_batch(node: &Node, from: u32, tip: u32) -> Result<Vec<Block>, NodeError> {
+    let (mut blocks, mut bytes) = (Vec::<Block>::new(), 0);
+    let end = from.saturating_add(BATCH_BLOCKS);
+    let mut next = from;
+    while next < end && next <= tip && bytes < BATCH_BYTES {
+        let read = node.block_range(next, end - next).await?;
+        // The node may have switched branches between two requests.
+        let follows = |first: &Block| {
+            let parent = first.header().previous_block_hash;
+            blocks.last().is_none_or(|last| last.hash() == parent)
+        };
+        if !read.first().is_some_and(follows) {
+            break;
+        }
+        bytes += read.iter().map(Block::size).sum::<usize>();
+        next = next.saturating_add(u32::try_from(read.len()).unwrap_or(u32::MAX));
+        blocks.extend(read);
+    }
+    if blocks.is_empty() {
+        return read_by_hash(node, from).await;
+    }
+    Ok(blocks)
+}
+
+/// Reads a batch with a request for each block. Older nodes need that, and a pruned block gets its own error.
+async fn read_by_hash(node: &Node, from: u32) -> Result<Vec<Block>, NodeError> {
     let hashes: Vec<BlockHash> = node
         .hashes(from, BATCH_BLOCKS)
         .await?
@@ -72,7 +97,7 @@ pub(super) async fn step(
     let parent = indexer.tip().map_or(BlockHash::ZERO, |tip| tip.hash);
     let read = match prefetched.take() {
         Some(prefetched) if switch.is_none() && prefetched.parent == parent => prefetched.blocks,
-        _ => read_batch(node, from).await?,
+        _ => read_batch(node, from, chain.tip.height).await?,
     };
     if read.is_empty() && switch.is_none() {
         return Ok(Step::AtTip);
@@ -85,7 +110,7 @@ pub(super) async fn step(
     let more = async {
         match last {
             Some(parent) if next <= chain.tip.height => {
-                let blocks = read_batch(node, next).await.ok()?;
+                let blocks = read_batch(node, next, chain.tip.height).await.ok()?;
                 Some(PrefetchedBatch { parent, blocks })
             }
             _ => None,

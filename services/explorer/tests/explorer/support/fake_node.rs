@@ -23,6 +23,8 @@ use super::Chain;
 struct Inner {
     chain: Chain,
     chain_id: String,
+    /// The most blocks in a response of `/v1/chain/blocks`; `None` for a release without that route.
+    range_blocks: Option<usize>,
     mempool: BTreeMap<Txid, (Transaction, i64)>,
     /// What the next submissions are refused with.
     refuse_with: Option<String>,
@@ -66,6 +68,7 @@ impl FakeNode {
         let inner = Inner {
             chain,
             chain_id: "ab".repeat(32),
+            range_blocks: Some(40),
             mempool: BTreeMap::new(),
             refuse_with: None,
             events: 0,
@@ -99,6 +102,7 @@ impl FakeNode {
         Router::new()
             .route("/v1/chain", get(chain))
             .route("/v1/chain/headers", get(headers))
+            .route("/v1/chain/blocks", get(block_range))
             .route("/v1/chain/tips", get(tips))
             .route("/v1/blocks/{hash}/raw", get(block_raw))
             .route("/v1/fees", get(fees))
@@ -127,6 +131,10 @@ impl FakeNode {
 
     pub(crate) fn chain(&self) -> Chain {
         self.lock().chain.clone()
+    }
+
+    pub(crate) fn set_range_blocks(&self, blocks: Option<usize>) {
+        self.lock().range_blocks = blocks;
     }
 
     pub(crate) fn set_chain_id(&self, id: &str) {
@@ -369,6 +377,23 @@ async fn headers(
         })
         .collect();
     Json(json!({ "items": items, "next_from": null }))
+}
+
+async fn block_range(
+    State(node): State<FakeNode>,
+    Query(query): Query<HashMap<String, usize>>,
+) -> Response {
+    let inner = node.lock();
+    let Some(most) = inner.range_blocks else {
+        return problem(404, "not-found");
+    };
+    let blocks = inner.chain.blocks.iter().skip(query["from"]);
+    let mut body = Vec::new();
+    for block in blocks.take(query["limit"].min(most)) {
+        body.extend(u32::try_from(block.size()).expect("a size").to_le_bytes());
+        body.extend(block.raw());
+    }
+    body.into_response()
 }
 
 async fn block_raw(State(node): State<FakeNode>, Path(hash): Path<String>) -> Response {

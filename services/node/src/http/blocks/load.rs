@@ -24,7 +24,20 @@ pub(crate) async fn by_hash(state: &AppState, hash: HashHex) -> Result<LocatedBl
     let found = lookup::find(&state.reader, hash)
         .await
         .map_err(error::store)?;
-    found.ok_or_else(|| BlockProblem::NotFound.error(format!("No block {hash} is known.")))
+    found.ok_or_else(|| unknown(hash))
+}
+
+/// Checks that a block is known, with one query where [`by_hash`] needs several.
+///
+/// # Errors
+/// 404: it is unknown. The store failed.
+pub(crate) async fn check_known(state: &AppState, hash: BlockHash) -> Result<(), ApiError> {
+    let found = state.reader.find_header(hash).await.map_err(error::store)?;
+    found.map(drop).ok_or_else(|| unknown(hash))
+}
+
+fn unknown(hash: BlockHash) -> ApiError {
+    BlockProblem::NotFound.error(format!("No block {hash} is known."))
 }
 
 /// Finds the block of the active chain at a height.

@@ -42,8 +42,8 @@ pub(super) async fn answer(
     let raw = match state.caches.raw_blocks.get(&known) {
         Some(raw) => raw,
         None => {
-            let located = load::by_hash(state, hash).await?;
-            load::raw(state, located.record.hash).await?
+            load::check_known(state, known).await?;
+            load::raw(state, known).await?
         }
     };
     Ok(cache::immutable(headers, &format!("\"{hash}\""), || {

@@ -13,6 +13,11 @@ impl<const MAX: u32> PageLimit<MAX> {
     pub(crate) fn count(self) -> usize {
         self.0 as usize
     }
+
+    /// Returns the number as the query has it.
+    pub(crate) fn get(self) -> u32 {
+        self.0
+    }
 }
 
 impl<const MAX: u32> Default for PageLimit<MAX> {

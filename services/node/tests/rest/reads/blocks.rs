@@ -106,3 +106,22 @@ async fn the_genesis_block_and_its_transaction_are_served() {
     );
     node.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consecutive_blocks_are_read_in_one_request() {
+    let node = TestNode::start().await;
+    let mut framed = Vec::new();
+    for hash in [vec![genesis()], node.mine(4).await].concat() {
+        let raw = node.client.block_raw(hash).await.expect("the block");
+        let length = u32::try_from(raw.len()).expect("a size").to_le_bytes();
+        framed.push([&length[..], &raw].concat());
+    }
+    for (from, limit, heights) in [(0, 2000, 0..5), (1, 2, 1..3), (4, 9, 4..5), (5, 1, 0..0)] {
+        let body = node.client.blocks_raw(from, limit).await.expect("blocks");
+        assert_eq!(body, framed[heights].concat(), "{from}, {limit}");
+    }
+    for limit in [0, 2001] {
+        let path = format!("/v1/chain/blocks?limit={limit}");
+        node.problem(&path, 400, "bad-request").await;
+    }
+}
