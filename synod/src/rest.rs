@@ -68,14 +68,16 @@ pub(crate) async fn run(
         grace: GRACE,
         ..Limits::default()
     };
-    let router = App::new(Document::openapi(), &limits)
-        .routes(reads().with_state(state.clone()))
-        .streams(token.protect(writes()).with_state(state))
-        .access(AccessPolicy {
-            allowed_origins,
-            ..AccessPolicy::default()
-        })
-        .build();
+    let route_limits = limits.clone();
+    let router = App::deferred(move || {
+        App::new(Document::openapi(), &route_limits)
+            .routes(reads().with_state(state.clone()))
+            .streams(token.protect(writes()).with_state(state.clone()))
+            .access(AccessPolicy {
+                allowed_origins: allowed_origins.clone(),
+                ..AccessPolicy::default()
+            })
+    });
     Ok(serve(listener, router, shutdown, limits).await?)
 }
 

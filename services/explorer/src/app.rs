@@ -219,12 +219,12 @@ impl Kit {
     fn serve(
         self: &Arc<Self>,
         listener: TcpListener,
-        build: fn(&Self, &Explorer) -> Router,
+        build: fn(Arc<Self>, Explorer) -> Router,
         explorer: &Explorer,
     ) -> impl Future<Output = std::io::Result<()>> + use<> {
         let (stop, limits) = (explorer.shutdown.clone(), self.config.limits.clone());
         let (kit, explorer) = (Arc::clone(self), explorer.clone());
-        let router = tokio::task::spawn_blocking(move || build(&kit, &explorer));
+        let router = tokio::task::spawn_blocking(move || build(kit, explorer));
         async move { serve(listener, ignore_trailing_slash(router.await?), stop, limits).await }
     }
 
@@ -244,7 +244,15 @@ impl Kit {
     }
 
     /// Pages, `/api`, `/api/v1` and the explorer's own API.
-    fn main(&self, explorer: &Explorer) -> Router {
+    fn main(self: Arc<Self>, explorer: Explorer) -> Router {
+        App::deferred(move || self.main_app(&explorer))
+            .layer(axum::middleware::from_fn(native::webhooks::keep_private))
+            .layer(axum::middleware::from_fn(
+                proxy::prefix_redirects_and_reference,
+            ))
+    }
+
+    fn main_app(&self, explorer: &Explorer) -> App {
         let routes = main_routes().with_state(explorer.clone());
         let streams = main_streams().with_state(explorer.clone());
         // Documented under `/api` already.
@@ -260,22 +268,20 @@ impl Kit {
             .streams(streams)
             .pages(undocumented)
             .pages(crate::pages::routes().with_state(explorer.clone()))
-            .build()
-            .layer(axum::middleware::from_fn(native::webhooks::keep_private))
-            .layer(axum::middleware::from_fn(
-                proxy::prefix_redirects_and_reference,
-            ))
     }
 
     /// The Esplora API alone.
-    fn root(&self, explorer: &Explorer) -> Router {
+    fn root(self: Arc<Self>, explorer: Explorer) -> Router {
+        App::deferred(move || self.root_app(&explorer))
+    }
+
+    fn root_app(&self, explorer: &Explorer) -> App {
         let routes = esplora::routes().with_state(explorer.clone());
         let fallback = Router::new().route("/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
             .routes(routes)
             .streams(esplora::streams().with_state(explorer.clone()))
             .pages(fallback)
-            .build()
     }
 }
 

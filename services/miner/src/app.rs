@@ -70,21 +70,22 @@ async fn mine_and_serve(
         requests,
         shutdown: shutdown.clone(),
     };
-    let limits = Limits::default();
     let access = AccessPolicy {
         allowed_hosts: config.allowed_hosts.clone(),
         allowed_origins: config.allowed_origins.clone(),
         ..AccessPolicy::default()
     };
-    let router = App::new(http::document(), &limits)
-        .routes(http::routes(&config.token).with_state(state.clone()))
-        .streams(http::streams(&config.token).with_state(state.clone()))
-        .access(access)
-        .health(&health)
-        .metrics(&metrics)
-        .build();
+    let (token, served) = (config.token.clone(), state.clone());
+    let router = App::deferred(move || {
+        App::new(http::document(), &Limits::default())
+            .routes(http::routes(&token).with_state(served.clone()))
+            .streams(http::streams(&token).with_state(served.clone()))
+            .access(access.clone())
+            .health(&health)
+            .metrics(&metrics)
+    });
     let server = tokio::spawn(ending(
-        serve(listener, router, shutdown.clone(), limits),
+        serve(listener, router, shutdown.clone(), Limits::default()),
         shutdown.clone(),
     ));
     let follower = tokio::spawn(ending(follower.run(), shutdown.clone()));

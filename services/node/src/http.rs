@@ -120,8 +120,13 @@ pub struct Wiring {
 
 /// Builds the router of the main listener.
 pub fn router(state: &AppState, wiring: Wiring) -> Router {
+    let state = state.clone();
+    App::deferred(move || app(&state, &wiring))
+}
+
+fn app(state: &AppState, wiring: &Wiring) -> App {
     let mut app = App::new(Document::openapi(), &wiring.limits)
-        .access(wiring.access)
+        .access(wiring.access.clone())
         .health(&wiring.health)
         .metrics(&wiring.metrics);
     for (class, routes) in request_routes(&wiring.classes, Some(state)) {
@@ -143,7 +148,7 @@ pub fn router(state: &AppState, wiring: Wiring) -> Router {
     if wiring.has_dev {
         app = app.routes_of(operator, dev::routes_of(state).with_state(state.clone()));
     }
-    app.build()
+    app
 }
 
 /// Builds the router of the listener for peers.

@@ -126,20 +126,21 @@ async fn sign_and_serve(
         shutdown: shutdown.clone(),
         memory: RoundState::default(),
     };
-    let limits = Limits::default();
     let access = AccessPolicy {
         allowed_hosts: config.allowed_hosts,
         allowed_origins: config.allowed_origins,
         ..AccessPolicy::default()
     };
-    let router = App::new(http::document(), &limits)
-        .routes(http::routes(&config.token).with_state(state.clone()))
-        .access(access)
-        .health(&health)
-        .metrics(&metrics)
-        .build();
+    let (token, served) = (config.token, state.clone());
+    let router = App::deferred(move || {
+        App::new(http::document(), &Limits::default())
+            .routes(http::routes(&token).with_state(served.clone()))
+            .access(access.clone())
+            .health(&health)
+            .metrics(&metrics)
+    });
     let server = tokio::spawn(ending(
-        serve(listener, router, shutdown.clone(), limits),
+        serve(listener, router, shutdown.clone(), Limits::default()),
         shutdown.clone(),
     ));
     let worker = tokio::spawn(ending(worker.run(), shutdown.clone()));

@@ -191,7 +191,7 @@ async fn sync_and_serve(
         request_timeout: config.limits.request_timeout,
         device: Arc::default(),
     };
-    let app = router(config, &state, &token, (&health, &metrics));
+    let app = router(config.clone(), state, token, (health, metrics));
     let follow = tokio::spawn(follow::follow(
         Arc::clone(&wallets),
         config.sync_interval,
@@ -216,20 +216,21 @@ pub fn default_address() -> SocketAddr {
 }
 
 fn router(
-    config: &Config,
-    state: &AppState,
-    token: &Token,
-    (health, metrics): (&Health, &Metrics),
+    config: Config,
+    state: AppState,
+    token: Token,
+    (health, metrics): (Health, Metrics),
 ) -> Router {
-    let routes = examples::add(http::routes()).with_state(state.clone());
-    let streams = examples::add(http::streams()).with_state(state.clone());
-    App::new(Document::openapi(), &config.limits)
-        .routes(token.protect(routes))
-        .streams(token.protect(streams))
-        .access(config.access.clone())
-        .health(health)
-        .metrics(metrics)
-        .build()
+    App::deferred(move || {
+        let routes = examples::add(http::routes()).with_state(state.clone());
+        let streams = examples::add(http::streams()).with_state(state.clone());
+        App::new(Document::openapi(), &config.limits)
+            .routes(token.protect(routes))
+            .streams(token.protect(streams))
+            .access(config.access.clone())
+            .health(&health)
+            .metrics(&metrics)
+    })
 }
 
 /// Returns the service's OpenAPI document.
