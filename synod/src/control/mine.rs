@@ -221,7 +221,8 @@ impl Source {
 async fn gather_payments(network: &mut RunningNetwork, miner: &NodeClient) -> Result<(), Failure> {
     let known = mempool(miner).await?;
     let mut missing = Vec::new();
-    for node in &network.services.nodes {
+    let others = network.services.nodes.iter();
+    for node in others.filter(|it| it.client.root() != miner.root()) {
         let payments = mempool(&node.client).await?;
         missing.extend(payments.into_iter().filter(|txid| !known.contains(txid)));
     }

@@ -49,17 +49,17 @@ impl Reader {
             return Ok(Vec::new());
         };
         let size = size_for(scripts.len());
-        let marks: Vec<String> = (5..5 + size).map(|number| format!("${number}")).collect();
+        let marks: Vec<String> = (4..4 + size).map(|number| format!("${number}")).collect();
+        // Speed: with the limit as a parameter, SQLite would compile this long statement again for each execution.
         let sql = format!(
             "SELECT script, tx_id FROM history WHERE part = $1 AND script IN ({})
-             AND tx_id >= $2 AND tx_id < $3 ORDER BY script, tx_id LIMIT $4",
+             AND tx_id >= $2 AND tx_id < $3 ORDER BY script, tx_id LIMIT {limit}",
             marks.join(",")
         );
         let mut query = query(AssertSqlSafe(sql))
             .bind(part.id)
             .bind(range.start)
-            .bind(range.end)
-            .bind(i64::try_from(limit).unwrap_or(i64::MAX));
+            .bind(range.end);
         // What is missing to one of the few sizes is filled up with the last one.
         for script in scripts.iter().chain(std::iter::repeat(last)).take(size) {
             query = query.bind(script.column());

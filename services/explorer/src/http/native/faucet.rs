@@ -75,6 +75,10 @@ pub(crate) async fn request_coins(
     }
     let txid = faucet.pay(address, amount).await?;
     let id = Txid::from_bytes(txid.to_internal());
+    // A wallet that broadcasts through this explorer has shown it already.
+    if explorer.snapshots.pool().get(&id).is_some() {
+        return Ok(txid);
+    }
     match explorer.node.transactions(&[id]).await {
         Ok(transactions) => {
             for transaction in transactions {
