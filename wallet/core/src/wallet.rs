@@ -12,6 +12,7 @@ mod builder_wallet;
 mod bump;
 mod child;
 mod conflicts;
+mod data;
 mod double_spend;
 mod esplora;
 mod funding;
