@@ -208,6 +208,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         "synod-wallet",
         &[
             "synod-records",
+            "synod-atomic-file",
             "synod-schema",
             "synod-wallet-core",
             "synod-wallet-offline",

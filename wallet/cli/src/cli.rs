@@ -17,7 +17,7 @@ use synod_wallet_offline::{
 use crate::{
     commands::{
         HotSession, address, amend, backup, contract, create, history, label, manage, money, psbt,
-        record, reserves, send, serve, stake, sweep, tx,
+        record, reserves, send, serve, stake, stamp, sweep, tx,
     },
     explorer::{DEFAULT_URL, Explorer, discover},
 };
@@ -101,6 +101,8 @@ enum Command {
     /// Create, fund and spend contracts of keys, hash locks and timelocks
     #[command(subcommand)]
     Contract(contract::ContractCommand),
+    /// Timestamp files in one transaction, and verify their receipts
+    Stamp(stamp::StampArgs),
     /// Broadcast and track transactions
     #[command(subcommand)]
     Tx(tx::TxCommand),
@@ -225,6 +227,7 @@ async fn execute(cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
         Command::Record(command) => record::run(&hot, command).await,
         Command::Stake(command) => stake::run(&hot, command).await,
         Command::Contract(command) => contract::run(&hot, &command).await,
+        Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
         Command::Serve(args) => serve::run(&hot, &args, url, timeout).await,
         Command::Sync(args) => money::sync(&hot, &args).await,

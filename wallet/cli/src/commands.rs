@@ -17,6 +17,7 @@ pub(crate) mod reserves;
 pub(crate) mod send;
 pub(crate) mod serve;
 pub(crate) mod stake;
+pub(crate) mod stamp;
 pub(crate) mod submit;
 pub(crate) mod sweep;
 pub(crate) mod tx;

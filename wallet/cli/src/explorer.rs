@@ -10,6 +10,7 @@ mod http;
 mod records;
 mod scan;
 mod scripts;
+pub(crate) mod stamp;
 mod transactions;
 pub(crate) mod unspent;
 

@@ -8,6 +8,7 @@ mod amend;
 mod backup;
 mod coins;
 mod contracts;
+mod data;
 mod double_spend;
 mod history;
 mod labels;

@@ -24,6 +24,7 @@ pub mod payment_text;
 pub mod psbt;
 pub mod signers;
 pub mod stake;
+pub mod stamp;
 pub mod sweep;
 pub mod text;
 mod typing_error;

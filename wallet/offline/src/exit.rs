@@ -40,7 +40,7 @@ pub enum Exit {
     Unreachable = 7,
     /// It took too long.
     Timeout = 8,
-    /// Not fully signed.
+    /// Not fully signed, or a timestamp is pending.
     Incomplete = 9,
     /// A file, address or response is invalid.
     InvalidData = 10,
@@ -65,7 +65,10 @@ impl Exit {
         (Self::InsufficientFunds, "insufficient funds"),
         (Self::Unreachable, "explorer not reachable"),
         (Self::Timeout, "timed out"),
-        (Self::Incomplete, "not fully signed"),
+        (
+            Self::Incomplete,
+            "not fully signed, or a timestamp is pending",
+        ),
         (Self::InvalidData, "invalid file, address, PSBT or response"),
         (
             Self::Unsent,

@@ -56,15 +56,30 @@ pub(crate) struct Submission<'a> {
 impl Submission<'_> {
     /// Shows the transaction, writes it as a PSBT, or signs and sends it.
     pub(crate) async fn run(&self, args: &SubmitArgs) -> Result<Output, Failure> {
+        self.run_after(args, |_| Ok(())).await
+    }
+
+    /// As `run`. `prepare` is called once with the final transaction, before that is signed or written as a PSBT; if it fails,
+    /// nothing is paid.
+    pub(crate) async fn run_after(
+        &self,
+        args: &SubmitArgs,
+        prepare: impl FnOnce(&Review) -> Result<(), Failure>,
+    ) -> Result<Output, Failure> {
         if args.dry_run {
             return self.preview().await;
         }
         if !args.wants_psbt() {
-            let (paid, notes) = self.pay().await?;
+            let (paid, notes) = self.pay_after(prepare).await?;
             return Ok(payment_output(&paid)?.warn_all(notes));
         }
         let drafted = self.wallet.draft_order(self.order).await;
         let (preview, payment) = drafted.map_err(failure)?;
+        if let Err(error) = prepare(&preview.review) {
+            // If this fails too, the hold on the coins expires.
+            let _ = self.wallet.release(payment.id).await;
+            return Err(error);
+        }
         let output = draft_output(&preview.review, &payment, &args.output)?;
         Ok(output.warn_all(cancellations(&preview)))
     }
@@ -83,6 +98,13 @@ impl Submission<'_> {
     /// Builds the transaction, has it reviewed, and signs and sends exactly that one. If it has become invalid meanwhile, a new
     /// one is built and reviewed. Returns the notes of the review too.
     pub(crate) async fn pay(&self) -> Result<(Paid, Vec<String>), Failure> {
+        self.pay_after(|_| Ok(())).await
+    }
+
+    async fn pay_after(
+        &self,
+        prepare: impl FnOnce(&Review) -> Result<(), Failure>,
+    ) -> Result<(Paid, Vec<String>), Failure> {
         let (wallet, explorer) = (self.wallet, self.hot.network());
         let is_prompted = is_prompted(&self.hot.session, self.is_stdin_taken);
         let mut unlocked = None;
@@ -117,6 +139,7 @@ impl Submission<'_> {
             if let Some(ready) = ready {
                 let notes = ready.preview.review.notes.clone();
                 let signal = interrupt::defer();
+                prepare(&ready.preview.review)?;
                 let stored = ready
                     .sign(keys, self.order.overrides)
                     .await

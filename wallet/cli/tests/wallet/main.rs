@@ -38,6 +38,7 @@ mod service_records;
 mod service_stake;
 mod shared_wallet;
 mod signers;
+mod stamps;
 mod support;
 mod sweeps;
 mod syncs;

@@ -4,6 +4,7 @@
 //! behavior and not consensus. It writes HTTP to the socket itself, because tests need responses
 //! that hang, break off or never end.
 
+mod proofs;
 mod sync;
 
 use std::{
@@ -17,6 +18,7 @@ use serde_json::{Value, json};
 use synod_wallet_core::bitcoin::{
     Address, Amount, BlockHash, OutPoint, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Txid,
     absolute,
+    block::Header,
     consensus::encode::deserialize_hex,
     constants::genesis_block,
     hashes::{Hash, sha256},
@@ -32,6 +34,12 @@ pub(crate) struct Chain {
     /// Every transaction that was posted, in order.
     pub(crate) posted: Vec<Txid>,
     salt: u32,
+    /// The header and the txids of each mined block.
+    contents: BTreeMap<BlockHash, (Header, Vec<Txid>)>,
+    /// The chain id, if it reports one.
+    pub(crate) chain_id: Option<[u8; 32]>,
+    /// Returns Merkle proofs with a wrong sibling.
+    pub(crate) forges_proofs: bool,
     /// Confirmations that a coinbase output needs, where it says it.
     pub(crate) coinbase_maturity: Option<u32>,
     /// Whether it is a network of proof of stake.
@@ -137,9 +145,8 @@ impl Chain {
     fn mine(&mut self) -> u32 {
         let height = self.blocks.len() as u32;
         self.salt += 1;
-        self.blocks.push(BlockHash::hash(
-            &[height.to_le_bytes(), self.salt.to_le_bytes()].concat(),
-        ));
+        let hash = self.build_block();
+        self.blocks.push(hash);
         for (_, at) in self
             .transactions
             .values_mut()
@@ -282,6 +289,16 @@ impl Chain {
                 found.map_or((404, "Block not found".to_owned()), |hash| {
                     (200, hash.to_string())
                 })
+            }
+            ["block", hash, "header"] if get => {
+                self.header(hash).map_or_else(unknown, |it| (200, it))
+            }
+            ["tx", txid, "merkle-proof"] if get => {
+                self.merkle_proof(txid).map_or_else(unknown, |it| (200, it))
+            }
+            ["v1", "backend-info"] if get => {
+                let id = self.chain_id.map(|it| it.to_lower_hex_string());
+                (200, json!({"chain_id": id}).to_string())
             }
             ["stake"] if get => {
                 let terms = self.has_stake.then(|| {

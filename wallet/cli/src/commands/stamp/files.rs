@@ -1,0 +1,160 @@
+//! The files that a `stamp` command names.
+
+use std::{
+    collections::HashSet,
+    ffi::OsStr,
+    fs::{self, File},
+    io::{self, BufReader},
+    os::unix::ffi::OsStrExt as _,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use synod_wallet_core::bitcoin::hashes::{Hash as _, sha256};
+use synod_wallet_offline::{
+    exit::{Exit, Failure},
+    io::read_input,
+};
+
+/// The largest list of files, in bytes.
+const MAX_LIST_BYTES: usize = 64 * 1024 * 1024;
+const READ_BUFFER_BYTES: usize = 256 * 1024;
+const RECEIPT_SUFFIX: &str = ".ots";
+
+/// Which files.
+#[derive(Debug, Clone, Args)]
+pub(super) struct FileArgs {
+    /// The files; the receipt of each is FILE.ots
+    #[arg(value_name = "FILE", required_unless_present = "files_from")]
+    files: Vec<PathBuf>,
+    /// Read file names from LIST, one per line or separated by NUL; - for standard input
+    #[arg(long, value_name = "LIST")]
+    files_from: Option<String>,
+}
+
+impl FileArgs {
+    pub(super) fn is_empty(&self) -> bool {
+        self.files.is_empty() && self.files_from.is_none()
+    }
+
+    pub(super) fn is_stdin_taken(&self) -> bool {
+        self.files_from.as_deref() == Some("-")
+    }
+
+    /// Returns the named files, at least one.
+    pub(super) fn paths(&self) -> Result<Vec<PathBuf>, Failure> {
+        let mut paths = self.files.clone();
+        if let Some(list) = &self.files_from {
+            let list = read_input(list, MAX_LIST_BYTES)?;
+            let separator = if list.contains(&0) { 0 } else { b'\n' };
+            let names = list.split(|byte| *byte == separator);
+            let names = names.filter(|name| !name.is_empty());
+            paths.extend(names.map(|name| PathBuf::from(OsStr::from_bytes(name))));
+        }
+        if paths.is_empty() {
+            return Err(Failure::new(
+                Exit::Usage,
+                "no-files",
+                "the list of files is empty",
+            ));
+        }
+        Ok(paths)
+    }
+}
+
+/// A file and its receipt.
+#[derive(Debug, Clone)]
+pub(super) struct Document {
+    pub(super) file: PathBuf,
+    pub(super) receipt: PathBuf,
+}
+
+impl Document {
+    pub(super) fn new(file: PathBuf) -> Self {
+        let receipt = with_suffix(&file, RECEIPT_SUFFIX);
+        Self { file, receipt }
+    }
+
+    /// Takes a path as the name of a receipt if it looks like one and has no receipt itself, else as that of a file.
+    pub(super) fn of_either(path: PathBuf) -> Self {
+        let document = Self::new(path);
+        let name = document.file.as_os_str().as_bytes();
+        match name.strip_suffix(RECEIPT_SUFFIX.as_bytes()) {
+            Some(file) if !document.receipt.exists() => Self::new(OsStr::from_bytes(file).into()),
+            _ => document,
+        }
+    }
+}
+
+pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut path = path.as_os_str().to_owned();
+    path.push(suffix);
+    path.into()
+}
+
+/// Returns the directory that contains a path.
+pub(super) fn directory(path: &Path) -> &Path {
+    let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
+    parent.unwrap_or(Path::new("."))
+}
+
+/// Returns one spelling for all that name the same directory entry.
+fn entry(path: &Path) -> PathBuf {
+    match (fs::canonicalize(directory(path)), path.file_name()) {
+        (Ok(directory), Some(name)) => directory.join(name),
+        _ => path.to_owned(),
+    }
+}
+
+/// Leaves out files that are named twice.
+pub(super) fn distinct(documents: impl Iterator<Item = Document>) -> Vec<Document> {
+    let mut seen = HashSet::new();
+    documents
+        .filter(|it| seen.insert(entry(&it.file)))
+        .collect()
+}
+
+/// Also leaves out the receipts of the other files, which a wildcard includes.
+pub(super) fn without_receipts(documents: impl Iterator<Item = Document>) -> Vec<Document> {
+    let mut documents = distinct(documents);
+    let receipts: HashSet<PathBuf> = documents.iter().map(|it| entry(&it.receipt)).collect();
+    documents.retain(|it| !receipts.contains(&entry(&it.file)));
+    documents
+}
+
+/// Refuses directories, and pipes and devices, which may block or never end.
+pub(super) fn check_regular(path: &Path) -> Result<(), Failure> {
+    let metadata = fs::metadata(path).map_err(|error| io_failure("read", path, &error))?;
+    if metadata.is_file() {
+        return Ok(());
+    }
+    let hint = "for a directory, pipe `find DIR -type f` into --files-from -";
+    let message = format!("{} is not a regular file", path.display());
+    Err(Failure::new(Exit::InvalidData, "not-a-file", message)
+        .maybe_hint(metadata.is_dir().then_some(hint)))
+}
+
+/// Returns the SHA-256 of a file of any size.
+pub(super) fn hash(path: &Path) -> Result<sha256::Hash, Failure> {
+    let mut engine = sha256::Hash::engine();
+    let file = File::open(path).map(|file| BufReader::with_capacity(READ_BUFFER_BYTES, file));
+    let copied = file.and_then(|mut file| io::copy(&mut file, &mut engine));
+    copied.map_err(|error| io_failure("read", path, &error))?;
+    Ok(sha256::Hash::from_engine(engine))
+}
+
+pub(super) fn io_failure(verb: &str, path: &Path, error: &io::Error) -> Failure {
+    let path = path.display();
+    match error.kind() {
+        io::ErrorKind::NotFound => Failure::new(
+            Exit::NotFound,
+            "file-not-found",
+            format!("{path} does not exist"),
+        ),
+        _ => Failure::new(
+            Exit::Internal,
+            "file-io",
+            format!("cannot {verb} {path}: {error}"),
+        ),
+    }
+}
