@@ -54,6 +54,10 @@ pub(crate) async fn get(
     {
         return Ok(Json(write));
     }
+    if explorer.shutdown.is_stopping() {
+        let error = ApiError::unavailable("The explorer is shutting down.");
+        return Err(error.with_hint("The write may still take effect; request its outcome again."));
+    }
     let mut snapshot = explorer.snapshot().await.map_err(failed)?;
     let write = snapshot.kv_write(txid).await.map_err(failed)?;
     write.map(Json).ok_or_else(|| {
