@@ -123,7 +123,7 @@ class Empty:
     def pages(self):
         return [page(path) for path in (
             "/", "/blocks", "/block/0", f"/block/{GENESIS}", f"/tx/{FIRST_TX}", "/mempool", "/charts", "/miners", "/reorgs",
-            "/names", "/developer", f"/address/{OTHER}", "/validators", "/network",
+            "/names", "/stores", "/developer", f"/address/{OTHER}", "/validators", "/network",
         )]
 
     def stop(self):
