@@ -1,14 +1,19 @@
 //! One test of a shop, which passes unchanged under every engine. It never waits: each step shows its result.
 
+use futures_util::future::join_all;
 use serde_json::Value;
 use synod_api::control::{
     DoubleSpend, FaucetPayment, FillMempool, MineNetworkBlocks, ReplaceBlocks,
 };
 use synod_api::node::ChainStatus;
+use synod_api::node::members::NO_MEMBERS;
 use synod_api::wallet::{CreatePayment, PaymentBody, Recipient};
 use synod_api::{ClientError, ControlClient, HashHex};
+use synod_harness::until;
 use synod_wallet_core::NETWORK;
+use synod_wallet_core::bitcoin::consensus::encode::serialize_hex;
 use synod_wallet_core::bitcoin::consensus::{deserialize, serialize};
+use synod_wallet_core::bitcoin::script::PushBytesBuf;
 use synod_wallet_core::bitcoin::{
     Address, Amount, OutPoint, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Witness, absolute,
     transaction,
@@ -17,6 +22,8 @@ use synod_wallet_core::bitcoin::{
 use crate::support::{Network, amount};
 
 const PRICE_SAT: u64 = 50_000;
+/// A coin that can pay the fee of the largest standard transaction.
+const COIN_SAT: u64 = 200_000;
 const DAY_S: u32 = 86_400;
 
 struct Shop {
@@ -180,7 +187,7 @@ impl Shop {
 
     async fn a_time_lock_expires(&self) {
         let now = self.control.time().await.expect("a time").unix;
-        let locked = self.locked_until(now + DAY_S).await;
+        let locked = serialize(&self.locked_until(now + DAY_S).await);
         let node = &self.network.nodes()[0];
         let early = node.submit_transaction(locked.clone()).await;
         assert_eq!(code(&early.expect_err("locked")), "non-final");
@@ -203,19 +210,54 @@ impl Shop {
         assert_eq!(code(&foreign.expect_err("no key")), "foreign-transaction");
     }
 
+    async fn a_transaction_with_90_kb_of_data_reaches_every_node(&self) {
+        let mut large = self.locked_until(0).await;
+        let data = PushBytesBuf::try_from(vec![7; 90_000]).expect("a push");
+        large.output = vec![TxOut {
+            value: Amount::ZERO,
+            script_pubkey: ScriptBuf::new_op_return(data),
+        }];
+        let url = format!("{}/api/tx", self.network.endpoints.explorer.url);
+        let request = reqwest::Client::new().post(url).body(serialize_hex(&large));
+        let response = request.send().await.expect("a response");
+        let text = response.text().await.expect("a body");
+        let txid = HashHex::parse(&text).expect(&text);
+        for node in self.network.nodes() {
+            until("gossip", || async {
+                node.mempool_entry(txid).await.is_ok()
+            })
+            .await;
+        }
+        self.mine(1).await;
+        assert_eq!(self.confirmations(txid).await, Some(1));
+    }
+
+    async fn only_members_have_a_read_barrier(&self) {
+        let tip = self.chain().await.best_block_hash;
+        let node = &self.network.nodes()[1];
+        for committed in join_all([(); 3].map(|()| node.committed())).await {
+            match committed {
+                Ok(block) => assert!(self.has_members && block.hash == tip),
+                // An overloaded machine may miss the barrier's deadline.
+                Err(error) if self.has_members => assert_eq!(code(&error), "no-quorum"),
+                Err(error) => assert_eq!(code(&error), NO_MEMBERS),
+            }
+        }
+    }
+
     /// Returns a transaction that is valid after a time.
-    async fn locked_until(&self, unix: u32) -> Vec<u8> {
+    async fn locked_until(&self, unix: u32) -> Transaction {
         let anyone = ScriptBuf::from(vec![0x51]);
         let request = FaucetPayment {
             address: Address::p2wsh(&anyone, NETWORK).to_string(),
-            amount_sat: amount(PRICE_SAT),
+            amount_sat: amount(COIN_SAT),
         };
         let txid = self.control.faucet(&request).await.expect("paid").txid;
         let raw = self.network.nodes()[0].transaction_raw(txid).await;
         let paid: Transaction = deserialize(&raw.expect("known")).expect("a transaction");
         let mut outputs = (0..).zip(&paid.output);
         let own = outputs.find(|(_, it)| it.script_pubkey.is_p2wsh());
-        serialize(&Transaction {
+        Transaction {
             version: transaction::Version::TWO,
             lock_time: absolute::LockTime::from_consensus(unix),
             input: vec![TxIn {
@@ -225,10 +267,10 @@ impl Shop {
                 ..TxIn::default()
             }],
             output: vec![TxOut {
-                value: Amount::from_sat(PRICE_SAT - 1000),
+                value: Amount::from_sat(COIN_SAT - 1000),
                 script_pubkey: anyone.to_p2wsh(),
             }],
-        })
+        }
     }
 
     /// Blocks become final although keys have signed others at the same heights before the reverts.
@@ -265,6 +307,9 @@ async fn run_under(engine: &str) {
     shop.control.save_snapshot("start").await.expect("saved");
     let start = shop.chain().await;
     shop.a_payment_waits_for_mine().await;
+    shop.a_transaction_with_90_kb_of_data_reaches_every_node()
+        .await;
+    shop.only_members_have_a_read_barrier().await;
     shop.a_time_lock_expires().await;
     shop.revert(&start).await;
     let now = shop.control.time().await.expect("a time").unix;

@@ -17,6 +17,7 @@ mod examples;
 mod failover;
 mod faucet;
 mod faults;
+mod linearizability;
 mod network_page;
 mod nigiri;
 mod options;

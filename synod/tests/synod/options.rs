@@ -153,3 +153,35 @@ async fn a_401_names_the_file_that_holds_the_token() {
     assert_eq!(token.trim(), network.endpoints.wallet.token);
     network.stop();
 }
+
+#[tokio::test]
+async fn regtest_relays_83_bytes_of_data_until_the_limit_is_raised() {
+    use synod_primitives::{Amount, OutPoint, Script, Transaction, TxIn, TxOut, Txid, Witness};
+    let input = TxIn {
+        prevout: OutPoint::new(Txid::from_bytes([1; 32]), 0),
+        script_sig: Script::default(),
+        sequence: u32::MAX,
+        witness: Witness::EMPTY,
+    };
+    let output = TxOut {
+        value: Amount::from_sat(0),
+        script_pubkey: Script::new([&[0x6a, 0x4c, 81][..], &[7; 81]].concat()),
+    };
+    let transaction = Transaction::new(2, vec![input], vec![output], 0);
+    let folder = tempfile::tempdir().expect("a folder");
+    let too_large = "has 84 bytes, and this node relays at most 83; raise max_data_bytes";
+    // Inputs are looked up after the outputs have passed. The last start remembers the limit.
+    for (option, expected) in [
+        ("--preset=regtest", too_large),
+        ("--max-data-bytes=84", "missing"),
+        ("--preset=regtest", "missing"),
+    ] {
+        let network = Network::start(folder.path(), &["--nodes=1", option]);
+        let submitted = network.nodes()[0]
+            .submit_transaction(transaction.raw().clone())
+            .await;
+        let error = submitted.expect_err("its input does not exist").to_string();
+        assert!(error.contains(expected), "{option}: {error}");
+        network.stop();
+    }
+}
