@@ -29,6 +29,7 @@ mod script_utxo;
 mod stake;
 mod state;
 mod sync;
+mod taproot_coins;
 mod test_txs;
 mod tip_hash;
 mod tip_height;
@@ -122,7 +123,8 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     let own = block_routes()
         .merge(shared_routes())
         .routes(routes!(block_template::block_template))
-        .routes(routes!(stake::stake));
+        .routes(routes!(stake::stake))
+        .routes(routes!(taproot_coins::taproot_coins));
     revalidated(own).merge(sync::routes())
 }
 

@@ -17,5 +17,6 @@ mod sealed;
 mod shared;
 mod support;
 mod sync;
+mod taproot_coins;
 mod upgrade;
 mod webhooks;
