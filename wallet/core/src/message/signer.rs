@@ -32,6 +32,11 @@ pub fn find_position(
     script: &Script,
     limit: u32,
 ) -> Option<KeychainPosition> {
+    // All scripts of a wallet are of one type, so one of another type needs no search.
+    let kind = |script: &Script| (script.len(), script.first_opcode());
+    if kind(&descriptors.script_at(KeychainKind::External, 0).ok()?) != kind(script) {
+        return None;
+    }
     let places = (0..limit).flat_map(|index| {
         [KeychainKind::External, KeychainKind::Internal]
             .map(|keychain| KeychainPosition { keychain, index })

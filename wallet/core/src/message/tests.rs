@@ -230,3 +230,23 @@ fn the_cost_of_a_proof_grows_with_its_coins() {
         proof.len()
     );
 }
+
+#[test]
+fn an_address_of_another_type_is_not_searched_for() {
+    let kinds = [
+        ScriptKind::Wpkh,
+        ScriptKind::Tr,
+        ScriptKind::ShWpkh,
+        ScriptKind::Pkh,
+    ];
+    let wallets = kinds.map(|kind| keys(kind).descriptors());
+    for owner in &wallets {
+        let script = owner.script_at(KeychainKind::Internal, 3);
+        let script = script.expect("a script");
+        for wallet in &wallets {
+            // A search up to this limit would take days.
+            let found = find_position(wallet, &script, u32::MAX);
+            assert_eq!(found.map(|it| it.index), (wallet == owner).then_some(3));
+        }
+    }
+}
