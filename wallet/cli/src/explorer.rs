@@ -11,6 +11,7 @@ mod records;
 mod scan;
 mod scripts;
 pub(crate) mod stamp;
+pub(crate) mod taproot_coins;
 mod transactions;
 pub(crate) mod unspent;
 

@@ -9,10 +9,12 @@ use bdk_wallet::{
     KeychainKind,
     bitcoin::{
         bip32::{ChildNumber, DerivationPath, Fingerprint, Xpriv, Xpub},
+        hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
         key::Secp256k1,
         secp256k1::{All, Keypair},
     },
 };
+use zeroize::Zeroizing;
 
 pub use self::script_kind::{SHARED_PURPOSE, ScriptKind};
 use crate::{
@@ -112,6 +114,15 @@ impl AccountKeys {
         let key = self.account.derive_priv(&self.secp, &steps);
         let key = key.map_err(|_| DescriptorError::Index(index))?;
         Ok(key.to_keypair(&self.secp))
+    }
+
+    /// Returns a pseudorandom value that only the owner of the account can compute: HMAC-SHA256 under its private key.
+    pub(crate) fn keyed_hash(&self, domain: &[u8], input: &[u8; 32]) -> [u8; 32] {
+        let secret = Zeroizing::new(self.account.private_key.secret_bytes());
+        let mut engine = HmacEngine::<sha256::Hash>::new(&*secret);
+        engine.input(domain);
+        engine.input(input);
+        Hmac::from_engine(engine).to_byte_array()
     }
 
     /// Returns the kind of the account's outputs.

@@ -10,6 +10,7 @@
 
 mod encoding;
 mod legacy;
+pub mod private_reserves;
 mod reserves;
 mod scripts;
 mod signer;
@@ -49,6 +50,9 @@ pub enum MessageError {
     /// A proof of reserves where a signature was expected.
     #[error("this is a proof of reserves, not a message signature")]
     IsProof,
+    /// A private proof of reserves where a BIP322 signature or proof was expected.
+    #[error("this is a private proof of reserves, not a BIP322 signature")]
+    IsPrivateProof,
     /// A signature where a proof of reserves was expected.
     #[error("this is not a proof of reserves")]
     NoProof,
@@ -73,6 +77,7 @@ impl MessageError {
             Self::Inconclusive(_) => "signature-inconclusive",
             Self::LegacyAddress => "signature-legacy-address",
             Self::IsProof => "signature-is-proof",
+            Self::IsPrivateProof => "proof-is-private",
             Self::NoProof => "proof-malformed",
             Self::TooManyCoins => "proof-too-large",
             Self::NoCoins => "nothing-to-prove",
@@ -88,7 +93,9 @@ impl MessageError {
                 Some("compare the message exactly: spaces, line endings and letter case matter")
             }
             Self::LegacyAddress => Some("ask for a BIP322 signature"),
-            Self::IsProof => Some("verify it with `synod-wallet(hot) reserves verify FILE TEXT`"),
+            Self::IsProof | Self::IsPrivateProof => {
+                Some("verify it with `synod-wallet(hot) reserves verify FILE TEXT`")
+            }
             Self::NoProof => Some("create one with `synod-wallet(hot) reserves sign TEXT`"),
             _ => None,
         }

@@ -1,16 +1,22 @@
-//! `reserves sign|verify`: proofs of reserves (BIP322).
+//! `reserves sign|verify`: proofs of reserves, by BIP322 or in zero knowledge.
+
+pub(crate) mod private;
 
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
-use clap::{Args, Subcommand};
-use serde_json::json;
-use synod_api::wallet::{ReservesProof, ReservesVerdict};
+use clap::{Args, Subcommand, builder::RangedU64ValueParser};
+use serde_json::{Value, json};
+use synod_api::wallet::{ProvePrivateReserves, ReservesProof, ReservesVerdict};
 use synod_wallet_core::{
     NETWORK,
-    amount::format_btc,
+    amount::{format_btc, parse_amount},
     bitcoin::{Address, ScriptBuf},
     keys::AccountKeys,
-    message::{MAX_PROOF_BYTES, MessageError, Proof, sign_reserves, verify_reserves},
+    message::{
+        MAX_PROOF_BYTES, MessageError, Proof,
+        private_reserves::{MAX_KEYS, MIN_KEYS, is_private_proof},
+        sign_reserves, verify_reserves,
+    },
 };
 use synod_wallet_offline::{
     commands::message::TextArgs,
@@ -33,6 +39,7 @@ const MAX_SHOWN: usize = 10;
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum ReservesCommand {
     /// Sign a message that proves control of this wallet's confirmed coins
+    #[command(visible_alias = "prove")]
     Sign(SignArgs),
     /// Verify a proof and check that its coins are unspent; needs no wallet
     Verify(VerifyArgs),
@@ -43,6 +50,15 @@ pub(crate) enum ReservesCommand {
 pub(crate) struct SignArgs {
     #[command(flatten)]
     text: TextArgs,
+    /// Prove control of one taproot coin of at least --amount without revealing which (unaudited)
+    #[arg(long, requires = "amount")]
+    private: bool,
+    /// The amount that a private proof claims: 50000, 50000sat or 0.0005btc
+    #[arg(long, requires = "private")]
+    amount: Option<String>,
+    /// The number of keys that a private proof hides among, including yours [default: 16]
+    #[arg(long, value_name = "N", requires = "private", value_parser = RangedU64ValueParser::<u32>::from(MIN_KEYS as u64..=MAX_KEYS as u64))]
+    anonymity_set: Option<u32>,
     /// Write to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE")]
     output: Option<PathBuf>,
@@ -63,7 +79,10 @@ pub(crate) struct VerifyArgs {
 
 pub(crate) async fn run(hot: &HotSession, command: &ReservesCommand) -> Result<Output, Failure> {
     match command {
-        ReservesCommand::Sign(args) => sign(hot, args).await,
+        ReservesCommand::Sign(args) => match &args.amount {
+            Some(min) => sign_private(hot, args, min).await,
+            None => sign(hot, args).await,
+        },
         ReservesCommand::Verify(args) => verify(hot, args).await,
     }
 }
@@ -99,33 +118,54 @@ async fn sign(hot: &HotSession, args: &SignArgs) -> Result<Output, Failure> {
     let keys = hot.session.keystore()?.keys()?;
     let wallet = hot.fresh_wallet().await?;
     let made = prove(&wallet, &text, Arc::new(keys)).await?;
-    let mut data = json!(made);
-    let ReservesProof {
-        proof,
-        coins,
-        sum_sat,
-        height,
-        ..
-    } = made;
+    let sum = format_btc(made.sum_sat.to_sat());
+    let summary = format!("{sum} in {} coins at height {}", made.coins, made.height);
+    deliver(args, json!(made), &made.proof, &summary)
+}
+
+async fn sign_private(hot: &HotSession, args: &SignArgs, min: &str) -> Result<Output, Failure> {
+    let request = ProvePrivateReserves {
+        amount_sat: amount(parse_amount(min)?.to_sat())?,
+        message: args.text.read()?,
+        anonymity_set: args.anonymity_set,
+    };
+    let explorer = online(hot)?;
+    let keys = Arc::new(hot.session.keystore()?.keys()?);
+    let made = private::prove(&hot.wallet().await?, explorer, request, keys).await?;
+    let summary = private::describe(&made.claim, made.height);
+    let output = deliver(args, json!(made), &made.proof, &summary)?;
+    Ok(output.warn_all(private::warnings(&made)))
+}
+
+/// Prints a proof, or writes it to the requested file and prints its summary.
+fn deliver(
+    args: &SignArgs,
+    mut data: Value,
+    proof: &str,
+    summary: &str,
+) -> Result<Output, Failure> {
     let Some(path) = &args.output else {
         return Ok(Output::new(data, proof));
     };
     write_output(path, format!("{proof}\n").as_bytes(), args.force)?;
     data["file"] = json!(path);
-    let text = format!(
-        "{} in {coins} coins at height {height}, written to {}",
-        format_btc(sum_sat.to_sat()),
-        path.display()
-    );
+    let text = format!("{summary}, written to {}", path.display());
     Ok(Output::new(data, text))
 }
 
 async fn verify(hot: &HotSession, args: &VerifyArgs) -> Result<Output, Failure> {
     let written = read_text(&args.proof, MAX_PROOF_BYTES)?;
-    let proof = check(&written, &args.text.read_forms()?)?;
+    let forms = args.text.read_forms()?;
+    if is_private_proof(&written) {
+        return private::output(&private::verify(online(hot)?, written, forms).await?);
+    }
+    let proof = check(&written, &forms)?;
+    output(&proof, &check_coins(online(hot)?, &proof).await?)
+}
+
+fn online(hot: &HotSession) -> Result<&Explorer, Failure> {
     let explorer = hot.network();
-    let explorer = explorer.ok_or_else(|| explorer_failure(&ExplorerError::Offline))?;
-    output(&proof, &check_coins(explorer, &proof).await?)
+    explorer.ok_or_else(|| explorer_failure(&ExplorerError::Offline))
 }
 
 /// Checks with the explorer that the coins of a proof exist and are unspent.
@@ -180,16 +220,21 @@ fn output(proof: &Proof, seen: &ReservesVerdict) -> Result<Output, Failure> {
         let text = format!("valid: the signer can spend {text}");
         return Ok(Output::new(data, text));
     }
-    let shown = lost.iter().take(MAX_SHOWN).cloned().collect::<Vec<_>>();
     let message = format!(
-        "{} of {} coins are spent, unconfirmed or do not exist: {}{}",
+        "{} of {} coins are spent, unconfirmed or do not exist: {}",
         lost.len(),
         proof.coins.len(),
-        shown.join(", "),
-        if lost.len() > MAX_SHOWN { " ..." } else { "" }
+        shorten(lost)
     );
     let text = format!("remaining: {text}");
     Err(Failure::new(Exit::InvalidData, "reserves-lost", message)
         .hint("request a new proof")
         .with_output(data, text))
+}
+
+/// Lists the first of some coins.
+fn shorten(coins: &[String]) -> String {
+    let shown = coins[..coins.len().min(MAX_SHOWN)].join(", ");
+    let rest = if coins.len() > MAX_SHOWN { " ..." } else { "" };
+    format!("{shown}{rest}")
 }

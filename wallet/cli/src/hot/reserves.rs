@@ -6,7 +6,10 @@ use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{Amount, TxOut},
     keys::ScriptKind,
-    message::Reserve,
+    message::{
+        Reserve,
+        private_reserves::{Candidate, TaprootCoin},
+    },
     psbt::KeychainPosition,
     wallet::WalletError,
 };
@@ -49,5 +52,19 @@ impl HotWallet {
             })
         });
         coins.collect()
+    }
+
+    /// Marks the wallet's own among some coins, without contacting the explorer.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn candidates(&self, coins: Vec<TaprootCoin>) -> Result<Vec<Candidate>, HotError> {
+        let locked = self.lock().await?;
+        let candidate = |coin: TaprootCoin| {
+            let own = locked.state.wallet.key_of(&coin.script());
+            let own = own.map(|(position, _)| position);
+            Candidate { coin, own }
+        };
+        Ok(coins.into_iter().map(candidate).collect())
     }
 }

@@ -52,6 +52,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(psbts::release))
         .merge(long_bodies())
         .routes(routes!(reserves::prove))
+        .routes(routes!(reserves::prove_private))
         .routes(routes!(stake::show))
         .routes(routes!(stake::bond))
         .routes(routes!(stake::delegate))
@@ -89,7 +90,9 @@ fn long_bodies() -> OpenApiRouter<AppState> {
         .routes(routes!(wallets::restore));
     let several = OpenApiRouter::new().routes(routes!(psbts::combine));
     let images = OpenApiRouter::new().routes(routes!(psbts::scan));
-    let proof = OpenApiRouter::new().routes(routes!(reserves::verify));
+    let proof = OpenApiRouter::new()
+        .routes(routes!(reserves::verify))
+        .routes(routes!(reserves::verify_private));
     one.layer(body_limit(psbts::MAX_PSBT_BODY_BYTES))
         .merge(definitions.layer(body_limit(wallets::MAX_CREATE_BODY_BYTES)))
         .merge(several.layer(body_limit(psbts::MAX_COPIES_BODY_BYTES)))

@@ -20,6 +20,7 @@ mod messages;
 mod mock_explorer;
 mod parties;
 mod paying;
+mod private_reserves;
 mod prompts;
 mod records;
 mod repeated_spends;

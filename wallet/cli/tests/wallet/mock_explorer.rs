@@ -6,6 +6,7 @@
 
 mod proofs;
 mod sync;
+mod taproot;
 
 use std::{
     collections::BTreeMap,
@@ -33,6 +34,8 @@ pub(crate) struct Chain {
     transactions: BTreeMap<Txid, (Transaction, Option<u32>)>,
     /// Every transaction that was posted, in order.
     pub(crate) posted: Vec<Txid>,
+    /// The path and query of every request, in order.
+    pub(crate) requests: Vec<String>,
     salt: u32,
     /// The header and the txids of each mined block.
     contents: BTreeMap<BlockHash, (Header, Vec<Txid>)>,
@@ -247,7 +250,8 @@ impl Chain {
 
     fn respond(&mut self, method: &str, path: &str, body: &str) -> (u16, String) {
         let unknown = || (404, "Transaction not found".to_owned());
-        let path = path.split('?').next().unwrap_or(path);
+        self.requests.push(path.to_owned());
+        let (path, query) = path.split_once('?').unwrap_or((path, ""));
         let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
         let get = method == "GET";
         match parts.as_slice() {
@@ -311,6 +315,11 @@ impl Chain {
                     json!({"engine": engine, "final_height": self.final_height, "terms": terms});
                 (200, body.to_string())
             }
+            ["taproot-coins"] if get && !self.is_plain => {
+                (200, self.taproot_coins(query).to_string())
+            }
+            ["block", hash, "status"] if get => (200, self.block_status(hash).to_string()),
+            ["tx", txid, "outspends"] if get => (200, self.outspends(txid).to_string()),
             ["fee-estimates"] if get => (200, r#"{"1":3.0,"6":2.0,"144":1.0}"#.to_owned()),
             ["scripthash", hash, "txs"] if get => {
                 (200, self.script_transactions(hash, None).to_string())

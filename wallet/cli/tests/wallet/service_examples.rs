@@ -4,9 +4,10 @@ use serde_json::{Value, json};
 
 use crate::{running::Running, support::address};
 
-/// Operations that need the caller's own device, transaction or backup, or never end. Those on stores need a real
+/// Operations that need the caller's own device, transaction, backup or taproot coins, or never end. Those on stores need a real
 /// explorer, and run in the tests of `synod`.
-const NEED_OWN_DATA: [&str; 6] = [
+const NEED_OWN_DATA: [&str; 7] = [
+    "{name}/reserves/private",
     "{txid}",
     "{payment}",
     "/signers",

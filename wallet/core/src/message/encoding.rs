@@ -10,11 +10,11 @@ use bdk_wallet::bitcoin::{
 };
 use serde::Serialize;
 
-use super::{MAX_PROOF_BYTES, MessageError};
+use super::{MAX_PROOF_BYTES, MessageError, private_reserves};
 use crate::text::compact;
 
 /// Base64 whose last signs may have got lost in copying.
-const BASE64: GeneralPurpose = GeneralPurpose::new(
+pub(super) const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
@@ -61,6 +61,7 @@ impl Written {
             "smp" => read_witness(&bytes(rest)?).map(Self::Simple).ok_or(cut),
             "ful" => deserialize(&bytes(rest)?).map(Self::Full).map_err(|_| cut),
             "pof" => read_proof(&bytes(rest)?).ok_or(cut),
+            private_reserves::PREFIX => Err(MessageError::IsPrivateProof),
             _ => Self::without_form(&bytes(&text)?).ok_or(cut),
         }
     }
