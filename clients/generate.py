@@ -17,8 +17,9 @@ ROOT = CLIENTS.parent
 
 # The schemas that the clients' methods take or return. Those that they refer to are included.
 SCHEMAS = {
-    "wallet": "CoinBody CompileContract ContractFileBody FullBalance FullWalletEvent PaymentBody SpentContract WalletPayment WalletStake",
-    "explorer": "Block Delivery FinalityStatus LiveEvent Mempool ScriptStats Tx Utxo Webhook",
+    "wallet": """CoinBody CompileContract ContractFileBody FullBalance FullWalletEvent PaymentBody RecordWrite SpentContract WalletPayment
+        WalletStake""",
+    "explorer": "Block Delivery FinalityStatus LiveEvent Mempool RecordChanges RecordStore ScriptStats Tx Utxo Webhook",
     "node": "Event",
 }
 # The JavaScript modules whose declarations are generated from their comments.

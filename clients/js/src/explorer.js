@@ -1,10 +1,15 @@
 /** The explorer: the chain, its events and webhooks. */
 
+import { ControlError } from './control.js';
 import { EventStream } from './events.js';
 import { Inbox } from './inbox.js';
 import { Service } from './service.js';
 
 /** @import * as schemas from '../types/schemas.js' */
+/** @typedef {{ consistency?: 'latest' | 'confirmed' | 'final' | 'linearizable' }} ReadOptions */
+
+/** @param {string} store */
+const storePath = (store) => `/v1/stores/${encodeURIComponent(store)}`;
 
 /** The explorer of a network. */
 export class Explorer extends Service {
@@ -123,6 +128,67 @@ export class Explorer extends Service {
    */
   async removeWebhook(id) {
     await this.call('DELETE', `/v1/webhooks/${id}`);
+  }
+
+  /**
+   * A store of records, with its owner and writers.
+   * @param {string} store
+   * @returns {Promise<schemas.RecordStore>}
+   */
+  store(store) {
+    return this.call('GET', storePath(store));
+  }
+
+  /**
+   * The current version of a key, or null if it is absent.
+   * @param {string} store
+   * @param {string} key
+   * @param {ReadOptions & { proof?: boolean }} [options]
+   * @returns {Promise<schemas.RecordVersion | null>}
+   */
+  async record(store, key, { consistency = 'latest', proof = false } = {}) {
+    try {
+      return await this.call('GET', `${storePath(store)}/record?${new URLSearchParams({ key, consistency, proof: `${proof}` })}`);
+    } catch (error) {
+      if (error instanceof ControlError && error.code === 'record-not-found') {
+        return null;
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * The current versions of all keys that begin with a prefix.
+   * @param {string} store
+   * @param {string} [prefix]
+   * @param {ReadOptions} [options]
+   * @returns {Promise<schemas.RecordVersion[]>}
+   */
+  records(store, prefix = '', { consistency = 'latest' } = {}) {
+    return this.items(`${storePath(store)}/records`, { prefix, consistency });
+  }
+
+  /**
+   * All versions of a key, newest first.
+   * @param {string} store
+   * @param {string} key
+   * @param {ReadOptions} [options]
+   * @returns {Promise<schemas.RecordVersion[]>}
+   */
+  recordHistory(store, key, { consistency = 'latest' } = {}) {
+    return this.items(`${storePath(store)}/history`, { key, consistency });
+  }
+
+  /**
+   * Waits for changes after the `position` of an earlier response; `'0'` is the beginning. Without `after` it returns the position.
+   * @param {string} store
+   * @param {string} [prefix]
+   * @param {{ after?: string, waitMs?: number }} [options]
+   * @returns {Promise<schemas.RecordChanges>}
+   */
+  watchRecords(store, prefix = '', { after, waitMs = 25_000 } = {}) {
+    const query = new URLSearchParams({ prefix, wait_ms: `${waitMs}`, ...(after !== undefined && { after }) });
+    return this.call('GET', `${storePath(store)}/watch?${query}`);
   }
 
   /**

@@ -5,6 +5,7 @@ import { Service } from './service.js';
 
 /** @import * as schemas from '../types/schemas.js' */
 /** @typedef {{ feeRate?: number, idempotencyKey?: string }} SpendOptions */
+/** @typedef {{ wait?: schemas.RecordState, idempotencyKey?: string }} WriteOptions */
 
 /** The passphrase of the wallets that `Network.createWallet` creates; their coins are worth nothing. */
 export const WALLET_PASSPHRASE = 'a wallet for tests';
@@ -170,6 +171,55 @@ export class Wallet extends Service {
    */
   spendContract(contract, to, options = {}) {
     return this.call('POST', '/contracts/spend', { contract, to, ...options });
+  }
+
+  /**
+   * The address as which it writes records.
+   * @returns {Promise<string>}
+   */
+  async writer() {
+    return (await this.call('GET', '/writer')).address;
+  }
+
+  /**
+   * Creates a store of records that it owns.
+   * @param {string} store
+   * @param {string[]} [writers]
+   * @param {WriteOptions} [options]
+   * @returns {Promise<schemas.RecordWrite>}
+   */
+  createStore(store, writers = [], { wait, idempotencyKey } = {}) {
+    return this.call('POST', '/stores', { store, writers, wait }, idempotencyKey);
+  }
+
+  /**
+   * Replaces the writers of a store that it owns.
+   * @param {string} store
+   * @param {string[]} writers
+   * @param {WriteOptions} [options]
+   * @returns {Promise<schemas.RecordWrite>}
+   */
+  setWriters(store, writers, { wait, idempotencyKey } = {}) {
+    return this.call('POST', `/stores/${encodeURIComponent(store)}/writers`, { writers, wait }, idempotencyKey);
+  }
+
+  /**
+   * Sets keys atomically, and deletes those whose value is null. `expect` has the versions that keys must have, or null for absent
+   * ones. The default of `wait` is `pending`, and with `expect` `confirmed`.
+   * @param {string} store
+   * @param {Record<string, string | null>} changes
+   * @param {WriteOptions & { expect?: Record<string, string | null> }} [options]
+   * @returns {Promise<schemas.RecordWrite>}
+   */
+  writeRecords(store, changes, { expect = {}, wait, idempotencyKey } = {}) {
+    const all = Object.entries(changes).map(([key, value]) => ({ key, value }));
+    const body = {
+      put: all.filter(({ value }) => value !== null),
+      delete: all.filter(({ value }) => value === null).map(({ key }) => key),
+      conditions: Object.entries(expect).map(([key, version]) => ({ key, version })),
+      wait,
+    };
+    return this.call('POST', `/stores/${encodeURIComponent(store)}/records`, body, idempotencyKey);
   }
 
   /**

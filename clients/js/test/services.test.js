@@ -37,6 +37,21 @@ test('a payment is followed through wallets, explorer, events and a webhook', as
   assert.deepEqual(await explorer.webhooks(), []);
   await assert.rejects(network.wallet('nobody').balance(), { name: 'ControlError', status: 404 });
 
+  await alice.createStore('registry', [await bob.writer()]);
+  const { version } = await bob.writeRecords('registry', { 'a&b': '1', 'a/c': '2', other: '3' });
+  await network.mine();
+  const { position } = await explorer.watchRecords('registry');
+  await alice.writeRecords('registry', { 'a&b': null }, { expect: { 'a&b': version }, wait: 'pending' });
+  await assert.rejects(bob.writeRecords('registry', { other: '4' }, { expect: { other: null } }), { code: 'record-conflict' });
+  assert.equal(await explorer.record('registry', 'a&b'), null);
+  assert.equal((await explorer.record('registry', 'a&b', { consistency: 'confirmed' })).value, '1');
+  assert.deepEqual((await explorer.records('registry', 'a')).map((record) => record.key), ['a/c']);
+  assert.deepEqual((await explorer.recordHistory('registry', 'a&b')).map((record) => record.value), [null, '1']);
+  await alice.setWriters('registry', []);
+  await network.mine();
+  assert.deepEqual((await explorer.store('registry')).writers, []);
+  assert.deepEqual((await explorer.watchRecords('registry', '', { after: position })).changes.map((record) => record.key), ['a&b']);
+
   await network.setFees(12);
   assert.equal((await explorer.feeEstimates())[6], 12);
   const dropped = await network.faucet(address, 9000);

@@ -2,14 +2,34 @@
 
 from __future__ import annotations
 
+import urllib.parse
 from typing import TYPE_CHECKING, cast
 
+from .control import ControlError
 from .events import EventStream
 from .inbox import Inbox
 from .service import Service, segment
 
 if TYPE_CHECKING:
-    from .types import Block, Delivery, FinalityStatus, LiveEvent, Mempool, ScriptStats, Tx, Utxo, Webhook
+    from .types import (
+        Block,
+        Delivery,
+        FinalityStatus,
+        LiveEvent,
+        Mempool,
+        RecordChanges,
+        RecordStore,
+        RecordVersion,
+        ScriptStats,
+        Tx,
+        Utxo,
+        Webhook,
+    )
+
+
+def _of_store(store: str, route: str, **query: str | int | None) -> str:
+    given = {name: value for name, value in query.items() if value is not None}
+    return f"/v1/stores/{segment(store)}/{route}?{urllib.parse.urlencode(given)}"
 
 
 class Explorer(Service):
@@ -50,6 +70,32 @@ class Explorer(Service):
     def broadcast(self, transaction: str) -> str:
         """Sends a transaction in hex, and returns its id."""
         return str(self.call("POST", "/api/tx", transaction))
+
+    def store(self, store: str) -> RecordStore:
+        """A store of records, with its owner and writers."""
+        return cast("RecordStore", self.call("GET", f"/v1/stores/{segment(store)}"))
+
+    def record(self, store: str, key: str, *, consistency: str = "latest", proof: bool = False) -> RecordVersion | None:
+        """The current version of a key, or None if it is absent."""
+        path = _of_store(store, "record", key=key, consistency=consistency, proof="true" if proof else None)
+        try:
+            return cast("RecordVersion", self.call("GET", path))
+        except ControlError as error:
+            if error.code == "record-not-found":
+                return None
+            raise
+
+    def records(self, store: str, prefix: str = "", *, consistency: str = "latest") -> list[RecordVersion]:
+        """The current versions of all keys that begin with a prefix."""
+        return list(self.items(_of_store(store, "records", prefix=prefix, consistency=consistency)))
+
+    def record_history(self, store: str, key: str, *, consistency: str = "latest") -> list[RecordVersion]:
+        """All versions of a key, newest first."""
+        return list(self.items(_of_store(store, "history", key=key, consistency=consistency)))
+
+    def watch_records(self, store: str, prefix: str = "", *, after: str | None = None, wait_ms: int | None = None) -> RecordChanges:
+        """Waits for changes after the `position` of an earlier response; "0" is the beginning, and None returns the position."""
+        return cast("RecordChanges", self.call("GET", _of_store(store, "watch", prefix=prefix, after=after, wait_ms=wait_ms)))
 
     def events(self) -> EventStream[LiveEvent]:
         """Opens the stream of new tips, reorganizations and mempool changes."""

@@ -3,14 +3,24 @@
 from __future__ import annotations
 
 import urllib.parse
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from .events import EventStream
 from .service import Service, segment
 
 if TYPE_CHECKING:
-    from .types import CoinBody, ContractFileBody, FullBalance, FullWalletEvent, PaymentBody, SpentContract, WalletPayment, WalletStake
+    from .types import (
+        CoinBody,
+        ContractFileBody,
+        FullBalance,
+        FullWalletEvent,
+        PaymentBody,
+        RecordWrite,
+        SpentContract,
+        WalletPayment,
+        WalletStake,
+    )
 
 #: The passphrase of the wallets that `Network.create_wallet` creates; their coins are worth nothing.
 WALLET_PASSPHRASE = "a wallet for tests"
@@ -98,6 +108,40 @@ class Wallet(Service):
         """Spends the coins of a contract, or returns a PSBT if others must sign."""
         body = {"contract": contract, "to": to, "branch": branch, "secrets": list(secrets)}
         return cast("SpentContract", self.call("POST", "/contracts/spend", body))
+
+    def writer(self) -> str:
+        """The address as which it writes records."""
+        return str(self.call("GET", "/writer")["address"])
+
+    def create_store(self, store: str, writers: Sequence[str] = (), *, wait: str | None = None) -> RecordWrite:
+        """Creates a store of records that it owns."""
+        return cast("RecordWrite", self.call("POST", "/stores", {"store": store, "writers": list(writers), "wait": wait}))
+
+    def set_writers(self, store: str, writers: Sequence[str], *, wait: str | None = None) -> RecordWrite:
+        """Replaces the writers of a store that it owns."""
+        return cast("RecordWrite", self.call("POST", f"/stores/{segment(store)}/writers", {"writers": list(writers), "wait": wait}))
+
+    def write_records(
+        self,
+        store: str,
+        changes: Mapping[str, str | None],
+        *,
+        expect: Mapping[str, str | None] | None = None,
+        wait: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> RecordWrite:
+        """Sets keys atomically, and deletes those whose value is None.
+
+        `expect` has the versions that keys must have, or None for absent ones. `wait` is "pending", "confirmed" or "final"; the
+        default is "pending", and with `expect` "confirmed".
+        """
+        body = {
+            "put": [{"key": key, "value": value} for key, value in changes.items() if value is not None],
+            "delete": [key for key, value in changes.items() if value is None],
+            "conditions": [{"key": key, "version": version} for key, version in (expect or {}).items()],
+            "wait": wait,
+        }
+        return cast("RecordWrite", self.call("POST", f"/stores/{segment(store)}/records", body, idempotency_key))
 
     def events(self) -> EventStream[FullWalletEvent]:
         """Opens the stream of its payments and balances."""

@@ -21,6 +21,7 @@ mod linearizability;
 mod network_page;
 mod nigiri;
 mod options;
+mod records;
 mod reorg;
 mod scenario;
 mod sealed_faults;

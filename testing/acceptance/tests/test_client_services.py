@@ -99,3 +99,26 @@ def test_down_deletes_a_durable_network(tmp_path: pathlib.Path):
         assert (tmp_path / "data" / "network.toml").exists()
         network.down(delete=True)
     assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.synod("--wallet", "alice=1btc", "--wallet", "bob=1btc")
+def test_records_are_written_read_and_watched(synod_network):
+    network, explorer = synod_network, synod_network.explorer
+    alice, bob = network.wallet("alice"), network.wallet("bob")
+    alice.create_store("registry", [bob.writer()])
+    version = bob.write_records("registry", {"a&b": "1", "a/c": "2", "other": "3"})["version"]
+    network.mine()
+    position = explorer.watch_records("registry")["position"]
+
+    alice.write_records("registry", {"a&b": None}, expect={"a&b": version}, wait="pending")
+    with pytest.raises(ControlError, match="record-conflict"):
+        bob.write_records("registry", {"other": "4"}, expect={"other": None})
+    assert explorer.record("registry", "a&b") is None
+    assert explorer.record("registry", "a&b", consistency="confirmed")["value"] == "1"
+    assert [record["key"] for record in explorer.records("registry", "a")] == ["a/c"]
+    assert [record["value"] for record in explorer.record_history("registry", "a&b")] == [None, "1"]
+
+    alice.set_writers("registry", [])
+    network.mine()
+    assert explorer.store("registry")["writers"] == []
+    assert [record["key"] for record in explorer.watch_records("registry", after=position)["changes"]] == ["a&b"]

@@ -3,7 +3,7 @@
 mod request;
 
 use synod_api::{
-    ClientError, ExplorerClient,
+    ClientError, ExplorerClient, HashHex,
     records::{
         Consistency, MAX_WAIT_MS, RecordListQuery, RecordQuery, RecordState, RecordWrite,
         WriteOutcome, WriteQuery,
@@ -149,8 +149,9 @@ impl<'a> Writing<'a> {
     /// Refuses a write that would be ignored, so that it costs no fee.
     async fn check(&self) -> Result<(), Failure> {
         if self.wait == RecordState::Final {
-            let has_finality = self.explorer.has_finality().await;
-            if !has_finality.map_err(|error| explorer_failure(&error))? {
+            let query = WriteQuery { wait: Some(self.wait), wait_ms: Some(0) };
+            let probe = self.client.record_write(HashHex::from_bytes([0; 32]), &query).await;
+            if probe.is_err_and(|error| error.code() == Some("engine-without-finality")) {
                 let message = "this network's engine makes no block final; wait for `confirmed`";
                 return Err(Failure::new(Exit::Refused, "no-finality", message));
             }

@@ -3,7 +3,7 @@
 mod events;
 pub(crate) mod faucet;
 pub(crate) mod names;
-mod records;
+pub(crate) mod records;
 pub(crate) mod reorgs;
 pub(crate) mod stake;
 mod webhook_deliveries;

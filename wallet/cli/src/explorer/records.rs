@@ -21,12 +21,6 @@ impl Explorer {
         Ok(self.records.get_or_init(|| client))
     }
 
-    /// Returns whether the network's engine makes blocks final.
-    pub(crate) async fn has_finality(&self) -> Result<bool, ExplorerError> {
-        let url = format!("{}/v1/finality", self.origin());
-        Ok(self.http.get_url(&url).await?.status != 404)
-    }
-
     /// Waits until a transaction is no longer in the mempool.
     pub(crate) async fn left_mempool(&self, txid: Txid) -> Result<(), ExplorerError> {
         let mut state = self.state(None, Duration::ZERO).await?;

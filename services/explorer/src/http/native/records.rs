@@ -38,7 +38,7 @@ synod_service::problems! {
     }
 }
 
-pub(super) fn routes() -> OpenApiRouter<Explorer> {
+pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
         .routes(routes!(stores::list))
         .routes(routes!(stores::get))
@@ -48,7 +48,7 @@ pub(super) fn routes() -> OpenApiRouter<Explorer> {
 }
 
 /// The long polls.
-pub(super) fn streams() -> OpenApiRouter<Explorer> {
+pub(crate) fn streams() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
         .routes(routes!(watch::watch))
         .routes(routes!(write::get))
