@@ -270,17 +270,18 @@ impl Kit {
             .pages(crate::pages::routes().with_state(explorer.clone()))
     }
 
-    /// The Esplora API alone.
+    /// The Esplora API, and the records, because wallets that are given this port read them too.
     fn root(self: Arc<Self>, explorer: Explorer) -> Router {
         App::deferred(move || self.root_app(&explorer))
     }
 
     fn root_app(&self, explorer: &Explorer) -> App {
-        let routes = esplora::routes().with_state(explorer.clone());
+        let routes = esplora::routes().merge(native::records::routes());
+        let streams = esplora::streams().merge(native::records::streams());
         let fallback = Router::new().route("/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
-            .routes(routes)
-            .streams(esplora::streams().with_state(explorer.clone()))
+            .routes(routes.with_state(explorer.clone()))
+            .streams(streams.with_state(explorer.clone()))
             .pages(fallback)
     }
 }

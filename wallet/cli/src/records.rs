@@ -149,8 +149,14 @@ impl<'a> Writing<'a> {
     /// Refuses a write that would be ignored, so that it costs no fee.
     async fn check(&self) -> Result<(), Failure> {
         if self.wait == RecordState::Final {
-            let query = WriteQuery { wait: Some(self.wait), wait_ms: Some(0) };
-            let probe = self.client.record_write(HashHex::from_bytes([0; 32]), &query).await;
+            let query = WriteQuery {
+                wait: Some(self.wait),
+                wait_ms: Some(0),
+            };
+            let probe = self
+                .client
+                .record_write(HashHex::from_bytes([0; 32]), &query)
+                .await;
             if probe.is_err_and(|error| error.code() == Some("engine-without-finality")) {
                 let message = "this network's engine makes no block final; wait for `confirmed`";
                 return Err(Failure::new(Exit::Refused, "no-finality", message));

@@ -56,6 +56,9 @@ impl Wallet {
         let other = |error: &dyn std::error::Error| BuildError::Other(error.to_string());
         let writer = self.descriptors.script_at(KeychainKind::External, 0);
         let writer = writer.map_err(|error| other(&error))?;
+        // The author is public anyway, and a new address for each write would slow down every sync.
+        let change = self.descriptors.script_at(KeychainKind::Internal, 0);
+        let change = change.map_err(|error| other(&error))?;
         let marker = marker.as_slice();
         let (named, spendable) = (self.named_coins(marker)?, self.spendable_coins(&[]));
         // The largest coin pays first, and the fields of a PSBT are in the order given.
@@ -73,7 +76,7 @@ impl Wallet {
                 .unspendable(parts.excluded)
                 .add_recipient(payload.to_owned(), Amount::ZERO)
                 .add_recipient(writer.clone(), MARKER_AMOUNT)
-                .drain_to(parts.change)
+                .drain_to(change.clone())
                 .fee_rate(fee_rate);
             funding.finish(builder, self)
         };
