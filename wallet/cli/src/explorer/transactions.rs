@@ -8,7 +8,7 @@ use synod_wallet_core::bitcoin::{OutPoint, Transaction, Txid};
 use super::{Explorer, ExplorerError};
 
 /// Bitcoin Core's reject reasons, each with what to do about it.
-const ADVICE: [(&[&str], &str); 7] = [
+const ADVICE: [(&[&str], &str); 8] = [
     (
         &["too-long-mempool-chain"],
         "it depends on too many unconfirmed transactions: wait for the next block and try again",
@@ -36,6 +36,10 @@ const ADVICE: [(&[&str], &str); 7] = [
     (
         &["premature-spend-of-coinbase"],
         "it spends mined coins that are not mature yet: wait for more blocks",
+    ),
+    (
+        &["scriptpubkey"],
+        "nodes do not relay one of its outputs; the limit on data is max_data_bytes in the chain spec (synod up --max-data-bytes)",
     ),
     (
         &["tx-size"],
