@@ -5,6 +5,7 @@
 
 use futures_util::future::try_join_all;
 use synod_api::control::ReplacedBlocks;
+use synod_api::node::TipStatus;
 use synod_api::{HashHex, NodeClient};
 use synod_primitives::Block;
 
@@ -114,14 +115,23 @@ async fn seal_branch(
 
 /// Returns to the old branch after the new one has failed; returns the failure to report.
 async fn restore(nodes: &[NodeClient], tip: HashHex, failure: Failure) -> Failure {
+    let not_restored = format!(
+        "{}, and the old blocks were not restored",
+        failure.message()
+    );
     if let Err(error) = try_join_all(nodes.iter().map(|it| it.dev_reconsider(tip))).await {
-        return Failure::of_request(
-            &format!(
-                "{}, and the old blocks were not restored",
-                failure.message()
-            ),
-            &error,
-        );
+        return Failure::of_request(&not_restored, &error);
+    }
+    // Fork choice may prefer what was sealed of the new branch.
+    for node in nodes {
+        let status = match node.block(tip).await {
+            Ok(block) => block.header.status,
+            Err(error) => return Failure::of_request(&not_restored, &error),
+        };
+        if status != TipStatus::Active {
+            return Failure::new(failure.exit(), "not-restored", not_restored)
+                .hint("`synod status` shows the tip of each node");
+        }
     }
     if failure.code() != produce::NOT_SEALED {
         return failure;

@@ -3,8 +3,10 @@
 //! Where much more work went into a chain that breaks a rule here, either its miners or this node
 //! are out of date, or this node's database is damaged. The node can only warn.
 
+use std::iter::successors;
+
 use synod_primitives::{BlockHash, Height, Work};
-use synod_storage::BlockStatus;
+use synod_storage::{BlockStatus, HeaderRecord};
 
 use super::Chain;
 
@@ -40,16 +42,28 @@ impl Chain {
             Work::saturating_add(sum, tip.block_work)
         });
         let record = &self.tree.entry(self.tree.heaviest_failed()?).record;
-        match &record.status {
-            BlockStatus::Failed { code, at } if record.chainwork > lead => {
-                Some(HeavierInvalidChain {
-                    hash: record.hash,
-                    height: record.height,
-                    at: *at,
-                    code: code.clone(),
-                })
-            }
-            _ => None,
+        if record.chainwork <= lead {
+            return None;
         }
+        // An operator may have invalidated several blocks of the chain; the lowest one is reported.
+        let causes = successors(failure(record), |(_, at)| {
+            let parent = self.tree.entry(self.tree.find(*at)?).parent?;
+            failure(&self.tree.entry(parent).record)
+        });
+        let (code, at) = causes.last()?;
+        Some(HeavierInvalidChain {
+            hash: record.hash,
+            height: record.height,
+            at,
+            code: code.to_owned(),
+        })
+    }
+}
+
+/// Returns the code of a failed block, and the block that caused the failure.
+fn failure(record: &HeaderRecord) -> Option<(&str, BlockHash)> {
+    match &record.status {
+        BlockStatus::Failed { code, at } => Some((code, *at)),
+        _ => None,
     }
 }

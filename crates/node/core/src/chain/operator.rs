@@ -34,8 +34,29 @@ impl Chain {
         while self.tree.is_active(id) {
             self.disconnect_tip()?;
         }
+        // What failed for a reason of its own must not return when this block is reconsidered through another branch.
+        let earlier = self.failures_above(id);
         self.remember_failure(id, &refusal);
+        for (id, status) in earlier {
+            self.tree.set_status(id, status);
+        }
         Ok(self.update_tip(&NoSignatureCache)?)
+    }
+
+    /// Returns the descendants of a block that have failed because of a block above it.
+    fn failures_above(&self, id: EntryId) -> Vec<(EntryId, BlockStatus)> {
+        let record = |id| &self.tree.entry(id).record;
+        let is_above = |cause| record(cause).height > record(id).height;
+        let failure = |descendant| match &record(descendant).status {
+            status @ BlockStatus::Failed { at, .. }
+                if self.tree.find(*at).is_some_and(is_above) =>
+            {
+                Some((descendant, status.clone()))
+            }
+            _ => None,
+        };
+        let subtree = self.tree.subtree(id).into_iter();
+        subtree.filter_map(failure).collect()
     }
 
     /// Forgets that a block, its ancestors or descendants were found invalid, and with an

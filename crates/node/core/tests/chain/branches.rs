@@ -143,3 +143,17 @@ fn an_operator_takes_a_block_out_and_in_again() {
         .expect("a known block");
     assert_eq!(node.view(), tip);
 }
+
+#[test]
+fn an_invalidated_branch_stays_out_when_a_common_ancestor_is_reconsidered_through_another() {
+    let mut node = open(&Disk::default());
+    let common = mine(&mut node, 1, NOW).hash();
+    let longer = mine_many(&mut node, 1, 3);
+    node.invalidate(longer[0].hash(), NOW).expect("known");
+    let shorter = mine(&mut node, 2, NOW).hash();
+    node.invalidate(common, NOW).expect("known");
+    node.reconsider(shorter, NOW).expect("known");
+    assert_eq!(node.view().hash, shorter);
+    node.reconsider(common, NOW).expect("known");
+    assert_eq!(node.view().hash, longer[2].hash());
+}
