@@ -55,5 +55,9 @@ pub(super) async fn reorg(
         keep_mempool: request.keep_mempool,
         network: state.network(),
     };
-    body(reorg::run(&args).await)
+    body(
+        state
+            .reorganize(async move { reorg::run(&args).await })
+            .await,
+    )
 }

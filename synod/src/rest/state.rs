@@ -46,6 +46,8 @@ struct Shared {
     wallets: Mutex<Weak<Wallets>>,
     /// Whether the network's files are deleted when it has stopped.
     deletes_files: AtomicBool,
+    /// Held while blocks are replaced.
+    reorganizing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl ControlState {
@@ -59,6 +61,7 @@ impl ControlState {
             nodes: Mutex::default(),
             wallets: Mutex::default(),
             deletes_files: AtomicBool::new(false),
+            reorganizing: Arc::default(),
         };
         (Self(Arc::new(shared)), ordered)
     }
@@ -122,6 +125,20 @@ impl ControlState {
     /// Returns the arguments that select this network for a command.
     pub(super) fn network(&self) -> NetworkArgs {
         NetworkArgs::of(&self.0.data)
+    }
+
+    /// Runs a step that replaces blocks, after the one before it and to its end even if the client disconnects: two at
+    /// once undo each other, and half of one leaves blocks invalid and payments held back.
+    pub(super) async fn reorganize<T: Send + 'static>(
+        &self,
+        step: impl Future<Output = Result<T, Failure>> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let turn = Arc::clone(&self.0.reorganizing).lock_owned().await;
+        let task = tokio::spawn(async move {
+            let _turn = turn;
+            step.await
+        });
+        task.await.map_err(anyhow::Error::from)?
     }
 
     /// Sends a command and waits until it has been executed.

@@ -27,7 +27,9 @@ pub(super) async fn double_spend(
     Json(request): Json<DoubleSpend>,
 ) -> Result<Json<DoubleSpent>, ApiError> {
     let (network, wallets) = (state.network(), state.wallets()?);
-    let spent = tx::double_spend::run(&network, &wallets, txid, request.to.as_deref());
+    let spent = state.reorganize(async move {
+        tx::double_spend::run(&network, &wallets, txid, request.to.as_deref()).await
+    });
     Ok(Json(spent.await?))
 }
 

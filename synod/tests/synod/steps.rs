@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use futures_util::future::try_join_all;
 use serde_json::json;
-use synod_api::control::{RunScenario, StopNetwork};
+use synod_api::control::{ReplaceBlocks, RunScenario, StopNetwork};
 
 use crate::support::Network;
 use crate::support::typed::{NOT_RUNNING, REFUSED, StopAtEnd, USAGE, ask, refused, type_in};
@@ -119,6 +120,48 @@ fn a_reorg_that_no_delegate_may_seal_leaves_the_chain_as_it_was() {
     );
     ask(here, "mine 2");
     network.stop();
+}
+
+#[tokio::test]
+async fn concurrent_reorgs_take_turns() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let network = Network::start(&folder.path().join(".synod"), &["--test", "--nodes=1"]);
+    let (control, node) = (network.control(), network.nodes().remove(0));
+    let before = node.chain().await.expect("the chain").height;
+    let blocks = ReplaceBlocks {
+        depth: 1,
+        drop: Vec::new(),
+        keep_mempool: false,
+    };
+    let reorgs = try_join_all((0..4).map(|_| control.reorg(&blocks))).await;
+    let mut forks: Vec<u32> = reorgs
+        .expect("done")
+        .iter()
+        .map(|it| it.fork_height)
+        .collect();
+    forks.sort_unstable();
+    assert_eq!(forks, Vec::from_iter(before - 1..before + 3));
+    network.stop();
+}
+
+#[test]
+fn down_with_delete_keeps_the_users_files_in_folders_of_the_same_names() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (here, data) = (folder.path(), folder.path().join(".synod"));
+    let _end = StopAtEnd(here);
+    let own =
+        ["wallet/notes", "nodes/src/a.js", "lightning", "snapshots/a"].map(|it| data.join(it));
+    for file in &own {
+        fs::create_dir_all(file.parent().expect("a folder")).expect("made");
+        fs::write(file, "mine").expect("written");
+    }
+    for down in ["down", "down --delete"] {
+        ask(here, "up --detach --test --no-ephemeral --nodes 1");
+        ask(here, down);
+    }
+    assert!(own.iter().all(|it| it.exists()));
+    let entries = |name| fs::read_dir(data.join(name)).expect("it stays").count();
+    assert_eq!(["", "wallet", "nodes"].map(entries), [4, 1, 1]);
 }
 
 #[tokio::test]
