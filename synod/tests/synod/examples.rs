@@ -11,7 +11,7 @@ use crate::support::TIMEOUT;
 use crate::support::typed::{StopAtEnd, ask};
 
 /// Routes that no fixed request can satisfy: they need something signed, or a block, payment, key or peer of the
-/// caller's own network.
+/// caller's own network. One that ends in a slash stands for all routes below it.
 const NEED_OWN_DATA: [&str; 16] = [
     "post /v1/blocks",
     "post /v1/transactions",
@@ -126,7 +126,8 @@ async fn try_out(root: &str, token: &str, receiver: &str) -> Vec<String> {
     let mut failed = Vec::new();
     for operation in all {
         let name = format!("{} {}", operation.method, operation.path);
-        if NEED_OWN_DATA.iter().any(|it| name.starts_with(it)) {
+        let covers = |it: &&str| name == *it || (it.ends_with('/') && name.starts_with(it));
+        if NEED_OWN_DATA.iter().any(covers) {
             continue;
         }
         let method = Method::from_bytes(operation.method.to_uppercase().as_bytes());
@@ -137,6 +138,12 @@ async fn try_out(root: &str, token: &str, receiver: &str) -> Vec<String> {
                 *url = json!(receiver);
             }
             request = request.json(&body);
+        } else if let Some(Value::String(text)) =
+            stated(&operation.spec["requestBody"]["content"]["text/plain"])
+        {
+            request = request
+                .header("content-type", "text/plain")
+                .body(text.clone());
         }
         let response = request.bearer_auth(token).send().await.expect(&name);
         let status = response.status();

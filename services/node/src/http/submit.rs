@@ -14,6 +14,9 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::AppState;
 
+/// The transaction of the request examples: well-formed, but its coin does not exist, so the result is a rejection.
+const EXAMPLE_TRANSACTION: &str = "020000000111111111111111111111111111111111111111111111111111111111111111110000000000fdffffff01e803000000000000160014751e76e8199196d454941c45d1b3a323f1433bd600000000";
+
 /// Hex takes two characters per byte, and may end with a line break.
 const HEX_AND_LINE_END: usize = 2;
 

@@ -78,7 +78,7 @@ pub(crate) struct PackageFees {
     operation_id = "broadcastPackage",
     tag = "esplora",
     params(PackageQuery),
-    request_body(content = Vec<String>, description = "1 to 25 transactions in hex, parents first."),
+    request_body(content = Vec<String>, description = "1 to 25 transactions in hex, parents first.", example = json!([super::test_txs::EXAMPLE_TRANSACTION])),
     responses(
         (status = 200, description = "The result of each transaction.", body = PackageBody),
         (status = 400, description = "The package is malformed or rejected.", body = String, content_type = "text/plain"),

@@ -11,6 +11,9 @@ use super::package::{self, PackageFees};
 use crate::http::reply::{CachePolicy, HandlerResult, Reply};
 use crate::http::state::Explorer;
 
+/// The transaction of the request examples: well-formed, but its coin does not exist, so the result is a rejection.
+pub(super) const EXAMPLE_TRANSACTION: &str = "020000000111111111111111111111111111111111111111111111111111111111111111110000000000fdffffff01e803000000000000160014751e76e8199196d454941c45d1b3a323f1433bd600000000";
+
 /// Whether the mempool would accept a transaction, like Bitcoin Core's `testmempoolaccept`.
 #[derive(Serialize, ToSchema)]
 #[schema(as = TxTest)]
@@ -41,7 +44,7 @@ pub(crate) struct TestBody {
     path = "/txs/test",
     operation_id = "testTxs",
     tag = "esplora",
-    request_body(content = Vec<String>, description = "1 to 25 transactions in hex."),
+    request_body(content = Vec<String>, description = "1 to 25 transactions in hex.", example = json!([EXAMPLE_TRANSACTION])),
     responses(
         (status = 200, description = "The results, in the order of the transactions.", body = Vec<TestBody>),
         (status = 400, description = "The body or a transaction is malformed.", body = String, content_type = "text/plain"),

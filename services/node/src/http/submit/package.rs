@@ -19,7 +19,7 @@ use crate::state::AppState;
     summary = "Submit a package",
     description = "Submits a child with its unconfirmed parents, parents first, as an array of \
                    hex. The child may pay for its parents.",
-    request_body = Vec<String>,
+    request_body(content = Vec<String>, example = json!([super::EXAMPLE_TRANSACTION])),
     responses(
         (status = 200, description = "The result for the package and each transaction", body = PackageResult),
         BadPackage,

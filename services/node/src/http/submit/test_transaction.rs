@@ -18,7 +18,7 @@ use crate::state::AppState;
     summary = "Test a transaction",
     description = "Checks whether the mempool would accept a transaction, raw or in hex, without \
                    submitting it.",
-    request_body(content((Vec<u8> = "application/octet-stream"), (String = "text/plain"))),
+    request_body(content((Vec<u8> = "application/octet-stream"), (String = "text/plain", example = json!(super::EXAMPLE_TRANSACTION)))),
     responses(
         (status = 200, description = "What would happen", body = TestTransaction),
         BadTransaction,
