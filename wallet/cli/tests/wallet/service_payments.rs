@@ -141,11 +141,10 @@ async fn an_outgoing_payment_shows_its_recipient_and_its_replacements_also_in_ev
         (Mending::Cancel, Direction::Internal, None),
     ] {
         let (old, how) = (chain[0], MendPayment::default());
-        let new = client
-            .mend("faucet", (old, mending), &how)
-            .await
-            .expect("replaced")
-            .txid;
+        let key = mending.to_string();
+        let replace = || client.mend_once("faucet", (old, mending), &how, &key);
+        let new = replace().await.expect("replaced").txid;
+        assert_eq!(replace().await.expect("repeated").txid, new);
         let (before, after) = (look(&client, old).await, look(&client, new).await);
         assert_eq!(
             (before.state, before.replaced_by),
