@@ -10,6 +10,7 @@ use synod_api::wallet::{MendPayment, Mending};
 use synod_api::{ClientError, HashHex};
 
 use crate::support::Network;
+use crate::support::typed::{REFUSED, StopAtEnd, TIMEOUT, ask, type_in};
 
 const STORE: &str = "registry";
 
@@ -307,4 +308,36 @@ async fn the_examples_run_on_regtest_and_a_large_value_names_the_setting() {
     let refused = refused.expect_err("too large").to_string();
     assert!(refused.contains("--max-data-bytes"), "{refused}");
     network.stop();
+}
+
+#[test]
+fn the_command_line_keeps_a_files_text_and_an_undecided_write_is_made_once() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _stop = StopAtEnd(here);
+    ask(here, "up --detach --test --nodes 1");
+    std::fs::write(here.join("pass"), "a long passphrase").expect("written");
+    std::fs::write(here.join("value"), "\u{feff}one\r\n\u{1b}two").expect("written");
+    let wallet = |line: &str| format!("wallet --dir wallets --password-file pass {line}");
+    ask(here, &wallet("create ann"));
+    let address = ask(here, &wallet("record writer"))["address"].clone();
+    ask(
+        here,
+        &format!("faucet {} 1btc", address.as_str().expect("an address")),
+    );
+    ask(here, "mine");
+    ask(here, &wallet("record create s"));
+
+    let put = wallet("record put s k --file value --if-absent --timeout 1s");
+    let once = format!("{put} --request-id first");
+    assert_eq!(type_in(here, &once).status.code(), Some(TIMEOUT));
+    ask(here, "mine");
+    assert_eq!(ask(here, &once)["outcome"], "applied");
+    assert_eq!(type_in(here, &put).status.code(), Some(REFUSED));
+
+    let history = ask(here, &wallet("record history s k"));
+    assert_eq!(history.as_array().map(Vec::len), Some(1));
+    assert_eq!(history[0]["value"], "one\r\n\u{1b}two");
+    let printed = type_in(here, &wallet("record get s k")).stdout;
+    assert_eq!(printed, b"one\r\ntwo\n");
 }

@@ -304,6 +304,7 @@ pub(crate) fn read_failure(explorer: &Explorer, error: ClientError) -> Failure {
         ClientError::Timeout => explorer_failure(&ExplorerError::Timeout(url)),
         ClientError::Connect(reason) | ClientError::Transport(reason) => {
             explorer_failure(&ExplorerError::Unreachable { url, reason })
+                .hint("set the URL with --explorer or SYNOD_EXPLORER")
         }
         error => explorer_failure(&ExplorerError::Invalid(format!(
             "{url} serves no records: {error}"

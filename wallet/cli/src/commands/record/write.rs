@@ -9,10 +9,10 @@ use synod_api::{
     records::{PutRecord, RecordCondition, RecordWriter, WriteRecords},
 };
 use synod_records::{MAX_PAYLOAD_BYTES, MAX_VALUE_BYTES, Payload};
-use synod_wallet_core::{amount::parse_fee_rate, psbt::Overrides};
+use synod_wallet_core::{amount::parse_fee_rate, psbt::Overrides, text::decode};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
-    io::read_text,
+    io::{read_input, read_text},
     output::{Output, table},
 };
 
@@ -156,8 +156,7 @@ pub(super) async fn writers(hot: &HotSession, args: WritersArgs) -> Result<Outpu
 
 pub(super) async fn put(hot: &HotSession, args: PutArgs) -> Result<Output, Failure> {
     let value = match args.file {
-        // In UTF-16 the longest value has twice as many bytes, and a byte order mark.
-        Some(file) => read_text(&file, 2 * MAX_VALUE_BYTES + 2)?,
+        Some(file) => read_value(&file)?,
         None => args.value.unwrap_or_default(),
     };
     let is_conditional = args.if_absent || args.if_version.is_some();
@@ -196,6 +195,20 @@ pub(super) async fn batch(hot: &HotSession, args: BatchArgs) -> Result<Output, F
         ));
     }
     submit(hot, records::batch(args.store, body), args.write).await
+}
+
+/// Reads a value. UTF-8 keeps its line ends, so that the value has the file's hash.
+fn read_value(file: &str) -> Result<String, Failure> {
+    // In UTF-16 the longest value has twice as many bytes, and a byte order mark.
+    let bytes = read_input(file, 2 * MAX_VALUE_BYTES + 2)?;
+    match str::from_utf8(&bytes) {
+        Ok(text) => Ok(text.strip_prefix('\u{feff}').unwrap_or(text).to_owned()),
+        Err(_) => decode(&bytes).map_err(|_| {
+            let message = format!("{file} is not UTF-8 or UTF-16 text");
+            Failure::new(Exit::InvalidData, "not-text", message)
+                .hint("encode it, for example with base64")
+        }),
+    }
 }
 
 fn condition(key: &str, expected: Option<Option<HashHex>>) -> Vec<RecordCondition> {
