@@ -4,7 +4,7 @@
 //! (coins, history, payments; no secrets), and lock files beside them.
 //!
 //! May depend on: `synod-wallet-core`, `synod-wallet-offline` (for the commands that need no network),
-//! BDK's Esplora client, sqlx; of the project's other crates `synod-api` and `synod-service` only.
+//! BDK's Esplora client, sqlx; of the project's other crates `synod-api`, `synod-records` and `synod-service` only.
 //! Must never depend on the ledger crates: each payment is a test of two independent implementations.
 
 pub mod cli;

@@ -3,7 +3,7 @@
 use std::{path::Path, process::Command};
 
 #[test]
-fn the_wallet_depends_on_api_and_service_only() {
+fn the_wallet_depends_on_no_ledger_crate() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let output = Command::new(env!("CARGO"))
         .current_dir(root)
@@ -42,6 +42,7 @@ fn the_wallet_depends_on_api_and_service_only() {
         "synod-api",
         "synod-atomic-file",
         "synod-keyfile",
+        "synod-records",
         "synod-schema",
         "synod-service",
         "synod-time",
