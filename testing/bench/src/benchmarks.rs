@@ -7,6 +7,7 @@ mod import;
 mod members;
 mod network;
 mod peers;
+mod records;
 mod rest;
 mod test_loop;
 
@@ -41,6 +42,8 @@ pub(crate) enum Benchmark {
     Explorer,
     /// Finality under bft, raft and paxos.
     Members,
+    /// Writes and reads of key-value records, and with --etcd writes to etcd.
+    Records,
     /// Startup, faucet and snapshots of `synod up`.
     Network,
     /// The steps of a test on durable and ephemeral networks, and with --anvil on Anvil.
@@ -59,6 +62,7 @@ impl Benchmark {
             Self::Peers => ("Startup, sync and relay", peers::METHOD),
             Self::Explorer => ("Explorer", explorer::METHOD),
             Self::Members => ("Permissioned networks", members::METHOD),
+            Self::Records => ("Records", records::METHOD),
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
             Self::Bitcoind => ("Drop-in bitcoind", bitcoind::METHOD),
@@ -75,6 +79,7 @@ impl Benchmark {
             Self::Peers => peers::run,
             Self::Explorer => explorer::run,
             Self::Members => members::run,
+            Self::Records => records::run,
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
             Self::Bitcoind => bitcoind::run,
@@ -104,6 +109,8 @@ pub(crate) struct Size {
     splits: (u32, u32),
     /// The node counts and extra blocks of test networks.
     networks: &'static [(u16, u32)],
+    /// The sizes of the store at which reads are measured.
+    record_keys: &'static [usize],
 }
 
 impl Size {
@@ -115,6 +122,7 @@ impl Size {
             repeats: 7,
             splits: (4, 2_500),
             networks: &[(1, 0), (3, 0), (10, 0), (3, 10_000)],
+            record_keys: &[10_000, 100_000],
         }
     }
 
@@ -133,6 +141,7 @@ impl Size {
             repeats: 1,
             splits: (1, 20),
             networks: &[(1, 5)],
+            record_keys: &[20],
         }
     }
 }
@@ -142,15 +151,18 @@ pub(crate) struct Workload {
     size: Size,
     /// The program that the test loop is compared with.
     anvil: Option<PathBuf>,
+    /// The program that records are compared with.
+    etcd: Option<PathBuf>,
     folder: TempDir,
     shortened: OnceCell<Shortened>,
 }
 
 impl Workload {
-    pub(crate) fn new(size: Size, anvil: Option<PathBuf>) -> Result<Self> {
+    pub(crate) fn new(size: Size, anvil: Option<PathBuf>, etcd: Option<PathBuf>) -> Result<Self> {
         Ok(Self {
             size,
             anvil,
+            etcd,
             folder: scratch()?,
             shortened: OnceCell::new(),
         })

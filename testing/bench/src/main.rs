@@ -64,6 +64,9 @@ struct Options {
     /// The program of Foundry's Anvil, to compare the test loop with.
     #[arg(long, value_name = "FILE")]
     anvil: Option<PathBuf>,
+    /// The program etcd, version 3.4 or later, to compare records with.
+    #[arg(long, value_name = "FILE")]
+    etcd: Option<PathBuf>,
     /// How often each benchmark runs [default: 3, with --quick 1].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: Option<u16>,
@@ -136,15 +139,15 @@ impl Options {
         size.rounds = self.rounds.unwrap_or(size.rounds);
         size.plan.payment_blocks = self.full_blocks.unwrap_or(size.plan.payment_blocks);
         let mut results = report::introduction(&programs, &size)?;
-        if let Some(anvil) = &self.anvil {
-            let version = programs::output(std::process::Command::new(anvil).arg("--version"))?;
+        for other in self.anvil.iter().chain(&self.etcd) {
+            let version = programs::output(std::process::Command::new(other).arg("--version"))?;
             results += &format!(
                 "Compared with {}.\n",
                 version.lines().next().unwrap_or_default()
             );
         }
         print!("{results}");
-        let workload = Workload::new(size, self.anvil)?;
+        let workload = Workload::new(size, self.anvil, self.etcd)?;
         for benchmark in benchmarks {
             let section = report::section(*benchmark, &benchmark.measure(&programs, &workload)?);
             print!("{section}");

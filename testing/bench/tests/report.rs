@@ -71,6 +71,9 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
         "bft",
         "raft",
         "paxos",
+        "put, bft",
+        "put, raft",
+        "read, 20 keys",
         "1 node, 5 blocks",
         "bitcoind",
     ] {

@@ -21,7 +21,7 @@ const CONNECTIONS: usize = 16;
 const FEE_SAT: i64 = 500;
 /// The pause before each timed payment. Bitcoin's timestamp rules allow six blocks per second in
 /// the long run, so faster payments would wait for the clock.
-const REST: Duration = Duration::from_millis(230);
+pub(super) const REST: Duration = Duration::from_millis(230);
 
 pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -> Result<()> {
     let key = Key::from_seed(0);
