@@ -104,6 +104,20 @@ export interface components {
              */
             height: number;
         };
+        /** @description The certificate that the members decided on a block. */
+        CertificateBody: {
+            /** @description The block that they have signed: the requested one, or one above it. */
+            block: components["schemas"]["BlockRef"];
+            /** @description The headers from the one after the requested block up to the signed one; empty when they are the same. */
+            headers?: components["schemas"]["HexBytes"][];
+            /**
+             * Format: int64
+             * @description The round of their votes; 0 where the engine has none.
+             */
+            round: number;
+            /** @description The members' signatures. */
+            signatures: components["schemas"]["MemberSignature"][];
+        };
         /** @description The last block before the first slot of an epoch. */
         CheckpointBody: {
             /**
@@ -386,6 +400,21 @@ export interface components {
              */
             id: number;
         };
+        /** @description The proof that a block is final: `GET /v1/blocks/{hash}/finality`. */
+        FinalityProof: {
+            certificate?: components["schemas"]["CertificateBody"] | null;
+            /** @description The engine whose rule makes it final. */
+            engine: string;
+            /** @description The block's hash. */
+            hash: components["schemas"]["HashHex"];
+            /**
+             * Format: int64
+             * @description The block's height.
+             */
+            height: number;
+            /** @description The engine's certificate in its own encoding. */
+            proof: components["schemas"]["HexBytes"];
+        };
         /** @description The last final block, and the progress of the votes for the next checkpoint. */
         FinalityStatus: {
             /** @description The engine whose rule makes blocks final. */
@@ -530,6 +559,33 @@ export interface components {
          * @example 0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206
          */
         HashHex: string;
+        /**
+         * @description Bytes of any length as lower-case hex: scripts, witness items, raw transactions.
+         * @example 51
+         */
+        HexBytes: string;
+        /** @description Shows that a transaction is in a block, and who its author is. */
+        InclusionProof: {
+            finality?: components["schemas"]["FinalityProof"] | null;
+            /** @description The block's header. */
+            header: components["schemas"]["HexBytes"];
+            /**
+             * Format: int64
+             * @description The block's height.
+             */
+            height: number;
+            /** @description Its Merkle path from the leaf up, in the byte order of txids, as Esplora's `merkle-proof` has it. */
+            merkle_path: components["schemas"]["HashHex"][];
+            /**
+             * Format: int64
+             * @description Its position in the block.
+             */
+            position: number;
+            /** @description The transaction that its first input spends. */
+            previous_transaction: components["schemas"]["HexBytes"];
+            /** @description The transaction. */
+            transaction: components["schemas"]["HexBytes"];
+        };
         /** @description A change that pages may need to show. */
         LiveEvent: {
             /** @description Its hash. */
@@ -570,6 +626,13 @@ export interface components {
         } | {
             /** @enum {string} */
             type: "resync";
+        };
+        /** @description The signature of a member. */
+        MemberSignature: {
+            /** @description The member's key. */
+            member: components["schemas"]["HashHex"];
+            /** @description 64 bytes (BIP340). */
+            signature: components["schemas"]["HexBytes"];
         };
         /** @description Mempool statistics. */
         Mempool: {
@@ -640,6 +703,87 @@ export interface components {
              * @description The same in seconds.
              */
             seconds: number;
+        };
+        /** @description The changes since a position, oldest first: `GET /v1/stores/{store}/watch`. */
+        RecordChanges: {
+            /** @description The changes in blocks; empty when the wait ended without any. */
+            changes: components["schemas"]["RecordVersion"][];
+            /** @description The `after` of the next request. */
+            position: string;
+            /**
+             * Format: int64
+             * @description Set after a reorganization: changes above this height that were reported earlier are undone. `changes` continues from it.
+             */
+            reverted_to?: number | null;
+        };
+        /** @description Shows that a version was written, and that the store's owner had named its writer. */
+        RecordProof: {
+            /** @description The owner's transaction that had last set the writers before it, or created the store. */
+            grant: components["schemas"]["InclusionProof"];
+            /** @description The transaction that wrote the version. */
+            write: components["schemas"]["InclusionProof"];
+        };
+        /**
+         * @description How settled a write is.
+         * @enum {string}
+         */
+        RecordState: "pending" | "confirmed" | "final";
+        /** @description A store: `GET /v1/stores/{store}`. */
+        RecordStore: {
+            /** @description Its name. */
+            name: string;
+            /** @description The address that created it. It may write, and sets the writers. */
+            owner: string;
+            /** @description How settled that transaction is. */
+            state: components["schemas"]["RecordState"];
+            /** @description The transaction that last set the writers, or created the store. */
+            version: components["schemas"]["HashHex"];
+            /** @description The other addresses that may write. */
+            writers: string[];
+        };
+        /** @description A version of a key. `GET /v1/stores/{store}/record` returns the current one, or 404 `record-not-found` for an absent key. */
+        RecordVersion: {
+            /**
+             * Format: int64
+             * @description Its block's height; null while pending.
+             */
+            height?: number | null;
+            /** @description The key. */
+            key: string;
+            proof?: components["schemas"]["RecordProof"] | null;
+            /** @description How settled it is. */
+            state: components["schemas"]["RecordState"];
+            /** @description The store's name. */
+            store: string;
+            /**
+             * Format: int64
+             * @description Its block's time in Unix seconds; null while pending.
+             */
+            time?: number | null;
+            /** @description The value; null for a deletion, which only histories and watches show. */
+            value?: string | null;
+            /** @description The id of the transaction that wrote it. A compare-and-swap names it. */
+            version: components["schemas"]["HashHex"];
+            /** @description The address that wrote it. */
+            writer: string;
+        };
+        /** @description A write: the explorer's `GET /v1/writes/{txid}`, and the wallet service's response to one. */
+        RecordWrite: {
+            /**
+             * Format: int64
+             * @description Its block's height; null while pending.
+             */
+            height?: number | null;
+            /** @description What became of it; provisional while it is pending. */
+            outcome: components["schemas"]["WriteOutcome"];
+            /** @description How settled it is. */
+            state: components["schemas"]["RecordState"];
+            /** @description The store's name. */
+            store: string;
+            /** @description The id of its transaction, and so the version of the keys that it changes. */
+            version: components["schemas"]["HashHex"];
+            /** @description The address that wrote it. */
+            writer: string;
         };
         /**
          * @description Why a transaction left the mempool.
@@ -1007,6 +1151,11 @@ export interface components {
          * @enum {string}
          */
         WebhookFormat: "mempool" | "events";
+        /**
+         * @description What became of a write. Only an applied one changes anything.
+         * @enum {string}
+         */
+        WriteOutcome: "applied" | "conflict" | "unauthorized" | "no_store" | "store_exists";
     };
     responses: never;
     parameters: never;
@@ -1018,6 +1167,7 @@ export type AmountSat = components['schemas']['AmountSat'];
 export type BalanceBody = components['schemas']['BalanceBody'];
 export type Block = components['schemas']['Block'];
 export type BlockRef = components['schemas']['BlockRef'];
+export type CertificateBody = components['schemas']['CertificateBody'];
 export type CheckpointBody = components['schemas']['CheckpointBody'];
 export type CheckpointPlace = components['schemas']['CheckpointPlace'];
 export type CoinBody = components['schemas']['CoinBody'];
@@ -1028,16 +1178,26 @@ export type Delivery = components['schemas']['Delivery'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
 export type EpochVotes = components['schemas']['EpochVotes'];
 export type Event = components['schemas']['Event'];
+export type FinalityProof = components['schemas']['FinalityProof'];
 export type FinalityStatus = components['schemas']['FinalityStatus'];
 export type FullBalance = components['schemas']['FullBalance'];
 export type FullWalletEvent = components['schemas']['FullWalletEvent'];
 export type HashHex = components['schemas']['HashHex'];
+export type HexBytes = components['schemas']['HexBytes'];
+export type InclusionProof = components['schemas']['InclusionProof'];
 export type LiveEvent = components['schemas']['LiveEvent'];
+export type MemberSignature = components['schemas']['MemberSignature'];
 export type Mempool = components['schemas']['Mempool'];
 export type PaymentBody = components['schemas']['PaymentBody'];
 export type PaymentDirection = components['schemas']['PaymentDirection'];
 export type PaymentRecipient = components['schemas']['PaymentRecipient'];
 export type PublishedLag = components['schemas']['PublishedLag'];
+export type RecordChanges = components['schemas']['RecordChanges'];
+export type RecordProof = components['schemas']['RecordProof'];
+export type RecordState = components['schemas']['RecordState'];
+export type RecordStore = components['schemas']['RecordStore'];
+export type RecordVersion = components['schemas']['RecordVersion'];
+export type RecordWrite = components['schemas']['RecordWrite'];
 export type RemovalReason = components['schemas']['RemovalReason'];
 export type ScriptStats = components['schemas']['ScriptStats'];
 export type SpentContract = components['schemas']['SpentContract'];
@@ -1056,5 +1216,6 @@ export type WalletStakeOutput = components['schemas']['WalletStakeOutput'];
 export type WalletStakeTerms = components['schemas']['WalletStakeTerms'];
 export type Webhook = components['schemas']['Webhook'];
 export type WebhookFormat = components['schemas']['WebhookFormat'];
+export type WriteOutcome = components['schemas']['WriteOutcome'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

@@ -125,6 +125,13 @@ LiveEvent: TypeAlias = (
 )
 
 
+class MemberSignature(TypedDict):
+    """The signature of a member."""
+
+    member: str
+    signature: str
+
+
 class Mempool(TypedDict):
     """Mempool statistics."""
 
@@ -148,6 +155,16 @@ class PublishedLag(TypedDict):
 
     blocks: int
     seconds: int
+
+
+class RecordStore(TypedDict):
+    """A store: `GET /v1/stores/{store}`."""
+
+    name: str
+    owner: str
+    state: Literal['pending', 'confirmed', 'final']
+    version: str
+    writers: list[str]
 
 
 class SpentContract(TypedDict):
@@ -243,6 +260,15 @@ class BlockRef(TypedDict):
 
     hash: str
     height: int
+
+
+class CertificateBody(TypedDict):
+    """The certificate that the members decided on a block."""
+
+    block: BlockRef
+    headers: NotRequired[list[str]]
+    round: int
+    signatures: list[MemberSignature]
 
 
 class CheckpointBody(TypedDict):
@@ -370,6 +396,16 @@ Event: TypeAlias = (
 )
 
 
+class FinalityProof(TypedDict):
+    """The proof that a block is final: `GET /v1/blocks/{hash}/finality`."""
+
+    certificate: NotRequired[CertificateBody | None]
+    engine: str
+    hash: str
+    height: int
+    proof: str
+
+
 class FinalityStatus(TypedDict):
     """The last final block, and the progress of the votes for the next checkpoint."""
 
@@ -384,6 +420,18 @@ class FinalityStatus(TypedDict):
     tip: BlockRef
 
 
+class InclusionProof(TypedDict):
+    """Shows that a transaction is in a block, and who its author is."""
+
+    finality: NotRequired[FinalityProof | None]
+    header: str
+    height: int
+    merkle_path: list[str]
+    position: int
+    previous_transaction: str
+    transaction: str
+
+
 class PaymentBody(TypedDict):
     """A payment that was made."""
 
@@ -391,6 +439,38 @@ class PaymentBody(TypedDict):
     state: NotRequired[Literal['confirmed', 'pending', 'unsent']]
     txid: str
     vsize: int
+
+
+class RecordProof(TypedDict):
+    """Shows that a version was written, and that the store's owner had named its writer."""
+
+    grant: InclusionProof
+    write: InclusionProof
+
+
+class RecordVersion(TypedDict):
+    """A version of a key. `GET /v1/stores/{store}/record` returns the current one, or 404 `record-not-found` for an absent key."""
+
+    height: NotRequired[int | None]
+    key: str
+    proof: NotRequired[RecordProof | None]
+    state: Literal['pending', 'confirmed', 'final']
+    store: str
+    time: NotRequired[int | None]
+    value: NotRequired[str | None]
+    version: str
+    writer: str
+
+
+class RecordWrite(TypedDict):
+    """A write: the explorer's `GET /v1/writes/{txid}`, and the wallet service's response to one."""
+
+    height: NotRequired[int | None]
+    outcome: Literal['applied', 'conflict', 'unauthorized', 'no_store', 'store_exists']
+    state: Literal['pending', 'confirmed', 'final']
+    store: str
+    version: str
+    writer: str
 
 
 class ScriptStats(TypedDict):
@@ -552,6 +632,14 @@ FullWalletEvent: TypeAlias = (
     | FullWalletEventBalance
     | FullWalletEventResync
 )
+
+
+class RecordChanges(TypedDict):
+    """The changes since a position, oldest first: `GET /v1/stores/{store}/watch`."""
+
+    changes: list[RecordVersion]
+    position: str
+    reverted_to: NotRequired[int | None]
 
 
 class Tx(TypedDict):
