@@ -92,6 +92,7 @@ fn no_ledger_crate_is_in_the_cold_tree() {
         [
             "synod-atomic-file",
             "synod-keyfile",
+            "synod-records",
             "synod-wallet-cold",
             "synod-wallet-core",
             "synod-wallet-offline"
