@@ -38,6 +38,7 @@ test('a payment is followed through wallets, explorer, events and a webhook', as
   await assert.rejects(network.wallet('nobody').balance(), { name: 'ControlError', status: 404 });
 
   await alice.createStore('registry', [await bob.writer()]);
+  await network.mine();
   const { version } = await bob.writeRecords('registry', { 'a&b': '1', 'a/c': '2', other: '3' });
   await network.mine();
   const { position } = await explorer.watchRecords('registry');

@@ -1,5 +1,7 @@
 //! Key-value records from the wallet service to the explorer. No test waits: each step shows its result.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use synod_api::control::{MineNetworkBlocks, ReplaceBlocks};
 use synod_api::records::{
@@ -252,6 +254,27 @@ async fn writes_are_ordinary_transactions_that_payments_leave_alone() {
 }
 
 #[tokio::test]
+async fn a_write_does_not_overtake_the_change_that_allows_it() {
+    let registry = Registry::start(&["--nodes=1"]).await;
+    let wallets = registry.network.wallets();
+    let writers = SetWriters {
+        writers: vec![wallets.writer("eve").await.expect("an address").address],
+        ..SetWriters::default()
+    };
+    let added = wallets.set_writers("ann", STORE, &writers, None).await;
+    added.expect("added");
+
+    let mut write = Box::pin(registry.write("eve", put("k", "v")));
+    let early = tokio::time::timeout(Duration::from_secs(1), &mut write).await;
+    assert!(early.is_err(), "written before the block: {early:?}");
+    registry.mine().await;
+    write.await.expect("written");
+    registry.mine().await;
+    assert_eq!(registry.value("k").await.as_deref(), Some("v"));
+    registry.network.stop();
+}
+
+#[tokio::test]
 async fn of_concurrent_swaps_one_wins_and_more_writes_than_a_mempool_chain_all_succeed() {
     let registry = Registry::start(&["--engine=raft", "--mine=auto"]).await;
     let mut version = None;
@@ -340,4 +363,16 @@ fn the_command_line_keeps_a_files_text_and_an_undecided_write_is_made_once() {
     assert_eq!(history[0]["value"], "one\r\n\u{1b}two");
     let printed = type_in(here, &wallet("record get s k")).stdout;
     assert_eq!(printed, b"one\r\ntwo\n");
+
+    ask(here, &wallet("create bob"));
+    let bob = ask(here, &wallet("-w bob record writer"))["address"].clone();
+    let bob = bob.as_str().expect("an address");
+    ask(
+        here,
+        &wallet(&format!("-w ann record writers s --add {bob}")),
+    );
+    let early = type_in(here, &wallet("-w bob record put s k v --timeout 1s"));
+    let message = String::from_utf8_lossy(&early.stderr);
+    assert_eq!(early.status.code(), Some(REFUSED), "{message}");
+    assert!(message.contains("needs a block first"), "{message}");
 }

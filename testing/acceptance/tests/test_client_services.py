@@ -106,6 +106,7 @@ def test_records_are_written_read_and_watched(synod_network):
     network, explorer = synod_network, synod_network.explorer
     alice, bob = network.wallet("alice"), network.wallet("bob")
     alice.create_store("registry", [bob.writer()])
+    network.mine()
     version = bob.write_records("registry", {"a&b": "1", "a/c": "2", "other": "3"})["version"]
     network.mine()
     position = explorer.watch_records("registry")["position"]

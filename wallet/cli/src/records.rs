@@ -50,6 +50,13 @@ pub(crate) struct Writing<'a> {
     wait: RecordState,
 }
 
+/// What a write would do on the state that the explorer shows.
+struct Prediction {
+    outcome: WriteOutcome,
+    /// The pending creation or change of writers by another wallet that the outcome rests on.
+    needs: Option<HashHex>,
+}
+
 /// Returns the address as which a wallet writes.
 pub(crate) fn writer(wallet: &HotWallet) -> Result<Address, Failure> {
     Ok(wallet.descriptors().address_at(KeychainKind::External, 0)?)
@@ -93,15 +100,43 @@ impl<'a> Writing<'a> {
     ) -> Result<Paid, Failure> {
         let wallet = self.wallet;
         let (id, request) = (self.order.request_id.as_deref(), self.order.canonical());
-        let checked = self.check().await;
-        // Correctness: the check may have failed because this very request has taken effect.
-        if let Err(refusal) = checked {
-            let earlier = wallet.find_paid(id, &request).await.map_err(failure)?;
-            let sent = wallet.send_stored(Some(self.explorer), earlier.ok_or(refusal)?, deadline());
-            return sent.await.map_err(failure);
+        loop {
+            let checked = self.check().await;
+            if let Ok(Prediction { needs: None, .. }) = checked {
+                let sent = wallet.send_record(keys, self.explorer, &self.order, deadline);
+                return sent.await.map_err(failure);
+            }
+            // Correctness: the check may have failed because this very request has taken effect.
+            if let Some(earlier) = wallet.find_paid(id, &request).await.map_err(failure)? {
+                let sent = wallet.send_stored(Some(self.explorer), earlier, deadline());
+                return sent.await.map_err(failure);
+            }
+            if let Some(grant) = checked?.needs {
+                self.wait_for_grant(grant, deadline()).await?;
+            }
         }
-        let sent = wallet.send_record(keys, self.explorer, &self.order, deadline);
-        sent.await.map_err(failure)
+    }
+
+    /// Waits for the block of a pending list of writers. A miner could put this write before it, where it would be ignored.
+    async fn wait_for_grant(
+        &self,
+        grant: HashHex,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<(), Failure> {
+        let query = WriteQuery {
+            wait: Some(RecordState::Confirmed),
+            wait_ms: Some(MAX_WAIT_MS),
+        };
+        tokio::select! {
+            response = self.client.record_write(grant, &query) => self.found(response).map(drop),
+            () = deadline => {
+                let message = format!(
+                    "nothing was written: the writers of store '{}' are set by transaction {grant}, which needs a block first",
+                    self.store()
+                );
+                Err(Failure::new(Exit::Refused, "writers-pending", message))
+            }
+        }
     }
 
     /// Waits until a sent write has been applied in the requested state.
@@ -147,7 +182,7 @@ impl<'a> Writing<'a> {
     }
 
     /// Refuses a write that would be ignored, so that it costs no fee.
-    async fn check(&self) -> Result<(), Failure> {
+    async fn check(&self) -> Result<Prediction, Failure> {
         if self.wait == RecordState::Final {
             let query = WriteQuery {
                 wait: Some(self.wait),
@@ -162,17 +197,17 @@ impl<'a> Writing<'a> {
                 return Err(Failure::new(Exit::Refused, "no-finality", message));
             }
         }
-        let mut outcome = self.predict(Consistency::Latest).await?;
+        let mut prediction = self.predict(Consistency::Latest).await?;
         // Correctness: a refusal is a read. Where reads can be linearizable, it must not rest on stale or uncommitted state.
-        if outcome != WriteOutcome::Applied && self.catch_up().await? {
+        if prediction.outcome != WriteOutcome::Applied && self.catch_up().await? {
             let consistency = match self.wait {
                 RecordState::Pending => Consistency::Latest,
                 _ => Consistency::Confirmed,
             };
-            outcome = self.predict(consistency).await?;
+            prediction = self.predict(consistency).await?;
         }
-        match outcome {
-            WriteOutcome::Applied => Ok(()),
+        match prediction.outcome {
+            WriteOutcome::Applied => Ok(prediction),
             outcome => Err(self.refusal(outcome)),
         }
     }
@@ -192,9 +227,11 @@ impl<'a> Writing<'a> {
         }
     }
 
-    /// Returns the outcome that the write would have on what the explorer shows.
-    async fn predict(&self, consistency: Consistency) -> Result<WriteOutcome, Failure> {
-        let access = match self.found(self.client.store(self.store()).await)? {
+    async fn predict(&self, consistency: Consistency) -> Result<Prediction, Failure> {
+        let store = self.found(self.client.store(self.store()).await)?;
+        let pending = store.as_ref().filter(|it| it.state == RecordState::Pending);
+        let pending = pending.map(|it| it.version);
+        let access = match store {
             Some(store) => Some(Access {
                 owner: scripts(&[store.owner])?.concat(),
                 writers: scripts(&store.writers)?,
@@ -213,23 +250,28 @@ impl<'a> Writing<'a> {
         }
         let author = writer(self.wallet)?.script_pubkey();
         let version_of = |key: &str| versions.get(key).copied();
-        Ok(
-            match self
-                .payload
-                .outcome(author.as_bytes(), access.as_ref(), version_of)
-            {
+        let (author, access) = (author.as_bytes(), access.as_ref());
+        Ok(Prediction {
+            // The owner's own writes are ordered by its marker.
+            needs: pending.filter(|_| access.is_some_and(|it| it.owner != author)),
+            outcome: match self.payload.outcome(author, access, version_of) {
                 Outcome::Applied => WriteOutcome::Applied,
                 Outcome::Conflict => WriteOutcome::Conflict,
                 Outcome::Unauthorized => WriteOutcome::Unauthorized,
                 Outcome::NoStore => WriteOutcome::NoStore,
                 Outcome::StoreExists => WriteOutcome::StoreExists,
             },
-        )
+        })
     }
 
     fn found<T>(&self, response: Result<T, ClientError>) -> Result<Option<T>, Failure> {
         match response {
-            Err(error) if matches!(error.code(), Some("store-not-found" | "record-not-found")) => {
+            Err(error)
+                if matches!(
+                    error.code(),
+                    Some("store-not-found" | "record-not-found" | "write-not-found")
+                ) =>
+            {
                 Ok(None)
             }
             response => response

@@ -96,6 +96,8 @@ synod_service::problems! {
         NotAWriter = 409 => "not-a-writer",
         /// The wallet is not the owner of the store
         NotOwner = 409 => "not-owner",
+        /// The store's creation or a change of its writers got no block in time; nothing was written
+        WritersPending = 409 => "writers-pending",
         /// The network's consensus engine makes no block final
         NoFinality = 409 => "no-finality",
         /// The write is stored, but did not reach the requested state in time; it may still take effect

@@ -60,6 +60,7 @@ pub(crate) fn refusal(failure: Failure) -> ApiError {
         "store-exists" => RecordProblem::StoreExists.error(detail),
         "not-a-writer" => RecordProblem::NotAWriter.error(detail),
         "not-owner" => RecordProblem::NotOwner.error(detail),
+        "writers-pending" => RecordProblem::WritersPending.error(detail),
         "no-finality" => RecordProblem::NoFinality.error(detail),
         code @ ("request-id-taken" | "payment-failed") => ApiError::conflict(code, detail),
         UNDECIDED => RecordProblem::Undecided.error(detail).with_hint(
