@@ -325,6 +325,30 @@ async fn a_listener_hears_of_payments_and_resumes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_payment_that_is_first_seen_in_a_block_is_also_confirmed() {
+    let running = Running::start().await;
+    running.faucet(&[100_000]).await;
+    let client = running.client();
+    let paid = client.new_address("faucet", None).await.expect("address");
+    let mut events = client.events("faucet", None);
+    events.next().await.expect("the state");
+    running.mock.pay(&address(&paid.address), &[7000]);
+    running.mock.mine();
+    client.balance("faucet").await.expect("synced");
+    let mut names = Vec::new();
+    loop {
+        let event = events.next().await.expect("an event");
+        match event.event.kind {
+            Kind::Balance { balance } if balance.confirmed_sat.to_sat() == 107_000 => break,
+            Kind::Balance { .. } => {}
+            kind => names.push((kind.name(), event.payment.is_some())),
+        }
+    }
+    assert_eq!(names, [("payment", true), ("confirmed", true)]);
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_listener_hears_of_a_payment_though_nobody_asks_and_no_round_is_due() {
     let running =
         Running::start_with(|config| config.sync_interval = std::time::Duration::from_hours(1))

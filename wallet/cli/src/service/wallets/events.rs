@@ -73,9 +73,9 @@ impl OpenWallet {
             if let Some(before) = &*seen {
                 let events = new_events(before, &now, &changed)?;
                 let txids: Vec<Txid> = events.iter().filter_map(|(txid, _)| *txid).collect();
-                let mut payments = self.payments_of_events(&txids, explorer).await?;
+                let payments = self.payments_of_events(&txids, explorer).await?;
                 for (txid, kind) in events {
-                    let payment = txid.and_then(|txid| payments.remove(&txid_hex(txid)));
+                    let payment = txid.and_then(|txid| payments.get(&txid_hex(txid)).cloned());
                     let name = kind.name();
                     let event = |id| FullWalletEvent {
                         event: WalletEvent { id, kind },
@@ -131,17 +131,22 @@ fn new_events(
     }
     for entry in changed {
         let txid = txid_hex(entry.txid);
-        let kind = match (before.heights.get(&entry.txid), entry.height) {
-            (None, height) => Kind::Payment {
+        let is_new = !before.heights.contains_key(&entry.txid);
+        if is_new {
+            let kind = Kind::Payment {
                 txid,
                 received_sat: amount(entry.received_sat)?,
                 sent_sat: amount(entry.sent_sat)?,
-                height,
-            },
-            (Some(_), Some(height)) => Kind::Confirmed { txid, height },
-            (Some(_), None) => Kind::Unconfirmed { txid },
-        };
-        events.push((Some(entry.txid), kind));
+                height: entry.height,
+            };
+            events.push((Some(entry.txid), kind));
+        }
+        // Whether the wallet saw a payment before its block depends on timing; `confirmed` must not.
+        match entry.height {
+            Some(height) => events.push((Some(entry.txid), Kind::Confirmed { txid, height })),
+            None if is_new => {}
+            None => events.push((Some(entry.txid), Kind::Unconfirmed { txid })),
+        }
     }
     if before.balance != now.balance {
         let balance = balance_body(&now.balance)?;
