@@ -289,6 +289,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-harness",
         ],
     ),
+    ("synod-features", &[]),
     ("xtask", &[]),
     (
         "synod-referees",

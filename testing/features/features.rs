@@ -1,0 +1,3 @@
+//! Only the manifest of this package matters; the alias `cargo t` selects it.
+
+fn main() {}
