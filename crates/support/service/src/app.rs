@@ -1,7 +1,7 @@
 //! The router builder, which adds the shared middleware and the index, health, metrics and
 //! documentation routes.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use axum::Router;
 use utoipa::openapi::OpenApi;
@@ -115,37 +115,19 @@ impl App {
     pub fn build(mut self) -> Router {
         let title = self.document.info.title.clone();
         let described = std::mem::take(&mut self.document);
-        let document = docs::lazily(move || described);
-        let documented = cfg!(debug_assertions).then(|| {
-            LazyLock::force(&document);
-            DocumentedStatuses::new(Arc::clone(&document))
-        });
-        self.into_router(&title, document, documented)
+        self.into_router(&title, docs::lazily(move || described))
     }
 
-    /// As [`App::build`], but the OpenAPI document is built only if a client reads it, by calling `app` a second time.
-    ///
-    /// Debug builds check every response against the document, so they call `app` once and defer nothing.
+    /// As [`App::build`], but the OpenAPI document is built only when it is needed, by calling `app` a second time.
     pub fn deferred(app: impl Fn() -> Self + Send + 'static) -> Router {
-        if cfg!(debug_assertions) {
-            app().build()
-        } else {
-            Self::build_twice(app)
-        }
-    }
-
-    fn build_twice(app: impl Fn() -> Self + Send + 'static) -> Router {
         let undescribed = docs::without_descriptions(&app);
         let title = undescribed.document.info.title.clone();
-        undescribed.into_router(&title, docs::lazily(move || app().document), None)
+        undescribed.into_router(&title, docs::lazily(move || app().document))
     }
 
-    fn into_router(
-        self,
-        title: &str,
-        document: LazyDocument,
-        documented: Option<DocumentedStatuses>,
-    ) -> Router {
+    fn into_router(self, title: &str, document: LazyDocument) -> Router {
+        let documented =
+            cfg!(debug_assertions).then(|| DocumentedStatuses::new(Arc::clone(&document)));
         let documents = Documents::new(Arc::clone(&document));
         let (own, _) = OpenApiRouter::new()
             .merge(health::routes(self.health))
@@ -211,15 +193,18 @@ mod tests {
     #[tokio::test]
     async fn a_deferred_document_is_built_once_when_it_is_read_and_is_complete() {
         static DESCRIBED: AtomicUsize = AtomicUsize::new(0);
-        let router = App::build_twice(|| {
+        let router = App::deferred(|| {
             let app = app();
             let is_described = app.document.paths.paths["/bell"].post.is_some();
             DESCRIBED.fetch_add(is_described.into(), Ordering::Relaxed);
             app
         });
+        assert_eq!(DESCRIBED.load(Ordering::Relaxed), 0);
         assert_eq!(body(&router, "GET", "/bell").await, "silent");
         assert_eq!(body(&router, "POST", "/bell").await, "ding");
-        assert_eq!(DESCRIBED.load(Ordering::Relaxed), 0);
+        // Only the debug assertion on response statuses reads the document here.
+        let asserted = usize::from(cfg!(debug_assertions));
+        assert_eq!(DESCRIBED.load(Ordering::Relaxed), asserted);
         let eager = app().build();
         for path in ["/", "/openapi.json"] {
             let deferred = body(&router, "GET", path).await;
