@@ -12,14 +12,13 @@ pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// Runs `cargo metadata` without network, for the platform that it runs on: packages of others
-/// need not have been downloaded.
+/// Runs `cargo metadata` for this platform. With dependencies, Cargo downloads those that no build has needed yet.
 ///
 /// # Errors
 /// Cargo cannot be run, fails, or prints no JSON.
 pub fn load(with_dependencies: bool) -> Result<Value> {
     let mut command = Command::new(env!("CARGO"));
-    command.args(["metadata", "--format-version", "1", "--offline"]);
+    command.args(["metadata", "--format-version", "1", "--locked"]);
     if with_dependencies {
         command.args(["--filter-platform", &host()?]);
     } else {
