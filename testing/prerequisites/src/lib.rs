@@ -6,8 +6,12 @@
 //! Only tests depend on this crate.
 
 use std::cell::Cell;
+use std::fs::File;
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+/// Names a file that receives the `SKIPPED` lines in place of standard error, which nextest hides.
+const SKIP_LOG: &str = "SYNOD_SKIP_LOG";
 
 thread_local! {
     /// Each test has its own thread, and is counted once.
@@ -21,10 +25,16 @@ pub fn skip(reason: &str) {
     }
     let thread = std::thread::current();
     let line = format!("SKIPPED {}: {reason}\n", thread.name().unwrap_or("a test"));
-    // The runner hides what `eprintln!` prints in a test that passes.
-    std::io::stderr()
-        .write_all(line.as_bytes())
-        .expect("standard error is open");
+    match std::env::var_os(SKIP_LOG) {
+        Some(path) => File::options()
+            .append(true)
+            .create(true)
+            .open(path)
+            .and_then(|mut log| log.write_all(line.as_bytes())),
+        // The runner hides what `eprintln!` prints in a test that passes.
+        None => std::io::stderr().write_all(line.as_bytes()),
+    }
+    .expect("the skip is reported");
 }
 
 /// Reports the current test as skipped, because something is missing that continuous integration must have.
@@ -39,43 +49,78 @@ pub fn missing(reason: &str) {
 
 /// Reads a file of test vectors from `$SYNOD_VECTORS`, else from `shared/vectors` beside the checkout.
 ///
-/// Returns `None` if it cannot be read, after calling [`missing`].
+/// Returns `None`, after calling [`skip`], in a clone that has no vectors beside it.
+///
+/// # Panics
+/// The folder exists or was named, and the file cannot be read.
 #[must_use]
 pub fn vectors(name: &str) -> Option<Vec<u8>> {
-    let folder = std::env::var_os("SYNOD_VECTORS").map_or_else(
-        || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../shared/vectors"),
-        PathBuf::from,
-    );
+    let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared");
+    let named = std::env::var_os("SYNOD_VECTORS").filter(|folder| !folder.is_empty());
+    read_vectors(named.map(PathBuf::from), &shared, name)
+}
+
+fn read_vectors(named: Option<PathBuf>, shared: &Path, name: &str) -> Option<Vec<u8>> {
+    let Some(folder) = named.or_else(|| shared.exists().then(|| shared.join("vectors"))) else {
+        skip("no test vectors in ../shared; SYNOD_VECTORS names another folder");
+        return None;
+    };
     let path = folder.join(name);
-    std::fs::read(&path)
-        .inspect_err(|error| missing(&format!("cannot read {}: {error}", path.display())))
-        .ok()
+    match std::fs::read(&path) {
+        Ok(bytes) => Some(bytes),
+        Err(error) => panic!("cannot read {}: {error}", path.display()),
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
+    use std::process::{Command, Output};
+
+    use super::*;
 
     const CHILD: &str = "SYNOD_PREREQUISITES_CHILD";
-    const NAME: &str = "tests::missing_vectors_are_reported_once_and_fail_in_ci";
+
+    /// Runs the current test again in a child process, with this value of `CI`.
+    fn run_as_child(ci: &str) -> Output {
+        let thread = std::thread::current();
+        let mut child = Command::new(std::env::current_exe().expect("this program"));
+        child.args([thread.name().expect("the test's name"), "--exact"]);
+        child.env(CHILD, "1").env("CI", ci).env_remove(SKIP_LOG);
+        child.output().expect("it starts")
+    }
 
     #[test]
-    fn missing_vectors_are_reported_once_and_fail_in_ci() {
+    fn a_clone_without_vectors_reports_one_skip_even_in_ci() {
         if std::env::var_os(CHILD).is_some() {
-            assert_eq!(super::vectors("absent-1.json"), None);
-            assert_eq!(super::vectors("absent-2.json"), None);
+            assert_eq!(read_vectors(None, Path::new("absent"), "1.json"), None);
+            assert_eq!(read_vectors(None, Path::new("absent"), "2.json"), None);
             return;
         }
-        let run = |ci: &str| {
-            let mut child = Command::new(std::env::current_exe().expect("this program"));
-            child.args([NAME, "--exact"]).env(CHILD, "1").env("CI", ci);
-            child.output().expect("it starts")
-        };
-        let skipped = run("");
+        let skipped = run_as_child("true");
         let printed = String::from_utf8_lossy(&skipped.stderr);
         assert!(skipped.status.success(), "{printed}");
-        assert!(printed.starts_with(&format!("SKIPPED {NAME}: cannot read")));
+        assert!(printed.starts_with("SKIPPED tests::a_clone_"), "{printed}");
         assert_eq!(printed.lines().count(), 1, "{printed}");
-        assert!(!run("true").status.success());
+    }
+
+    #[test]
+    #[should_panic(expected = "absent.json")]
+    fn a_file_missing_from_an_existing_folder_is_a_failure() {
+        read_vectors(None, Path::new("."), "absent.json");
+    }
+
+    #[test]
+    #[should_panic(expected = "misspelled")]
+    fn a_named_folder_that_does_not_exist_is_a_failure() {
+        read_vectors(Some("misspelled".into()), Path::new("absent"), "1.json");
+    }
+
+    #[test]
+    fn a_missing_prerequisite_fails_only_in_ci() {
+        if std::env::var_os(CHILD).is_some() {
+            return missing("a compiler");
+        }
+        assert!(run_as_child("").status.success());
+        assert!(!run_as_child("true").status.success());
     }
 }
