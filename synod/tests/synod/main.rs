@@ -20,6 +20,7 @@ mod faults;
 mod linearizability;
 mod network_page;
 mod nigiri;
+mod openapi;
 mod options;
 mod records;
 mod reorg;

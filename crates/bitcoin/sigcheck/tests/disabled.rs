@@ -1,5 +1,6 @@
 //! The switch for the batch verifier. It is process-wide, so this test has its own program.
 
+#[path = "sigcheck/sample.rs"]
 mod sample;
 
 use sample::{Bytes, SchnorrSample};

@@ -8,6 +8,7 @@ mod fees;
 mod following;
 mod fresh;
 mod mempool;
+mod openapi;
 mod pages;
 mod postgres;
 mod proxy;

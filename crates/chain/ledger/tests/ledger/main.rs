@@ -10,4 +10,5 @@ mod quadratic;
 mod random_chains;
 mod scripts;
 mod sigops;
+mod stake;
 mod transactions;

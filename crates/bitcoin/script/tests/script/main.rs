@@ -1,0 +1,5 @@
+//! Scripts against official vectors and hostile input.
+
+mod deferral;
+mod robustness;
+mod vectors;

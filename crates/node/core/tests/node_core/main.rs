@@ -1,0 +1,4 @@
+//! The node core under every engine.
+
+mod chain;
+mod members;

@@ -1,0 +1,137 @@
+//! What strangers and lying members send.
+
+use bytes::Bytes;
+use synod_engine::{Input, Millis};
+use synod_engine_members::SignedMessage;
+use synod_primitives::{Block, Header, PeerId};
+use synod_testkit::{
+    Author, MEMBERS_BOOTSTRAP, MEMBERS_START, member_signer, member_spec, open_in_memory,
+};
+
+use crate::members::world::World;
+
+const ENGINES: [(&str, u8); 3] = [("bft", 4), ("raft", 3), ("paxos", 3)];
+
+fn world(engine: &str, members: u8, block_time_s: u32) -> World {
+    let seeds: Vec<u8> = (1..=members).collect();
+    World::new(member_spec(engine, &seeds, block_time_s), &seeds, 31)
+}
+
+fn stranger(bytes: &Bytes) -> Input {
+    Input::Message {
+        from: PeerId(1_000),
+        bytes: bytes.clone(),
+    }
+}
+
+fn held(world: &World, at: u32) -> usize {
+    world.node(at).chain().engine().held_items()
+}
+
+#[test]
+fn b13_messages_that_are_replayed_changed_or_of_another_chain_change_nothing() {
+    for (engine, members) in ENGINES {
+        let mut world = world(engine, members, 10);
+        world.run(2_000);
+        let old = world.tapped();
+        let mut other = self::world(engine, members, 11);
+        other.run(1_000);
+        let foreign = other.tapped();
+        world.run(1_000);
+        let limit = held(&world, 0) + world.node(0).chain().engine().max_held_items();
+        for (number, bytes) in old.iter().enumerate() {
+            let mut changed = bytes.to_vec();
+            let at = number * 31 % changed.len();
+            changed[at] ^= 1;
+            world.input(0, stranger(bytes));
+            world.input(0, stranger(&changed.into()));
+        }
+        for bytes in &foreign {
+            world.input(0, stranger(bytes));
+        }
+        assert!(world.punished() > 0, "{engine}: strangers pay for it");
+        assert!(held(&world, 0) <= limit, "{engine}");
+        let before = world.best();
+        world.run(3_000);
+        assert!(world.best() > before + 5, "{engine} goes on");
+        assert!(world.agrees(), "{engine}");
+    }
+}
+
+#[test]
+fn b14_a_member_that_names_endless_heights_and_rounds_takes_no_memory() {
+    for (engine, members) in ENGINES {
+        let mut world = world(engine, members, 10);
+        world.run(1_000);
+        let signer = member_signer(2);
+        let chain_id = member_spec(engine, &(1..=members).collect::<Vec<u8>>(), 10)
+            .chain_id()
+            .0;
+        let limit = held(&world, 0) + world.node(0).chain().engine().max_held_items();
+        for number in 0..3_000_u32 {
+            // A vote as `bft` has it; the others have to bear any bytes.
+            let height = MEMBERS_BOOTSTRAP + 1 + number % 50;
+            let mut payload = vec![2, 0];
+            payload.extend_from_slice(&height.to_le_bytes());
+            payload.extend_from_slice(&number.wrapping_mul(0x9e37_79b9).to_le_bytes());
+            payload.extend_from_slice(&[7; 96]);
+            let now = Millis(world.now() + u64::from(number));
+            let bytes = SignedMessage::seal(&signer, &chain_id, None, (now, &payload));
+            world.input(0, stranger(&bytes));
+            assert!(held(&world, 0) <= limit, "{engine}");
+        }
+        let before = world.best();
+        world.run(5_000);
+        assert!(world.best() > before + 2, "{engine} goes on");
+    }
+}
+
+#[test]
+fn b12_a_block_that_is_not_valid_is_found_out_before_anybody_votes() {
+    let spec = member_spec("bft", &[1, 2, 3, 4], 10);
+    let now = u64::from(MEMBERS_START + MEMBERS_BOOTSTRAP) + 10;
+    let mut node = open_in_memory(&spec, now);
+    let author = Author::new(spec, &[]);
+    author.bootstrap(&mut node);
+    let before = node.view();
+    let unsealed = author.template(&node, None, now);
+    let refused = node
+        .test_block(&unsealed, now)
+        .expect("memory does not fail");
+    assert!(
+        refused
+            .expect_err("it has no seal")
+            .code
+            .starts_with("bad-seal")
+    );
+    let header = Header {
+        previous_block_hash: synod_primitives::BlockHash::ZERO,
+        ..*unsealed.header()
+    };
+    let elsewhere = Block::new(header, unsealed.transactions().to_vec());
+    let refused = node
+        .test_block(&elsewhere, now)
+        .expect("memory does not fail");
+    assert_eq!(
+        refused.expect_err("not on the tip").code,
+        "inconclusive-not-best-prevblk"
+    );
+    assert_eq!(node.view(), before, "nothing has changed");
+}
+
+#[test]
+fn b05_a_member_that_has_lost_its_disk_promises_nothing_it_may_have_promised_otherwise() {
+    for (engine, members) in ENGINES {
+        let mut world = world(engine, members, 10);
+        world.run(5_000);
+        world.wipe(1);
+        world.start(1);
+        world.run(5_000);
+        assert!(world.best() - world.height(1) <= 1, "{engine}: it follows");
+        let engine_of = world.node(1).chain().engine();
+        let overview = engine_of.members(Millis(world.now())).expect("members");
+        // One vote at a time is forgotten under bft: it takes part from the next block on.
+        assert_eq!(overview.has_lost_memory, engine != "bft", "{engine}");
+        assert!(world.agrees(), "{engine}");
+    }
+}

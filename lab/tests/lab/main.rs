@@ -1,0 +1,9 @@
+//! Simulated networks: faults, attacks, comparisons and replays.
+
+mod attacks;
+mod compare;
+mod exercises;
+mod finality;
+mod networks;
+mod recovery;
+mod replay;

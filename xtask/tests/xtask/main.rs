@@ -1,0 +1,4 @@
+//! Checks of the workspace and of its release packages.
+
+mod dist;
+mod workspace;
