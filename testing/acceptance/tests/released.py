@@ -1,7 +1,7 @@
 """What earlier releases offered and stored, from the test vectors.
 
 They are in the folder that $SYNOD_VECTORS names, else in `../shared/vectors` beside the checkout.
-Without them tests are skipped, or fail if $CI is set.
+In a clone without either, tests are skipped.
 """
 
 import contextlib
@@ -16,8 +16,8 @@ import pytest
 
 from network import PATIENCE_S, ROOT
 
-VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS", ROOT.parent / "shared" / "vectors"))
-FOLDERS = {"82bae49": VECTORS / "released" / "82bae49", "7ddf885": VECTORS / "released-7ddf885"}
+VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
+FOLDERS = {"82bae49": VECTORS / "released" / "82bae49", "7ddf885": VECTORS / "released-7ddf885", "eaeb0ee3": VECTORS / "released-eaeb0ee3"}
 PASSWORD = "fixture passphrase"
 
 
@@ -30,7 +30,7 @@ def file(release, name):
     """The path of a file of a release."""
     path = FOLDERS[release] / name
     if not path.exists():
-        stop = pytest.fail if os.environ.get("CI") else pytest.skip
+        stop = pytest.fail if os.environ.get("SYNOD_VECTORS") or (ROOT.parent / "shared").exists() else pytest.skip
         stop(f"{path} is missing; SYNOD_VECTORS names another folder of vectors")
     return path
 

@@ -12,6 +12,7 @@ GROWING = ("height", "synced_at", "confirmations")
 KINDS = ("wpkh", "tr", "sh-wpkh", "pkh")
 MEMBER_ENGINES = ("bft", "raft", "paxos")
 ENGINES = {"82bae49": ("pow", "pos", "dpos"), "7ddf885": ("pow", "pos", "dpos", *MEMBER_ENGINES)}
+ENGINES["eaeb0ee3"] = ENGINES["7ddf885"]
 # Every incoming payment came from the faucet: one P2WPKH input and two outputs at 1 sat/vB, as 82bae49 recorded.
 FAUCET_FEE_SAT = 141
 
@@ -20,7 +21,7 @@ class Stored:
     """A network that an earlier release left, running again, and the wallets of its user."""
 
     def __init__(self, release, engine, folder):
-        self.engine = engine
+        self.release, self.engine = release, engine
         self.facts = released.facts(release)[engine]
         self.keeper = released.facts(release).get(f"{engine}-keeper")
         for entry in self.facts["alice_history"]:
@@ -112,11 +113,15 @@ def test_wallets_hold_and_remember_what_they_did(stored):
     for step, arguments in enumerate((["--offline"], [], ["--offline"])):
         for name in ("alice", "tap"):
             balance = stored.person.json("-w", name, "balance", *arguments)
-            check_known(balance, stored.facts[name])
+            known = stored.facts[name]
+            if arguments and known.get("contracts_sat"):
+                # Only the explorer knows the coins of contracts.
+                known = known | {"contracts_sat": None}
+            check_known(balance, known)
             assert balance["height"] >= stored.facts[name]["height"]
         history = stored.person.json("-w", "alice", "history", *arguments)
         known = stored.facts["alice_history"]
-        if step == 0 and stored.keeper:
+        if step == 0 and stored.release == "7ddf885":
             # 7ddf885 stored neither finality nor the fees of incoming payments; the next step does.
             known = [row | {"final": False, "fee_sat": row["fee_sat"] if row["sent_sat"] else None} for row in known]
         check_known(history, known)
@@ -133,8 +138,9 @@ def test_wallets_and_faucet_still_pay(stored):
 
 
 @pytest.mark.parametrize("engine", ["pow", "raft"])
-def test_labels_frozen_coins_request_ids_and_contracts_are_kept(engine, tmp_path):
-    stored = Stored("7ddf885", engine, tmp_path)
+@pytest.mark.parametrize("release", ["7ddf885", "eaeb0ee3"])
+def test_labels_frozen_coins_request_ids_and_contracts_are_kept(release, engine, tmp_path):
+    stored = Stored(release, engine, tmp_path)
     keeper = lambda *arguments: stored.person.json("-w", "keeper", *arguments)
     try:
         request = stored.keeper["request"]
@@ -154,8 +160,9 @@ def test_labels_frozen_coins_request_ids_and_contracts_are_kept(engine, tmp_path
         assert stored.network.stop() == 0
 
 
-def test_a_snapshot_is_reverted_to(tmp_path):
-    stored = Stored("7ddf885", "pow", tmp_path)
+@pytest.mark.parametrize("release", ["7ddf885", "eaeb0ee3"])
+def test_a_snapshot_is_reverted_to(release, tmp_path):
+    stored = Stored(release, "pow", tmp_path)
     network = stored.network
     try:
         kept = json.loads((tmp_path / "data" / "snapshots" / "kept" / "snapshot.json").read_text())
