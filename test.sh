@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
 # Installs what the tests need, then runs them. The last line is "N passed, N failed, N skipped".
 #
-#   ./test.sh              formatting, lints, all Rust tests, and third-party clients against running networks
-#   ./test.sh --quick      without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
-#   ./test.sh --extended   the rest: Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
-#   ./test.sh --prebuild   builds the separate workspaces of --extended at the lowest priority, and tests nothing
+#   ./test.sh                  formatting, lints, all Rust tests, and third-party clients against running networks
+#   ./test.sh --quick          without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
+#   ./test.sh --extended       the rest: Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
+#   ./test.sh --lint-separate  formatting and lints of the separate workspaces that --extended tests
+#   ./test.sh --prebuild       builds those workspaces at the lowest priority, and tests nothing
 set -uo pipefail
 cd "$(dirname "$0")"
 source testing/steps.sh
 
 workspace=(--workspace --locked)
 with_core=("${workspace[@]}" --features synod-referees/bitcoin-core)
+separate=(services/lightning testing/compat testing/fuzz)
 export SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug}
 # A short, seeded run shows that every target builds and starts; it needs no optimization.
 fuzzer=(env CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_DEBUG=false FUZZ_OPTIONS="-seed=1 -runs=200" testing/fuzz/run.sh)
@@ -20,27 +22,57 @@ lints() {
     check "lints" cargo clippy "$@" --all-targets -- -D warnings
     if command -v cargo-deny >/dev/null; then
         check "dependencies" cargo deny --offline --locked check bans licenses sources
+    else
+        skip "dependencies" "cargo-deny is not installed"
     fi
+}
+
+# Nothing can be tested after a failed build.
+build() { check "build" cargo build "$@" --bins --tests || summary; }
+
+if command -v cargo-nextest >/dev/null; then
+    rust_tests=(cargo nextest run)
+else
+    rust_tests=(cargo test --no-fail-fast)
+fi
+
+workspace_tests() {
+    suite "Rust tests" "${rust_tests[@]}" "$@" --tests
+    suite "documentation tests" cargo test "$@" --doc --no-fail-fast
 }
 
 case "$*" in
 --quick)
     testing/install.sh --quick
+    build "${workspace[@]}"
+    workspace_tests "${workspace[@]}"
     lints "${workspace[@]}"
-    suite "Rust tests" cargo test "${workspace[@]}" --no-fail-fast
     ;;
 "")
     testing/install.sh
-    check "build" cargo build "${with_core[@]}" --all-targets
+    build "${with_core[@]}"
     # Both suites spend much of their time waiting for blocks, so they run side by side.
     in_background suite "acceptance tests" testing/acceptance/run.sh tests -n 2 --durations=10
-    suite "Rust tests" cargo test "${with_core[@]}" --no-fail-fast
-    suite "explorer on PostgreSQL" testing/acceptance/postgres.sh cargo test "${with_core[@]}" --test explorer
+    workspace_tests "${with_core[@]}"
+    if missing=$(testing/acceptance/postgres.sh --check 2>&1) || [ -n "${CI:-}" ]; then
+        suite "explorer on PostgreSQL" testing/acceptance/postgres.sh "${rust_tests[@]}" "${with_core[@]}" --test explorer
+    else
+        skip "explorer on PostgreSQL" "$missing"
+    fi
     lints "${with_core[@]}"
+    ;;
+--lint-separate)
+    source testing/compat/sources.sh
+    for other in "${separate[@]}"; do
+        check "formatting of $other" cargo fmt --check --manifest-path "$other/Cargo.toml"
+        # In one directory, the dependencies that they share are checked once.
+        check "lints of $other" cargo clippy --locked --manifest-path "$other/Cargo.toml" \
+            --target-dir "${CARGO_TARGET_DIR:-target}/separate" --all-targets -- -D warnings
+    done
     ;;
 --extended)
     testing/install.sh
-    check "build" cargo build "${with_core[@]}" --all-targets
+    build "${with_core[@]}"
     suite "Lightning" services/lightning/test.sh -k "both_sides_close_a_channel and pow or generated_client or test_page"
     in_background suite "container profiles" env SYNOD_PROFILES="dpos bft raft paxos members.yml" \
         testing/acceptance/run.sh tests/test_containers.py -k "profile_of_an_engine or members_run_alone"
@@ -50,7 +82,7 @@ case "$*" in
     ;;
 --prebuild)
     # Cargo locks its cache while it downloads, which must not happen at a low priority.
-    for other in services/lightning testing/compat testing/fuzz; do
+    for other in "${separate[@]}"; do
         cargo fetch --locked --target host-tuple --manifest-path "$other/Cargo.toml"
     done
     nice -n 19 services/lightning/test.sh --build &
@@ -60,6 +92,6 @@ case "$*" in
     wait
     exit
     ;;
-*) echo "usage: ./test.sh [--quick | --extended | --prebuild]" >&2 && exit 2 ;;
+*) echo "usage: ./test.sh [--quick | --extended | --lint-separate | --prebuild]" >&2 && exit 2 ;;
 esac
 summary

@@ -5,46 +5,71 @@ trap 'rm -rf "$results"' EXIT
 background=
 
 heading() { printf '\n=== %s (minute %d) ===\n' "$1" $((SECONDS / 60)); }
+failed() { echo "FAILED: $1" | tee -a "$results/failed-steps"; }
 
-# check NAME COMMAND...: counts as one test.
+# check NAME COMMAND...: counts as one test, and fails if the command does.
 check() {
     heading "$1"
     if "${@:2}"; then
         echo "1 0 0" >>"$results/counts"
     else
         echo "0 1 0" >>"$results/counts"
-        echo "FAILED: $1" | tee -a "$results/failures"
+        failed "$1"
+        return 1
     fi
 }
 
-# suite NAME COMMAND...: counts the tests that cargo or testing/acceptance/run.sh report.
-# Cargo reports a test that printed SKIPPED (see testing/prerequisites) as passed.
+# skip NAME REASON: counts as one skipped test.
+skip() {
+    echo "0 0 1" >>"$results/counts"
+    echo "SKIPPED $1: $2" | tee -a "$results/skips"
+}
+
+# suite NAME COMMAND...: counts the tests that Cargo, nextest or testing/acceptance/run.sh report.
+# A Rust test that skips itself (see testing/prerequisites) is reported as passed, and writes a line to SYNOD_SKIP_LOG.
 suite() {
     heading "$1"
-    local log
-    log=$(mktemp -p "$results")
-    "${@:2}" 2>&1 | tee "$log"
-    awk -v status="${PIPESTATUS[0]}" '
+    local log skips status
+    log=$(mktemp "$results/log.XXXXXX") skips=$(mktemp "$results/skips.XXXXXX")
+    CARGO_TERM_COLOR=never SYNOD_SKIP_LOG=$skips "${@:2}" 2>&1 | tee "$log"
+    status=${PIPESTATUS[0]}
+    awk -v status="$status" -v skips="$skips" '
+        FILENAME == skips { if (/^SKIPPED /) { p--; s++ }; next }
         /^test result:/ { p += $4; f += $6; s += $8 }
-        /SKIPPED [^[]/ { p--; s++ }
+        /^ +Summary \[/ {
+            for (i = 2; i <= NF; i++) {
+                if ($i ~ /^passed/) p += $(i - 1)
+                if ($i ~ /^(failed|timed|exec)/) f += $(i - 1)
+                if ($i ~ /^skipped/) s += $(i - 1)
+            }
+        }
         /^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$/ { p += $1; f += $3; s += $5 }
-        END { print p + 0, (status && !f) ? 1 : f + 0, s + 0 }' "$log" >>"$results/counts"
-    grep -A 4 -E '^---- .* stdout ----$|^(FAILED|ERROR) tests/' "$log" | cut -c 1-300 >>"$results/failures" || true
+        END { print p + 0, (status && !f) ? 1 : f + 0, s + 0 }' "$log" "$skips" >>"$results/counts"
+    cat "$skips" >>"$results/skips"
+    [ "$status" -ne 0 ] || return 0
+    failed "$1"
+    {
+        grep -E '^ +(FAIL|TIMEOUT|SIG[A-Z]+) \[' "$log" | sort -u
+        grep -A 4 -E "^---- .* stdout ----$|^ +thread .* panicked at|^(FAILED|ERROR) tests/" "$log" || tail -n 5 "$log"
+    } | cut -c 1-300 >>"$results/failures"
 }
 
-# in_background STEP...: at most one step; `summary` prints its output.
+# in_background STEP NAME COMMAND...: at most one step; `summary` prints its output.
 in_background() {
     "$@" >"$results/background" 2>&1 </dev/null &
-    background=$!
+    background=$! background_name=$2
 }
 
-# Repeats the failures, prints the totals, and fails if a test failed.
+# Repeats skips and failures, prints the totals, and exits: with 1 if a test failed.
 summary() {
     if [ -n "$background" ]; then
-        wait "$background" || echo "0 1 0" >>"$results/counts"
+        wait "$background" || check "$background_name" false
         cat "$results/background"
     fi
     heading "result"
-    [ ! -s "$results/failures" ] || head -n 100 "$results/failures"
+    for list in skips failures failed-steps; do
+        [ ! -s "$results/$list" ] || head -n 100 "$results/$list"
+    done
     awk '{ p += $1; f += $2; s += $3 } END { printf "%d passed, %d failed, %d skipped\n", p, f, s; exit f > 0 }' "$results/counts"
+    exit
 }

@@ -2,20 +2,37 @@
 # Runs a command beside a PostgreSQL server of its own, which is gone afterwards. Tests that see its address in
 # SYNOD_POSTGRES keep the explorer's index there, each in a database of its own.
 #
-#   testing/acceptance/postgres.sh cargo test --test explorer
+#   testing/acceptance/postgres.sh cargo t -p synod-explorer --test explorer
+#   testing/acceptance/postgres.sh --check     only checks that a server is installed
 set -euo pipefail
 
-programs=$(find /usr/lib/postgresql -name initdb -printf '%h\n' 2>/dev/null | sort --version-sort | tail -1)
-[ -n "$programs" ] || { echo "PostgreSQL's server is not installed (Debian: apt-get install postgresql)" >&2; exit 1; }
+# Prints the directories in which the server's programs may be. Debian keeps them off the PATH.
+candidates() {
+    ! command -v initdb >/dev/null || dirname "$(command -v initdb)"
+    ! command -v pg_config >/dev/null || pg_config --bindir 2>/dev/null || true
+    printf '%s\n' /usr/lib/postgresql/*/bin | sort -rV
+}
+while read -r programs; do
+    [ ! -x "$programs/initdb" ] || [ ! -x "$programs/pg_ctl" ] || break
+done <<<"$(candidates)"
+if [ -z "$programs" ]; then
+    echo "no PostgreSQL server found; install it, or put its initdb on the PATH" >&2
+    exit 1
+fi
+[ "${1:-}" != --check ] || exit 0
+
 folder=$(mktemp -d)
 # The server does not run as root.
 as=()
 if [ "$(id -u)" -eq 0 ]; then
-    as=(runuser -u postgres --)
-    chown postgres "$folder"
+    user=$(id -un postgres 2>/dev/null || echo nobody)
+    as=(runuser -u "$user" --)
+    chown "$user" "$folder"
 fi
 server() { (cd "$folder" && "${as[@]}" "$programs/$1" --pgdata "$folder/data" "${@:2}" >>"$folder/log" 2>&1); }
+started=
 end() {
+    [ -n "$started" ] || { echo "PostgreSQL in $programs did not start:" && cat "$folder/log"; } >&2 || true
     server pg_ctl --mode immediate stop || true
     rm -rf "$folder"
 }
@@ -27,5 +44,6 @@ server initdb --username synod --auth trust --no-sync
     -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE -keyout server.key -out server.crt 2>>"$folder/log")
 port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
 options="-c listen_addresses=127.0.0.1 -c port=$port -c unix_socket_directories=$folder -c fsync=off -c max_connections=400 -c ssl=on"
-server pg_ctl --wait --options "$options" start || { cat "$folder/log" >&2; exit 1; }
+server pg_ctl --wait --options "$options" start
+started=yes
 SYNOD_POSTGRES_CERTIFICATE="$folder/data/server.crt" SYNOD_POSTGRES="postgres://synod@127.0.0.1:$port" "$@"

@@ -17,11 +17,13 @@ unset PYTHONDONTWRITEBYTECODE
 venv=${SYNOD_VENV:-.venv}
 # A copy of the list shows what is installed.
 if ! cmp --silent requirements.txt "$venv/requirements.txt" || ! "$venv/bin/python" -c 'import pytest'; then
+    echo "Installing the Python packages of testing/acceptance/requirements.txt into its $venv"
     python3 -m venv "$venv" && "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement requirements.txt || exit 1
     cp requirements.txt "$venv/requirements.txt"
 fi
 if command -v node >/dev/null && command -v npm >/dev/null &&
     ! cmp --silent node/package-lock.json node/node_modules/installed.json; then
+    echo "Installing the npm packages of testing/acceptance/node into its node_modules"
     (cd node && npm ci --engine-strict --ignore-scripts --no-audit --no-fund --loglevel=error &&
         cp package-lock.json node_modules/installed.json) ||
         echo "could not install testing/acceptance/node; going on without it" >&2

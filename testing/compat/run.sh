@@ -23,15 +23,7 @@ if ! cmp --silent requirements.txt "$venv/requirements.txt"; then
     cp requirements.txt "$venv/requirements.txt"
 fi
 
-# Prints the directory to which Cargo has unpacked a crate.
-source_of() {
-    cargo metadata --locked --format-version 1 | python3 -c '
-import json, os, sys
-print(*(os.path.dirname(it["manifest_path"]) for it in json.load(sys.stdin)["packages"] if it["name"] == sys.argv[1]))' "$1"
-}
-BDK_BITCOIND_RPC=$(source_of bdk_bitcoind_rpc)
-BDK_ELECTRUM=$(source_of bdk_electrum)
-export BDK_BITCOIND_RPC BDK_ELECTRUM
+source ./sources.sh
 cargo test --locked --no-run
 [ "${1:-}" != --build ] || exit 0
 
