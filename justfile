@@ -10,6 +10,10 @@ ci:
 quick:
     ./test.sh --quick
 
+# One crate's tests, with the dependencies that test.sh has built: `just test synod-node --lib`.
+test CRATE *ARGS:
+    cargo t --package {{CRATE}} {{ARGS}}
+
 # Formats, applies lints' suggestions, regenerates the OpenAPI documents and the reference.
 fix:
     cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged

@@ -121,7 +121,7 @@ pub fn package(programs: &Path, out: &Path, release: &Release) -> Result<Vec<Pat
 /// Builds all programs.
 fn build(profile: &str) -> Result<()> {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["build", "--locked", "--workspace", "--bins", "--profile"]);
+    cargo.args(["build", "--locked", "--profile"]);
     execute(cargo.arg(profile).current_dir(metadata::root()))
 }
 

@@ -18,7 +18,7 @@ UNTYPED = {
 }
 
 # The reader has a stand-in for these, which provides the programs that they would build.
-BUILDS = ("cargo run --release -- ", "cargo build --release --workspace")
+BUILDS = ("cargo run --release -- ", "cargo build --release")
 
 # Pages that begin with nothing, whose sections go on from each other.
 STORIES = ["README.md", "docs/start.md", "docs/processes.md", *(page for page in PAGES if page.startswith("docs/tutorial-"))]
@@ -78,4 +78,4 @@ def alternatives(text):
 
 
 def is_typed(text):
-    return text.startswith(BUILDS) or bool(text) and not any(text.startswith(prefix) for prefix in UNTYPED)
+    return text.startswith(BUILDS) and "--manifest-path" not in text or bool(text) and not any(text.startswith(prefix) for prefix in UNTYPED)

@@ -1,4 +1,5 @@
 //! Checks of the workspace and of its release packages.
 
+mod build;
 mod dist;
 mod workspace;
