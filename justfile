@@ -12,7 +12,7 @@ quick:
 
 # One crate's tests, with the dependencies that test.sh has built: `just test synod-node --lib`.
 test CRATE *ARGS:
-    cargo t --package {{CRATE}} {{ARGS}}
+    cargo test-crate {{CRATE}} {{ARGS}}
 
 # Formats, applies lints' suggestions, regenerates the OpenAPI documents and the reference.
 fix:

@@ -45,7 +45,7 @@ suite() {
         }
         /^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$/ { p += $1; f += $3; s += $5 }
         END { print p + 0, (status && !f) ? 1 : f + 0, s + 0 }' "$log" "$skips" >>"$results/counts"
-    cat "$skips" >>"$results/skips"
+    { cat "$skips"; grep "^SKIPPED \[" "$log"; } >>"$results/skips"
     [ "$status" -ne 0 ] || return 0
     failed "$1"
     {

@@ -2,7 +2,7 @@
 # Runs a command beside a PostgreSQL server of its own, which is gone afterwards. Tests that see its address in
 # SYNOD_POSTGRES keep the explorer's index there, each in a database of its own.
 #
-#   testing/acceptance/postgres.sh cargo t -p synod-explorer --test explorer
+#   testing/acceptance/postgres.sh cargo test-crate synod-explorer --test explorer
 #   testing/acceptance/postgres.sh --check     only checks that a server is installed
 set -euo pipefail
 
