@@ -60,6 +60,9 @@ pub enum ExplorerError {
     /// The network refused a transaction.
     #[error("the transaction was rejected: {0}{advice}", advice = transactions::advice(.0))]
     Rejected(String),
+    /// The network does not accept a stored transaction now, and may do so later.
+    #[error("the network does not accept the transaction yet: {0}")]
+    Deferred(String),
     /// The response is invalid.
     #[error("invalid response from the explorer: {0}")]
     Invalid(String),
@@ -78,6 +81,7 @@ impl ExplorerError {
             Self::Unreachable { .. } => "explorer-unreachable",
             Self::Timeout(_) => "explorer-timeout",
             Self::Rejected(_) => "tx-rejected",
+            Self::Deferred(_) => "payment-unsent",
             Self::Invalid(_) => "explorer-invalid-answer",
             Self::Offline => "offline",
             Self::Url(_) => "explorer-url",

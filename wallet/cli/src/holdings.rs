@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Amounts in satoshis; `None` where the wallet may have some and no explorer was queried.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Holdings {
     /// Bonded and unbonding stake.
     pub(crate) stake_sat: Option<u64>,

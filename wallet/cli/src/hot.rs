@@ -1,17 +1,19 @@
 //! A hot or watch-only wallet: the `Wallet` of `synod-wallet-core` with its database.
 //!
-//! Correctness: every operation works on a `LockedWallet`. It holds the wallet's lock within the process and a lock file
-//! between processes, is loaded again when another process has written, and is saved before it is released. So two operations
-//! never choose the same coin or reveal the same address. No request is sent to the explorer while it is held.
+//! Every spend takes the same steps (ADR 21): take the turn (`locks`), look up its request id (`attempts`), build, sign and
+//! store the transaction (`order`), and broadcast it (`delivery`). Every future may be dropped at any await.
 
 mod amend;
+mod attempts;
 mod backup;
 mod coins;
 mod contracts;
 mod data;
+mod delivery;
 mod double_spend;
 mod history;
 mod labels;
+mod locks;
 mod order;
 mod outcomes;
 mod pay;
@@ -22,35 +24,36 @@ mod records;
 mod reserves;
 mod stake;
 mod sync;
+mod tracking;
 
 use std::{
-    fs::File,
-    os::unix::fs::{MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use futures_util::future::BoxFuture;
 use synod_wallet_core::{
-    bitcoin::{Psbt, Txid},
+    bitcoin::{BlockHash, Psbt, Txid},
     descriptors::Descriptors,
     keystore::KeystoreError,
-    wallet::{Balance, BuildError, HistoryEntry, IndexedAddress, TransactionHeights, Wallet},
+    wallet::{
+        Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress, TransactionHeights, Wallet,
+    },
 };
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::Mutex;
 
+use self::locks::{LockedWallet, State, Turn, lock_file};
 pub use self::{
     amend::{AmendRequest, Amendment, MAX_ANCESTORS},
-    coins::HeldCoin,
+    coins::{HeldCoin, Holds},
     labels::Labels,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
     pay::{Paid, PayRequest},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::SyncScope,
 };
-pub(crate) use self::{payments::PaymentFilter, records::RecordOrder};
+pub(crate) use self::{attempts::Intent, payments::PaymentFilter, records::RecordOrder};
 use crate::{
-    explorer::{Explorer, ExplorerError},
+    explorer::ExplorerError,
     store::{PaymentRow, PaymentState, Store, StoreError},
 };
 
@@ -66,6 +69,17 @@ pub enum HotError {
     /// The payment could not be built.
     #[error(transparent)]
     Build(#[from] BuildError),
+    /// The spendable coins do not suffice, and others are held or frozen.
+    #[error("{0}; {1}")]
+    Held(BuildError, Box<Holds>),
+    /// The request timed out before its transaction was signed.
+    #[error("timed out waiting for the wallet's other payments; this request stored nothing")]
+    Busy,
+    /// A retry would not conflict with an earlier attempt that may be in the network.
+    #[error(
+        "the earlier attempt {0} of this request can still confirm, and none of its coins is available; retry after the next block"
+    )]
+    RetryUnsafe(Txid),
     /// A safety rule refused, or signing failed.
     #[error(transparent)]
     Psbt(#[from] synod_wallet_core::psbt::PsbtError),
@@ -107,7 +121,9 @@ impl HotError {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Store(e) => e.code(),
-            Self::Build(e) => e.code(),
+            Self::Build(e) | Self::Held(e, _) => e.code(),
+            Self::Busy => "wallet-busy",
+            Self::RetryUnsafe(_) => "payment-undecided",
             Self::Psbt(e) => e.code(),
             Self::Explorer(e) => e.code(),
             Self::Wallet(e) => e.code(),
@@ -132,22 +148,9 @@ pub struct HotWallet {
     state: Mutex<State>,
     /// Warnings that have not been shown to the user yet.
     notices: Mutex<Vec<String>>,
-    /// Held while a record transaction is built and sent.
-    record_turn: Mutex<()>,
-}
-
-#[derive(Debug)]
-struct State {
-    wallet: Wallet,
-    revision: i64,
-    /// The revision at which the wallet's held coins were read; reservations never change without it.
-    held_revision: Option<i64>,
-}
-
-/// A wallet that no other operation can use meanwhile.
-struct LockedWallet<'a> {
-    state: MutexGuard<'a, State>,
-    _lock: File,
+    turn: Mutex<()>,
+    /// The tip at which tracked payments were last looked up.
+    tracked_tip: Mutex<Option<BlockHash>>,
 }
 
 impl HotWallet {
@@ -166,15 +169,11 @@ impl HotWallet {
     ) -> Result<Self, HotError> {
         let path = directory.join(format!("{name}.sqlite"));
         let lock_path = directory.join(format!(".{name}.sqlite.lock"));
-        let _lock = lock_file(lock_path.clone()).await?;
+        let _lock = lock_file(&lock_path).await?;
         let store = Store::open(&path, descriptors, birthday).await?;
         let wallet = load(&store, descriptors).await?;
         let revision = store.revision().await?;
-        let state = Mutex::new(State {
-            wallet,
-            revision,
-            held_revision: None,
-        });
+        let state = Mutex::new(State::new(wallet, revision));
         Ok(Self {
             name: name.to_owned(),
             descriptors: descriptors.clone(),
@@ -182,7 +181,8 @@ impl HotWallet {
             lock_path,
             state,
             notices: Mutex::default(),
-            record_turn: Mutex::default(),
+            turn: Mutex::default(),
+            tracked_tip: Mutex::default(),
         })
     }
 
@@ -210,7 +210,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
         let mut locked = self.lock().await?;
-        let address = locked.state.wallet.new_address();
+        let address = locked.edit().new_address();
         self.save(&mut locked).await?;
         Ok(address)
     }
@@ -221,7 +221,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
         let mut locked = self.lock().await?;
-        let address = locked.state.wallet.unused_address();
+        let address = locked.edit().unused_address();
         self.save(&mut locked).await?;
         Ok(address)
     }
@@ -309,33 +309,17 @@ impl HotWallet {
             .await?
             .filter(|row| row.state == PaymentState::Draft);
         let row = found.ok_or_else(|| HotError::NotFound(format!("draft {payment}")))?;
-        locked.state.revision = self
+        let revision = self
             .store
             .end_payment(row.id, PaymentState::Released, None, None)
             .await?;
+        locked.committed(Some(revision));
         Ok(())
     }
 
-    /// Abandons a signed payment that has not reached the network. Without an explorer that cannot be checked, and the caller
-    /// takes the risk.
-    ///
-    /// # Errors
-    /// [`HotError::NotFound`] when there is no such payment, [`HotError::AlreadySent`] when the network has it, or when the
-    /// explorer is unreachable.
-    pub async fn give_up(&self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
-        let unsent = self.store.payments_in(PaymentState::Signed).await?;
-        let payment = unsent.into_iter().find(|row| row.txid == txid);
-        let payment =
-            payment.ok_or_else(|| HotError::NotFound(format!("unsent payment {txid}")))?;
-        if let Some(explorer) = explorer
-            && explorer.status(txid).await?.is_some()
-        {
-            self.finish_payment(&payment, PaymentState::Broadcast, None)
-                .await?;
-            return Err(HotError::AlreadySent(txid));
-        }
-        self.finish_payment(&payment, PaymentState::Released, None)
-            .await
+    /// Returns a number that rises with each change of the wallet.
+    pub(crate) async fn revision(&self) -> Result<i64, HotError> {
+        Ok(self.store.revision().await?)
     }
 
     /// Closes the database so that its files can be moved; later operations fail.
@@ -343,41 +327,31 @@ impl HotWallet {
         self.store.close().await;
     }
 
-    fn lock(&self) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
-        Box::pin(async move {
-            let mut state = self.state.lock().await;
-            let lock = lock_file(self.lock_path.clone()).await?;
-            let revision = self.store.revision().await?;
-            if revision != state.revision {
-                state.wallet = load(&self.store, &self.descriptors).await?;
-                (state.revision, state.held_revision) = (revision, None);
-            }
-            if state.held_revision != Some(revision) {
-                let reserved = self.store.reserved().await?.into_iter();
-                state.wallet.set_held(reserved.map(|(coin, _)| coin));
-                state.held_revision = Some(revision);
-            }
-            Ok(LockedWallet { state, _lock: lock })
-        })
-    }
-
     async fn save(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
-        self.record_conflicts(locked).await?;
-        if let Some(changes) = locked.state.wallet.take_changes() {
-            match self.store.save(Some(&changes)).await {
-                Ok(revision) => locked.state.revision = revision,
-                Err(error) => return Err(locked.reload_after(error)),
-            }
-        }
+        let revision = match self.take_changes(locked).await? {
+            Some(changes) => Some(self.store.save(Some(&changes)).await?),
+            None => None,
+        };
+        locked.committed(revision);
         Ok(())
     }
-}
 
-impl LockedWallet<'_> {
-    /// Makes the next operation load the wallet again, after a change in memory could not be stored.
-    fn reload_after(&mut self, error: StoreError) -> HotError {
-        self.state.revision = -1;
-        error.into()
+    /// Takes the wallet's changes for a commit, after recording which payments they replace.
+    ///
+    /// Correctness: the replacements are stored first, because they would not be detected again after the changes.
+    async fn take_changes(
+        &self,
+        locked: &mut LockedWallet<'_>,
+    ) -> Result<Option<ChangeSet>, HotError> {
+        let conflicts = locked.edit().take_conflicts();
+        if !conflicts.replaced.is_empty() {
+            let revision = self.store.record_conflicts(&conflicts).await?;
+            locked.committed(Some(revision));
+        }
+        for txid in conflicts.orphaned {
+            tracing::warn!(wallet = self.name, %txid, "payment lost with a replaced transaction");
+        }
+        Ok(locked.edit().take_changes())
     }
 }
 
@@ -397,24 +371,6 @@ async fn load(store: &Store, descriptors: &Descriptors) -> Result<Wallet, HotErr
     let changes = wallet.take_changes();
     store.save(changes.as_ref()).await?;
     Ok(wallet)
-}
-
-/// Takes the lock file; if another process holds it, this waits on the blocking pool.
-async fn lock_file(path: PathBuf) -> Result<File, HotError> {
-    let locked = async {
-        let mut options = File::options();
-        options.write(true).create(true).truncate(false).mode(0o600);
-        let mut file = options.open(path)?;
-        if file.try_lock().is_err() {
-            file = tokio::task::spawn_blocking(move || file.lock().map(|()| file)).await??;
-        }
-        // Another program may have renamed or deleted the wallet while this one waited.
-        match file.metadata()?.nlink() {
-            0 => Err(std::io::ErrorKind::NotFound.into()),
-            _ => Ok(file),
-        }
-    };
-    locked.await.map_err(HotError::Lock)
 }
 
 /// Returns the time in Unix seconds.

@@ -23,7 +23,7 @@ use self::request::{limit, version};
 use crate::{
     commands::{explorer_failure, failure},
     explorer::{Explorer, ExplorerError},
-    hot::{HotWallet, Paid, RecordOrder},
+    hot::{HotWallet, Intent, Paid, RecordOrder},
     responses::txid_hex,
 };
 
@@ -91,6 +91,14 @@ impl<'a> Writing<'a> {
         })
     }
 
+    pub(crate) fn intent(&self) -> Intent {
+        self.order.intent()
+    }
+
+    pub(crate) fn set_fee_rate(&mut self, fee_rate: FeeRate) {
+        self.order.fee_rate = fee_rate;
+    }
+
     /// Sends the write, unless it would be ignored or was sent before under its request id. It waits for the network
     /// until a future of `deadline` ends.
     pub(crate) async fn send<D: Future<Output = ()>>(
@@ -99,7 +107,7 @@ impl<'a> Writing<'a> {
         deadline: impl Fn() -> D,
     ) -> Result<Paid, Failure> {
         let wallet = self.wallet;
-        let (id, request) = (self.order.request_id.as_deref(), self.order.canonical());
+        let intent = self.intent();
         loop {
             let checked = self.check().await;
             if let Ok(Prediction { needs: None, .. }) = checked {
@@ -107,9 +115,12 @@ impl<'a> Writing<'a> {
                 return sent.await.map_err(failure);
             }
             // Correctness: the check may have failed because this very request has taken effect.
-            if let Some(earlier) = wallet.find_paid(id, &request).await.map_err(failure)? {
-                let sent = wallet.send_stored(Some(self.explorer), earlier, deadline());
-                return sent.await.map_err(failure);
+            if let Some(earlier) = wallet
+                .repeat(self.explorer, &intent, deadline())
+                .await
+                .map_err(failure)?
+            {
+                return Ok(earlier);
             }
             if let Some(grant) = checked?.needs {
                 self.wait_for_grant(grant, deadline()).await?;

@@ -5,6 +5,7 @@
 mod change_set;
 mod conflicts;
 mod contracts;
+mod delivery;
 mod frozen;
 mod history;
 mod labels;
@@ -33,7 +34,7 @@ pub use self::{
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
 };
 
-pub(crate) use self::labels::OnExisting;
+pub(crate) use self::{delivery::Settlement, labels::OnExisting};
 
 static SCHEMA: Schema = Schema::new(
     "wallet database",
@@ -77,6 +78,11 @@ static SCHEMA: Schema = Schema::new(
             8,
             "payment list",
             include_str!("../../../migrations/wallet/0008_payment_list.sql"),
+        ),
+        (
+            9,
+            "attempts",
+            include_str!("../../../migrations/wallet/0009_attempts.sql"),
         ),
     ],
 );

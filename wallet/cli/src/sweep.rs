@@ -14,7 +14,7 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 use crate::{
     commands::{explorer_failure, failure},
-    explorer::{Explorer, ExplorerError},
+    explorer::Explorer,
     hot::HotWallet,
     responses::{amount, count},
 };
@@ -115,13 +115,21 @@ impl PreparedSweep {
     }
 
     /// Signs the transaction that was reviewed, and sends it.
-    pub(crate) async fn send(&self, explorer: &Explorer) -> Result<Txid, Failure> {
-        let transaction = self.sign()?;
-        match explorer.broadcast(&transaction).await {
-            Ok(()) => Ok(transaction.compute_txid()),
-            Err(error @ ExplorerError::Rejected(_)) => Err(explorer_failure(&error)),
-            Err(error) => Err(explorer_failure(&error)
-                .hint("run this again: the same coins cannot be swept twice")),
+    pub(crate) async fn send(
+        &self,
+        wallet: &HotWallet,
+        explorer: &Explorer,
+    ) -> Result<Txid, Failure> {
+        let paid = wallet
+            .pay_signed(explorer, self.sign()?, crate::interrupt::defer())
+            .await
+            .map_err(failure)?;
+        match &paid.unsent {
+            None => Ok(paid.txid),
+            Some(error) => Err(explorer_failure(error).hint(format!(
+                "sweep {} is stored, and `synod-wallet sync` sends it",
+                paid.txid
+            ))),
         }
     }
 }

@@ -13,6 +13,7 @@ mod bump;
 mod child;
 mod conflicts;
 mod data;
+mod delivery;
 mod double_spend;
 mod esplora;
 mod funding;
@@ -53,6 +54,7 @@ pub use self::{
     bump::{Replacement, check_replacement_fee},
     child::{MAX_CHILD_COINS, MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
     conflicts::Conflicts,
+    delivery::Obstacle,
     funding::{Funding, MAX_NAMED_COINS},
     payments::{Direction, Progress},
     preconditions::Preconditions,
@@ -340,14 +342,6 @@ impl Wallet {
             && !view.spent.contains(&outpoint)
     }
 
-    /// Returns the own payments that the mempool lacked at the last sync, parents before children: they are to be
-    /// sent again.
-    pub fn missing(&self) -> Vec<Arc<Transaction>> {
-        let graph = self.graph.graph();
-        let missing = self.missing.iter();
-        missing.filter_map(|txid| graph.get_tx(*txid)).collect()
-    }
-
     /// Returns whether a payment is signed and has not reached the network.
     pub fn is_unsent(&self, txid: Txid) -> bool {
         self.unsent.contains(&txid)
@@ -373,8 +367,14 @@ impl Wallet {
     }
 
     fn view(&self) -> &CanonicalView {
-        self.view
-            .get_or_init(|| CanonicalView::new(&self.graph, &self.blocks, &self.unsent))
+        self.view.get_or_init(|| {
+            let mut unsent = self.unsent.clone();
+            unsent.retain(|txid| {
+                let transaction = self.graph.graph().get_tx(*txid);
+                transaction.is_some_and(|transaction| self.obstacle(&transaction).is_none())
+            });
+            CanonicalView::new(&self.graph, &self.blocks, &unsent)
+        })
     }
 
     /// Stages a change; what was worked out from the transactions before is forgotten when they changed.
@@ -406,6 +406,16 @@ impl Wallet {
         self.missing.retain(|missing| *missing != txid);
         if self.unsent.len() != before {
             self.view.take();
+        }
+    }
+
+    /// Records that a block has a transaction. An earlier eviction is undone, so that a reorganization does not lose it.
+    fn mark_confirmed(&mut self, transaction: &Transaction, block_time: u64) {
+        let txid = transaction.compute_txid();
+        self.mark_sent(txid);
+        self.evict_conflicts_of(transaction, block_time);
+        if self.is_evicted(txid) && !transaction.is_coinbase() {
+            self.mark_seen(txid, block_time);
         }
     }
 

@@ -12,7 +12,7 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{HotSession, failure, send::PaymentArgs};
+use super::{HotSession, failure, send::PaymentArgs, submit::release_on_failure};
 use crate::store::PaymentRow;
 
 /// The PSBT commands.
@@ -67,7 +67,8 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
     let wallet = hot.fresh_wallet().await?;
     let (request, _) = args.payment.request(hot, &wallet).await?;
     let (review, payment) = wallet.draft(&request).await.map_err(failure)?;
-    draft_output(&review, &payment, &args.output)
+    let output = draft_output(&review, &payment, &args.output);
+    release_on_failure(&wallet, payment.id, output).await
 }
 
 /// Reads a PSBT and puts in the previous transactions that prove its amounts: many programs leave them out. Taproot

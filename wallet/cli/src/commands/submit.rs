@@ -70,17 +70,14 @@ impl Submission<'_> {
             return self.preview().await;
         }
         if !args.wants_psbt() {
-            let (paid, notes) = self.pay_after(prepare).await?;
+            let (paid, notes) = self.pay_after(prepare).await.map_err(suggest_psbt)?;
             return Ok(payment_output(&paid)?.warn_all(notes));
         }
         let drafted = self.wallet.draft_order(self.order).await;
         let (preview, payment) = drafted.map_err(failure)?;
-        if let Err(error) = prepare(&preview.review) {
-            // If this fails too, the hold on the coins expires.
-            let _ = self.wallet.release(payment.id).await;
-            return Err(error);
-        }
-        let output = draft_output(&preview.review, &payment, &args.output)?;
+        let output = prepare(&preview.review)
+            .and_then(|()| draft_output(&preview.review, &payment, &args.output));
+        let output = release_on_failure(self.wallet, payment.id, output).await?;
         Ok(output.warn_all(cancellations(&preview)))
     }
 
@@ -109,12 +106,13 @@ impl Submission<'_> {
         let is_prompted = is_prompted(&self.hot.session, self.is_stdin_taken);
         let mut unlocked = None;
         for _ in 0..MAX_REVIEWS {
-            let ready = match wallet.prepare(self.order).await.map_err(failure)? {
+            let ready = match wallet
+                .prepare(explorer, self.order)
+                .await
+                .map_err(failure)?
+            {
                 Prepared::Ready(ready) => *ready,
-                Prepared::Repeat(paid) => {
-                    let sent = wallet.send_stored(explorer, *paid, interrupt::defer());
-                    return Ok((sent.await.map_err(failure)?, Vec::new()));
-                }
+                Prepared::Repeat(paid) => return Ok((*paid, Vec::new())),
             };
             // Without a prompt nothing waits the second time, so the wallet stays locked against other payments.
             let (ready, keys) = if let (Some(keys), false) = (&unlocked, is_prompted) {
@@ -140,12 +138,11 @@ impl Submission<'_> {
                 let notes = ready.preview.review.notes.clone();
                 let signal = interrupt::defer();
                 prepare(&ready.preview.review)?;
-                let stored = ready
-                    .sign(keys, self.order.overrides)
+                let paid = ready
+                    .send(keys, self.order.overrides, explorer, signal)
                     .await
                     .map_err(failure)?;
-                let sent = wallet.send_stored(explorer, stored, signal).await;
-                return Ok((sent.map_err(failure)?, notes));
+                return Ok((paid, notes));
             }
             if !self.hot.session.yes {
                 eprintln!(
@@ -169,6 +166,32 @@ impl Submission<'_> {
             self.is_stdin_taken,
         )
     }
+}
+
+/// Releases the coins of a draft whose PSBT could not be written.
+pub(super) async fn release_on_failure(
+    wallet: &HotWallet,
+    draft: i64,
+    output: Result<Output, Failure>,
+) -> Result<Output, Failure> {
+    if output.is_err() {
+        // If this fails too, the hold on the coins expires.
+        let _ = wallet.release(draft).await;
+    }
+    output
+}
+
+/// Replaces the general hint for missing keys, which would create a new payment instead of this transaction.
+fn suggest_psbt(failure: Failure) -> Failure {
+    if failure
+        .hint_text()
+        .is_some_and(|hint| hint.contains("psbt create"))
+    {
+        return failure.hint(
+            "repeat this command with -o FILE, which writes a PSBT to sign where the keys are",
+        );
+    }
+    failure
 }
 
 fn cancellations(preview: &Preview) -> impl Iterator<Item = String> {

@@ -73,7 +73,7 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
     }
     let is_stdin_taken = args.key_file.as_deref() == Some("-");
     ask(&hot.session, review, is_stdin_taken, "Sweep this?")?;
-    let txid = sweep.send(explorer).await?;
+    let txid = sweep.send(&wallet, explorer).await?;
     data.txid = Some(txid_hex(txid));
     Ok(Output::new(data, txid.to_string()).warn_all(left))
 }

@@ -94,23 +94,34 @@ pub(crate) fn sign(permitted: Permitted, keys: &AccountKeys) -> Result<Transacti
     Ok(psbt::finalize(signed.psbt)?.1)
 }
 
-/// Sends; a transaction that the network has already counts as sent. Nothing is kept: made once more, it spends the same
-/// coins, so that none is paid twice.
+/// Stores and sends a spend. One with secrets is not stored; a repetition spends the same coins, so none is paid twice.
 pub(crate) async fn send(
+    (wallet, explorer): (&HotWallet, &Explorer),
     transaction: &Transaction,
-    explorer: &Explorer,
+    has_secrets: bool,
     deadline: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
-    let sent = explorer.deliver(transaction, deadline).await;
-    sent.map_err(|error| match &error {
-        ExplorerError::Unreachable { .. } | ExplorerError::Timeout(_) => {
-            explorer_failure(&error).hint(format!(
-                "transaction {} may have arrived; run this again: the same coins cannot be paid twice",
-                transaction.compute_txid()
-            ))
-        }
-        _ => explorer_failure(&error),
-    })
+    let (error, remedy) = if has_secrets {
+        let error = explorer.deliver(transaction, deadline).await.err();
+        (
+            error,
+            "may have arrived; run this again: the same coins cannot be paid twice",
+        )
+    } else {
+        let paid = wallet
+            .pay_signed(explorer, transaction.clone(), deadline)
+            .await
+            .map_err(failure)?;
+        (paid.unsent, "is stored, and `synod-wallet sync` sends it")
+    };
+    match error {
+        None => Ok(()),
+        Some(error @ ExplorerError::Rejected(_)) => Err(explorer_failure(&error)),
+        Some(error) => Err(explorer_failure(&error).hint(format!(
+            "transaction {} {remedy}",
+            transaction.compute_txid()
+        ))),
+    }
 }
 
 /// Returns the coins that a branch lets out now, the oldest first and as many as fit, and how many are left.

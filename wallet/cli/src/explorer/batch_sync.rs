@@ -21,6 +21,11 @@ use synod_wallet_core::{
 use super::{Explorer, ExplorerError, http::Post};
 
 impl Explorer {
+    /// Returns whether the server is known to have only the Esplora API.
+    pub(crate) fn is_plain(&self) -> bool {
+        self.has_batch_sync.get() == Some(&false)
+    }
+
     /// Returns a token for the explorer's current state; `None` for a plain Esplora server. With `after` it waits up to
     /// `wait` for a different state.
     ///
@@ -74,7 +79,7 @@ impl Explorer {
         path: &str,
         post: Option<Post>,
     ) -> Result<Option<T>, ExplorerError> {
-        if self.has_batch_sync.get() == Some(&false) {
+        if self.is_plain() {
             return Ok(None);
         }
         let response = self.http.send(path, post).await?;

@@ -7,6 +7,9 @@ use synod_wallet_core::bitcoin::{OutPoint, Transaction, Txid};
 
 use super::{Explorer, ExplorerError};
 
+/// The most inputs of a transaction that are looked up to find a conflict.
+const MAX_SPENDER_LOOKUPS: usize = 25;
+
 /// Bitcoin Core's reject reasons, each with what to do about it.
 const ADVICE: [(&[&str], &str); 8] = [
     (
@@ -83,6 +86,26 @@ impl Explorer {
         Ok(status.txid)
     }
 
+    /// Returns another transaction that spends one of these inputs of a transaction.
+    pub(crate) async fn find_conflict(
+        &self,
+        txid: Txid,
+        inputs: &[OutPoint],
+    ) -> Result<Option<Txid>, ExplorerError> {
+        for input in inputs.iter().take(MAX_SPENDER_LOOKUPS) {
+            let spender = self.spender(*input).await?;
+            if spender.is_some_and(|spender| spender != txid) {
+                return Ok(spender);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the error of a request that timed out.
+    pub(crate) fn timed_out(&self) -> ExplorerError {
+        ExplorerError::Timeout(self.http.url.clone())
+    }
+
     /// Broadcasts a transaction, and waits for the response until `deadline` ends. A transaction that the network has already
     /// counts as delivered.
     ///
@@ -103,7 +126,7 @@ impl Explorer {
         };
         tokio::select! {
             delivered = delivered => delivered,
-            () = deadline => Err(ExplorerError::Timeout(self.http.url.clone())),
+            () = deadline => Err(self.timed_out()),
         }
     }
 }

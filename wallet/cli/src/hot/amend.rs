@@ -109,7 +109,7 @@ impl HotWallet {
         request: &AmendRequest,
     ) -> Result<Order, HotError> {
         let (request, basis) = (*request, self.basis(explorer, request).await?);
-        let text = canonical(&request, &basis);
+        let text = canonical(&request, basis.fee_from_amount);
         let mut order = Order::new(text, request.overrides, move |wallet, _| {
             build(wallet, &request, &basis)
         });
@@ -119,6 +119,19 @@ impl HotWallet {
         // A child replaces nothing.
         order.instead_of = (request.amendment != Amendment::Cpfp).then_some(request.txid);
         Ok(order)
+    }
+
+    /// Returns the text that is compared when the request id of an amendment is reused.
+    pub(crate) async fn amendment_text(&self, request: &AmendRequest) -> Result<String, HotError> {
+        Ok(canonical(
+            request,
+            self.takes_fee_from_amount(request).await?,
+        ))
+    }
+
+    async fn takes_fee_from_amount(&self, request: &AmendRequest) -> Result<bool, HotError> {
+        let payments = self.store.payments_of(request.txid).await?;
+        Ok(request.fee_from_amount || payments.iter().any(|row| sends_everything(&row.request)))
     }
 
     /// Fetches what the build needs beforehand, because no request is sent while the wallet is locked.
@@ -140,13 +153,11 @@ impl HotWallet {
             Amendment::Bump => self.find_rebuild(explorer, request.txid).await?,
             _ => None,
         };
-        let payments = self.store.payments_of(request.txid).await?;
-        let sends_everything = payments.iter().any(|row| sends_everything(&row.request));
         Ok(AmendmentBasis {
             fee_rate,
             package,
             rebuild,
-            fee_from_amount: request.fee_from_amount || sends_everything,
+            fee_from_amount: self.takes_fee_from_amount(request).await?,
         })
     }
 
@@ -211,10 +222,10 @@ fn build(
 }
 
 /// The request as text, as payments have it; `max` is kept for the next replacement.
-fn canonical(request: &AmendRequest, basis: &AmendmentBasis) -> String {
+fn canonical(request: &AmendRequest, fee_from_amount: bool) -> String {
     let txid = request.txid;
     let mut text = match request.amendment {
-        Amendment::Bump if basis.fee_from_amount => json!({"bump": txid, "max": true}),
+        Amendment::Bump if fee_from_amount => json!({"bump": txid, "max": true}),
         Amendment::Bump => json!({"bump": txid}),
         Amendment::Cancel => json!({"cancel": txid}),
         Amendment::Cpfp => json!({"cpfp": txid}),
@@ -230,6 +241,12 @@ pub(super) fn replaced_by(request: &str) -> Option<Txid> {
     let request: Value = serde_json::from_str(request).ok()?;
     let replaced = request.get("bump").or_else(|| request.get("cancel"))?;
     replaced.as_str()?.parse().ok()
+}
+
+/// Returns the transaction whose fee a request bumps.
+pub(super) fn bumped_by(request: &str) -> Option<Txid> {
+    let request: Value = serde_json::from_str(request).ok()?;
+    request.get("bump")?.as_str()?.parse().ok()
 }
 
 /// Returns whether a payment sent the whole balance, so that a higher fee is deducted from its amount.

@@ -1,26 +1,98 @@
 //! Listing a wallet's coins with their reservations, and freezing them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use synod_wallet_core::{
     bitcoin::{OutPoint, Txid},
     wallet::{BuildError, CoinView, MAX_NAMED_COINS},
 };
 
-use super::{HotError, HotWallet};
+use super::{HotError, HotWallet, LockedWallet};
 use crate::store::PaymentState;
 
 /// A coin with the payment that holds it: a PSBT that is out to be signed, or the payment that makes the coin and has
 /// not been sent.
 pub type HeldCoin = (CoinView, Option<i64>);
 
+/// The most payments of each kind that an error names.
+const MAX_NAMED_HOLDERS: usize = 5;
+
+/// The coins that are excluded from coin selection until they are released.
+#[derive(Debug)]
+pub struct Holds {
+    held_sat: u64,
+    pub(crate) frozen_sat: u64,
+    /// The numbers of the first PSBTs that hold coins.
+    pub(crate) drafts: Vec<i64>,
+    /// The first unsent payments.
+    pub(crate) unsent: Vec<Txid>,
+}
+
+impl fmt::Display for Holds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let drafts = self
+            .drafts
+            .iter()
+            .map(|number| format!("the PSBT of payment {number}"));
+        let unsent = self
+            .unsent
+            .iter()
+            .map(|txid| format!("unsent payment {txid}"));
+        let holders = Vec::from_iter(drafts.chain(unsent)).join(", ");
+        let held =
+            (self.held_sat > 0).then(|| format!("{} sat are held ({holders})", self.held_sat));
+        let frozen = (self.frozen_sat > 0).then(|| format!("{} sat are frozen", self.frozen_sat));
+        f.write_str(&Vec::from_iter(held.into_iter().chain(frozen)).join("; "))
+    }
+}
+
 impl HotWallet {
+    /// Adds to a lack of funds what is held or frozen.
+    pub(super) async fn with_holds(
+        &self,
+        locked: &LockedWallet<'_>,
+        error: BuildError,
+    ) -> Result<HotError, HotError> {
+        if !matches!(error.code(), "insufficient-funds" | "nothing-to-spend") {
+            return Ok(error.into());
+        }
+        let wallet = &locked.state.wallet;
+        let balance = wallet.balance();
+        // The record marker counts as frozen too, but cannot be unfrozen.
+        let has_frozen = self
+            .store
+            .frozen()
+            .await?
+            .iter()
+            .any(|coin| wallet.has_coin(*coin));
+        if balance.held_sat == 0 && !has_frozen {
+            return Ok(error.into());
+        }
+        let drafts = self.store.payments_in(PaymentState::Draft).await?;
+        let unsent = self.unsent().await?;
+        let holds = Holds {
+            held_sat: balance.held_sat,
+            frozen_sat: if has_frozen { balance.frozen_sat } else { 0 },
+            drafts: drafts
+                .iter()
+                .take(MAX_NAMED_HOLDERS)
+                .map(|draft| draft.id)
+                .collect(),
+            unsent: unsent.into_iter().take(MAX_NAMED_HOLDERS).collect(),
+        };
+        Ok(HotError::Held(error, Box::new(holds)))
+    }
+
     /// Returns the unspent outputs.
     ///
     /// # Errors
     /// When the database fails.
     pub async fn coins(&self) -> Result<Vec<HeldCoin>, HotError> {
-        let coins = self.lock().await?.state.wallet.coins();
+        let locked = self.lock().await?;
+        let coins = locked.state.wallet.coins();
         let reserved = self.store.reserved().await?;
         let reserved: BTreeMap<OutPoint, i64> = reserved.into_iter().collect();
         let unsent = self.store.payments_in(PaymentState::Signed).await?;
@@ -50,11 +122,10 @@ impl HotWallet {
         if let Some(unknown) = coins.iter().find(|coin| !is_known(coin)) {
             return Err(BuildError::UnknownCoin(*unknown).into());
         }
-        locked.state.revision = self.store.set_frozen(coins, is_frozen).await?;
-        match self.store.frozen().await {
-            Ok(frozen) => locked.state.wallet.set_frozen(frozen),
-            Err(error) => return Err(locked.reload_after(error)),
-        }
+        let revision = self.store.set_frozen(coins, is_frozen).await?;
+        let frozen = self.store.frozen().await?;
+        locked.edit().set_frozen(frozen);
+        locked.committed(Some(revision));
         Ok(())
     }
 }

@@ -38,6 +38,9 @@ impl HotWallet {
     ) -> Result<Option<StoredSpend>, HotError> {
         match self.store.find_spend(request_id).await? {
             Some(kept) if kept.request != request => Err(HotError::RequestMismatch),
+            None if self.store.find_request(request_id).await?.is_some() => {
+                Err(HotError::RequestMismatch)
+            }
             kept => Ok(kept),
         }
     }

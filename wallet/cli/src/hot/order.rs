@@ -1,14 +1,19 @@
 //! The steps of every transaction that the wallet builds: build it once, review it, sign exactly that, store it.
 
+use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
     psbt::{self, Context, Horizon, Overrides, Review, Signer},
     wallet::{BuildError, Preconditions, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet, Paid, now_unix, pay::Earlier};
+use super::{
+    HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
+    attempts::{Earlier, exposed},
+    now_unix,
+};
 use crate::{
-    explorer::ExplorerError,
+    explorer::{Explorer, ExplorerError},
     store::{NewPayment, PaymentRow},
 };
 
@@ -32,6 +37,7 @@ pub struct Order {
     pub(super) instead_of: Option<Txid>,
     /// The request as text, which is compared when the id is reused.
     pub(super) request: String,
+    options: String,
     build: Box<Builder>,
 }
 
@@ -51,6 +57,7 @@ impl Order {
             overrides,
             instead_of: None,
             request,
+            options: String::new(),
             build: Box::new(build),
         }
     }
@@ -58,6 +65,24 @@ impl Order {
     /// Replaces the text that is compared when the request id is reused.
     pub(crate) fn with_request(self, request: String) -> Self {
         Self { request, ..self }
+    }
+
+    /// Replaces the request id and all that is compared when it is reused.
+    pub(crate) fn with_intent(self, intent: Intent) -> Self {
+        Self {
+            request_id: intent.id,
+            request: intent.request,
+            options: intent.options,
+            ..self
+        }
+    }
+
+    pub(crate) fn intent(&self) -> Intent {
+        Intent {
+            id: self.request_id.clone(),
+            request: self.request.clone(),
+            options: self.options.clone(),
+        }
     }
 }
 
@@ -68,8 +93,7 @@ pub struct Preview {
     pub review: Review,
     /// Later payments that are cancelled with the one whose place it takes, parents before children.
     pub cancelled: Vec<Txid>,
-    request: String,
-    request_id: Option<String>,
+    intent: Intent,
     label: Option<String>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
@@ -91,6 +115,7 @@ pub struct Ready<'w> {
     pub preview: Preview,
     wallet: &'w HotWallet,
     locked: LockedWallet<'w>,
+    turn: Turn<'w>,
 }
 
 impl Ready<'_> {
@@ -99,50 +124,35 @@ impl Ready<'_> {
         self.preview
     }
 
-    /// Signs the transaction and makes it durable; [`HotWallet::send_stored`] or the next sync sends it.
+    /// Signs, stores and broadcasts the transaction; waits for the explorer until `deadline` ends.
     ///
     /// # Errors
-    /// When a safety rule refuses or the database fails. Nothing is paid then, except after [`HotError::MaybeStored`].
-    pub async fn sign(
-        mut self,
+    /// When a safety rule or the network refuses, or the database fails. Nothing is paid then, except after
+    /// [`HotError::MaybeStored`].
+    pub async fn send(
+        self,
         keys: &impl Signer,
         overrides: Overrides,
+        explorer: Option<&Explorer>,
+        deadline: impl Future<Output = ()>,
     ) -> Result<Paid, HotError> {
-        let review = self.preview.review;
-        let fee_sat = review.fee_sat;
-        let coins = review.inputs.iter().map(|input| input.outpoint).collect();
-        let (_, transaction) = psbt::finalize(keys.sign(review.permit(overrides)?)?.psbt)?;
-        let txid = transaction.compute_txid();
-        self.wallet
-            .store_label(txid, self.preview.label.as_deref())
+        let Self {
+            preview,
+            wallet,
+            locked,
+            turn,
+        } = self;
+        let fee_sat = preview.review.fee_sat;
+        let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
+        wallet
+            .store_label(transaction.compute_txid(), preview.label.as_deref())
             .await;
-        let signed = NewPayment {
-            request_id: self.preview.request_id,
-            request: self.preview.request,
-            txid,
-            raw: Some(serialize(&transaction)),
-            unsigned: None,
-            coins,
-            created_at: now_unix(),
-            expires_at: None,
-        };
-        self.locked.state.wallet.reveal_outputs(&transaction);
-        self.locked.state.wallet.apply_unsent(transaction.clone());
-        let stored = self.wallet.store_payment(&mut self.locked, &signed).await;
-        let payment = stored.map_err(|error| match error {
-            HotError::Store(error) if error.may_have_committed() => {
-                HotError::MaybeStored(txid, error)
-            }
-            error => error,
-        })?;
-        Ok(Paid {
-            payment,
-            txid,
-            transaction,
-            fee_sat,
-            is_repeat: false,
-            unsent: Some(ExplorerError::Offline),
-        })
+        let paid = wallet
+            .store_signed(locked, preview.intent, transaction)
+            .await?;
+        wallet
+            .deliver_new(turn, explorer, Paid { fee_sat, ..paid }, deadline)
+            .await
     }
 }
 
@@ -152,26 +162,40 @@ impl HotWallet {
     /// # Errors
     /// When it cannot be built.
     pub async fn preview_order(&self, order: &Order) -> Result<Preview, HotError> {
-        self.build(&self.lock().await?, order, None)
+        let _turn = self.turn().await?;
+        self.build(&self.lock().await?, order, &[]).await
     }
 
     /// Builds and reviews an order to be signed, unless it was paid before.
     ///
     /// # Errors
     /// When it cannot be built, or its request id belongs to another payment or to one that is lost.
-    pub async fn prepare(&self, order: &Order) -> Result<Prepared<'_>, HotError> {
-        let locked = self.lock().await?;
-        let id = order.request_id.as_deref();
-        let retried = match self.find_earlier(&locked, id, &order.request).await? {
-            Some(Earlier::Paid(paid)) => return Ok(Prepared::Repeat(Box::new(paid))),
-            Some(Earlier::Rejected(payment)) => Some(payment),
-            None => None,
-        };
-        Ok(Prepared::Ready(Box::new(Ready {
-            preview: self.build(&locked, order, retried.as_ref())?,
-            wallet: self,
-            locked,
-        })))
+    pub fn prepare<'w>(
+        &'w self,
+        explorer: Option<&'w Explorer>,
+        order: &'w Order,
+    ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
+        Box::pin(async move {
+            let turn = self.begin_spend(explorer).await?;
+            let locked = self.lock().await?;
+            let earlier = match self
+                .find_earlier(&locked.state.wallet, &order.intent())
+                .await?
+            {
+                Earlier::Paid(paid) => {
+                    drop((locked, turn));
+                    return Ok(Prepared::Repeat(Box::new(paid.with_fee(explorer).await)));
+                }
+                Earlier::Unpaid(earlier) => earlier,
+            };
+            let preview = self.build(&locked, order, &earlier).await?;
+            Ok(Prepared::Ready(Box::new(Ready {
+                preview,
+                wallet: self,
+                locked,
+                turn,
+            })))
+        })
     }
 
     /// Locks the wallet again to sign what was shown; `None` when that has become invalid meanwhile.
@@ -179,18 +203,22 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
+        let turn = self.turn().await?;
         let locked = self.lock().await?;
-        let earlier = match &preview.request_id {
-            Some(id) => self.store.find_request(id).await?,
-            None => None,
+        let Earlier::Unpaid(earlier) = self
+            .find_earlier(&locked.state.wallet, &preview.intent)
+            .await?
+        else {
+            return Ok(None);
         };
         let (wallet, unsigned) = (&locked.state.wallet, &preview.review.psbt().unsigned_tx);
-        let is_valid = earlier.map(|payment| payment.id) == preview.retried
+        let is_valid = earlier.first().map(|payment| payment.id) == preview.retried
             && wallet.preconditions(unsigned, preview.instead_of) == preview.preconditions;
         Ok(is_valid.then_some(Ready {
             preview,
             wallet: self,
             locked,
+            turn,
         }))
     }
 
@@ -199,15 +227,16 @@ impl HotWallet {
     /// # Errors
     /// When it cannot be built, or a safety rule refuses.
     pub async fn draft_order(&self, order: &Order) -> Result<(Preview, PaymentRow), HotError> {
+        let _turn = self.turn().await?;
         let mut locked = self.lock().await?;
-        let preview = self.build(&locked, order, None)?;
+        let preview = self.build(&locked, order, &[]).await?;
         let review = &preview.review;
         let refused = review.refusals(order.overrides);
         if !refused.is_empty() {
             return Err(psbt::PsbtError::Refused(refused).into());
         }
-        let wallet = &mut locked.state.wallet;
-        wallet.check_psbt_size(review.psbt())?;
+        locked.state.wallet.check_psbt_size(review.psbt())?;
+        let wallet = locked.edit();
         wallet.reveal_outputs(&review.psbt().unsigned_tx);
         let coins = review.inputs.iter().map(|input| input.outpoint);
         // What is stake, or spent by the payment that this one replaces, is no coin that another could take.
@@ -216,6 +245,8 @@ impl HotWallet {
         let draft = NewPayment {
             request_id: order.request_id.clone(),
             request: order.request.clone(),
+            options: order.options.clone(),
+            is_tracked: false,
             txid: review.txid,
             raw: None,
             unsigned: Some(review.psbt().unsigned_tx.clone()),
@@ -230,14 +261,49 @@ impl HotWallet {
         Ok((preview, row))
     }
 
-    fn build(
+    /// Builds the next attempt of an order, which conflicts with each earlier one that could still confirm.
+    async fn build_attempt(
         &self,
         locked: &LockedWallet<'_>,
         order: &Order,
-        retried: Option<&PaymentRow>,
+        earlier: &[PaymentRow],
+    ) -> Result<Psbt, HotError> {
+        let wallet = &locked.state.wallet;
+        let exposed = exposed(wallet, earlier);
+        let retried = exposed
+            .first()
+            .copied()
+            .or_else(|| earlier.first()?.transaction.as_ref());
+        let psbt = match (order.build)(wallet, retried) {
+            Ok(psbt) => psbt,
+            Err(error) => return Err(self.with_holds(locked, error).await?),
+        };
+        let spends = |coin| {
+            psbt.unsigned_tx
+                .input
+                .iter()
+                .any(|input| input.previous_output == coin)
+        };
+        for attempt in exposed {
+            if !attempt
+                .input
+                .iter()
+                .any(|input| spends(input.previous_output))
+            {
+                return Err(HotError::RetryUnsafe(attempt.compute_txid()));
+            }
+        }
+        Ok(psbt)
+    }
+
+    async fn build(
+        &self,
+        locked: &LockedWallet<'_>,
+        order: &Order,
+        earlier: &[PaymentRow],
     ) -> Result<Preview, HotError> {
         let (wallet, instead_of) = (&locked.state.wallet, order.instead_of);
-        let mut psbt = (order.build)(wallet, retried.and_then(|it| it.transaction.as_ref()))?;
+        let mut psbt = self.build_attempt(locked, order, earlier).await?;
         self.descriptors.add_global_xpubs(&mut psbt);
         let unsigned = &psbt.unsigned_tx;
         wallet.check_size(unsigned)?;
@@ -258,10 +324,9 @@ impl HotWallet {
         Ok(Preview {
             review,
             cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),
-            request: order.request.clone(),
-            request_id: order.request_id.clone(),
+            intent: order.intent(),
             label: order.label.clone(),
-            retried: retried.map(|payment| payment.id),
+            retried: earlier.first().map(|payment| payment.id),
             instead_of,
             preconditions,
         })
@@ -276,19 +341,60 @@ impl HotWallet {
         }
     }
 
+    /// Stores a signed transaction as an unsent payment.
+    pub(super) async fn store_signed(
+        &self,
+        mut locked: LockedWallet<'_>,
+        intent: Intent,
+        transaction: Transaction,
+    ) -> Result<Paid, HotError> {
+        let (txid, wallet) = (transaction.compute_txid(), locked.edit());
+        let signed = NewPayment {
+            request_id: intent.id,
+            request: intent.request,
+            options: intent.options,
+            is_tracked: !wallet.spends_own_coins(&transaction),
+            txid,
+            raw: Some(serialize(&transaction)),
+            unsigned: None,
+            coins: transaction
+                .input
+                .iter()
+                .map(|input| input.previous_output)
+                .collect(),
+            created_at: now_unix(),
+            expires_at: None,
+        };
+        wallet.reveal_outputs(&transaction);
+        wallet.apply_unsent(transaction.clone());
+        let payment =
+            self.store_payment(&mut locked, &signed)
+                .await
+                .map_err(|error| match error {
+                    HotError::Store(error) if error.may_have_committed() => {
+                        HotError::MaybeStored(txid, error)
+                    }
+                    error => error,
+                })?;
+        Ok(Paid {
+            payment,
+            txid,
+            transaction,
+            fee_sat: None,
+            is_repeat: false,
+            unsent: Some(ExplorerError::Offline),
+        })
+    }
+
     /// Stores a payment, its coins and the change address in one transaction.
     async fn store_payment(
         &self,
         locked: &mut LockedWallet<'_>,
         payment: &NewPayment,
     ) -> Result<i64, HotError> {
-        let changes = locked.state.wallet.take_changes();
-        match self.store.insert_payment(payment, changes.as_ref()).await {
-            Ok((id, revision)) => {
-                locked.state.revision = revision;
-                Ok(id)
-            }
-            Err(error) => Err(locked.reload_after(error)),
-        }
+        let changes = self.take_changes(locked).await?;
+        let (id, revision) = self.store.insert_payment(payment, changes.as_ref()).await?;
+        locked.committed(Some(revision));
+        Ok(id)
     }
 }

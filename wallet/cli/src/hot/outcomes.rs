@@ -12,9 +12,6 @@ use crate::{
     store::{PaymentRow, PaymentState},
 };
 
-/// The most inputs of a dropped transaction that are looked up to find its replacement.
-const MAX_SPENDER_LOOKUPS: usize = 25;
-
 /// What became of a payment.
 #[derive(Debug)]
 pub(super) struct Outcome {
@@ -24,6 +21,8 @@ pub(super) struct Outcome {
     pub(super) is_signed: bool,
     /// The wallet's record, if it created the payment.
     pub(super) row: Option<PaymentRow>,
+    /// Its own request id, or that of the payment whose fee it bumps.
+    pub(super) request_id: Option<String>,
     pub(super) progress: Progress,
     pub(super) state: State,
     pub(super) replaces: Option<Txid>,
@@ -45,7 +44,14 @@ impl HotWallet {
         let Some(transaction) = signed.or(listed.draft) else {
             return Ok(None);
         };
-        let row = self.store.payments_of(txid).await?.into_iter().next();
+        let row = self.newest_row(txid).await?;
+        let request_id = match row.as_ref().and_then(|row| row.request_id.clone()) {
+            None => {
+                self.inherited_request_id(wallet, txid, &transaction)
+                    .await?
+            }
+            own => own,
+        };
         let progress = wallet.progress(txid, &transaction);
         let mut conflicts = Vec::new();
         for other in &progress.conflicts {
@@ -65,6 +71,7 @@ impl HotWallet {
             txid,
             transaction,
             is_signed,
+            request_id,
             progress,
             state,
             replaces: requested.or(earlier.last().filter(|_| is_sent).map(|it| it.1)),
@@ -108,12 +115,14 @@ impl Outcome {
         if self.state != State::Dropped || self.transaction.is_coinbase() {
             return Ok(());
         }
-        for input in self.transaction.input.iter().take(MAX_SPENDER_LOOKUPS) {
-            let spender = explorer.spender(input.previous_output).await?;
-            if spender.is_some_and(|it| it != self.txid) {
-                (self.state, self.replaced_by) = (State::Replaced, spender);
-                break;
-            }
+        let inputs = Vec::from_iter(
+            self.transaction
+                .input
+                .iter()
+                .map(|input| input.previous_output),
+        );
+        if let Some(winner) = explorer.find_conflict(self.txid, &inputs).await? {
+            (self.state, self.replaced_by) = (State::Replaced, Some(winner));
         }
         Ok(())
     }
@@ -128,6 +137,7 @@ fn state(wallet: &Wallet, txid: Txid, row: Option<&PaymentRow>, has_successor: b
         _ if is_followed && wallet.is_canonical(txid) => State::Confirmed,
         _ if was_accepted && has_successor => State::Replaced,
         _ if row.is_some_and(|it| it.error.is_some()) => State::Failed,
+        Some(PaymentState::Replaced) if has_successor => State::Replaced,
         _ if was_accepted && !is_followed => State::Pending,
         _ if was_accepted => State::Dropped,
         Some(PaymentState::Draft) => State::Draft,

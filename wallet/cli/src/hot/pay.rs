@@ -1,6 +1,9 @@
 //! Paying: a request is paid once, and a stored payment is never reported as a failure unless the network rejected it.
 
-use std::future::{Future, pending};
+use std::{
+    future::{Future, pending},
+    pin::pin,
+};
 
 use serde_json::json;
 use synod_wallet_core::{
@@ -9,10 +12,10 @@ use synod_wallet_core::{
     wallet::{Funding, Payment, Recipient},
 };
 
-use super::{HotError, HotWallet, LockedWallet, Order, Prepared, Preview, now_unix};
+use super::{HotError, HotWallet, Intent, Order, Prepared, Preview, attempts::Earlier, now_unix};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    store::{PaymentRow, PaymentState},
+    store::PaymentRow,
 };
 
 /// A payment request.
@@ -47,26 +50,55 @@ pub struct Paid {
     pub unsent: Option<ExplorerError>,
 }
 
-/// What became of a request id.
-pub(super) enum Earlier {
-    /// It is paid.
-    Paid(Paid),
-    /// Its transaction was rejected or given up, and the network never had it: the request can be retried.
-    Rejected(PaymentRow),
+impl Paid {
+    /// Looks up the fee of a sent transaction whose inputs the wallet does not know.
+    pub(super) async fn with_fee(mut self, explorer: Option<&Explorer>) -> Self {
+        if let (Some(explorer), None, None) = (explorer, self.fee_sat, &self.unsent) {
+            let cost = explorer.cost(self.txid).await.ok().flatten();
+            self.fee_sat = cost.map(|cost| cost.fee_sat);
+        }
+        self
+    }
+
+    /// Returns the transaction if the network has accepted it.
+    pub(crate) fn delivered(self) -> Result<Transaction, ExplorerError> {
+        self.unsent.map_or(Ok(self.transaction), Err)
+    }
+}
+
+impl Intent {
+    /// Describes a payment. The fee rate is left out, because a caller may estimate it again for a retry.
+    pub(crate) fn payment(
+        id: Option<String>,
+        recipients: &[Recipient],
+        funding: &Funding,
+        label: Option<&str>,
+    ) -> Self {
+        let paid = recipients
+            .iter()
+            .map(|to| json!([to.address.to_string(), to.amount.map(Amount::to_sat)]));
+        let mut from = funding.from.clone();
+        from.sort_unstable();
+        // `--max --max-inputs` names other coins each time that it runs.
+        if recipients.iter().any(|to| to.amount.is_none()) {
+            from.clear();
+        }
+        let options = json!([
+            from,
+            funding.unconfirmed,
+            funding.fee_from_amount,
+            funding.recovery_path,
+            label
+        ]);
+        Self {
+            id,
+            request: json!(Vec::from_iter(paid)).to_string(),
+            options: options.to_string(),
+        }
+    }
 }
 
 impl PayRequest {
-    /// The request as text, to compare when its id comes again.
-    fn canonical(&self) -> String {
-        let recipient = |recipient: &Recipient| {
-            json!([
-                recipient.address.to_string(),
-                recipient.amount.map(Amount::to_sat)
-            ])
-        };
-        json!(self.recipients.iter().map(recipient).collect::<Vec<_>>()).to_string()
-    }
-
     /// Returns the order that builds the payment.
     pub fn order(&self) -> Order {
         let payment = Payment {
@@ -75,17 +107,21 @@ impl PayRequest {
             reserved: Vec::new(),
             funding: self.funding.clone(),
         };
-        let mut order =
-            Order::new(
-                self.canonical(),
-                self.overrides,
-                move |wallet, rejected| match rejected {
-                    Some(rejected) => wallet.build_retry(&payment, rejected),
-                    None => wallet.build_payment(&payment),
-                },
-            );
-        order.request_id.clone_from(&self.request_id);
-        order
+        let intent = Intent::payment(
+            self.request_id.clone(),
+            &self.recipients,
+            &self.funding,
+            None,
+        );
+        Order::new(
+            String::new(),
+            self.overrides,
+            move |wallet, rejected| match rejected {
+                Some(rejected) => wallet.build_retry(&payment, rejected),
+                None => wallet.build_payment(&payment),
+            },
+        )
+        .with_intent(intent)
     }
 }
 
@@ -111,8 +147,8 @@ impl HotWallet {
         let Some(ready) = self.resume(shown).await? else {
             return Ok(None);
         };
-        let stored = ready.sign(keys, overrides).await?;
-        self.send_stored(explorer, stored, pending())
+        ready
+            .send(keys, overrides, explorer, pending())
             .await
             .map(Some)
     }
@@ -132,7 +168,7 @@ impl HotWallet {
             .await
     }
 
-    /// Builds, signs, stores and sends an order; waits for the explorer until `deadline` ends.
+    /// Builds, signs, stores and sends an order; waits for its turn and for the explorer until `deadline` ends.
     ///
     /// # Errors
     /// As [`HotWallet::pay`].
@@ -143,11 +179,36 @@ impl HotWallet {
         order: &Order,
         deadline: impl Future<Output = ()>,
     ) -> Result<Paid, HotError> {
-        let stored = match self.prepare(order).await? {
-            Prepared::Repeat(paid) => *paid,
-            Prepared::Ready(ready) => ready.sign(keys, order.overrides).await?,
+        let mut deadline = pin!(deadline);
+        let prepared = tokio::select! {
+            prepared = self.prepare(explorer, order) => prepared?,
+            () = &mut deadline => return Err(HotError::Busy),
         };
-        self.send_stored(explorer, stored, deadline).await
+        match prepared {
+            Prepared::Repeat(paid) => Ok(*paid),
+            Prepared::Ready(ready) => ready.send(keys, order.overrides, explorer, deadline).await,
+        }
+    }
+
+    /// Stores and sends a signed sweep or contract spend. One that was stored before is returned, or its fee bump.
+    pub(crate) async fn pay_signed(
+        &self,
+        explorer: &Explorer,
+        transaction: Transaction,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Paid, HotError> {
+        let mut deadline = pin!(deadline);
+        let turn = tokio::select! {
+            turn = self.begin_spend(Some(explorer)) => turn?,
+            () = &mut deadline => return Err(HotError::Busy),
+        };
+        if let Some(paid) = self.current_attempt(&transaction).await? {
+            return Ok(paid);
+        }
+        let paid = self
+            .store_signed(self.lock().await?, Intent::default(), transaction)
+            .await?;
+        self.deliver_new(turn, Some(explorer), paid, deadline).await
     }
 
     /// Makes a PSBT to be signed elsewhere; its coins are held for a day.
@@ -157,59 +218,6 @@ impl HotWallet {
     pub async fn draft(&self, request: &PayRequest) -> Result<(Review, PaymentRow), HotError> {
         let (preview, payment) = self.draft_order(&request.order()).await?;
         Ok((preview.review, payment))
-    }
-
-    /// Sends a stored payment, unless it was sent before; waits for the explorer until `deadline` ends.
-    ///
-    /// # Errors
-    /// Only when the payment will not be sent: the network rejected it, and that is stored.
-    pub async fn send_stored(
-        &self,
-        explorer: Option<&Explorer>,
-        mut paid: Paid,
-        deadline: impl Future<Output = ()>,
-    ) -> Result<Paid, HotError> {
-        // A repeated stake transaction or contract spend has inputs that the wallet does not know.
-        if let (Some(explorer), None, None) = (explorer, paid.fee_sat, &paid.unsent) {
-            let cost = explorer.cost(paid.txid).await.ok().flatten();
-            paid.fee_sat = cost.map(|cost| cost.fee_sat);
-        }
-        let Some(explorer) = explorer.filter(|_| paid.unsent.is_some()) else {
-            return Ok(paid);
-        };
-        let Ok(Some(payment)) = self.store.find_payment(paid.payment).await else {
-            return Ok(paid);
-        };
-        // Another process may have got to it first.
-        match payment.state {
-            PaymentState::Signed => {}
-            PaymentState::Failed | PaymentState::Released => return Err(failed(payment)),
-            _ => {
-                return Ok(Paid {
-                    unsent: None,
-                    ..paid
-                });
-            }
-        }
-        paid.unsent = explorer.deliver(&paid.transaction, deadline).await.err();
-        let (state, reason) = match &paid.unsent {
-            None => (PaymentState::Broadcast, None),
-            Some(ExplorerError::Rejected(reason)) => (PaymentState::Failed, Some(reason.clone())),
-            Some(_) => return Ok(paid),
-        };
-        match (
-            self.finish_payment(&payment, state, reason.as_deref())
-                .await,
-            reason,
-        ) {
-            (Ok(()), Some(reason)) => return Err(ExplorerError::Rejected(reason).into()),
-            (Ok(()), None) => {}
-            // The payment stays stored as signed, so the next sync sends it again and records the result.
-            (Err(error), _) => {
-                tracing::warn!(wallet = self.name, txid = %paid.txid, %error, "the result of a broadcast was not stored");
-            }
-        }
-        Ok(paid)
     }
 
     /// Returns what the wallet knows for the review of a PSBT from elsewhere. The explorer is queried for the height only if
@@ -242,72 +250,41 @@ impl HotWallet {
         })
     }
 
-    /// Returns the payment that a request was given before under its id.
-    pub(crate) async fn find_paid(
+    /// Returns the payment of a repeated request. This needs no keys, and succeeds while the explorer is unreachable.
+    pub(crate) async fn repeat(
         &self,
-        id: Option<&str>,
-        request: &str,
+        explorer: &Explorer,
+        intent: &Intent,
+        deadline: impl Future<Output = ()>,
     ) -> Result<Option<Paid>, HotError> {
+        let Some(paid) = self.find_paid(intent).await? else {
+            return Ok(None);
+        };
+        let updated = async {
+            if paid.unsent.is_none() {
+                return Ok(Some(paid.clone().with_fee(Some(explorer)).await));
+            }
+            // Its first submission may be in flight, and may yet be rejected.
+            let turn = self.begin_spend(Some(explorer)).await?;
+            let Some(paid) = self.find_paid(intent).await? else {
+                return Ok(None);
+            };
+            drop(turn);
+            Ok(Some(paid.with_fee(Some(explorer)).await))
+        };
+        tokio::select! {
+            updated = updated => updated,
+            () = deadline => Ok(Some(paid.clone())),
+        }
+    }
+
+    async fn find_paid(&self, intent: &Intent) -> Result<Option<Paid>, HotError> {
+        let locked = self.lock().await?;
         Ok(
-            match self.find_earlier(&self.lock().await?, id, request).await? {
-                Some(Earlier::Paid(paid)) => Some(paid),
-                _ => None,
+            match self.find_earlier(&locked.state.wallet, intent).await? {
+                Earlier::Paid(paid) => Some(*paid),
+                Earlier::Unpaid(_) => None,
             },
         )
     }
-
-    /// Looks up the earlier payment with a request's id.
-    pub(super) async fn find_earlier(
-        &self,
-        locked: &LockedWallet<'_>,
-        id: Option<&str>,
-        request: &str,
-    ) -> Result<Option<Earlier>, HotError> {
-        let Some(id) = id else {
-            return Ok(None);
-        };
-        let Some(mut payment) = self.store.find_request(id).await? else {
-            return Ok(None);
-        };
-        if payment.request != request {
-            return Err(HotError::RequestMismatch);
-        }
-        let wallet = &locked.state.wallet;
-        // Whatever was recorded, a transaction that the network has is paid.
-        if !wallet.is_canonical(payment.txid) {
-            if matches!(payment.state, PaymentState::Failed | PaymentState::Released) {
-                if payment.transaction.is_none() || wallet.was_accepted(payment.txid) {
-                    return Err(failed(payment));
-                }
-                return Ok(Some(Earlier::Rejected(payment)));
-            }
-            payment = self.successor(payment).await?;
-        }
-        Ok(Some(Earlier::Paid(Paid {
-            payment: payment.id,
-            txid: payment.txid,
-            transaction: payment.transaction.ok_or(HotError::RequestMismatch)?,
-            fee_sat: wallet.cost(payment.txid).map(|cost| cost.fee_sat),
-            is_repeat: true,
-            unsent: (payment.state == PaymentState::Signed).then_some(ExplorerError::Offline),
-        })))
-    }
-
-    /// Finds the payment that an earlier one became by fee bumps.
-    async fn successor(&self, mut payment: PaymentRow) -> Result<PaymentRow, HotError> {
-        // Each step leads to a later payment, so this ends.
-        while payment.state == PaymentState::Replaced {
-            payment = self
-                .store
-                .bump_of(&payment)
-                .await?
-                .ok_or_else(|| failed(payment))?;
-        }
-        Ok(payment)
-    }
-}
-
-fn failed(payment: PaymentRow) -> HotError {
-    let usual = || "it was cancelled, or other payments spent its coins".to_owned();
-    HotError::RequestFailed(payment.error.unwrap_or_else(usual))
 }

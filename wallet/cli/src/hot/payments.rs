@@ -34,6 +34,12 @@ struct Found {
 }
 
 impl HotWallet {
+    /// Returns the order in which the wallet learned of its transactions. Pages follow it, because blocks do not change it.
+    pub(crate) async fn positions(&self) -> Result<BTreeMap<Txid, i64>, HotError> {
+        let listed = self.store.payment_list().await?.into_iter();
+        Ok(listed.map(|entry| (entry.txid, entry.position)).collect())
+    }
+
     /// Returns the ids of the payments that pass a filter, the one that the wallet learned of last first.
     pub(crate) async fn payment_ids(&self, filter: &PaymentFilter) -> Result<Vec<Txid>, HotError> {
         let owner = self.descriptors.stake_owner().ok();
@@ -152,10 +158,10 @@ impl Found {
             replaced_by: self.outcome.replaced_by.map(txid_hex),
             error: row
                 .and_then(|it| it.error.clone())
-                .filter(|_| state == State::Failed),
+                .filter(|_| matches!(state, State::Failed | State::Unsent)),
             created_at: row.map(|it| it.created_at).or(progress.time),
             payment: row.map(|it| it.id),
-            request_id: row.and_then(|it| it.request_id.clone()),
+            request_id: self.outcome.request_id,
             recipients,
         })
     }

@@ -9,7 +9,10 @@ use synod_wallet_core::{
     wallet::{Funded, RawFunding, RawTransaction, Wallet},
 };
 
-use super::{HotError, HotWallet, Order, amend::replaced_by};
+use super::{
+    HotError, HotWallet, Order,
+    amend::{bumped_by, replaced_by},
+};
 
 impl Order {
     /// Returns the order that funds a raw transaction, locked to the current height. Only `funding` limits its fee.
@@ -52,9 +55,10 @@ impl HotWallet {
         transaction: Transaction,
         funding: &RawFunding,
     ) -> Result<Funded, HotError> {
+        let _turn = self.turn().await?;
         let mut locked = self.lock().await?;
         let funded = locked.state.wallet.fund_raw(transaction, funding)?;
-        locked.state.wallet.reveal_outputs(&funded.transaction);
+        locked.edit().reveal_outputs(&funded.transaction);
         self.save(&mut locked).await?;
         Ok(funded)
     }
@@ -78,12 +82,22 @@ impl HotWallet {
     }
 
     /// Returns the payment whose fee a transaction bumps, and the one that bumps its fee.
-    pub(crate) async fn bumps(&self, txid: Txid) -> Result<[Option<Txid>; 2], HotError> {
-        let payments = self.store.payments_of(txid).await?;
-        let Some(payment) = payments.first() else {
-            return Ok([None, None]);
-        };
-        let later = self.store.bump_of(payment).await?;
-        Ok([replaced_by(&payment.request), later.map(|row| row.txid)])
+    pub(crate) async fn bumps(
+        &self,
+        known: &RawTransaction,
+    ) -> Result<[Option<Txid>; 2], HotError> {
+        let mut bumps = Vec::new();
+        for (conflict, _) in &known.conflicts {
+            let row = self.newest_row(*conflict).await?;
+            bumps.extend(row.filter(|row| bumped_by(&row.request) == Some(known.txid)));
+        }
+        let replaced = self
+            .newest_row(known.txid)
+            .await?
+            .and_then(|row| replaced_by(&row.request));
+        Ok([
+            replaced,
+            bumps.iter().max_by_key(|row| row.id).map(|row| row.txid),
+        ])
     }
 }

@@ -6,10 +6,10 @@ use synod_records::Payload;
 use synod_wallet_core::{
     bitcoin::{FeeRate, ScriptBuf},
     psbt::{Overrides, Signer},
-    wallet::BuildError,
+    wallet::{BuildError, Wallet},
 };
 
-use super::{HotError, HotWallet, Order, Paid, lock_file};
+use super::{HotError, HotWallet, Intent, Order, Paid};
 use crate::explorer::{Explorer, ExplorerError};
 
 /// A record transaction to be built.
@@ -23,25 +23,25 @@ pub(crate) struct RecordOrder {
 }
 
 impl RecordOrder {
-    /// Returns the text that is compared when the request id is reused.
-    pub(crate) fn canonical(&self) -> String {
-        format!("record {}", self.script.wscript_hash())
+    pub(crate) fn intent(&self) -> Intent {
+        Intent::new(
+            self.request_id.clone(),
+            format!("record {}", self.script.wscript_hash()),
+        )
     }
 
     fn order(&self, spends_marker: bool) -> Order {
         let (script, fee_rate) = (self.script.clone(), self.fee_rate);
-        // A retry needs no care: it spends the same marker as the rejected transaction, unless another write has.
-        let mut order = Order::new(self.canonical(), self.overrides, move |wallet, _| {
+        Order::new(String::new(), self.overrides, move |wallet, _| {
             let marker = wallet.record_marker();
-            if spends_marker && marker.is_none() {
+            if spends_marker != marker.is_some() {
                 return Err(BuildError::Other(
-                    "the writer's marker coin is gone; try again".to_owned(),
+                    "the writer's marker coin has changed; try again".to_owned(),
                 ));
             }
             wallet.build_record(&script, marker, fee_rate)
-        });
-        order.request_id.clone_from(&self.request_id);
-        order
+        })
+        .with_intent(self.intent())
     }
 }
 
@@ -54,12 +54,7 @@ impl HotWallet {
         record: &RecordOrder,
         deadline: impl Fn() -> D,
     ) -> Result<Paid, HotError> {
-        // Each write spends an output of the one before, so they reach the network one at a time, from all processes.
-        let _turn = self.record_turn.lock().await;
-        let name = format!(".{}.records.lock", self.name);
-        let _lock = lock_file(self.lock_path.with_file_name(name)).await?;
-        let marker = self.lock().await?.state.wallet.record_marker();
-        if marker.is_none() {
+        if self.read(Wallet::record_marker).await?.is_none() {
             let script = Payload::Marker
                 .to_script()
                 .expect("a marker exceeds no limit");
@@ -68,27 +63,40 @@ impl HotWallet {
                 request_id: None,
                 ..record.clone()
             };
-            let first = first.order(false);
-            let paid = self.pay_order(keys, Some(explorer), &first, deadline());
-            if let Some(error) = paid.await?.unsent {
-                return Err(error.into());
+            match self
+                .pay_order(keys, Some(explorer), &first.order(false), deadline())
+                .await
+            {
+                Ok(paid) => drop(paid.delivered()?),
+                // A concurrent write has created the marker.
+                Err(HotError::Build(_)) if self.read(Wallet::record_marker).await?.is_some() => {}
+                Err(error) => return Err(error),
             }
         }
-        let order = record.order(true);
-        let pay = || self.pay_order(keys, Some(explorer), &order, deadline());
-        match (pay().await, marker) {
-            // Nodes limit chains of unconfirmed transactions, so the earlier writes need a block first.
-            (Err(HotError::Explorer(ExplorerError::Rejected(reason))), Some(marker))
-                if reason.contains("too-long-mempool-chain") =>
+        let (order, mut awaited) = (record.order(true), None);
+        loop {
+            let reason = match self
+                .pay_order(keys, Some(explorer), &order, deadline())
+                .await
             {
-                tokio::select! {
-                    left = explorer.left_mempool(marker.txid) => left?,
-                    () = deadline() => return Err(ExplorerError::Rejected(reason).into()),
+                Err(HotError::Explorer(ExplorerError::Rejected(reason)))
+                    if reason.contains("too-long-mempool-chain") =>
+                {
+                    reason
                 }
-                self.refresh(explorer).await?;
-                pay().await
+                result => return result,
+            };
+            // Nodes limit chains of unconfirmed transactions, so the earlier writes need a block first.
+            let marker = self.read(Wallet::record_marker).await?;
+            let Some(marker) = marker.filter(|_| marker != awaited) else {
+                return Err(ExplorerError::Rejected(reason).into());
+            };
+            awaited = Some(marker);
+            tokio::select! {
+                left = explorer.left_mempool(marker.txid) => left?,
+                () = deadline() => return Err(ExplorerError::Rejected(reason).into()),
             }
-            (paid, _) => paid,
+            self.refresh(explorer).await?;
         }
     }
 }

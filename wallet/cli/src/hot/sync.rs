@@ -1,19 +1,13 @@
-//! Syncing with the explorer, and rebroadcasting payments that the network lacks.
+//! Syncing with the explorer.
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::{
-    bitcoin::{OutPoint, Transaction, Txid},
-    wallet::SyncRun,
-};
+use synod_wallet_core::{bitcoin::OutPoint, wallet::SyncRun};
 
 use super::{HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
 use crate::{
-    explorer::{Explorer, ExplorerError},
-    store::{PaymentRow, PaymentState},
+    explorer::Explorer,
+    store::{PaymentState, Settlement},
 };
-
-/// Refusals that no later attempt can change: a coin was spent otherwise, or its own transaction is gone.
-const LOST_INPUTS: [&str; 2] = ["missingorspent", "missing-inputs"];
 
 /// The most notices that wait to be shown; later ones are only logged.
 const MAX_NOTICES: usize = 100;
@@ -58,25 +52,27 @@ impl HotWallet {
                 shown = Some(state);
                 let mut locked = self.lock().await?;
                 locked
-                    .state
-                    .wallet
+                    .edit()
                     .apply_script_update(&mut run, news, now_unix())?;
                 self.save_sync(&mut locked).await?;
             }
-            let unreachable = match self.resend(explorer).await {
-                // The explorer serves queries from its index, but needs its node to accept a transaction.
-                Err(HotError::Explorer(error)) => Some(error),
-                resent => resent.map(|()| None)?,
-            };
             self.release_drafts().await?;
-            let Some(error) = unreachable else {
-                return Ok(shown);
-            };
-            tracing::debug!(wallet = self.name, %error, "a payment could not be sent");
-            let notice =
-                format!("a stored payment is not sent yet, the next sync tries again: {error}");
-            self.add_notice(notice).await;
-            Ok(None)
+            if matches!(scope, SyncScope::NewNetwork(_)) {
+                self.fail_stranded().await?;
+            }
+            match self.redeliver(explorer).await {
+                Ok(is_done) => Ok(shown.filter(|_| is_done)),
+                // The explorer serves queries from its index, but needs its node to accept a transaction.
+                Err(HotError::Explorer(error)) => {
+                    tracing::debug!(wallet = self.name, %error, "a payment could not be sent");
+                    let notice = format!(
+                        "a stored payment is not sent yet, the next sync tries again: {error}"
+                    );
+                    self.add_notice(notice).await;
+                    Ok(None)
+                }
+                Err(error) => Err(error),
+            }
         })
     }
 
@@ -109,106 +105,44 @@ impl HotWallet {
             }
         };
         let mut locked = self.lock().await?;
-        locked.state.wallet.apply(update, now)?;
+        locked.edit().apply(update, now)?;
         self.save_sync(&mut locked).await
     }
 
-    /// Notes with the payments which transactions took the place of others.
-    ///
-    /// Correctness: this is durable before the wallet's own changes, from which it would not be seen again.
-    pub(super) async fn record_conflicts(
-        &self,
-        locked: &mut LockedWallet<'_>,
-    ) -> Result<(), HotError> {
-        let conflicts = locked.state.wallet.take_conflicts();
-        if conflicts.replaced.is_empty() {
-            return Ok(());
-        }
-        match self.store.record_conflicts(&conflicts).await {
-            Ok(revision) => locked.state.revision = revision,
-            Err(error) => return Err(locked.reload_after(error)),
-        }
-        for txid in conflicts.orphaned {
-            tracing::warn!(wallet = self.name, %txid, "payment lost with a replaced transaction");
-        }
-        Ok(())
-    }
-
     async fn save_sync(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
-        self.record_conflicts(locked).await?;
-        let changes = locked.state.wallet.take_changes();
+        let changes = self.take_changes(locked).await?;
         let position = locked.state.wallet.position();
-        let saved = self.store.save_sync(changes.as_ref(), position, now_unix());
-        match saved.await {
-            Ok(Some(revision)) => locked.state.revision = revision,
-            Ok(None) => {}
-            Err(error) => return Err(locked.reload_after(error)),
+        let mut arrived = self.unsent().await?;
+        arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
+        let revision = self
+            .store
+            .save_sync(changes.as_ref(), position, now_unix())
+            .await?;
+        locked.committed(revision);
+        // The network has these, although no response to their broadcast said so.
+        for txid in arrived {
+            locked.edit();
+            let revision = self
+                .store
+                .settle(&[(txid, Settlement::Accepted)], None)
+                .await?;
+            locked.committed(Some(revision));
         }
         Ok(())
     }
 
-    /// Sends what was signed and has not arrived, and what the mempool has lost.
-    async fn resend(&self, explorer: &Explorer) -> Result<(), HotError> {
-        for payment in self.store.payments_in(PaymentState::Signed).await? {
-            if !self.lock().await?.state.wallet.is_unsent(payment.txid) {
-                // The network has it: the response to an earlier attempt was lost.
-                self.finish_payment(&payment, PaymentState::Broadcast, None)
-                    .await?;
-                continue;
-            }
-            match self.broadcast_payment(explorer, &payment).await {
-                Ok(None) => {}
-                Ok(Some(unreachable)) => return Err(unreachable.into()),
-                Err(HotError::Explorer(ExplorerError::Rejected(reason))) => {
-                    self.notify(payment.txid, &reason).await;
-                }
-                Err(error) => return Err(error),
-            }
+    /// Delivers what the network lacks. Returns `false` if a spend has the turn: reads do not wait for it, and each spend
+    /// begins with the same delivery.
+    async fn redeliver(&self, explorer: &Explorer) -> Result<bool, HotError> {
+        self.check_tracked(explorer).await?;
+        if self.read(|wallet| wallet.undelivered().is_empty()).await? {
+            return Ok(true);
         }
-        let missing = self.lock().await?.state.wallet.missing();
-        for transaction in missing {
-            self.send_again(explorer, &transaction).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends a payment again that the network had taken and has lost since.
-    async fn send_again(
-        &self,
-        explorer: &Explorer,
-        transaction: &Transaction,
-    ) -> Result<(), HotError> {
-        let txid = transaction.compute_txid();
-        let refusal = match explorer.broadcast(transaction).await {
-            Ok(()) => None,
-            Err(ExplorerError::Rejected(reason)) => {
-                let is_known = explorer.status(txid).await?.is_some();
-                (!is_known).then_some(reason)
-            }
-            Err(error) => return Err(error.into()),
+        let Some(turn) = self.try_turn()? else {
+            return Ok(false);
         };
-        let Some(reason) = refusal else {
-            let mut locked = self.lock().await?;
-            let transaction = transaction.clone();
-            locked
-                .state
-                .wallet
-                .apply_unconfirmed(transaction, now_unix());
-            return self.save(&mut locked).await;
-        };
-        let mut locked = self.lock().await?;
-        // A node checks the lock time before the inputs: on a shorter chain it reports only that.
-        if LOST_INPUTS.iter().any(|lost| reason.contains(lost))
-            || locked.state.wallet.has_lost_parent(transaction)
-        {
-            locked.state.wallet.mark_evicted(txid, now_unix());
-            self.save(&mut locked).await?;
-            locked.state.revision = self.store.fail_payment(txid, &reason).await?;
-            tracing::warn!(wallet = self.name, %txid, reason, "payment lost");
-            return Ok(());
-        }
-        self.notify(txid, &reason).await;
-        Ok(())
+        self.deliver_backlog(&turn, explorer).await?;
+        Ok(true)
     }
 
     /// Frees the coins of drafts that expired, or that were used or made void by what is spent since.
@@ -228,87 +162,17 @@ impl HotWallet {
             let replaced = replaced_by(&draft.request);
             let is_void = replaced.is_some_and(|txid| !wallet.is_unconfirmed(txid));
             if is_expired || is_used || is_void {
-                locked.state.revision = self
+                let revision = self
                     .store
                     .end_payment(draft.id, PaymentState::Released, None, None)
                     .await?;
+                locked.committed(Some(revision));
             }
         }
         Ok(())
     }
 
-    /// Hands a signed payment to the network and notes how that ended. Returns why, if the explorer does not report
-    /// whether it arrived: then the payment is kept and sent again by the next sync.
-    ///
-    /// Correctness: the same bytes may be sent any number of times; a transaction that the network
-    /// knows already, or that is confirmed, counts as delivered.
-    pub(super) async fn broadcast_payment(
-        &self,
-        explorer: &Explorer,
-        payment: &PaymentRow,
-    ) -> Result<Option<ExplorerError>, HotError> {
-        let Some(transaction) = payment.transaction.clone() else {
-            return Ok(None);
-        };
-        let refusal = match explorer.broadcast(&transaction).await {
-            Ok(()) => None,
-            Err(ExplorerError::Rejected(reason)) => match explorer.status(payment.txid).await {
-                Ok(Some(_)) => None,
-                Ok(None) => Some(reason),
-                Err(error) => return Ok(Some(error)),
-            },
-            Err(error) => return Ok(Some(error)),
-        };
-        match refusal {
-            Some(reason) => {
-                self.finish_payment(payment, PaymentState::Failed, Some(&reason))
-                    .await?;
-                Err(ExplorerError::Rejected(reason).into())
-            }
-            None => {
-                self.finish_payment(payment, PaymentState::Broadcast, None)
-                    .await?;
-                Ok(None)
-            }
-        }
-    }
-
-    /// Notes how a signed payment ended, with what follows for the wallet's coins.
-    pub(super) async fn finish_payment(
-        &self,
-        payment: &PaymentRow,
-        state: PaymentState,
-        error: Option<&str>,
-    ) -> Result<(), HotError> {
-        let mut locked = self.lock().await?;
-        match (state, payment.transaction.clone()) {
-            (PaymentState::Broadcast, Some(transaction)) => {
-                locked
-                    .state
-                    .wallet
-                    .apply_unconfirmed(transaction, now_unix());
-            }
-            _ => locked.state.wallet.mark_evicted(payment.txid, now_unix()),
-        }
-        self.record_conflicts(&mut locked).await?;
-        let changes = locked.state.wallet.take_changes();
-        let ended = self
-            .store
-            .end_payment(payment.id, state, error, changes.as_ref());
-        match ended.await {
-            Ok(revision) => locked.state.revision = revision,
-            Err(error) => return Err(locked.reload_after(error)),
-        }
-        Ok(())
-    }
-
-    async fn notify(&self, txid: Txid, reason: &str) {
-        tracing::warn!(wallet = self.name, %txid, reason, "payment rejected by the network");
-        let notice = format!("the network rejected payment {txid}: {reason}");
-        self.add_notice(notice).await;
-    }
-
-    async fn add_notice(&self, notice: String) {
+    pub(super) async fn add_notice(&self, notice: String) {
         let mut notices = self.notices.lock().await;
         if notices.len() < MAX_NOTICES && !notices.contains(&notice) {
             notices.push(notice);

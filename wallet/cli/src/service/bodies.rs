@@ -85,23 +85,25 @@ pub(crate) fn label(text: Option<String>) -> Result<Option<String>, ApiError> {
 
 /// Reads a payment request; fetches the fee rate from the explorer if none is given.
 pub(crate) async fn pay_request(
-    (recipients, funding): (&[wire::Recipient], Funding),
+    (recipients, funding): (Vec<Recipient>, Funding),
     fee_rate_sat_vb: Option<f64>,
-    request_id: Option<String>,
     explorer: &Explorer,
 ) -> Result<PayRequest, ApiError> {
-    if recipients.is_empty() || recipients.len() > MAX_RECIPIENTS {
-        let detail = format!("A payment has 1 to {MAX_RECIPIENTS} recipients.");
-        return Err(PaymentProblem::BadRecipients.error(detail));
-    }
-    let recipients = recipients.iter().map(recipient).collect::<Result<_, _>>()?;
     Ok(PayRequest {
         recipients,
         fee_rate: fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?,
         funding,
-        request_id,
+        request_id: None,
         overrides: Default::default(),
     })
+}
+
+pub(crate) fn recipients(recipients: &[wire::Recipient]) -> Result<Vec<Recipient>, ApiError> {
+    if recipients.is_empty() || recipients.len() > MAX_RECIPIENTS {
+        let detail = format!("A payment has 1 to {MAX_RECIPIENTS} recipients.");
+        return Err(PaymentProblem::BadRecipients.error(detail));
+    }
+    recipients.iter().map(recipient).collect()
 }
 
 fn recipient(recipient: &wire::Recipient) -> Result<Recipient, ApiError> {

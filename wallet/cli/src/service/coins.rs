@@ -59,7 +59,7 @@ pub(crate) fn funding(
     })
 }
 
-/// Reads what is to be done about an unconfirmed payment, and finds its wallet, synced with the explorer.
+/// Reads what is to be done about an unconfirmed payment, and finds its wallet.
 pub(crate) async fn amend_request(
     state: &AppState,
     (wallet, txid, amendment): (String, HashHex, wire::Mending),
@@ -78,6 +78,5 @@ pub(crate) async fn amend_request(
         overrides: Default::default(),
     };
     let wallet = state.wallets.find(&wallet).await?;
-    wallet.refresh(state.wallets.explorer()).await?;
     Ok((wallet, request))
 }

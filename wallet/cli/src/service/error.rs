@@ -75,6 +75,9 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
                 .with("txid", txid.to_string())
                 .with_hint("Do not pay again unless it is missing from GET /v1/wallets/{name}/payments after a restart; retrying with the same `Idempotency-Key` is always safe.");
         }
+        HotError::Held(..) => {
+            "DELETE /v1/wallets/{name}/psbts/{payment} abandons a PSBT, DELETE .../payments/{txid} an unsent payment, and POST .../coins/unfreeze releases frozen coins."
+        }
         HotError::Build(BuildError::Unconfirmed { .. }) => {
             "Wait for the next block, or spend unconfirmed coins with `\"unconfirmed\": true`."
         }
@@ -90,6 +93,11 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
 pub(crate) fn of_failure(failure: &Failure) -> ApiError {
     let detail = failure.message();
     let error = match failure.exit() {
+        // These say nothing about the payment's outcome, so the client must retry.
+        _ if matches!(failure.code(), "wallet-busy" | "payment-undecided") => {
+            ApiError::unavailable(detail)
+        }
+        Exit::Unsent => ApiError::unavailable(detail),
         // This message has the path of the wallet's file.
         Exit::NotFound if failure.code() == "wallet-not-found" => ApiError::new(
             StatusCode::NOT_FOUND,
@@ -98,7 +106,6 @@ pub(crate) fn of_failure(failure: &Failure) -> ApiError {
         ),
         Exit::NotFound => ApiError::new(StatusCode::NOT_FOUND, failure.code(), detail),
         Exit::Usage
-        | Exit::Unsent
         | Exit::InvalidData
         | Exit::Refused
         | Exit::InsufficientFunds

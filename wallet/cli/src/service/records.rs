@@ -4,14 +4,15 @@ use axum::http::{HeaderMap, StatusCode};
 use synod_api::records::{RecordState, RecordWrite};
 use synod_records::Payload;
 use synod_service::{ApiError, Json};
-use synod_wallet_core::psbt::Overrides;
+use synod_wallet_core::{bitcoin::FeeRate, psbt::Overrides};
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::{
     AppState,
-    bodies::{broadcast_deadline, fee_rate_or_estimate, idempotency_key},
+    bodies::{fee_rate_or_estimate, idempotency_key},
     error::of_failure,
     problems::RecordProblem,
+    spend::Spend,
 };
 use crate::records::{UNDECIDED, WriteRequest, Writing};
 
@@ -22,30 +23,34 @@ pub(crate) async fn submit(
     payload: Payload,
     (wait, fee_rate_sat_vb): (Option<RecordState>, Option<f64>),
 ) -> Result<(StatusCode, Json<RecordWrite>), ApiError> {
-    let (deadline, request_id) = (
-        broadcast_deadline(state).deadline(),
-        idempotency_key(headers)?,
-    );
-    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
-    let keys = wallet.keys()?;
-    let (fee_rate, refreshed) = tokio::join!(
-        fee_rate_or_estimate(fee_rate_sat_vb, explorer),
-        wallet.refresh(explorer)
-    );
     let request = WriteRequest {
         payload,
         wait,
-        fee_rate: fee_rate?,
+        // The rate is set below, because a repeated request needs no estimate.
+        fee_rate: FeeRate::BROADCAST_MIN,
         overrides: Overrides::default(),
-        request_id,
+        request_id: idempotency_key(headers)?,
     };
-    refreshed?;
-    let writing = Writing::new(wallet.hot(), explorer, request).map_err(refusal)?;
-    let paid = writing
-        .send(keys.as_ref(), || tokio::time::sleep_until(deadline))
-        .await
-        .map_err(refusal)?;
-    let paid = wallet.announce_payment(paid).await;
+    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
+    let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(refusal)?;
+    let spend = Spend::new(state, &wallet, writing.intent());
+    let deadline = spend.deadline;
+    let paid = if let Some(paid) = spend.repeat().await? {
+        paid
+    } else {
+        let keys = wallet.keys()?;
+        let (fee_rate, refreshed) = tokio::join!(
+            fee_rate_or_estimate(fee_rate_sat_vb, explorer),
+            wallet.refresh(explorer)
+        );
+        writing.set_fee_rate(fee_rate?);
+        refreshed?;
+        let paid = writing
+            .send(keys.as_ref(), || tokio::time::sleep_until(deadline))
+            .await
+            .map_err(refusal)?;
+        wallet.announce_payment(paid).await
+    };
     let write = writing.outcome(&paid, deadline).await;
     let write = write.map_err(|failure| refusal(failure).with("version", paid.txid.to_string()))?;
     Ok((StatusCode::CREATED, Json(write)))

@@ -8,10 +8,12 @@ use synod_wallet_offline::exit::Failure;
 
 use super::{
     AppState,
-    bodies::{broadcast_deadline, fee_rate_or_estimate, idempotency_key, paid_body},
-    error::{of_failure, of_hot},
+    bodies::{fee_rate_or_estimate, idempotency_key, paid_body},
+    error::of_failure,
     problems::StakeProblem,
+    spend::Spend,
 };
+use crate::hot::Intent;
 use crate::staking::{StakeRequest, Staking};
 
 /// Builds, signs, stores and broadcasts the transaction of a request.
@@ -21,29 +23,21 @@ pub(crate) async fn submit(
     request: StakeRequest,
     fee_rate_sat_vb: Option<f64>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
-    let (deadline, key) = (broadcast_deadline(state), idempotency_key(headers)?);
+    let intent = Intent::new(idempotency_key(headers)?, request.canonical());
     let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
-    let hot = wallet.hot();
-    let staking = Staking::new(hot, explorer).await.map_err(refusal)?;
-    let fee_rate = fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?;
-    wallet.refresh(explorer).await?;
-    let paid = match staking
-        .order(&request, fee_rate, Overrides::default())
-        .await
-    {
-        Ok(mut order) => {
-            order.request_id = key;
-            wallet.pay(explorer, &order, deadline).await?
-        }
-        // Correctness: the outputs may be gone because this request spent them. It was stored before that.
-        Err(failure) => {
-            let earlier = hot.find_paid(key.as_deref(), &request.canonical()).await;
-            let earlier = earlier.map_err(of_hot)?.ok_or_else(|| refusal(failure))?;
-            let sent = hot.send_stored(Some(explorer), earlier, deadline).await;
-            sent.map_err(of_hot)?
-        }
-    };
-    Ok(paid_body(&paid))
+    let order = Box::pin(async {
+        let staking = Staking::new(wallet.hot(), explorer)
+            .await
+            .map_err(refusal)?;
+        let fee_rate = fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?;
+        staking
+            .order(&request, fee_rate, Overrides::default())
+            .await
+            .map_err(refusal)
+    });
+    Ok(paid_body(
+        &Spend::new(state, &wallet, intent).pay(order).await?,
+    ))
 }
 
 /// Converts a failure of the shared staking code, with the remedy that there is over REST.

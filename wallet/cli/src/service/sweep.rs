@@ -2,16 +2,17 @@
 
 use synod_api::wallet::SweepBody;
 use synod_service::ApiError;
-use synod_wallet_core::{
-    NETWORK,
-    bitcoin::{Address, FeeRate},
-};
-use synod_wallet_offline::{commands::psbt::check_unattended, exit::Failure};
+use synod_wallet_core::{NETWORK, bitcoin::Address};
+use synod_wallet_offline::commands::psbt::check_unattended;
 
-use super::error::{of_failure, of_hot};
+use super::{
+    OpenWallet,
+    bodies::fee_rate_or_estimate,
+    error::{of_failure, of_hot},
+};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    hot::HotWallet,
+    hot::HotError,
     responses::{amount, count, txid_hex},
     store::StoredSpend,
     sweep::{PreparedSweep, public_identity},
@@ -19,37 +20,43 @@ use crate::{
 
 /// A request to sweep keys into a wallet.
 pub(crate) struct SweepRequest<'a> {
-    pub(crate) wallet: &'a HotWallet,
+    pub(crate) wallet: &'a OpenWallet,
     pub(crate) explorer: &'a Explorer,
     pub(crate) keys: &'a str,
-    pub(crate) fee_rate: FeeRate,
+    pub(crate) fee_rate_sat_vb: Option<f64>,
     pub(crate) gap: u32,
 }
 
 impl SweepRequest<'_> {
     /// Returns the amounts without signing anything.
     pub(crate) async fn preview(&self) -> Result<SweepBody, ApiError> {
-        Ok(self.prepare(true).await.map_err(|e| of_failure(&e))?.body)
+        Ok(self.prepare(true).await?.body)
     }
 
     /// Signs and broadcasts the sweep. Under an id it is stored first, so that a repeat broadcasts the same transaction.
-    pub(crate) async fn send(&self, id: Option<&str>) -> Result<SweepBody, ApiError> {
+    pub(crate) async fn send(
+        &self,
+        id: Option<&str>,
+        deadline: tokio::time::Sleep,
+    ) -> Result<SweepBody, ApiError> {
         let request = public_identity(self.keys).map_err(|e| of_failure(&e))?;
         let sweep = match id {
             Some(id) => self.sign_once(id, &request).await?,
-            None => self.sign(&request).await.map_err(|e| of_failure(&e))?,
+            None => self.sign(&request).await?,
         };
         let fee = sweep.psbt.fee().map_err(ApiError::internal)?;
         let transaction = sweep.psbt.extract_tx_unchecked_fee_rate();
         let sent = self
-            .explorer
-            .deliver(&transaction, std::future::pending())
+            .wallet
+            .hot()
+            .pay_signed(self.explorer, transaction, deadline)
             .await;
-        if let (Some(id), Err(ExplorerError::Rejected(_))) = (id, &sent) {
+        if let (Some(id), Err(HotError::Explorer(ExplorerError::Rejected(_)))) = (id, &sent) {
             // A retry may need another fee rate, and cannot take the same coins twice.
-            self.wallet.delete_spend(id).await.map_err(of_hot)?;
+            self.wallet.hot().delete_spend(id).await.map_err(of_hot)?;
         }
-        sent.map_err(|error| of_hot(error.into()))?;
+        let paid = self.wallet.announce_payment(sent.map_err(of_hot)?).await;
+        let transaction = paid.delivered().map_err(|error| of_hot(error.into()))?;
         let output = transaction.tx_out(0).map_err(ApiError::internal)?;
         let address = Address::from_script(&output.script_pubkey, NETWORK);
         Ok(SweepBody {
@@ -63,32 +70,48 @@ impl SweepRequest<'_> {
     }
 
     async fn sign_once(&self, id: &str, request: &str) -> Result<StoredSpend, ApiError> {
-        if let Some(earlier) = self.wallet.find_spend(id, request).await.map_err(of_hot)? {
+        if let Some(earlier) = self
+            .wallet
+            .hot()
+            .find_spend(id, request)
+            .await
+            .map_err(of_hot)?
+        {
             return Ok(earlier);
         }
         match self.sign(request).await {
-            Ok(sweep) => Ok(self.wallet.store_spend(id, sweep).await.map_err(of_hot)?.0),
+            Ok(sweep) => Ok(self
+                .wallet
+                .hot()
+                .store_spend(id, sweep)
+                .await
+                .map_err(of_hot)?
+                .0),
             // Correctness: a concurrent copy of the request may have taken the coins. It was stored before that.
             Err(failure) => {
-                let earlier = self.wallet.find_spend(id, request).await;
-                earlier.map_err(of_hot)?.ok_or_else(|| of_failure(&failure))
+                let earlier = self.wallet.hot().find_spend(id, request).await;
+                earlier.map_err(of_hot)?.ok_or(failure)
             }
         }
     }
 
-    async fn sign(&self, request: &str) -> Result<StoredSpend, Failure> {
+    async fn sign(&self, request: &str) -> Result<StoredSpend, ApiError> {
         let sweep = self.prepare(false).await?;
-        check_unattended(&sweep.review)?;
+        check_unattended(&sweep.review).map_err(|e| of_failure(&e))?;
         Ok(StoredSpend {
             request: request.to_owned(),
             branch: String::new(),
-            psbt: sweep.finalized()?,
+            psbt: sweep.finalized().map_err(|e| of_failure(&e))?,
             coins_left: sweep.body.coins_left,
         })
     }
 
-    async fn prepare(&self, is_dry_run: bool) -> Result<PreparedSweep, Failure> {
-        let source = (self.wallet, self.explorer);
-        PreparedSweep::new(source, self.keys, self.fee_rate, self.gap, is_dry_run).await
+    async fn prepare(&self, is_dry_run: bool) -> Result<PreparedSweep, ApiError> {
+        self.wallet.refresh(self.explorer).await?;
+        let fee_rate = fee_rate_or_estimate(self.fee_rate_sat_vb, self.explorer).await?;
+        let source = (self.wallet.hot(), self.explorer);
+        PreparedSweep::new(source, self.keys, fee_rate, self.gap, is_dry_run)
+            .await
+            .map_err(|e| of_failure(&e))
     }
 }

@@ -21,10 +21,12 @@ use std::{
 };
 
 use synod_service::{RateLimiter, Shutdown};
-use synod_wallet_core::{contract::ContractFile, descriptors::Descriptors, keystore::Keystore};
+use synod_wallet_core::{
+    contract::ContractFile, descriptors::Descriptors, keystore::Keystore, wallet::Balance,
+};
 use synod_wallet_offline::{
     commands::read_public_wallet,
-    exit::Exit,
+    exit::{Exit, Failure},
     home::{Home, WalletKind, WalletName},
 };
 use tokio::sync::Mutex;
@@ -42,6 +44,9 @@ use crate::{explorer::Explorer, holdings::Holdings, hot::HotWallet};
 
 /// Most wallets that are open at a time.
 pub const MAX_OPEN: usize = 256;
+
+/// How often a balance is read while stake or contracts keep changing; then the request gets 503.
+const MAX_BALANCE_READS: usize = 10;
 
 /// All wallets of a service.
 #[derive(Debug)]
@@ -105,8 +110,28 @@ impl Wallets {
         })
     }
 
+    /// Syncs a wallet and returns its balance, with the stake and contracts that it had both before and after that. Coins
+    /// that move between the two are therefore not counted twice.
+    pub(crate) async fn balance(
+        &self,
+        wallet: &OpenWallet,
+    ) -> Result<(Balance, Holdings), WalletsError> {
+        let mut before = self.holdings(wallet).await?;
+        for _ in 0..MAX_BALANCE_READS {
+            wallet.refresh(&self.explorer).await?;
+            let balance = wallet.hot.balance().await?;
+            let after = self.holdings(wallet).await?;
+            if after == before {
+                return Ok((balance, after));
+            }
+            before = after;
+        }
+        let message = "the wallet's stake or contracts changed during each read; try again";
+        Err(Failure::new(Exit::Timeout, "wallet-busy", message).into())
+    }
+
     /// Looks up a wallet's stake and contracts.
-    pub(crate) async fn holdings(&self, wallet: &OpenWallet) -> Result<Holdings, WalletsError> {
+    async fn holdings(&self, wallet: &OpenWallet) -> Result<Holdings, WalletsError> {
         Ok(Holdings::of(&self.home, wallet.hot(), Some(&self.explorer)).await?)
     }
 
@@ -196,6 +221,16 @@ impl Wallets {
         name: &str,
         opening: WalletAccess,
     ) -> Result<Arc<OpenWallet>, WalletsError> {
+        // Unlocking keeps the instance, with its queue of spends and its subscribers.
+        if let Some(wallet) = open.get(name)
+            && *wallet.hot.descriptors() == opening.descriptors
+            && (wallet.wallet_kind, wallet.is_repeatable)
+                == (opening.wallet_kind, opening.is_seeded())
+        {
+            wallet.set_keys(opening.unlocked);
+            wallet.lock_in_time();
+            return Ok(Arc::clone(wallet));
+        }
         if open.len() >= MAX_OPEN && !open.contains_key(name) {
             return Err(WalletsError::TooMany);
         }
@@ -210,22 +245,19 @@ impl Wallets {
             hot,
             birthday: opening.birthday,
             wallet_kind: opening.wallet_kind,
-            // Keys without a keystore follow from the seed of a network, which should give the same blocks each time.
-            is_repeatable: opening
-                .unlocked
-                .as_ref()
-                .is_some_and(|it| it.keystore.is_none()),
+            is_repeatable: opening.is_seeded(),
             unlocked: std::sync::Mutex::new(opening.unlocked),
             synced: Mutex::new(None),
             needs_sync: false.into(),
-            funding: Mutex::default(),
+            outputs: Default::default(),
+            transactions: Default::default(),
             watch: OnceLock::new(),
             closed: Shutdown::new(),
         };
         let wallet = Arc::new(wallet);
         if let Some(replaced) = open.insert(name.to_owned(), Arc::clone(&wallet)) {
             // A subscriber may still hold the old instance, whose keys must not outlive the new timeout.
-            replaced.lock();
+            replaced.set_keys(None);
         }
         wallet.lock_in_time();
         Ok(wallet)
@@ -241,6 +273,13 @@ struct WalletAccess {
 }
 
 impl WalletAccess {
+    /// Keys without a keystore follow from the seed of a network, which should give the same blocks each time.
+    fn is_seeded(&self) -> bool {
+        self.unlocked
+            .as_ref()
+            .is_some_and(|keys| keys.keystore.is_none())
+    }
+
     fn of(keystore: &Keystore) -> Result<Self, WalletsError> {
         Ok(Self {
             descriptors: keystore.descriptors()?,

@@ -71,23 +71,6 @@ impl Store {
         let rows = sqlx::query(query).bind(txid.to_byte_array().to_vec());
         rows.fetch_all(&self.pool).await?.iter().map(read).collect()
     }
-
-    /// Returns the signed payment that replaced another by the same one with a higher fee.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub async fn bump_of(&self, payment: &PaymentRow) -> Result<Option<PaymentRow>, StoreError> {
-        let query = select!(
-            "WHERE id > ? AND raw IS NOT NULL AND state IN ('signed', 'broadcast', 'replaced') \
-             AND json_extract(request, '$.bump') = ? ORDER BY id DESC LIMIT 1"
-        );
-        let row = sqlx::query(query)
-            .bind(payment.id)
-            .bind(payment.txid.to_string())
-            .fetch_optional(&self.pool)
-            .await?;
-        row.map(|row| read(&row)).transpose()
-    }
 }
 
 /// Records why a payment can no longer be confirmed, and that this is still to be reported.
@@ -111,9 +94,9 @@ pub(super) async fn record_loss(
 /// Ends the payments of a transaction whose place another has taken, and frees what they hold.
 async fn replace(connection: &mut SqliteConnection, txid: Txid) -> Result<(), StoreError> {
     let free = "DELETE FROM reservations WHERE payment IN \
-         (SELECT id FROM payments WHERE txid = ? AND state = 'draft')";
-    let end = "UPDATE payments SET state = 'replaced' \
-         WHERE txid = ? AND state IN ('draft', 'broadcast', 'released')";
+         (SELECT id FROM payments WHERE txid = ? AND state IN ('draft', 'signed'))";
+    let end = "UPDATE payments SET state = 'replaced', error = NULL \
+         WHERE txid = ? AND state IN ('draft', 'signed', 'broadcast', 'released')";
     for statement in [free, end] {
         sqlx::query(statement)
             .bind(txid.to_byte_array().to_vec())

@@ -10,9 +10,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    Store, StoreError,
-    conflicts::record_loss,
-    payment_list,
+    Store, StoreError, payment_list,
     row::{hash, signed, unsigned},
     save_changes,
 };
@@ -76,6 +74,10 @@ pub struct NewPayment {
     pub request_id: Option<String>,
     /// The request as text, which is compared when the id is reused.
     pub request: String,
+    /// The request's options as text.
+    pub options: String,
+    /// Whether it spends none of the wallet's coins, so that syncs do not notice its loss.
+    pub is_tracked: bool,
     /// The transaction's id.
     pub txid: Txid,
     /// The signed transaction; `None` while it is a draft.
@@ -99,6 +101,8 @@ pub struct PaymentRow {
     pub request_id: Option<String>,
     /// The request.
     pub request: String,
+    /// The request's options; `None` if an earlier version stored the payment.
+    pub options: Option<String>,
     /// Its state.
     pub state: PaymentState,
     /// The transaction's id.
@@ -117,7 +121,8 @@ pub struct PaymentRow {
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT id, request_id, request, state, txid, raw, error, created_at, expires_at FROM payments ",
+            "SELECT id, coalesce(request_id, retried_request_id) AS caller_id, request, options, \
+             state, txid, raw, error, created_at, expires_at FROM payments ",
             $rest
         )
     };
@@ -178,24 +183,6 @@ impl Store {
         .await
     }
 
-    /// Notes why a payment that the network had taken can no longer be confirmed.
-    ///
-    /// # Errors
-    /// When SQLite fails.
-    pub async fn fail_payment(&self, txid: Txid, reason: &str) -> Result<i64, StoreError> {
-        self.write(async |connection| {
-            let update = "UPDATE payments SET state = 'failed', error = ? \
-                 WHERE txid = ? AND state = 'broadcast'";
-            sqlx::query(update)
-                .bind(reason)
-                .bind(txid.to_byte_array().to_vec())
-                .execute(&mut *connection)
-                .await?;
-            record_loss(connection, txid, reason).await
-        })
-        .await
-    }
-
     /// Returns the coins that payments hold, with the payment.
     ///
     /// # Errors
@@ -222,6 +209,16 @@ impl Store {
             .await?
             .map(|row| read(&row))
             .transpose()
+    }
+
+    /// Returns the attempts that were stored under a request id, newest first.
+    pub(crate) async fn attempts(&self, request_id: &str) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = select!("WHERE request_id = ?1 OR retried_request_id = ?1 ORDER BY id DESC");
+        let rows = sqlx::query(query)
+            .bind(request_id)
+            .fetch_all(&self.pool)
+            .await?;
+        rows.iter().map(read).collect()
     }
 
     /// Finds a payment by its number.
@@ -283,13 +280,14 @@ async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result
         PaymentState::Draft
     };
     // The id of a payment that was rejected or given up passes to its retry.
-    let pass = "UPDATE payments SET request_id = NULL WHERE request_id = ? AND state IN ('failed', 'released')";
+    let pass = "UPDATE payments SET retried_request_id = request_id, request_id = NULL \
+         WHERE request_id = ? AND state IN ('failed', 'released')";
     sqlx::query(pass)
         .bind(draft.request_id.as_deref())
         .execute(&mut *connection)
         .await?;
-    let insert = "INSERT INTO payments (request_id, request, state, txid, raw, created_at, expires_at) \
-         VALUES (?, ?, ?, ?, ?, ?, ?) RETURNING id";
+    let insert = "INSERT INTO payments (request_id, request, state, txid, raw, created_at, expires_at, options, is_tracked) \
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) RETURNING id";
     let expires_at = draft
         .expires_at
         .map(|time| signed("payments", "expires_at", time))
@@ -302,6 +300,8 @@ async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result
         .bind(draft.raw.as_deref())
         .bind(signed("payments", "created_at", draft.created_at)?)
         .bind(expires_at)
+        .bind(&draft.options)
+        .bind(draft.is_tracked)
         .fetch_one(connection)
         .await;
     let row = row.map_err(|e| {
@@ -348,7 +348,8 @@ pub(super) fn read(row: &SqliteRow) -> Result<PaymentRow, StoreError> {
     let expires_at: Option<i64> = row.try_get("expires_at")?;
     Ok(PaymentRow {
         id: row.try_get("id")?,
-        request_id: row.try_get("request_id")?,
+        request_id: row.try_get("caller_id")?,
+        options: row.try_get("options")?,
         request: row.try_get("request")?,
         state: row.try_get::<&str, _>("state")?.parse()?,
         txid: hash("payments", "txid", row.try_get("txid")?)?,

@@ -174,6 +174,8 @@ fn draft(n: u8, coins: &[u32], request_id: Option<&str>) -> NewPayment {
     NewPayment {
         request_id: request_id.map(str::to_owned),
         request: "[]".to_owned(),
+        options: String::new(),
+        is_tracked: false,
         txid: Txid::hash(&[n]),
         raw: None,
         unsigned: None,

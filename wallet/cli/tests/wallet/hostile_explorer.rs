@@ -36,9 +36,12 @@ fn k20_made_up_coins_are_shown_and_a_payment_of_them_is_refused() {
     assert_eq!(program.ok(&["balance"])["spendable_sat"], 100_000);
     program.mock.chain().refuses = true;
     let to = format!("{ELSEWHERE}:60000");
-    assert_eq!(program.fails(&["send", "--to", &to], 5), "tx-rejected");
+    // A node may keep a transaction with missing inputs as an orphan, so the result is undecided.
+    let (exit, unsent) = program.run(program.command(&["send", "--to", &to]));
+    assert_eq!(exit, 11);
+    assert!(unsent["error"].to_string().contains("missingorspent"));
+    program.follow(&unsent["error"]["hint"], "tx drop");
     assert!(program.mock.chain().posted.is_empty());
-    // Nothing is held for a payment that nobody took.
     assert_eq!(program.ok(&["balance"])["held_sat"], 0);
 }
 

@@ -16,7 +16,7 @@ use synod_wallet_core::{
 use crate::mock_explorer::MockExplorer;
 use crate::support::{explorer, foreign, funded, keys, open};
 
-fn request(sat: u64, id: Option<&str>) -> PayRequest {
+pub(crate) fn request(sat: u64, id: Option<&str>) -> PayRequest {
     PayRequest {
         recipients: vec![Recipient {
             address: foreign(9),
@@ -29,7 +29,7 @@ fn request(sat: u64, id: Option<&str>) -> PayRequest {
     }
 }
 
-fn bump(txid: Txid, fee_rate: FeeRate) -> AmendRequest {
+pub(crate) fn bump(txid: Txid, fee_rate: FeeRate) -> AmendRequest {
     AmendRequest {
         amendment: Amendment::Bump,
         txid,

@@ -57,6 +57,8 @@ pub(crate) struct Chain {
     pub(crate) refuses: bool,
     /// Rejects every transaction with this reason.
     pub(crate) rejects: Option<&'static str>,
+    /// The most unconfirmed transactions that it holds, as for one chain of them.
+    pub(crate) chain_limit: Option<usize>,
     /// Rejects a transaction that it has already, as a node does once that is confirmed.
     pub(crate) rejects_known: bool,
     /// Answers posted transactions with 503, as an explorer does whose node is down.
@@ -116,6 +118,13 @@ impl Chain {
         }
         let fee = self.fee(&tx).filter(|_| !self.refuses);
         let fee = fee.ok_or("bad-txns-inputs-missingorspent")?;
+        let unconfirmed = self.transactions.values().filter(|(_, at)| at.is_none());
+        if self
+            .chain_limit
+            .is_some_and(|limit| unconfirmed.count() >= limit)
+        {
+            return Err("too-long-mempool-chain".to_owned());
+        }
         let mut replaced = Vec::new();
         for other in tx
             .input

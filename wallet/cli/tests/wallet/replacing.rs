@@ -195,7 +195,12 @@ fn a_payment_that_is_lost_with_its_replaced_parent_is_reported() {
 }
 
 /// Sends a request below `/v1/wallets` with an idempotency key; one without a body is a GET.
-async fn call(running: &Running, path: &str, key: &str, body: Option<Value>) -> (u16, Value) {
+pub(crate) async fn call(
+    running: &Running,
+    path: &str,
+    key: &str,
+    body: Option<Value>,
+) -> (u16, Value) {
     let (client, url) = (
         reqwest::Client::new(),
         format!("{}/v1/wallets/{path}", running.url),

@@ -287,8 +287,8 @@ impl Wallet {
 
     /// Builds a payment again whose earlier transaction was rejected or given up.
     ///
-    /// Correctness: others may have seen the earlier transaction. While it could still be confirmed the new one spends the
-    /// same coins, so that at most one of them is.
+    /// Correctness: others may have seen the earlier transaction. The new one spends one of its coins if any is available,
+    /// so that at most one of them confirms. The caller decides whether a retry without such a coin is safe.
     ///
     /// # Errors
     /// See [`BuildError`].
@@ -302,11 +302,11 @@ impl Wallet {
             inputs.map(|input| input.previous_output).collect()
         };
         let mut coins = inputs(earlier);
-        let is_possible = coins.iter().all(|coin| self.has_coin(*coin));
+        coins.retain(|coin| self.named_coins(&[*coin]).is_ok());
         let fresh = self.build_payment(payment);
         let added = fresh.as_ref().map(|psbt| inputs(&psbt.unsigned_tx));
         let added = added.unwrap_or_default();
-        if !is_possible || added.iter().any(|coin| coins.contains(coin)) {
+        if coins.is_empty() || added.iter().any(|coin| coins.contains(coin)) {
             return fresh;
         }
         let mut payment = payment.clone();

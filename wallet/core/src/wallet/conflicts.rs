@@ -25,7 +25,13 @@ impl Wallet {
     pub(super) fn evict_conflicts_of(&mut self, winner: &Transaction, now: u64) {
         let mut lost = self.conflicting_transactions(winner);
         // A replacement that has not been sent excludes what it is to replace, and is still to come.
-        lost.retain(|txid| !self.unsent.contains(txid) && !self.is_evicted(*txid));
+        lost.retain(|txid| {
+            if self.is_unsent(*txid) {
+                !self.conflicts(winner).contains(txid)
+            } else {
+                !self.is_evicted(*txid)
+            }
+        });
         if lost.is_empty() {
             return;
         }
@@ -42,13 +48,14 @@ impl Wallet {
         let orphaned: Vec<Txid> = orphaned.collect();
         self.conflicts.orphaned.extend(orphaned);
         for txid in &lost {
-            self.evict(*txid, now);
+            self.mark_evicted(*txid, now);
         }
         self.conflicts.replaced.extend(lost);
         self.conflicts.replacing.push(winner.compute_txid());
     }
 
-    pub(super) fn spends_own_coins(&self, transaction: &Transaction) -> bool {
+    /// Returns whether an input of a transaction is a coin of this wallet.
+    pub fn spends_own_coins(&self, transaction: &Transaction) -> bool {
         let mut inputs = transaction.input.iter();
         inputs.any(|input| self.graph.index.txout(input.previous_output).is_some())
     }

@@ -57,6 +57,11 @@ impl Wallet {
         // What is gone from the mempool is found out below: own payments stay, to be sent again.
         update.tx_update.evicted_ats.clear();
         let changes = self.graph.apply_update(update.tx_update);
+        for (anchor, txid) in &changes.tx_graph.anchors {
+            if let Some(transaction) = self.graph.graph().get_tx(*txid) {
+                self.mark_confirmed(&transaction, anchor.confirmation_time);
+            }
+        }
         self.record(changes);
         self.reconcile_mempool(&seen, now_unix);
         Ok(())

@@ -84,6 +84,8 @@ pub struct SyncRun {
     /// The place of the first script of this query, where all do not fit into one.
     start: usize,
     pending: BTreeSet<Txid>,
+    /// What the wallet believed to be in the mempool when the last query was made.
+    expected: BTreeSet<Txid>,
     /// The highest common block that the first query found.
     common: Option<u32>,
     /// The height up to which all queries so far are complete.
@@ -115,6 +117,7 @@ impl SyncRun {
             base: None,
             start: 0,
             pending: BTreeSet::new(),
+            expected: BTreeSet::new(),
             common: None,
             synced: None,
             reached: None,
@@ -227,6 +230,7 @@ impl Wallet {
         let scripts = scripts.into_iter().skip(run.start).take(MAX_SCRIPTS);
         let unconfirmed = self.view().unconfirmed();
         let known_txids = unconfirmed.iter().map(|known| known.txid).take(MAX_KNOWN);
+        run.expected = self.expected_in_mempool();
         let height = self.position.height.or(run.base).unwrap_or(0);
         Some(ScriptQuery {
             scripts: scripts.collect(),
@@ -279,6 +283,9 @@ impl Wallet {
             self.accept_past(run, news);
             return Ok(());
         }
+        let Some(newer) = self.payments_since_query(run, &news) else {
+            return Ok(());
+        };
         if run.page.is_none() {
             let common = news.common.ok_or(WalletError::CannotConnect)?.height;
             match run.common {
@@ -314,6 +321,7 @@ impl Wallet {
             return Ok(());
         }
         self.finish(run, now_unix);
+        self.missing.retain(|txid| !newer.contains(txid));
         Ok(())
     }
 
@@ -334,16 +342,32 @@ impl Wallet {
         Ok(())
     }
 
-    /// Returns whether a transaction spends an output of one that is neither confirmed nor in the mempool any more.
-    pub fn has_lost_parent(&self, transaction: &Transaction) -> bool {
-        transaction.input.iter().any(|input| {
-            let parent = input.previous_output.txid;
-            let is_confirmed = self
-                .view()
-                .get(parent)
-                .is_some_and(|it| it.height.is_some());
-            !is_confirmed && self.is_evicted(parent)
-        })
+    fn expected_in_mempool(&self) -> BTreeSet<Txid> {
+        let unconfirmed = self
+            .view()
+            .transactions
+            .iter()
+            .filter(|known| known.height.is_none());
+        unconfirmed
+            .map(|known| known.txid)
+            .filter(|txid| !self.is_undelivered(*txid))
+            .collect()
+    }
+
+    /// Returns the payments that were delivered while a query was in flight, and that its response lacks. `None` if the
+    /// query must be repeated, because the response would undo a replacement or a deposit that may be newer.
+    fn payments_since_query(&self, run: &SyncRun, news: &ScriptUpdate) -> Option<BTreeSet<Txid>> {
+        let mut newer = &self.expected_in_mempool() - &run.expected;
+        for (txid, _) in &news.pending {
+            newer.remove(txid);
+        }
+        let mut transactions = newer
+            .iter()
+            .filter_map(|txid| self.graph.graph().get_tx(*txid));
+        let is_harmless = transactions.all(|transaction| {
+            self.spends_own_coins(&transaction) && self.conflicts(&transaction).is_empty()
+        });
+        is_harmless.then_some(newer)
     }
 
     /// Makes the next sync look at every script again.
@@ -359,12 +383,6 @@ impl Wallet {
     }
 
     fn finish(&mut self, run: &mut SyncRun, now: u64) {
-        for txid in &run.pending {
-            if self.graph.graph().get_tx(*txid).is_some() {
-                self.mark_sent(*txid);
-                self.mark_seen(*txid, now);
-            }
-        }
         self.reconcile_mempool(&run.pending, now);
         self.position.height = run.synced;
         let occupied = self.graph.graph().txids_by_descending_anchor_height();
@@ -439,8 +457,7 @@ impl Wallet {
         self.view.take();
         for (transaction, anchor) in confirmed {
             let txid = transaction.compute_txid();
-            self.mark_sent(txid);
-            self.evict_conflicts_of(&transaction, anchor.confirmation_time);
+            self.mark_confirmed(&transaction, anchor.confirmation_time);
             self.insert(transaction);
             let changes = self.graph.insert_anchor(txid, anchor);
             self.record(changes);
@@ -454,6 +471,8 @@ impl Wallet {
     pub(super) fn reconcile_mempool(&mut self, pending: &BTreeSet<Txid>, now: u64) {
         for txid in pending {
             if let Some(transaction) = self.graph.graph().get_tx(*txid) {
+                self.mark_sent(*txid);
+                self.mark_seen(*txid, now);
                 self.evict_conflicts_of(&transaction, now);
             }
         }

@@ -55,7 +55,7 @@ pub(super) struct CanonicalView {
 impl CanonicalView {
     pub(super) fn new(graph: &Graph, blocks: &KnownBlocks, unsent: &[Txid]) -> Self {
         let params = CanonicalizationParams {
-            assume_canonical: possible(graph, blocks, unsent),
+            assume_canonical: unsent.to_vec(),
         };
         let counted = graph
             .graph()
@@ -173,22 +173,4 @@ impl CanonicalView {
             })
             .collect();
     }
-}
-
-/// Returns the unsent transactions that can still be: none of their coins is spent by a confirmed one.
-fn possible(graph: &Graph, blocks: &KnownBlocks, unsent: &[Txid]) -> Vec<Txid> {
-    let graph = graph.graph();
-    let is_confirmed = |txid: Txid| {
-        let anchors = graph.all_anchors().get(&txid);
-        let mut blocks_of = anchors.into_iter().flatten().map(|it| it.block_id);
-        blocks_of.any(|block| blocks.at(block.height) == Some(block.hash))
-    };
-    let is_possible = |txid: &Txid| {
-        let Some(transaction) = graph.get_tx(*txid) else {
-            return false;
-        };
-        let mut others = graph.direct_conflicts(&transaction);
-        !others.any(|(_, other)| is_confirmed(other))
-    };
-    unsent.iter().copied().filter(is_possible).collect()
 }

@@ -150,7 +150,14 @@ async fn send(
     let keys = hot.session.keystore()?.keys()?;
     let permitted = review.permit(args.submit.allow.overrides())?;
     let transaction = contract::sign(permitted, &keys)?;
-    contract::send(&transaction, &hot.explorer, interrupt::defer()).await?;
+    let (wallet, has_secrets) = (hot.wallet().await?, !args.secrets.is_empty());
+    contract::send(
+        (&wallet, &hot.explorer),
+        &transaction,
+        has_secrets,
+        interrupt::defer(),
+    )
+    .await?;
     let txid = transaction.compute_txid();
     let data = json!({
         "txid": txid, "fee_sat": fee_sat, "size_vb": transaction.vsize(),

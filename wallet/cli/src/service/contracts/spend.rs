@@ -13,7 +13,12 @@ use crate::{
     commands::explorer_failure,
     contract::{self, ContractParty, ContractSpender, UnsignedSpend},
     explorer::Explorer,
-    service::{AppState, OpenWallet, WalletsError, bodies::fee_rate_or_estimate, error::of_hot},
+    hot::{HotError, HotWallet},
+    service::{
+        AppState, OpenWallet, WalletsError,
+        bodies::{broadcast_deadline, fee_rate_or_estimate},
+        error::of_hot,
+    },
     store::StoredSpend,
 };
 
@@ -64,7 +69,7 @@ impl SpendRequest {
         let explorer = state.wallets.explorer();
         let draft = self.draft(&party, (wallet, explorer)).await?;
         let is_new = draft.is_new;
-        let spent = finish(state, wallet, &party, draft).await;
+        let spent = finish(state, wallet, &party, draft, !self.secrets.is_empty()).await;
         if is_new && let Err(refused) = &spent {
             self.forget_refused(wallet, refused).await;
         }
@@ -159,9 +164,12 @@ async fn finish(
     wallet: &OpenWallet,
     party: &ContractParty<'_>,
     draft: Draft<'_>,
+    has_secrets: bool,
 ) -> Result<Spent, ApiError> {
     let Draft {
-        branch, unsigned, ..
+        branch,
+        unsigned,
+        is_new,
     } = draft;
     let signs = party.has_part(branch) && !wallet.is_watch_only();
     let mut spent = Spent {
@@ -170,14 +178,21 @@ async fn finish(
         for_others: None,
     };
     if signs && party.is_alone(branch) {
-        let transaction = sign_alone(wallet, &spent.unsigned).map_err(of_wallets)?;
-        let sent = contract::send(
-            &transaction,
-            state.wallets.explorer(),
-            std::future::pending(),
-        )
-        .await;
-        sent.map_err(|error| refusal(&error))?;
+        let source = (wallet.hot(), state.wallets.explorer());
+        let earlier = if is_new {
+            None
+        } else {
+            find_signed(source, &spent.unsigned.psbt.unsigned_tx)
+                .await
+                .map_err(of_hot)?
+        };
+        let transaction = match earlier {
+            Some(transaction) => transaction,
+            None => sign_alone(wallet, &spent.unsigned).map_err(of_wallets)?,
+        };
+        contract::send(source, &transaction, has_secrets, broadcast_deadline(state))
+            .await
+            .map_err(|error| refusal(&error))?;
         spent.transaction = Some(transaction);
         return Ok(spent);
     }
@@ -188,6 +203,17 @@ async fn finish(
     }
     spent.for_others = Some((psbt, party.missing(branch, signs)));
     Ok(spent)
+}
+
+/// Finds the signed transaction of a repeated request, or its fee bump, without the wallet's keys.
+async fn find_signed(
+    (wallet, explorer): (&HotWallet, &Explorer),
+    unsigned: &Transaction,
+) -> Result<Option<Transaction>, HotError> {
+    match wallet.current_attempt(unsigned).await? {
+        Some(paid) => Ok(Some(paid.transaction)),
+        None => Ok(explorer.transaction(unsigned.compute_txid()).await?),
+    }
 }
 
 /// Signs as the only signer, without prompting.

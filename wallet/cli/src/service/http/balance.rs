@@ -5,8 +5,8 @@ use synod_api::wallet::FullBalance;
 use synod_service::{ApiError, Json, Path};
 
 use crate::responses::{amount, balance_body};
+use crate::service::AppState;
 use crate::service::problems::WalletProblem;
-use crate::service::{AppState, error::of_hot};
 
 /// Get a wallet's balance
 ///
@@ -28,9 +28,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Result<Json<FullBalance>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    wallet.refresh(state.wallets.explorer()).await?;
-    let balance = wallet.hot().balance().await.map_err(of_hot)?;
-    let holdings = state.wallets.holdings(&wallet).await?;
+    let (balance, holdings) = state.wallets.balance(&wallet).await?;
     Ok(Json(FullBalance {
         coins: balance_body(&balance)?,
         stake_sat: amount(holdings.stake_sat.unwrap_or_default())?,

@@ -8,7 +8,7 @@ use zeroize::Zeroizing;
 use crate::{
     service::{
         AppState,
-        bodies::{fee_rate_or_estimate, idempotency_key},
+        bodies::{broadcast_deadline, idempotency_key},
         problems::{SweepProblem, WalletProblem},
         sweep::SweepRequest,
     },
@@ -51,16 +51,19 @@ pub(crate) async fn create(
         return Err(SweepProblem::BadGap.error(format!("`gap_limit` must be 1 to {MAX_GAP}.")));
     }
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
-    wallet.refresh(explorer).await?;
     let request = SweepRequest {
-        wallet: wallet.hot(),
+        wallet: &wallet,
         explorer,
         keys: &keys,
-        fee_rate: fee_rate_or_estimate(body.fee_rate_sat_vb, explorer).await?,
+        fee_rate_sat_vb: body.fee_rate_sat_vb,
         gap,
     };
     Ok(Json(match idempotency_key(&headers)? {
         _ if body.dry_run => request.preview().await?,
-        key => request.send(key.as_deref()).await?,
+        key => {
+            request
+                .send(key.as_deref(), broadcast_deadline(&state))
+                .await?
+        }
     }))
 }

@@ -6,8 +6,7 @@ use tokio::sync::watch;
 
 use super::{OpenWallet, Wallets};
 
-/// The wallets with subscribers and their number, by memory address: unlocking opens a new instance, and earlier subscribers
-/// keep the old one.
+/// The wallets with subscribers and their number, by memory address, because a name can pass to another wallet.
 #[derive(Debug, Default)]
 pub(super) struct Listeners(watch::Sender<BTreeMap<usize, (Arc<OpenWallet>, usize)>>);
 

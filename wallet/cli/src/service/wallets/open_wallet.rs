@@ -8,8 +8,13 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synod_api::wallet::raw::WalletState;
 use synod_service::Shutdown;
-use synod_wallet_core::{descriptors::DescriptorError, keys::AccountKeys};
+use synod_wallet_core::{
+    descriptors::DescriptorError,
+    keys::AccountKeys,
+    wallet::{RawCoin, RawTransaction},
+};
 use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
 
@@ -17,6 +22,7 @@ use super::{WalletsError, events::WalletEvents, unlocked::UnlockedKeys};
 use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet, Order, Paid, PayRequest},
+    service::listings::Listings,
 };
 
 /// With an explorer that does not notify of changes, a wallet that was synced this recently is not synced
@@ -36,8 +42,8 @@ pub struct OpenWallet {
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
-    /// Held while a raw transaction is funded and sent, so that the next one can spend its change.
-    pub(crate) funding: Mutex<()>,
+    pub(crate) outputs: Listings<WalletState, RawCoin>,
+    pub(crate) transactions: Listings<(), RawTransaction>,
     /// Created for the first subscriber.
     pub(super) watch: OnceLock<WalletEvents>,
     /// Ends streams when the wallet is renamed or deleted.
@@ -111,17 +117,20 @@ impl OpenWallet {
     /// # Errors
     /// When a request to the explorer fails.
     pub async fn refresh(&self, explorer: &Explorer) -> Result<(), WalletsError> {
+        let requested = Instant::now();
         let mut synced = self.synced.lock().await;
         if self.needs_sync.swap(false, Ordering::Relaxed) {
             *synced = None;
         }
         if let Some(last) = &*synced {
             let is_current = match &last.shown {
+                // Callers that have waited together share one sync.
+                _ if last.at > requested => true,
                 Some(_) => {
                     let state = explorer.state(None, Duration::ZERO).await;
                     state.map_err(HotError::from)? == last.shown
                 }
-                None => last.at.elapsed() < SYNC_AGE,
+                None => explorer.is_plain() && last.at.elapsed() < SYNC_AGE,
             };
             if is_current {
                 return Ok(());
@@ -131,8 +140,8 @@ impl OpenWallet {
         *synced = None;
         let at = Instant::now();
         let shown = self.hot.refresh(explorer).await?;
-        *synced = Some(LastSync { at, shown });
         self.announce_changes(Some(explorer)).await;
+        *synced = Some(LastSync { at, shown });
         Ok(())
     }
 }

@@ -37,10 +37,9 @@ impl OpenWallet {
         unlocked.clone().ok_or(WalletsError::Locked)
     }
 
-    /// Forgets the keys.
-    pub(super) fn lock(&self) {
-        let mut unlocked = self.unlocked.lock().unwrap_or_else(PoisonError::into_inner);
-        *unlocked = None;
+    /// Replaces or forgets the keys.
+    pub(super) fn set_keys(&self, keys: Option<UnlockedKeys>) {
+        *self.unlocked.lock().unwrap_or_else(PoisonError::into_inner) = keys;
     }
 
     /// Forgets the keys as soon as their time is over.

@@ -32,7 +32,9 @@ pub(crate) async fn list(
 ) -> Result<Json<CoinPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
-    let coins = wallet.hot().coins().await.map_err(of_hot)?;
+    let mut coins = wallet.hot().coins().await.map_err(of_hot)?;
+    let positions = wallet.hot().positions().await.map_err(of_hot)?;
+    coins.sort_by_cached_key(|(coin, _)| (positions.get(&coin.outpoint.txid), coin.outpoint));
     let Page { items, next_cursor } = query.select(coins, PAGE, |(coin, _)| coin.outpoint)?;
     let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     let items = items.iter().map(|coin| coin_body(coin, &labels));

@@ -108,11 +108,19 @@ fn read_secrets(texts: Vec<String>) -> Result<Vec<Secret>, ApiError> {
 fn response(spent: Spent) -> Result<SpentContract, ApiError> {
     let unsigned = &spent.unsigned.psbt;
     let fee = unsigned.fee().map_err(ApiError::internal)?;
+    // A fee bump spends the same coins, and takes its fee from the only output.
+    let current = spent.transaction.as_ref().unwrap_or(&unsigned.unsigned_tx);
+    let spent_sat = (unsigned.unsigned_tx.output[0].value + fee).to_sat();
+    let paid_sat = current
+        .tx_out(0)
+        .map_err(ApiError::internal)?
+        .value
+        .to_sat();
     let (psbt, must_sign) = spent.for_others.unzip();
     Ok(SpentContract {
-        txid: txid_hex(unsigned.unsigned_tx.compute_txid()),
-        amount_sat: amount(unsigned.unsigned_tx.output[0].value.to_sat())?,
-        fee_sat: amount(fee.to_sat())?,
+        txid: txid_hex(current.compute_txid()),
+        amount_sat: amount(paid_sat)?,
+        fee_sat: amount(spent_sat.saturating_sub(paid_sat))?,
         is_complete: spent.transaction.is_some(),
         transaction: spent.transaction.as_ref().map(serialize_hex),
         psbt: psbt.as_ref().map(encode_base64),

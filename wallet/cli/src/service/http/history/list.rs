@@ -11,7 +11,7 @@ use crate::service::{AppState, bodies::PAGE, error::of_hot};
 
 /// List a wallet's transactions
 ///
-/// Newest first, by default 100 per page. Syncs with the explorer first.
+/// Newest first, in the order in which the wallet learned of them; by default 100 per page. Syncs with the explorer first.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/history",
@@ -32,7 +32,9 @@ pub(crate) async fn list(
 ) -> Result<Json<HistoryPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
-    let history = wallet.hot().history().await.map_err(of_hot)?;
+    let mut history = wallet.hot().history().await.map_err(of_hot)?;
+    let positions = wallet.hot().positions().await.map_err(of_hot)?;
+    history.sort_by_cached_key(|entry| std::cmp::Reverse(positions.get(&entry.txid)));
     let Page {
         mut items,
         next_cursor,

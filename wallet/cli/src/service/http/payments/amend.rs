@@ -10,12 +10,14 @@ use synod_api::{
 };
 use synod_service::{ApiError, Json, Path};
 
+use crate::hot::Intent;
 use crate::service::problems::{AmendProblem, WalletProblem};
 use crate::service::{
     AppState,
-    bodies::{broadcast_deadline, idempotency_key, paid_body},
+    bodies::{idempotency_key, paid_body},
     coins::amend_request,
     error::of_hot,
+    spend::Spend,
 };
 
 /// Bump the fee of an unconfirmed payment, or cancel it
@@ -50,10 +52,12 @@ pub(crate) async fn amend(
     headers: HeaderMap,
     Json(body): Json<MendPayment>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
-    let (deadline, explorer) = (broadcast_deadline(&state), state.wallets.explorer());
     let (wallet, request) = amend_request(&state, payment, &body).await?;
-    let order = wallet.hot().amendment(Some(explorer), &request).await;
-    let mut order = order.map_err(of_hot)?;
-    order.request_id = idempotency_key(&headers)?;
-    Ok(paid_body(&wallet.pay(explorer, &order, deadline).await?))
+    let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
+    let text = hot.amendment_text(&request).await.map_err(of_hot)?;
+    let intent = Intent::new(idempotency_key(&headers)?, text);
+    let order = Box::pin(async { hot.amendment(explorer, &request).await.map_err(of_hot) });
+    Ok(paid_body(
+        &Spend::new(&state, &wallet, intent).pay(order).await?,
+    ))
 }

@@ -37,6 +37,7 @@ pub(crate) async fn amend_psbt(
     Json(body): Json<MendPayment>,
 ) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;
+    wallet.refresh(state.wallets.explorer()).await?;
     let explorer = Some(state.wallets.explorer());
     let drafted = wallet.hot().draft_amendment(explorer, &request).await;
     draft_body(&drafted.map_err(of_hot)?.0)

@@ -7,17 +7,19 @@ use axum::{
 use synod_api::wallet::{CreatePayment, PaymentBody};
 use synod_service::{ApiError, Json, Path};
 
+use crate::hot::Intent;
 use crate::service::problems::{LabelProblem, PaymentProblem, WalletProblem};
 use crate::service::{
     AppState,
-    bodies::{broadcast_deadline, idempotency_key, label, paid_body, pay_request},
+    bodies::{idempotency_key, label, paid_body, pay_request, recipients},
     coins::funding,
+    spend::Spend,
 };
 
 /// Send a payment
 ///
 /// Signs with the wallet's unlocked keys and broadcasts. With the header `Idempotency-Key` a repeated request is paid once;
-/// after a crash the same transaction is sent again. If the explorer does not respond to the broadcast, the payment stays
+/// after a crash the same transaction is sent again. If the result of the broadcast is undecided, the payment stays
 /// stored and the status is 202. A payment that the network rejects can be retried with the same key.
 /// `GET /v1/wallets/{name}/payments/{txid}` follows the payment.
 #[utoipa::path(
@@ -45,15 +47,19 @@ pub(crate) async fn create(
     headers: HeaderMap,
     Json(body): Json<CreatePayment>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
-    let deadline = broadcast_deadline(&state);
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let label = label(body.label)?;
     let key = idempotency_key(&headers)?;
     let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
-    let payment = (body.recipients.as_slice(), funding);
-    let request = pay_request(payment, body.fee_rate_sat_vb, key, explorer).await?;
-    wallet.refresh(explorer).await?;
-    let mut order = wallet.payment(request);
-    order.label = label;
-    Ok(paid_body(&wallet.pay(explorer, &order, deadline).await?))
+    let recipients = recipients(&body.recipients)?;
+    let intent = Intent::payment(key, &recipients, &funding, label.as_deref());
+    let order = Box::pin(async {
+        let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;
+        let mut order = wallet.payment(request);
+        order.label = label;
+        Ok(order)
+    });
+    Ok(paid_body(
+        &Spend::new(&state, &wallet, intent).pay(order).await?,
+    ))
 }

@@ -7,7 +7,7 @@ use synod_service::{ApiError, Json, Path};
 use crate::service::problems::{PaymentProblem, WalletProblem};
 use crate::service::{
     AppState,
-    bodies::{draft_body, pay_request},
+    bodies::{draft_body, pay_request, recipients},
     coins::funding,
     error::of_hot,
 };
@@ -36,8 +36,8 @@ pub(crate) async fn create(
 ) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
-    let payment = (body.recipients.as_slice(), funding);
-    let request = pay_request(payment, body.fee_rate_sat_vb, None, explorer).await?;
+    let payment = (recipients(&body.recipients)?, funding);
+    let request = pay_request(payment, body.fee_rate_sat_vb, explorer).await?;
     wallet.refresh(explorer).await?;
     let (review, _) = wallet.hot().draft(&request).await.map_err(of_hot)?;
     draft_body(&review)

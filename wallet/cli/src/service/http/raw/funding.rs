@@ -19,11 +19,11 @@ use synod_wallet_core::{
 };
 
 use super::synced;
-use crate::hot::{HotError, Order};
+use crate::hot::{HotError, Intent, Order};
 use crate::responses::amount;
-use crate::service::bodies::{broadcast_deadline, fee_rate, idempotency_key, label, paid_body};
+use crate::service::bodies::{fee_rate, idempotency_key, label, paid_body};
 use crate::service::problems::{LabelProblem, PaymentProblem, WalletProblem};
-use crate::service::{AppState, error::of_hot};
+use crate::service::{AppState, error::of_hot, spend::Spend};
 
 /// Fund, sign and broadcast a raw transaction
 ///
@@ -53,15 +53,30 @@ pub(super) async fn send(
     headers: HeaderMap,
     Json(body): Json<SendTransaction>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
-    let deadline = broadcast_deadline(&state);
-    let wallet = synced(&state, &name).await?;
+    let wallet = state.wallets.find(&name).await?;
     wallet.test_keys()?;
     let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
     order.label = label(body.label)?;
-    order.request_id = idempotency_key(&headers)?;
-    let _turn = wallet.funding.lock().await;
-    let paid = wallet.pay(state.wallets.explorer(), &order, deadline);
-    Ok(paid_body(&paid.await?))
+    let fund = &body.fund;
+    let options = serde_json::json!([
+        fund.fee_from_outputs,
+        fund.add_inputs,
+        fund.replaceable,
+        fund.unconfirmed,
+        fund.min_confirmations,
+        fund.change_script,
+        fund.change_position,
+        order.label
+    ]);
+    let intent = Intent {
+        id: idempotency_key(&headers)?,
+        options: options.to_string(),
+        ..order.intent()
+    };
+    let order = Box::pin(async { Ok(order) });
+    Ok(paid_body(
+        &Spend::new(&state, &wallet, intent).pay(order).await?,
+    ))
 }
 
 /// Add inputs and change to a raw transaction
@@ -89,7 +104,6 @@ pub(super) async fn fund(
     let wallet = synced(&state, &name).await?;
     wallet.test_keys()?;
     let funding = funding(&body)?;
-    let _turn = wallet.funding.lock().await;
     let funded = wallet.hot().fund_raw(decode(&body.raw)?, &funding);
     let funded = funded.await.map_err(of_hot)?;
     Ok(Json(FundedTransaction {

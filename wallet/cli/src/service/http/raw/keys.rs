@@ -12,7 +12,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_offline::commands::address::parse_address;
 
-use super::{DEFAULT_LIMIT, key_position, label_of, synced};
+use super::{key_position, label_of, synced};
 use crate::hot::Labels;
 use crate::responses::{amount, txid_hex};
 use crate::service::problems::WalletProblem;
@@ -62,6 +62,7 @@ pub(super) async fn address(
 /// List a wallet's unspent outputs as Bitcoin Core classifies them
 ///
 /// Oldest first, with their scripts and keys, and the block that the wallet is synced to. Syncs with the explorer first.
+/// All pages show the same state of the wallet as the first.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/outputs",
@@ -82,8 +83,7 @@ pub(super) async fn outputs(
 ) -> Result<Json<WalletOutputPage>, ApiError> {
     let wallet = synced(&state, &name).await?;
     let read = wallet.hot().read(|it| (wallet_state(it), it.raw_coins()));
-    let (state, coins) = read.await.map_err(of_hot)?;
-    let page = query.select(coins, DEFAULT_LIMIT, |coin| coin.outpoint)?;
+    let (state, page) = wallet.outputs.page(wallet.hot(), &query, read).await?;
     let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     let items = page.items.iter().map(|coin| output(coin, &labels));
     Ok(Json(WalletOutputPage {

@@ -10,7 +10,7 @@ use synod_wallet_core::{
     wallet::{BuildError, RawTransaction},
 };
 
-use super::{DEFAULT_LIMIT, key_position, label_of, synced};
+use super::{key_position, label_of, synced};
 use crate::hot::{HotError, HotWallet, Labels};
 use crate::responses::{amount, txid_hex};
 use crate::service::problems::WalletProblem;
@@ -38,8 +38,8 @@ pub(super) async fn list(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<WalletTransactionPage>, ApiError> {
     let wallet = synced(&state, &name).await?;
-    let all = wallet.hot().raw_transactions().await.map_err(of_hot)?;
-    let page = query.select(all, DEFAULT_LIMIT, |it| it.txid)?;
+    let read = async { Ok(((), wallet.hot().raw_transactions().await?)) };
+    let ((), page) = wallet.transactions.page(wallet.hot(), &query, read).await?;
     let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     let mut items = Vec::new();
     for transaction in page.items {
@@ -88,7 +88,7 @@ async fn body(
     let [replaces, replaced_by] = if known.conflicts.is_empty() {
         [None, None]
     } else {
-        wallet.bumps(known.txid).await.map_err(of_hot)?
+        wallet.bumps(known).await.map_err(of_hot)?
     };
     let outputs = known.transaction.output.iter().zip(&known.keys);
     let outputs = outputs.map(|(output, key)| WalletTransactionOutput {

@@ -1,0 +1,76 @@
+//! Detects the loss of payments that spend none of the wallet's coins: unbondings, withdrawals, sweeps and contract spends.
+//! A sync either does not see them, or takes them for incoming payments.
+
+use synod_wallet_core::{
+    bitcoin::Transaction,
+    wallet::{Conflicts, Wallet},
+};
+
+use super::{HotError, HotWallet};
+use crate::{
+    explorer::Explorer,
+    store::{PaymentRow, PaymentState},
+};
+
+/// The depth at which a payment is no longer checked.
+const SETTLED_DEPTH: u32 = 100;
+
+impl HotWallet {
+    /// Queues the tracked payments that have left the network for delivery. Each is looked up once per block.
+    pub(super) async fn check_tracked(&self, explorer: &Explorer) -> Result<(), HotError> {
+        let payments = self.store.tracked_payments().await?;
+        if payments.is_empty() {
+            return Ok(());
+        }
+        let mut checked = self.tracked_tip.lock().await;
+        let tip = self.read(Wallet::tip).await?;
+        if *checked == Some(tip.hash) {
+            return Ok(());
+        }
+        for payment in &payments {
+            let Some(transaction) = &payment.transaction else {
+                continue;
+            };
+            let mut height = self
+                .read(|wallet| wallet.progress(payment.txid, transaction).height)
+                .await?;
+            if height.is_none() {
+                match explorer.status(payment.txid).await? {
+                    Some(status) => height = status.block_height,
+                    None => self.recover(explorer, payment, transaction).await?,
+                }
+            }
+            if height.is_some_and(|height| tip.height.saturating_sub(height) >= SETTLED_DEPTH) {
+                self.store.stop_tracking(payment.id).await?;
+            }
+        }
+        *checked = Some(tip.hash);
+        Ok(())
+    }
+
+    /// Queues a payment that the network lacks, unless it was replaced.
+    async fn recover(
+        &self,
+        explorer: &Explorer,
+        payment: &PaymentRow,
+        transaction: &Transaction,
+    ) -> Result<(), HotError> {
+        let winner = self.foreign_conflict(explorer, transaction).await?;
+        let mut locked = self.lock().await?;
+        let current = self.store.find_payment(payment.id).await?;
+        if current.is_none_or(|row| row.state != PaymentState::Broadcast) {
+            return Ok(());
+        }
+        let Some(winner) = winner else {
+            return self.requeue(&mut locked, transaction).await;
+        };
+        let conflicts = Conflicts {
+            replaced: vec![payment.txid],
+            replacing: vec![winner],
+            orphaned: Vec::new(),
+        };
+        let revision = self.store.record_conflicts(&conflicts).await?;
+        locked.committed(Some(revision));
+        Ok(())
+    }
+}

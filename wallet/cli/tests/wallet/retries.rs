@@ -1,0 +1,209 @@
+//! What REST and the command line return for repeated and failed requests, and for pages of changing lists.
+
+use serde_json::{Value, json};
+use synod_wallet_core::{
+    NETWORK,
+    bitcoin::{Address, PrivateKey, key::Secp256k1},
+};
+
+use crate::{
+    hot_program::{HotProgram, text},
+    paying::{payment, txid},
+    replacing::call,
+    running::Running,
+    served::Served,
+    support::{ELSEWHERE, address},
+};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repeat_returns_a_psbt_fee_bump_from_a_locked_wallet_without_its_explorer() {
+    let program = HotProgram::funded(&[900_000]);
+    let paid = program.ok(&[
+        "send",
+        "--request-id",
+        "order",
+        "--to",
+        &format!("{ELSEWHERE}:50000"),
+    ]);
+    program.ok(&[
+        "bump",
+        &text(&paid["txid"]),
+        "--fee-rate",
+        "5",
+        "-o",
+        "bump",
+    ]);
+    program.ok(&[
+        "psbt",
+        "sign",
+        "bump",
+        "-o",
+        "signed",
+        "--allow-replacement",
+    ]);
+    let bumped = program.ok(&["tx", "broadcast", "signed"]);
+    assert_eq!(program.ok(&["tx", "list"])[0]["request_id"], "order");
+    let mut service = Served::start(&program, &[]);
+    let client = service.client(&program).await.expect("it serves");
+    program.mock.chain().broken = Some(502);
+    let repeated = client
+        .pay("shop", &payment(50_000), Some("order"))
+        .await
+        .expect("repeated");
+    assert_eq!(bumped["txid"], repeated.txid.to_string());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_with_other_options_or_another_kind_of_spend_gets_409() {
+    let running = Running::start().await;
+    running.faucet(&[900_000]).await;
+    let order = json!(payment(50_000));
+    assert_eq!(
+        call(&running, "faucet/payments", "key", Some(order.clone()))
+            .await
+            .0,
+        201
+    );
+    let coins = json!([format!("{}:0", "ab".repeat(32))]);
+    for (field, value) in [
+        ("label", json!("other")),
+        ("fee_from_amount", json!(true)),
+        ("from", coins),
+    ] {
+        let mut changed = order.clone();
+        changed[field] = value;
+        assert_eq!(
+            call(&running, "faucet/payments", "key", Some(changed))
+                .await
+                .0,
+            409,
+            "{field}"
+        );
+    }
+    let sweep = json!({"keys": PrivateKey::from_slice(&[7; 32], NETWORK).expect("a key").to_wif()});
+    assert_eq!(
+        call(&running, "faucet/sweep", "key", Some(sweep)).await.0,
+        409
+    );
+    running.stop().await;
+}
+
+#[test]
+fn sweeps_and_unbondings_are_sent_again_after_a_reorganization() {
+    let program = HotProgram::funded(&[5_000_000]);
+    program.mock.chain().has_stake = true;
+    let (delegate, anchor) = ("07".repeat(20), "ab".repeat(32));
+    let bond = program.ok(&[
+        "stake",
+        "bond",
+        "2000000",
+        "--delegate",
+        &delegate,
+        "--anchor",
+        &anchor,
+        "--yes",
+    ]);
+    let key = PrivateKey::from_slice(&[7; 32], NETWORK).expect("a key");
+    program.write("keys", key.to_wif());
+    program.mock.fund(
+        &Address::p2pkh(key.public_key(&Secp256k1::new()), NETWORK),
+        &[100_000],
+    );
+    let spends = [
+        program.ok(&["stake", "unbond", &format!("{}:1", txid(&bond)), "--yes"]),
+        program.ok(&["sweep", "--key-file", "keys"]),
+    ];
+    program.mock.mine();
+    program.ok(&["sync"]);
+    program.mock.reorganise(1);
+    program.mock.lose_mempool();
+    program.ok(&["sync"]);
+    assert_eq!(
+        spends.map(|spend| program.mock.chain().has(txid(&spend))),
+        [true; 2]
+    );
+}
+
+#[test]
+fn a_failed_psbt_holds_no_coins_and_a_lack_of_funds_names_what_does() {
+    let program = HotProgram::funded(&[900_000]);
+    let to = format!("{ELSEWHERE}:50000");
+    program.write("old.psbt", "yesterday");
+    assert_ne!(
+        program
+            .run(program.command(&["psbt", "create", "--to", &to, "-o", "old.psbt"]))
+            .0,
+        0
+    );
+    program.ok(&["psbt", "create", "--to", &to]);
+    let (exit, refused) = program.run(program.command(&["send", "--to", &to]));
+    assert_eq!(exit, 6);
+    assert!(text(&refused["error"]["message"]).contains("900000 sat are held"));
+    program.follow(&refused["error"]["hint"], "utxo release");
+    program.ok(&["send", "--to", &to]);
+}
+
+/// Reads a list one item at a time, and changes the wallet after the first page.
+async fn read_pages(running: &Running, list: &str, change: impl Future) -> Vec<Value> {
+    let (client, path) = (running.client(), ["wallets", "faucet", list]);
+    let (first, mut cursor) = client.page::<Value>(&path, 1, None).await.expect("a page");
+    let mut items = vec![first["items"][0].clone()];
+    change.await;
+    while cursor.is_some() {
+        let (page, next) = client
+            .page::<Value>(&path, 1, cursor.as_deref())
+            .await
+            .expect("a page");
+        items.push(page["items"][0].clone());
+        cursor = next;
+    }
+    items
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pages_skip_no_entry_when_blocks_reorder_the_transactions() {
+    for list in ["history", "coins", "transactions"] {
+        let running = Running::start().await;
+        running.faucet(&[1_000]).await;
+        let own = running
+            .client()
+            .new_address("faucet", None)
+            .await
+            .expect("an address");
+        for _ in 0..11 {
+            running.mock.fund(&address(&own.address), &[1_000]);
+        }
+        let merge_blocks = async {
+            running.mock.reorganise(12);
+            running.mock.mine();
+        };
+        assert_eq!(
+            read_pages(&running, list, merge_blocks).await.len(),
+            12,
+            "{list}"
+        );
+        running.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_pages_of_outputs_add_up_to_one_balance() {
+    let running = Running::start().await;
+    running.faucet(&[900_000, 2_000, 1_000]).await;
+    let pay = async {
+        running
+            .client()
+            .pay("faucet", &payment(50_000), None)
+            .await
+            .expect("paid")
+    };
+    let outputs = read_pages(&running, "outputs", pay).await;
+    assert_eq!(
+        outputs
+            .iter()
+            .filter_map(|output| output["amount_sat"].as_u64())
+            .sum::<u64>(),
+        903_000
+    );
+    running.stop().await;
+}

@@ -1,0 +1,145 @@
+//! The wallet's own transactions that the network lacks, and what keeps them from confirming.
+
+use std::{collections::HashSet, sync::Arc};
+
+use bdk_wallet::bitcoin::{OutPoint, Transaction, TxOut, Txid};
+
+use super::Wallet;
+
+/// Why a transaction cannot confirm on the chain that the wallet knows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Obstacle {
+    /// This confirmed transaction conflicts with it or with an ancestor.
+    Conflict(Txid),
+    /// It descends from the coinbase transaction of a stale block.
+    StaleCoinbase,
+    /// It descends from this transaction, which has left the network and may return.
+    MissingAncestor(Arc<Transaction>),
+}
+
+impl Wallet {
+    /// Returns the unsent transactions and those that the mempool has lost, parents before children.
+    pub fn undelivered(&self) -> Vec<Arc<Transaction>> {
+        let txids = self.missing.iter().chain(&self.unsent);
+        let mut waiting: Vec<Txid> = txids
+            .copied()
+            .filter(|txid| self.is_undelivered(*txid))
+            .collect();
+        let mut remaining: HashSet<Txid> = waiting.iter().copied().collect();
+        let mut ordered = Vec::new();
+        // Transactions form no cycle, so each pass removes at least one.
+        while !waiting.is_empty() {
+            waiting.retain(|txid| {
+                let transaction = self.graph.graph().get_tx(*txid);
+                let mut inputs = transaction
+                    .iter()
+                    .flat_map(|transaction| &transaction.input);
+                let has_parent =
+                    inputs.any(|input| remaining.contains(&input.previous_output.txid));
+                if !has_parent && remaining.remove(txid) {
+                    ordered.extend(transaction);
+                }
+                has_parent
+            });
+        }
+        ordered
+    }
+
+    /// Returns whether a transaction is unsent, or is a payment that the mempool lacked at the last sync.
+    pub fn is_undelivered(&self, txid: Txid) -> bool {
+        self.is_unsent(txid) || (self.missing.contains(&txid) && self.is_unconfirmed(txid))
+    }
+
+    /// Takes over which payments the mempool lacked from the instance that this one replaces; that is not stored.
+    pub fn inherit_missing(&mut self, previous: &Self) {
+        self.missing.clone_from(&previous.missing);
+    }
+
+    /// Returns what keeps a transaction from confirming; a missing ancestor only if nothing else does.
+    pub fn obstacle(&self, transaction: &Transaction) -> Option<Obstacle> {
+        let graph = self.graph.graph();
+        let mut waiting = vec![Arc::new(transaction.clone())];
+        let (mut visited, mut missing) = (HashSet::new(), None);
+        while let Some(next) = waiting.pop() {
+            if next.is_coinbase() {
+                return Some(Obstacle::StaleCoinbase);
+            }
+            if let Some(winner) = self
+                .conflicts(&next)
+                .into_iter()
+                .find(|txid| self.is_anchored(*txid))
+            {
+                return Some(Obstacle::Conflict(winner));
+            }
+            for input in &next.input {
+                let parent = input.previous_output.txid;
+                // Syncs report the state of a parent only if it pays the wallet.
+                let is_followed = self.graph.index.txout(input.previous_output).is_some();
+                if is_followed && !self.is_anchored(parent) && visited.insert(parent) {
+                    if self.is_evicted(parent) && !self.is_unsent(parent) {
+                        missing = graph.get_tx(parent);
+                    }
+                    waiting.extend(graph.get_tx(parent));
+                }
+            }
+        }
+        missing.map(Obstacle::MissingAncestor)
+    }
+
+    /// Returns the known transactions that share an input with one.
+    pub fn conflicts(&self, transaction: &Transaction) -> Vec<Txid> {
+        let conflicts = self.graph.graph().direct_conflicts(transaction);
+        let mut txids: Vec<Txid> = conflicts.map(|(_, txid)| txid).collect();
+        txids.sort_unstable();
+        txids.dedup();
+        txids
+    }
+
+    /// Returns the descendants of a transaction that wait to be delivered.
+    pub fn undelivered_descendants(&self, txid: Txid) -> Vec<Txid> {
+        let descendants = self
+            .graph
+            .graph()
+            .walk_descendants(txid, |_, child| Some(child));
+        descendants
+            .filter(|child| self.is_undelivered(*child))
+            .collect()
+    }
+
+    /// Returns the inputs that are not coins of this wallet. Syncs do not see other spends of them.
+    pub fn foreign_inputs(&self, transaction: &Transaction) -> Vec<OutPoint> {
+        let inputs = transaction.input.iter().map(|input| input.previous_output);
+        inputs
+            .filter(|coin| self.graph.index.txout(*coin).is_none())
+            .collect()
+    }
+
+    /// Returns whether a known transaction has the same outputs as another, apart from change. The amounts may differ if
+    /// it has no change, because the recipient then pays for a fee bump.
+    pub fn pays_same(&self, transaction: &Transaction, other: Txid) -> bool {
+        let Some(other) = self.graph.graph().get_tx(other) else {
+            return false;
+        };
+        let paid = |outputs: &[TxOut]| {
+            let outputs = outputs
+                .iter()
+                .filter(|output| !self.is_change(&output.script_pubkey));
+            let mut paid: Vec<_> = outputs
+                .map(|output| (output.script_pubkey.clone(), output.value))
+                .collect();
+            paid.sort();
+            paid
+        };
+        let (first, second) = (paid(&transaction.output), paid(&other.output));
+        let has_change = second.len() < other.output.len();
+        let scripts = first.iter().map(|(script, _)| script);
+        first == second || (!has_change && scripts.eq(second.iter().map(|(script, _)| script)))
+    }
+
+    /// Returns whether a transaction is in a known block. This does not use the view, which depends on it.
+    fn is_anchored(&self, txid: Txid) -> bool {
+        let anchors = self.graph.graph().all_anchors().get(&txid);
+        let mut blocks = anchors.into_iter().flatten().map(|anchor| anchor.block_id);
+        blocks.any(|block| self.blocks.at(block.height) == Some(block.hash))
+    }
+}
