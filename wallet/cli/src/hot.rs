@@ -27,6 +27,7 @@ mod sync;
 mod tracking;
 
 use std::{
+    collections::HashMap,
     path::{Path, PathBuf},
     time::{SystemTime, UNIX_EPOCH},
 };
@@ -149,8 +150,8 @@ pub struct HotWallet {
     /// Warnings that have not been shown to the user yet.
     notices: Mutex<Vec<String>>,
     turn: Mutex<()>,
-    /// The tip at which tracked payments were last looked up.
-    tracked_tip: Mutex<Option<BlockHash>>,
+    /// The tracked payments that were found confirmed, each with the tip at that time.
+    confirmed_at: Mutex<HashMap<Txid, BlockHash>>,
 }
 
 impl HotWallet {
@@ -182,7 +183,7 @@ impl HotWallet {
             state,
             notices: Mutex::default(),
             turn: Mutex::default(),
-            tracked_tip: Mutex::default(),
+            confirmed_at: Mutex::default(),
         })
     }
 

@@ -295,7 +295,8 @@ impl HotWallet {
         for transaction in locked.state.wallet.undelivered() {
             let wallet = &locked.state.wallet;
             if wallet.is_undelivered(transaction.compute_txid())
-                && wallet.obstacle(&transaction).is_some()
+                && (wallet.obstacle(&transaction).is_some()
+                    || !wallet.spends_own_coins(&transaction))
             {
                 self.settle(&mut locked, &transaction, Settlement::Lost)
                     .await?;

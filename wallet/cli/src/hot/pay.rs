@@ -190,7 +190,7 @@ impl HotWallet {
         }
     }
 
-    /// Stores and sends a signed sweep or contract spend. One that was stored before is returned, or its fee bump.
+    /// Stores and sends a signed sweep or contract spend, unless the network has it or it is being delivered.
     pub(crate) async fn pay_signed(
         &self,
         explorer: &Explorer,
@@ -202,7 +202,9 @@ impl HotWallet {
             turn = self.begin_spend(Some(explorer)) => turn?,
             () = &mut deadline => return Err(HotError::Busy),
         };
-        if let Some(paid) = self.current_attempt(&transaction).await? {
+        if let Some(paid) = self.current_attempt(&transaction).await?
+            && paid.txid == transaction.compute_txid()
+        {
             return Ok(paid);
         }
         let paid = self

@@ -58,6 +58,7 @@ impl HotWallet {
             }
             self.release_drafts().await?;
             if matches!(scope, SyncScope::NewNetwork(_)) {
+                self.check_tracked(explorer).await?;
                 self.fail_stranded().await?;
             }
             match self.redeliver(explorer).await {

@@ -16,18 +16,19 @@ use crate::{
 const SETTLED_DEPTH: u32 = 100;
 
 impl HotWallet {
-    /// Queues the tracked payments that have left the network for delivery. Each is looked up once per block.
+    /// Queues the tracked payments that have left the network for delivery. A confirmed one is looked up once per block.
     pub(super) async fn check_tracked(&self, explorer: &Explorer) -> Result<(), HotError> {
         let payments = self.store.tracked_payments().await?;
         if payments.is_empty() {
             return Ok(());
         }
-        let mut checked = self.tracked_tip.lock().await;
+        let mut confirmed = self.confirmed_at.lock().await;
         let tip = self.read(Wallet::tip).await?;
-        if *checked == Some(tip.hash) {
-            return Ok(());
-        }
+        confirmed.retain(|_, checked| *checked == tip.hash);
         for payment in &payments {
+            if confirmed.contains_key(&payment.txid) {
+                continue;
+            }
             let Some(transaction) = &payment.transaction else {
                 continue;
             };
@@ -40,11 +41,12 @@ impl HotWallet {
                     None => self.recover(explorer, payment, transaction).await?,
                 }
             }
-            if height.is_some_and(|height| tip.height.saturating_sub(height) >= SETTLED_DEPTH) {
+            let Some(height) = height else { continue };
+            confirmed.insert(payment.txid, tip.hash);
+            if tip.height.saturating_sub(height) >= SETTLED_DEPTH {
                 self.store.stop_tracking(payment.id).await?;
             }
         }
-        *checked = Some(tip.hash);
         Ok(())
     }
 
