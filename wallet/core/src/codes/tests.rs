@@ -184,13 +184,23 @@ fn a_part_cannot_claim_boundless_work() {
 
 #[test]
 fn compression_stays_within_the_memory_of_small_signers() {
-    let far: Vec<u8> = (0..3u32)
-        .flat_map(|_| (0..1500u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8))
+    // Random bytes shrink only by a reference to an earlier copy, and BBQr allows references of up to 1,024 bytes back.
+    let noise: Vec<u8> = (0..16)
+        .flat_map(|n| sha256::Hash::hash(&[n]).to_byte_array())
         .collect();
-    let text = write(&[far.clone(), vec![0; 5000]].concat(), CodeFormat::Bbqr);
-    let text = text.expect("written");
-    assert!(text[0].starts_with("B$Z"), "{}", text[0]);
-    assert_eq!(read(&text.join("\n")), Ok([far, vec![0; 5000]].concat()));
+    let compressed_bytes = |distance: usize| {
+        let document = [&noise[..], &vec![0; distance - noise.len()], &noise[..]].concat();
+        let parts = write(&document, CodeFormat::Bbqr).expect("written");
+        assert!(parts[0].starts_with("B$Z"), "{}", parts[0]);
+        assert_eq!(read(&parts.join("\n")), Ok(document));
+        // A part has a header of eight characters, then five bits per character.
+        parts
+            .iter()
+            .map(|part| (part.len() - 8) * 5 / 8)
+            .sum::<usize>()
+    };
+    assert!(compressed_bytes(600) < noise.len() * 3 / 2);
+    assert!(compressed_bytes(1025) >= noise.len() * 2);
 }
 
 /// Draws codes in rows of three and saves them as PNG.
