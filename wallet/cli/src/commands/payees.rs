@@ -1,10 +1,12 @@
 //! Payees from a CSV file, as spreadsheets save it. A row that cannot be read in exactly one way is an error, never skipped.
 
 mod amount;
+mod columns;
+mod vocabulary;
 
 use synod_wallet_core::{
     payment_text::{PaymentText, parse_address},
-    text::{self, displayable},
+    text,
     wallet::MAX_RECIPIENTS,
 };
 use synod_wallet_offline::{
@@ -12,13 +14,15 @@ use synod_wallet_offline::{
     io::read_input,
 };
 
-use self::amount::{Unit, is_number};
+use self::{
+    amount::Notation,
+    columns::Columns,
+    vocabulary::{is_address_title, is_other_unit, tokens, words},
+};
 
 /// The largest file, in bytes.
 const MAX_FILE_BYTES: usize = 4 << 20;
 const DELIMITERS: [u8; 4] = *b",;\t|";
-/// The words of which the title of the amount column consists, beside a unit.
-const AMOUNT_WORDS: [&str; 6] = ["amount", "value", "sum", "payment", "payout", "in"];
 const NAME_COLUMNS: &str =
     "name the columns in a header row: address, amount_sat or amount_btc, label";
 
@@ -29,19 +33,6 @@ type LineError = (u64, String);
 struct Row {
     line: u64,
     cells: Vec<String>,
-}
-
-/// Which column holds what.
-struct Columns {
-    address: usize,
-    amount: usize,
-    label: Option<usize>,
-    /// The unit that the header names.
-    unit: Option<Unit>,
-    /// A column with the unit of each row.
-    currency: Option<usize>,
-    /// The number of columns of the header, where there is one.
-    width: Option<usize>,
 }
 
 /// Reads the payees of a file, or of standard input for `-`.
@@ -66,34 +57,17 @@ fn parse(text: &str) -> Result<Vec<PaymentText>, LineError> {
     // The delimiter is the first under which most rows have an address in a cell of its own.
     let tables = DELIMITERS.into_iter().rev().map(|it| (it, rows(text, it)));
     let best = tables.max_by_key(|(_, rows)| {
-        let split = rows.iter().filter(|row| row.cells.len() > 1);
+        let split = rows
+            .iter()
+            .filter(|row| row.cells.len() > 1 && !row.is_comment());
         (
             split.clone().filter(|row| row.address().is_some()).count(),
             split.count(),
         )
     });
     let (delimiter, rows) = best.unwrap_or_default();
-    let first = rows
-        .iter()
-        .position(|row| row.cells.iter().any(|cell| has_address(cell)));
-    let (before, _) = rows.split_at(first.unwrap_or(rows.len()));
-    let header = before
-        .iter()
-        .rposition(|row| row.cells.len() > 1 && row.column(is_address_title).is_some());
-    let (columns, data) = match header {
-        Some(at) => (Columns::of_header(&rows[at])?, &rows[at + 1..]),
-        None => {
-            // Titles have one cell. Anything wider is a header with a unit that is not understood, or a damaged payee.
-            if let Some(row) = before.iter().find(|row| row.cells.len() > 1) {
-                return Err((row.line, format!("this row has no address; {NAME_COLUMNS}")));
-            }
-            let data = &rows[before.len()..];
-            let first = data
-                .first()
-                .ok_or((1, "the file has no payees".to_owned()))?;
-            (Columns::of_row(first), data)
-        }
-    };
+    let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
+    let (columns, data) = table(&rows, &comments)?;
     if let Some(row) = data.get(MAX_RECIPIENTS) {
         return Err((
             row.line,
@@ -106,15 +80,58 @@ fn parse(text: &str) -> Result<Vec<PaymentText>, LineError> {
             "no payee follows the header".to_owned(),
         ));
     }
+    let notation = Notation::detect(data.iter().map(|row| row.cell(columns.amount)), delimiter);
     let payee = |row: &Row| {
         columns
-            .payee(row, delimiter)
+            .payee(row, notation)
             .map_err(|reason| (row.line, reason))
     };
     data.iter().map(payee).collect()
 }
 
-/// Splits a text into rows, without empty rows, comments and empty cells at the end of a row.
+/// Finds the columns and the rows with payees.
+fn table<'r>(rows: &'r [Row], comments: &[Row]) -> Result<(Columns, &'r [Row]), LineError> {
+    let first = rows.iter().position(Row::has_address);
+    let (before, data) = rows.split_at(first.unwrap_or(rows.len()));
+    let comments = comments
+        .iter()
+        .filter(|comment| data.first().is_some_and(|row| comment.line < row.line));
+    let header = before
+        .iter()
+        .rposition(|row| row.cells.len() > 1 && row.column(is_address_title).is_some());
+    let (mut columns, above, data) = match header {
+        Some(at) => (Columns::of_header(&rows[at])?, &rows[..at], &rows[at + 1..]),
+        None => {
+            // Titles have one cell. Anything wider is a header with a unit that is not understood, or a damaged payee.
+            if let Some(row) = before.iter().find(|row| row.cells.len() > 1) {
+                return Err((row.line, format!("this row has no address; {NAME_COLUMNS}")));
+            }
+            let first = data
+                .first()
+                .ok_or((1, "the file has no payees".to_owned()))?;
+            // A header may begin with `#`.
+            let commented = comments
+                .clone()
+                .rev()
+                .find_map(|row| Columns::of_header(row).ok());
+            (
+                commented.unwrap_or_else(|| Columns::of_row(first)),
+                before,
+                data,
+            )
+        }
+    };
+    columns.unit_above = above
+        .iter()
+        .chain(comments)
+        .flat_map(|row| &row.cells)
+        .flat_map(|cell| tokens(cell))
+        .find(|token| is_other_unit(token))
+        .map(str::to_owned);
+    Ok((columns, data))
+}
+
+/// Splits a text into rows, without empty rows and empty cells at the end of a row.
 fn rows(text: &str, delimiter: u8) -> Vec<Row> {
     let mut builder = csv::ReaderBuilder::new();
     builder
@@ -141,8 +158,7 @@ fn rows(text: &str, delimiter: u8) -> Vec<Row> {
         };
         let mut cells: Vec<String> = record.iter().map(plain).collect();
         cells.truncate(cells.iter().rposition(|cell| !cell.is_empty())? + 1);
-        let is_comment = cells[0].starts_with('#') || cells[0].starts_with("sep=");
-        (!is_comment || cells.iter().any(|cell| has_address(cell))).then_some(Row {
+        Some(Row {
             line: position.line() + blank_lines as u64,
             cells,
         })
@@ -156,19 +172,41 @@ fn has_address(cell: &str) -> bool {
     words.any(|word| word.len() >= 26 || word.to_ascii_lowercase().starts_with("bcrt1"))
 }
 
-fn is_address_title(words: &[String]) -> bool {
-    words.iter().any(|word| word == "address") && !words.iter().any(|word| word.contains("mail"))
-}
-
-fn words(cell: &str) -> Vec<String> {
-    let words = cell.split(|c: char| !c.is_alphanumeric() && !"$€£¥".contains(c));
-    words
-        .filter(|word| !word.is_empty())
-        .map(str::to_lowercase)
-        .collect()
-}
-
 impl Row {
+    fn has_address(&self) -> bool {
+        self.cells.iter().any(|cell| has_address(cell))
+    }
+
+    fn comment_mark(&self) -> Option<&'static str> {
+        ["#", "//", "sep="]
+            .into_iter()
+            .find(|mark| self.cell(0).starts_with(mark))
+    }
+
+    fn is_comment(&self) -> bool {
+        self.comment_mark().is_some() && !self.has_address()
+    }
+
+    /// Refuses a row that contains other rows, or that may be commented out: `#12` can also be an invoice number.
+    fn check_syntax(&self) -> Result<(), String> {
+        if self
+            .cells
+            .iter()
+            .any(|cell| cell.contains('\n') && has_address(cell))
+        {
+            return Err(
+                "a quotation mark is not closed, so the following lines are part of this one"
+                    .to_owned(),
+            );
+        }
+        match self.comment_mark() {
+            Some(mark) => Err(format!(
+                "the row may be commented out; delete it, or remove the '{mark}' to pay it"
+            )),
+            None => Ok(()),
+        }
+    }
+
     fn cell(&self, column: usize) -> &str {
         self.cells.get(column).map_or("", String::as_str)
     }
@@ -197,114 +235,6 @@ impl Row {
     }
 }
 
-impl Columns {
-    fn of_header(header: &Row) -> Result<Self, LineError> {
-        let only = |columns: Vec<usize>, what: &str| match columns[..] {
-            [column] => Ok(column),
-            [] => Err((
-                header.line,
-                format!("no column holds the {what}; {NAME_COLUMNS}"),
-            )),
-            _ => Err((
-                header.line,
-                format!("several columns could hold the {what}; keep one"),
-            )),
-        };
-        let is_known =
-            |word: &String| AMOUNT_WORDS.contains(&word.as_str()) || Unit::parse(word).is_some();
-        let amounts = header.columns(|words| !words.is_empty() && words.iter().all(is_known));
-        let amount = only(amounts, "amount in sat or BTC")?;
-        Ok(Self {
-            address: only(header.columns(is_address_title), "address")?,
-            amount,
-            label: header.named(&["label", "memo", "note", "description", "name"]),
-            unit: words(header.cell(amount))
-                .iter()
-                .find_map(|word| Unit::parse(word)),
-            currency: header.named(&["unit", "currency"]),
-            width: Some(header.cells.len()),
-        })
-    }
-
-    /// Without a header the amount follows the address, or precedes it where the address is last.
-    fn of_row(row: &Row) -> Self {
-        let address = row.cells.iter().position(|cell| has_address(cell));
-        let address = row.address().or(address).unwrap_or(0);
-        let is_last = address > 0 && address + 1 == row.cells.len();
-        let amount = if is_last { address - 1 } else { address + 1 };
-        let currency = Unit::parse(row.cell(amount + 1)).map(|_| amount + 1);
-        Self {
-            address,
-            amount,
-            label: (0..).find(|at| *at != address && *at != amount && Some(*at) != currency),
-            unit: None,
-            currency,
-            width: None,
-        }
-    }
-
-    fn payee(&self, row: &Row, delimiter: u8) -> Result<PaymentText, String> {
-        if row
-            .cells
-            .iter()
-            .any(|cell| cell.contains('\n') && has_address(cell))
-        {
-            return Err(
-                "a quotation mark is not closed, so the following lines are part of this one"
-                    .to_owned(),
-            );
-        }
-        if row.cell(self.address).is_empty() {
-            return Err(
-                "the address is missing; remove rows that are not payees, such as totals"
-                    .to_owned(),
-            );
-        }
-        let address = parse_address(row.cell(self.address)).map_err(|error| error.to_string())?;
-        self.check_shape(row)?;
-        let unit = match self
-            .currency
-            .map(|at| row.cell(at))
-            .filter(|cell| !cell.is_empty())
-        {
-            Some(cell) => Some(
-                Unit::parse(cell)
-                    .ok_or_else(|| format!("the unit '{cell}' is neither sat nor BTC"))?,
-            ),
-            None => None,
-        };
-        if unit.is_some() && self.unit.is_some() && unit != self.unit {
-            return Err("the unit differs from that of the header".to_owned());
-        }
-        let amount = amount::parse(row.cell(self.amount), unit.or(self.unit), delimiter)?;
-        let dust = address.script_pubkey().minimal_non_dust();
-        if amount < dust {
-            let (sat, dust) = (amount.to_sat(), dust.to_sat());
-            return Err(format!(
-                "{sat} sat is below the dust limit of {dust} sat; a number without a unit is in satoshis"
-            ));
-        }
-        let label = self.label.map(|at| displayable(row.cell(at)));
-        Ok(PaymentText {
-            address,
-            amount: Some(amount),
-            label: label.filter(|label| !label.is_empty()),
-        })
-    }
-
-    /// Refuses a row in which an unquoted comma may have split the amount, or another cell may be the amount.
-    fn check_shape(&self, row: &Row) -> Result<(), String> {
-        let numbers = row.cells.iter().filter(|cell| is_number(cell)).count();
-        match self.width {
-            Some(width) if row.cells.len() > width => {
-                Err("the row has more cells than the header; put values that contain the delimiter in quotes".to_owned())
-            }
-            None if numbers > 1 => Err(format!("several cells could hold the amount; quote it, or {NAME_COLUMNS}")),
-            _ => Ok(()),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -327,6 +257,14 @@ mod tests {
             "address;btc\n@;5E-04\n@;1,25E-02\n",
             "# May\n\"@\", 0.0005, BTC\n\"@\", 1250000, sat\n",
             "address;sats;note\n@;50.000;\"two\nlines\"\n@;1.250.000;\n",
+            "Payment #,Address,Amount due (sat)\n20260117,@,50000\n20260118,@,1250000",
+            "#,address,amount_btc\n1,@,0.0005\n# second half\n2,@,0.0125",
+            "address,Amount (USD),Amount (₿),BTC price\n@,45,0.0005,90000\n@,1125,0.0125,90000",
+            "address,amount,Invoice,Business unit\n@,50000,101,OPS\n@,1250000,102,Sales",
+            "address,amount,Currency code\n@,50000,sat\n@,0.0125,BTC",
+            "address,amount_sat,Payment due\n@,\"50,000\",May\n@,1250000,June",
+            "@,50000,Bob\n@,1250000,IBM",
+            "@,50000sat,USD\n@,0.0125btc,EUR",
         ] {
             assert_eq!(amounts(text), Ok(vec![50_000, 1_250_000]), "{text}");
         }
@@ -353,6 +291,33 @@ mod tests {
             ("address,sat\n@,-5000", 2, "not an amount"),
             ("@,5000\n@", 2, "amount is missing"),
             ("@,1", 1, "dust"),
+            ("Payment #,Address\n20260117,@", 1, "no column"),
+            ("address,Payout %\n@,500", 1, "no column"),
+            ("address,Amount (₹)\n@,45000", 1, "no column"),
+            ("address,BTC amount in sat\n@,500", 1, "no column"),
+            ("Payment,Address,Salary\n20260117,@,50000", 2, "'Salary'"),
+            (
+                "Address,Amount,BTC to send\n@,4500,0.05",
+                1,
+                "'BTC to send'",
+            ),
+            ("address,sat,Net sat after fee\n@,5000,4000", 2, "both"),
+            ("address,amount,x\n@,4500,0.05 BTC", 2, "both"),
+            ("address,amount_sat\n@,833.333", 2, "ambiguous"),
+            ("address,amount_sat\n@,750.000", 2, "ambiguous"),
+            ("address;amount_sat\n@;833,333", 2, "ambiguous"),
+            ("address,btc\n@,\"0,5\"\n@,1.500", 3, "ambiguous"),
+            ("address,amount_sat,label\n@,750,000", 2, "two cells"),
+            ("address,amount_btc,label\n@,1,5", 2, "two cells"),
+            ("address,usd,sat,label\n@,1,500,90000", 2, "two cells"),
+            ("@,4500,USD", 1, "'USD' may be the unit"),
+            ("@,4500,mBTC", 1, "may be the unit"),
+            ("@,4500,Ann\n@,4500,Bo,€", 2, "may be the unit"),
+            ("Amounts in SEK\naddress,amount\n@,4500", 3, "'SEK'"),
+            ("# address,amount_usd\n@,4500", 2, "'usd'"),
+            ("address,amount,Currency code\n@,4500,EUR", 2, "neither"),
+            ("address,amount,unit\n@,1,BTC\n@,500,", 3, "is missing"),
+            ("Ann,@,50000\n# Bob (paid),@,70000", 2, "commented out"),
             ("@,5000,\"Jo\n@,6000,Bo\n", 1, "not closed"),
             ("address,amount\n", 1, "no payee"),
         ] {

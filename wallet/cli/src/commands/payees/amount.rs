@@ -16,7 +16,7 @@ impl Unit {
     pub(super) fn parse(word: &str) -> Option<Self> {
         match word.to_ascii_lowercase().as_str() {
             "sat" | "sats" | "satoshi" | "satoshis" => Some(Self::Sat),
-            "btc" | "bitcoin" => Some(Self::Btc),
+            "btc" | "bitcoin" | "₿" => Some(Self::Btc),
             _ => None,
         }
     }
@@ -36,7 +36,13 @@ pub(super) fn is_number(cell: &str) -> bool {
     let (number, _) = split(cell);
     normalize(number, '.', ',')
         .or(normalize(number, ',', '.'))
+        .or(expand(number))
         .is_some()
+}
+
+/// Returns whether a cell ends with a unit.
+pub(super) fn has_unit(cell: &str) -> bool {
+    split(cell).1.is_some()
 }
 
 /// Rewrites a number with these decimal and group separators as digits and a point.
@@ -64,51 +70,114 @@ fn expand(number: &str) -> Option<String> {
     (first.len() == 1).then(|| format!("0.{}{first}{rest}", "0".repeat(zeros.into())))
 }
 
-/// Reads a cell of a file with this delimiter; `column` is the unit that the file gives it.
-pub(super) fn parse(cell: &str, column: Option<Unit>, delimiter: u8) -> Result<Amount, String> {
-    if cell.is_empty() {
-        return Err("the amount is missing".to_owned());
+/// How a file writes its numbers.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Notation {
+    delimiter: u8,
+    /// The decimal separator, if it is known.
+    decimal: Option<char>,
+}
+
+impl Notation {
+    /// Takes the decimal separator from the amounts that have only one reading. Without any, a comma-separated file has a point.
+    pub(super) fn detect<'c>(amounts: impl Iterator<Item = &'c str>, delimiter: u8) -> Self {
+        let mut separators: Vec<char> = amounts
+            .filter_map(|cell| {
+                let (number, _) = split(cell);
+                match (normalize(number, '.', ','), normalize(number, ',', '.')) {
+                    (Some(_), None) => Some('.'),
+                    (None, Some(_)) => Some(','),
+                    _ => None,
+                }
+            })
+            .collect();
+        separators.dedup();
+        let decimal = match separators[..] {
+            [] if delimiter == b',' => Some('.'),
+            [only] => Some(only),
+            _ => None,
+        };
+        Self { delimiter, decimal }
     }
-    let (number, own) = split(cell);
-    if own.is_some() && column.is_some() && own != column {
-        return Err(format!(
-            "the unit of '{cell}' differs from that of its column"
-        ));
-    }
-    let expanded = expand(number);
-    let number = expanded.as_deref().unwrap_or(number);
-    let readings = (normalize(number, '.', ','), normalize(number, ',', '.'));
-    let has_separator = number.contains(['.', ',']);
-    let unit = own.or(column);
-    let number = match readings {
-        (None, None) => {
-            return Err(format!(
-                "'{cell}' is not an amount: write a plain number, such as 50000 or 0.0005btc"
-            ));
+
+    /// Refuses the amount in `cells[at]` if it may be one part of a number with an unquoted comma.
+    pub(super) fn check_split(
+        self,
+        cells: &[String],
+        at: usize,
+        unit: Option<Unit>,
+    ) -> Result<(), String> {
+        // A split number moves a number into the next cell.
+        let (b',', Some([amount, next])) = (self.delimiter, cells.get(at..at + 2)) else {
+            return Ok(());
+        };
+        if has_unit(amount) || !is_number(next) {
+            return Ok(());
         }
-        _ if unit.is_none() && has_separator => {
-            return Err(format!(
-                "'{cell}' has no unit: add btc or sat, or name the column amount_btc or amount_sat"
-            ));
-        }
-        (Some(number), None) | (None, Some(number)) => number,
-        (Some(number), Some(_)) if !has_separator => number,
-        // One separator before three digits. Satoshis have no decimals, and an unquoted point is CSV's own.
-        (Some(point), Some(comma)) => match (unit, number.contains('.')) {
-            (Some(Unit::Sat), true) => comma,
-            (Some(Unit::Sat), false) => point,
-            (_, true) if delimiter == b',' => point,
-            _ => {
+        let with_previous = cells[..at]
+            .last()
+            .map(|previous| format!("{previous},{amount}"));
+        for joined in [format!("{amount},{next}")]
+            .into_iter()
+            .chain(with_previous)
+        {
+            let (number, own) = split(&joined);
+            let may_have_decimals = own.or(unit) == Some(Unit::Btc);
+            if normalize(number, '.', ',').is_some() || (may_have_decimals && is_number(number)) {
                 return Err(format!(
-                    "'{cell}' is ambiguous, as its separator may be decimal or group thousands: write it with four or more decimals, or none"
+                    "'{joined}' may be one number or two cells: write the number without a comma, or put sat or btc after '{amount}'"
                 ));
             }
-        },
-    };
-    let suffix = if unit == Some(Unit::Btc) {
-        "btc"
-    } else {
-        "sat"
-    };
-    parse_amount(&format!("{number}{suffix}")).map_err(|error| error.to_string())
+        }
+        Ok(())
+    }
+
+    /// Reads an amount; `column` is the unit that the file gives it.
+    pub(super) fn parse(self, cell: &str, column: Option<Unit>) -> Result<Amount, String> {
+        if cell.is_empty() {
+            return Err("the amount is missing".to_owned());
+        }
+        let (number, own) = split(cell);
+        if own.is_some() && column.is_some() && own != column {
+            return Err(format!(
+                "the unit of '{cell}' differs from that of its column"
+            ));
+        }
+        let expanded = expand(number);
+        let number = expanded.as_deref().unwrap_or(number);
+        let readings = (normalize(number, '.', ','), normalize(number, ',', '.'));
+        let has_separator = number.contains(['.', ',']);
+        let unit = own.or(column);
+        let number = match readings {
+            (None, None) => {
+                return Err(format!(
+                    "'{cell}' is not an amount: write a plain number, such as 50000 or 0.0005btc"
+                ));
+            }
+            _ if unit.is_none() && has_separator => {
+                return Err(format!(
+                    "'{cell}' has no unit: add btc or sat, or name the column amount_btc or amount_sat"
+                ));
+            }
+            (Some(number), None) | (None, Some(number)) => number,
+            (Some(number), Some(_)) if !has_separator => number,
+            // One separator before three digits: only whole satoshis and decimal bitcoin in the file's notation are accepted.
+            (Some(point), Some(comma)) => match self.decimal {
+                Some(decimal) if number.contains(decimal) == (unit == Some(Unit::Btc)) => {
+                    if decimal == '.' { point } else { comma }
+                }
+                _ => {
+                    return Err(format!(
+                        "'{cell}' is ambiguous, as its separator may be decimal or group thousands: write whole satoshis without a separator, or BTC with four or more decimals"
+                    ));
+                }
+            },
+        };
+        let suffix = if unit == Some(Unit::Btc) {
+            "btc"
+        } else {
+            "sat"
+        };
+        parse_amount(&format!("{number}{suffix}")).map_err(|error| error.to_string())
+    }
 }

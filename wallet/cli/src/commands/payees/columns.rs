@@ -1,0 +1,178 @@
+//! The meaning of a table's columns, and the checks that a row has only one reading.
+
+use synod_wallet_core::{
+    payment_text::{PaymentText, parse_address},
+    text::displayable,
+};
+
+use super::{
+    LineError, NAME_COLUMNS, Row,
+    amount::{self, Notation, Unit, is_number},
+    has_address,
+    vocabulary::{self, is_address_title, is_amount_title, is_other_unit, is_unit_title, words},
+};
+
+/// Which column holds what.
+pub(super) struct Columns {
+    address: usize,
+    pub(super) amount: usize,
+    label: Option<usize>,
+    /// The unit that the header names.
+    unit: Option<Unit>,
+    /// A column with the unit of each row.
+    currency: Option<usize>,
+    /// The cells of the header, where there is one.
+    titles: Option<Vec<String>>,
+    /// An unsupported unit that the text above the table names.
+    pub(super) unit_above: Option<String>,
+}
+
+impl Columns {
+    pub(super) fn of_header(header: &Row) -> Result<Self, LineError> {
+        let only = |columns: Vec<usize>, what: &str| match columns[..] {
+            [column] => Ok(column),
+            [] => Err((
+                header.line,
+                format!("no column holds the {what}; {NAME_COLUMNS}"),
+            )),
+            [first, second, ..] => Err((
+                header.line,
+                format!(
+                    "several columns could hold the {what}, '{}' and '{}'; keep one",
+                    header.cell(first),
+                    header.cell(second)
+                ),
+            )),
+        };
+        let amount = only(header.columns(is_amount_title), "amount in sat or BTC")?;
+        let units = header.columns(is_unit_title);
+        Ok(Self {
+            address: only(header.columns(is_address_title), "address")?,
+            amount,
+            label: header.named(&["label", "memo", "note", "description", "name"]),
+            unit: words(header.cell(amount))
+                .iter()
+                .find_map(|word| Unit::parse(word)),
+            currency: (!units.is_empty())
+                .then(|| only(units, "unit"))
+                .transpose()?,
+            titles: Some(header.cells.clone()),
+            unit_above: None,
+        })
+    }
+
+    /// Without a header the amount follows the address, or precedes it where the address is last.
+    pub(super) fn of_row(row: &Row) -> Self {
+        let address = row.cells.iter().position(|cell| has_address(cell));
+        let address = row.address().or(address).unwrap_or(0);
+        let is_last = address > 0 && address + 1 == row.cells.len();
+        let amount = if is_last { address - 1 } else { address + 1 };
+        let currency = Unit::parse(row.cell(amount + 1)).map(|_| amount + 1);
+        Self {
+            address,
+            amount,
+            label: (0..).find(|at| *at != address && *at != amount && Some(*at) != currency),
+            unit: None,
+            currency,
+            titles: None,
+            unit_above: None,
+        }
+    }
+
+    pub(super) fn payee(&self, row: &Row, notation: Notation) -> Result<PaymentText, String> {
+        row.check_syntax()?;
+        if row.cell(self.address).is_empty() {
+            return Err(
+                "the address is missing; remove rows that are not payees, such as totals"
+                    .to_owned(),
+            );
+        }
+        let address = parse_address(row.cell(self.address)).map_err(|error| error.to_string())?;
+        self.check_shape(row)?;
+        let unit = self.unit(row)?;
+        notation.check_split(&row.cells, self.amount, unit)?;
+        let amount = notation.parse(row.cell(self.amount), unit)?;
+        let has_unit = unit.is_some() || amount::has_unit(row.cell(self.amount));
+        self.check_other_amounts(row, has_unit)?;
+        if !has_unit {
+            self.check_default_unit(row)?;
+        }
+        let dust = address.script_pubkey().minimal_non_dust();
+        if amount < dust {
+            let (sat, dust) = (amount.to_sat(), dust.to_sat());
+            return Err(format!(
+                "{sat} sat is below the dust limit of {dust} sat; a number without a unit is in satoshis"
+            ));
+        }
+        let label = self.label.map(|at| displayable(row.cell(at)));
+        Ok(PaymentText {
+            address,
+            amount: Some(amount),
+            label: label.filter(|label| !label.is_empty()),
+        })
+    }
+
+    /// Returns the unit that the header or the unit column gives a row.
+    fn unit(&self, row: &Row) -> Result<Option<Unit>, String> {
+        let cell = self.currency.map_or("", |at| row.cell(at));
+        match Unit::parse(cell) {
+            _ if cell.is_empty() => Ok(self.unit),
+            None => Err(format!(
+                "the unit '{cell}' is neither sat nor BTC; convert the amount"
+            )),
+            Some(unit) if self.unit.is_some_and(|header| header != unit) => Err(format!(
+                "the unit '{cell}' differs from that of the header; correct one of them"
+            )),
+            unit => Ok(unit),
+        }
+    }
+
+    /// Refuses to read a number without a unit as satoshis if the file suggests another unit.
+    fn check_default_unit(&self, row: &Row) -> Result<(), String> {
+        let number = row.cell(self.amount);
+        if self.currency.is_some() {
+            return Err(format!(
+                "the unit of '{number}' is missing; fill in sat or BTC"
+            ));
+        }
+        let mut texts = row.cells.iter().chain(&self.unit_above);
+        match texts.find(|text| is_other_unit(text) || Unit::parse(text) == Some(Unit::Btc)) {
+            Some(unit) => Err(format!(
+                "'{unit}' may be the unit of '{number}'; write the amount with sat or btc after it, converted if necessary"
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses a row with a number in another column that could be the amount to pay.
+    fn check_other_amounts(&self, row: &Row, has_unit: bool) -> Result<(), String> {
+        let Some(titles) = &self.titles else {
+            return Ok(());
+        };
+        let chosen = &titles[self.amount];
+        for (at, (title, cell)) in titles.iter().zip(&row.cells).enumerate() {
+            if at != self.amount
+                && is_number(cell)
+                && ((!has_unit && amount::has_unit(cell))
+                    || vocabulary::competes(&words(title), &words(chosen), has_unit))
+            {
+                return Err(format!(
+                    "both '{chosen}' and '{title}' could hold the amount; name the right column amount_sat or amount_btc, and remove the other"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a row in which an unquoted comma may have split the amount, or another cell may be the amount.
+    fn check_shape(&self, row: &Row) -> Result<(), String> {
+        let numbers = row.cells.iter().filter(|cell| is_number(cell)).count();
+        match self.titles.as_ref().map(Vec::len) {
+            Some(width) if row.cells.len() > width => {
+                Err("the row has more cells than the header; put values that contain the delimiter in quotes".to_owned())
+            }
+            None if numbers > 1 => Err(format!("several cells could hold the amount; quote it, or {NAME_COLUMNS}")),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The words of column titles and currencies. Each list is separated by spaces.
+
+use super::amount::Unit;
+
+/// Words that name an amount.
+const AMOUNTS: &str = "amount value sum";
+/// Words that name an amount, or the payment's number.
+const PAYMENTS: &str = "payment payout";
+/// Words that do not change the meaning of an amount's title.
+const FILLERS: &str = "in to send pay due";
+/// Words in the titles of other numbers that might be the one to pay.
+const TOTALS: &str = "total net gross due owed pay payable send amt";
+/// Words in the titles of numbers that are never the one to pay.
+const IDENTIFIERS: &str = "# № id no nr number ref reference date";
+/// Words in the titles of numbers that often accompany an amount.
+const DETAILS: &str = "fee fees price rate balance";
+const UNIT_TITLES: &str = "unit currency ccy denomination";
+/// Units in any letter case.
+const OTHER_UNITS: &str = "mbtc ubtc µbtc μbtc bits msat msats ksat ksats usd eur gbp jpy cny rmb chf cad aud inr brl mxn \
+    dollar dollars euro euros pounds cents usdt usdc eth ltc bch xmr 元 円";
+/// Further currency codes (ISO 4217), in capitals only: many are also names or words.
+const CURRENCY_CODES: &str = "AED AFN ALL AMD ANG AOA ARS AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF \
+    CLP COP CRC CUP CVE CZK DJF DKK DOP DZD EGP ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS IQD IRR \
+    ISK JMD JOD KES KGS KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR MWK MYR \
+    MZN NAD NGN NIO NOK NPR NZD OMR PAB PEN PGK PHP PKR PLN PYG QAR RON RSD RUB RWF SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD \
+    SSP STN SYP SZL THB TJS TMT TND TOP TRY TTD TWD TZS UAH UGX UYU UZS VES VND VUV WST XAF XBT XCD XOF XPF YER ZAR ZMW ZWG";
+
+fn is_in(list: &str, word: &str) -> bool {
+    list.split(' ').any(|listed| listed == word)
+}
+
+fn has_any(title: &[String], list: &str) -> bool {
+    title.iter().any(|word| is_in(list, word))
+}
+
+/// Splits a text at spaces and punctuation. Symbols, such as `#`, `%` and currency signs, are kept.
+pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| {
+        c.is_whitespace()
+            || (c.is_ascii_punctuation() && !"#%$".contains(c))
+            || "–—（）".contains(c)
+    })
+    .filter(|token| !token.is_empty())
+}
+
+/// Returns the words of a title in lowercase.
+pub(super) fn words(title: &str) -> Vec<String> {
+    tokens(&title.replace('#', " # "))
+        .map(str::to_lowercase)
+        .collect()
+}
+
+/// Returns whether a text is a currency or unit other than sat and BTC.
+pub(super) fn is_other_unit(text: &str) -> bool {
+    let is_sign = |c| matches!(c, '$' | '¢'..='¥' | '฿' | '₠'..='₾' | '￥');
+    // A sign may follow a country, as in US$.
+    let is_symbol = text.ends_with(is_sign) && text.chars().count() <= 3;
+    is_symbol || is_in(CURRENCY_CODES, text) || is_in(OTHER_UNITS, &text.to_lowercase())
+}
+
+pub(super) fn is_address_title(title: &[String]) -> bool {
+    has_any(title, "address") && !title.iter().any(|word| word.contains("mail"))
+}
+
+pub(super) fn is_unit_title(title: &[String]) -> bool {
+    has_any(title, UNIT_TITLES)
+        && title.iter().all(|word| {
+            [UNIT_TITLES, AMOUNTS, PAYMENTS, "code"]
+                .iter()
+                .any(|list| is_in(list, word))
+        })
+}
+
+/// Returns whether a title names an amount, at most one unit, and nothing else.
+pub(super) fn is_amount_title(title: &[String]) -> bool {
+    let is_amount = |word: &String| {
+        is_in(AMOUNTS, word) || is_in(PAYMENTS, word) || Unit::parse(word).is_some()
+    };
+    let mut units: Vec<Unit> = title.iter().filter_map(|word| Unit::parse(word)).collect();
+    units.dedup();
+    // Without a unit, "Payment due" may be a date and "Payment to" a name.
+    let is_filler = |word: &String| !units.is_empty() && is_in(FILLERS, word);
+    !title.is_empty()
+        && units.len() <= 1
+        && title.iter().all(|word| is_amount(word) || is_filler(word))
+}
+
+/// Returns whether a number under `title` could be meant instead of the one under `chosen`, which may have a unit.
+pub(super) fn competes(title: &[String], chosen: &[String], has_unit: bool) -> bool {
+    if has_any(title, IDENTIFIERS) {
+        return false;
+    }
+    if title.iter().any(|word| Unit::parse(word).is_some()) {
+        let is_detail = title.iter().all(|word| {
+            is_in(DETAILS, word)
+                || word == "in"
+                || Unit::parse(word).is_some()
+                || is_other_unit(word)
+        });
+        return !(has_unit && is_detail);
+    }
+    let is_amount = [AMOUNTS, PAYMENTS, TOTALS]
+        .iter()
+        .any(|list| has_any(title, list));
+    !has_unit && (is_amount || !has_any(chosen, AMOUNTS))
+}
