@@ -9,10 +9,13 @@ use std::{
 use synod_wallet_core::text;
 use zeroize::Zeroizing;
 
-use crate::exit::{Exit, Failure};
+use crate::{
+    exit::{Exit, Failure},
+    secret_prompt,
+};
 
 /// The controlling terminal of the process.
-const TERMINAL: &str = "/dev/tty";
+pub(crate) const TERMINAL: &str = "/dev/tty";
 
 /// Reads a file, or standard input for `-`, up to a limit in bytes.
 ///
@@ -58,21 +61,22 @@ pub fn read_secret_text(
     prompt: &str,
     limit: usize,
 ) -> Result<Zeroizing<String>, Failure> {
-    let read = match file {
-        Some(file) => read_text(file, limit).map_err(|failure| {
-            let message = failure
-                .message()
-                .replacen(&text::displayable(file), "the key file", 1);
-            Failure::new(failure.exit(), failure.code(), message)
-        }),
-        None if is_interactive() => rpassword::prompt_password(prompt)
-            .map_err(|error| Failure::new(Exit::Usage, "terminal", error)),
+    match file {
+        Some(file) => read_text(file, limit)
+            .map(Zeroizing::new)
+            .map_err(|failure| {
+                let message =
+                    failure
+                        .message()
+                        .replacen(&text::displayable(file), "the key file", 1);
+                Failure::new(failure.exit(), failure.code(), message)
+            }),
+        None if is_interactive() => secret_prompt::read(prompt, limit, |_| false),
         None => {
             let message = "cannot prompt for the key: there is no terminal";
             Err(Failure::new(Exit::Usage, "key-needed", message))
         }
-    };
-    read.map(Zeroizing::new)
+    }
 }
 
 /// Writes a result file; it must not exist unless `force` is set.

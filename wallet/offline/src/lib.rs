@@ -18,4 +18,5 @@ pub mod home;
 pub mod io;
 pub mod output;
 pub mod password;
+mod secret_prompt;
 pub mod signer;

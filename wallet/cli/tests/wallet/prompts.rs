@@ -30,14 +30,19 @@ impl Terminal {
         Self(child.expect("script(1) is installed"))
     }
 
-    /// Reads up to the next prompt; returns the txid of the review before it.
-    fn reviewed(&mut self) -> String {
+    fn read_until(&mut self, prompt: &str) -> String {
         let (output, mut seen) = (self.0.stdout.as_mut().expect("piped"), String::new());
-        while !seen.ends_with("[y/N] ") {
+        while !seen.ends_with(prompt) {
             let mut byte = [0];
             assert!(output.read_exact(&mut byte).is_ok(), "no prompt: {seen}");
             seen.push(char::from(byte[0]));
         }
+        seen
+    }
+
+    /// Reads up to the next prompt; returns the txid of the review before it.
+    fn reviewed(&mut self) -> String {
+        let seen = self.read_until("[y/N] ");
         let (_, rest) = seen.split_once("transaction  ").expect("a review");
         rest[..64].to_owned()
     }
@@ -135,4 +140,52 @@ fn without_a_terminal_the_review_is_on_standard_error() {
             "{review}"
         );
     }
+}
+
+#[test]
+fn a_paste_of_several_lines_is_read_whole_and_never_reaches_the_shell() {
+    let program = HotProgram::new();
+    let words = "legal winner thank year\nwave sausage worth useful\n\nlegal winner thank yellow";
+    let too_long = "sausage\n".repeat(10_000);
+    for (command, prompt, paste, exit) in [
+        ("create old --recover --offline", "words: ", words, 0),
+        ("sweep", "descriptor: ", words, 10),
+        ("sweep", "descriptor: ", &too_long, 2),
+    ] {
+        let line = format!(
+            "$WALLET {command} --password-file password; echo \"exit $? next>\"; read line; echo \"got $line.\""
+        );
+        let mut terminal = Terminal::start(&program, &line);
+        terminal.read_until(prompt);
+        terminal.reply(paste);
+        let shown = terminal.read_until("next>");
+        assert!(
+            shown.contains(&format!("exit {exit} ")) && !shown.contains("sausage"),
+            "{shown}"
+        );
+        terminal.reply("nothing");
+        assert!(terminal.read_until(".").ends_with("got nothing."));
+    }
+}
+
+#[test]
+fn seed_words_can_be_typed_line_by_line() {
+    let program = HotProgram::new();
+    let lines = [
+        "legal winner thank year wave sausage",
+        "worth useful legal winner thank yellow",
+    ];
+    let mut terminal = Terminal::start(
+        &program,
+        "$WALLET create old --recover --offline --password-file password",
+    );
+    terminal.read_until("words: ");
+    for line in lines {
+        terminal.reply(line);
+        terminal.read_until("finish): ");
+    }
+    terminal.reply("");
+    terminal.read_until("bcrt1");
+    assert_eq!(terminal.exit_code(), Some(0));
+    assert_eq!(program.ok(&["seed"])["seed_words"], lines.join(" "));
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 use synod_wallet_core::{
     keys::ScriptKind,
     keystore::{KdfParams, Keystore, NewKeystore},
-    mnemonic::{SeedWords, WordCount},
+    mnemonic::{MnemonicError, SeedWords, WordCount},
 };
 use zeroize::Zeroizing;
 
@@ -24,6 +24,7 @@ use crate::{
     io::{is_interactive, read_text},
     output::Output,
     password::{from_file, prompt},
+    secret_prompt,
 };
 
 /// Longest text that seed words are read from, in bytes.
@@ -295,8 +296,9 @@ fn seed_words(session: &Session, args: &CreateArgs) -> Result<SeedWords, Failure
         }
         Some(file) => Zeroizing::new(read_text(file, MAX_SEED_BYTES)?),
         None if is_interactive() => {
-            let read = rpassword::prompt_password("Seed words: ").map(Zeroizing::new);
-            read.map_err(|e| Failure::new(Exit::Usage, "terminal", e))?
+            let is_partial =
+                |text: &str| matches!(SeedWords::parse(text), Err(MnemonicError::WordCount(..12)));
+            secret_prompt::read("Seed words: ", MAX_SEED_BYTES, is_partial)?
         }
         None => {
             let message = "cannot prompt for the seed words: there is no terminal";
