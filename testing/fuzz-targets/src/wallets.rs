@@ -9,6 +9,7 @@ use synod_wallet_core::message::{verify, verify_reserves};
 use synod_wallet_core::mnemonic::SeedWords;
 use synod_wallet_core::payment_text::PaymentText;
 use synod_wallet_core::psbt::{decode, encode_base64, encode_binary};
+use synod_wallet_core::sweep::SweepKeys;
 use synod_wallet_core::watch_only::WatchOnly;
 
 /// A PSBT round-trips in either form.
@@ -64,6 +65,7 @@ pub(crate) fn text(bytes: &[u8]) {
         let again = PaymentText::parse(&payment.address.to_string()).expect("it was written");
         assert_eq!(again.address, payment.address);
     }
+    let _ = SweepKeys::parse(text);
     let _ = parse_fee_rate(text);
     if let Ok(amount) = parse_amount(text) {
         let written = format_btc(amount.to_sat()).replace(" BTC", "btc");

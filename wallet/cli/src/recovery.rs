@@ -105,6 +105,28 @@ pub async fn scan(explorer: &Explorer, wallet: &HotWallet) -> Result<(), HotErro
     Ok(())
 }
 
+/// Scans a restored wallet as far as [`scan`] does, because addresses may have been given out after the backup. Returns a
+/// warning if there is no explorer or the scan fails.
+pub(crate) async fn scan_restored(
+    explorer: Option<&Explorer>,
+    wallet: &HotWallet,
+) -> Option<String> {
+    let mut cause = String::new();
+    if let Some(explorer) = explorer {
+        let scanned = async {
+            // Unlike a full scan, this refuses the chain of another network.
+            wallet.refresh(explorer).await?;
+            scan(explorer, wallet).await
+        };
+        cause = format!(" ({})", scanned.await.err()?);
+    }
+    Some(format!(
+        "addresses given out after the backup were not scanned{cause}; coins may be missing until you run `synod-wallet sync --full --gap-limit {} -w {}`",
+        FAR.addresses,
+        wallet.name()
+    ))
+}
+
 struct Account {
     kind: ScriptKind,
     number: u32,

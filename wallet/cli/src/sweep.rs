@@ -8,7 +8,7 @@ use synod_wallet_core::{
     bitcoin::{FeeRate, Psbt, ScriptBuf, Transaction, Txid},
     keystore::Revealed,
     psbt::{self, Context, Review},
-    sweep::{KeyPlace, Sweep, SweepCoin, SweepError, SweepKeys},
+    sweep::{KeyPlace, MAX_SWEEP_ADDRESSES, Sweep, SweepCoin, SweepError, SweepKeys},
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
@@ -20,11 +20,9 @@ use crate::{
 };
 
 /// Unused addresses after which the scan of a descriptor stops, unless another number is given.
-pub(crate) const DEFAULT_GAP: u32 = 100;
+pub(crate) const DEFAULT_GAP: u32 = psbt::RECOVERY_GAP;
 /// The largest gap limit.
 pub(crate) const MAX_GAP: u32 = 10_000;
-/// The most addresses of one descriptor that are scanned.
-const MAX_ADDRESSES: u32 = 100_000;
 
 /// A sweep that was reviewed and is not signed yet.
 #[derive(Debug)]
@@ -150,9 +148,15 @@ async fn find_coins(
     let maturity = explorer.coinbase_maturity().await.map_err(unreachable)?;
     let (mut coins, mut immature) = (BTreeMap::new(), 0);
     for (branch, is_ranged) in keys.ranged().into_iter().enumerate() {
-        let (mut start, mut end) = (0, if is_ranged { gap } else { 1 });
+        let mut start = 0;
+        let mut end = if is_ranged {
+            keys.min_addresses(branch, gap)
+        } else {
+            1
+        };
         while start < end {
-            let places = (start..end).map(|index| KeyPlace { branch, index });
+            let batch_end = end.min(start + MAX_GAP);
+            let places = (start..batch_end).map(|index| KeyPlace { branch, index });
             let places = places.map(|place| Ok((keys.script(place)?, place)));
             let places: Result<HashMap<ScriptBuf, KeyPlace>, SweepError> = places.collect();
             let places = places.map_err(|error| of_sweep(&error))?;
@@ -185,10 +189,8 @@ async fn find_coins(
                 .outputs()
                 .filter_map(|(_, it)| places.get(&it.script_pubkey));
             let last = used.map(|place| place.index).max().filter(|_| is_ranged);
-            (start, end) = (
-                end,
-                last.map_or(end, |last| (last + 1 + gap).min(MAX_ADDRESSES)),
-            );
+            start = batch_end;
+            end = last.map_or(end, |last| (last + 1 + gap).clamp(end, MAX_SWEEP_ADDRESSES));
         }
     }
     Ok((coins.into_values().collect(), immature))

@@ -12,7 +12,7 @@ use bdk_wallet::{
     miniscript::psbt::PsbtExt as _,
 };
 
-pub use self::keys::{KeyPlace, MAX_SWEEP_KEYS_BYTES, SweepKeys};
+pub use self::keys::{KeyPlace, MAX_SWEEP_ADDRESSES, MAX_SWEEP_KEYS_BYTES, SweepKeys};
 use crate::psbt::finalize;
 
 /// The heaviest sweep, below the 400,000 weight units that nodes relay; further coins are left for another one.

@@ -7,7 +7,7 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, failure};
-use crate::hot::HotWallet;
+use crate::{hot::HotWallet, recovery::scan_restored};
 
 pub(crate) async fn run(hot: &HotSession, args: &BackupArgs) -> Result<Output, Failure> {
     // Opening the keystore may move its labels into the database, so the copy is made after that.
@@ -20,12 +20,18 @@ pub(crate) async fn restore(hot: &HotSession, args: &RestoreArgs) -> Result<Outp
     let restored = offline::restore(&hot.session, args)?;
     let (public, directory) = (&restored.public, hot.session.home.dir());
     let name = public.name.as_str();
-    let wallet = HotWallet::open(directory, name, &public.descriptors, public.birthday).await;
-    let unsent = wallet.map_err(failure)?.unsent().await.map_err(failure)?;
+    let wallet = HotWallet::open(directory, name, &public.descriptors, public.birthday)
+        .await
+        .map_err(failure)?;
+    let unsent = wallet.unsent().await.map_err(failure)?;
     let warnings = unsent.iter().map(|txid| {
         format!(
             "payment {txid} was unsent when the backup was made, and the next sync sends it; if it was abandoned since, run `synod-wallet tx drop {txid} -w {name}` first"
         )
     });
-    Ok(offline::restored_output(&restored).warn_all(warnings))
+    // A sync would send those payments before the user can drop them.
+    let explorer = hot.network().filter(|_| unsent.is_empty());
+    let unscanned = scan_restored(explorer, &wallet).await;
+    hot.show_notices(&wallet).await;
+    Ok(offline::restored_output(&restored).warn_all(warnings.chain(unscanned)))
 }

@@ -3,7 +3,11 @@
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
 use synod_api::wallet::{CreateBackup, RestoreBackup};
-use synod_wallet_core::bitcoin::base64::{Engine as _, engine::general_purpose::STANDARD};
+use synod_wallet_core::{
+    NETWORK,
+    bdk_wallet::descriptor::ExtendedDescriptor,
+    bitcoin::base64::{Engine as _, engine::general_purpose::STANDARD},
+};
 
 use crate::{
     holdings::vault,
@@ -137,4 +141,28 @@ async fn the_service_and_the_command_line_restore_each_others_backups() {
         (false, Some(1))
     );
     service.stop();
+}
+
+#[test]
+fn an_old_backup_finds_coins_as_far_as_seed_words_do() {
+    let program = HotProgram::funded(&[100_000]);
+    program.ok(&["sync"]);
+    program.ok(&["backup", "-o", "old"]);
+    let descriptor: ExtendedDescriptor = text(&program.ok(&["info"])["external"])
+        .parse()
+        .expect("a descriptor");
+    let far = descriptor.at_derivation_index(500).expect("an index");
+    program
+        .mock
+        .fund(&far.address(NETWORK).expect("an address"), &[2_000_000]);
+
+    program.ok(&["restore", "old", "--name", "online"]);
+    assert_eq!(
+        program.ok(&["balance", "-w", "online"])["total_sat"],
+        2_100_000
+    );
+    let (_, restored) =
+        program.run(program.command(&["restore", "old", "--name", "later", "--offline"]));
+    let synced = program.follow(&restored["warnings"][1], "sync");
+    assert_eq!(synced["balance"]["total_sat"], 2_100_000);
 }

@@ -96,6 +96,57 @@ fn a_private_descriptor_is_swept_with_its_change_and_past_gaps() {
 }
 
 #[test]
+fn a_sweep_scans_as_far_as_recovery_and_past_the_indexes_of_an_export() {
+    let seed = SeedWords::parse(&("abandon ".repeat(11) + "about"))
+        .expect("words")
+        .seed();
+    let keys = AccountKeys::from_seed(&seed[..], ScriptKind::Wpkh, 0).expect("keys");
+    let descriptor = format!("wpkh({MASTER}/84h/1h/0h/1/*)");
+    let export = |field| format!(r#"{{"descriptors": [{{"desc": "{descriptor}", {field}}}]}}"#);
+    let (program, sweep) = (with_wallet(), ["sweep", "--key-file", "keys"]);
+    // Each coin is beyond the gap after the earlier ones.
+    for (index, file) in [
+        (499, descriptor.clone()),
+        (1100, export(r#""next_index": 601"#)),
+        (1700, export(r#""range": [0, 1700]"#)),
+    ] {
+        let address = keys.descriptors().address_at(KeychainKind::Internal, index);
+        program.mock.fund(&address.expect("an address"), &[100_000]);
+        program.write("keys", file);
+        assert_eq!(program.ok(&sweep)["coins"], 1, "{index}");
+    }
+    for field in [r#""next_index": 100001"#, r#""next": 0}, {"next": 0"#] {
+        program.write("keys", export(field));
+        assert_eq!(program.fails(&sweep, 10), "sweep-keys");
+    }
+}
+
+#[test]
+fn every_key_on_a_line_is_swept_or_reported() {
+    let (program, first) = (with_wallet(), key().to_wif());
+    let second = PrivateKey::from_slice(&[8; 32], NETWORK).expect("a key");
+    let address = Address::p2pkh(second.public_key(&Secp256k1::new()), NETWORK);
+    program.mock.fund(&segwit_address(), &[100_000]);
+    program.mock.fund(&address, &[100_000]);
+    let sweep = ["sweep", "--key-file", "keys", "--dry-run"];
+    for line in [
+        format!("p2wpkh:{first} p2pkh:{second}"),
+        format!("{first},{address},p2pkh:{second}"),
+    ] {
+        program.write("keys", line);
+        assert_eq!(program.ok(&sweep)["coins"], 2);
+    }
+    for line in [
+        format!("p2wpkh:{} p2pkh:{second}", &first[1..]),
+        format!("wpkh({first}) pkh({second})"),
+        format!("{first} pkh({second})"),
+    ] {
+        program.write("keys", line);
+        assert_eq!(program.fails(&sweep, 10), "sweep-keys");
+    }
+}
+
+#[test]
 fn a_sweep_is_reviewed_and_no_error_repeats_a_key() {
     let program = with_wallet();
     program.mock.fund(&segwit_address(), &[150_000]);

@@ -2,8 +2,8 @@
 
 use bdk_wallet::{
     bitcoin::{
-        NetworkKind, PrivateKey, PublicKey, ScriptBuf, Weight, bip32::ChildNumber, key::Secp256k1,
-        secp256k1::All,
+        Address, NetworkKind, PrivateKey, PublicKey, ScriptBuf, Weight, address::NetworkUnchecked,
+        bip32::ChildNumber, key::Secp256k1, secp256k1::All,
     },
     miniscript::{
         DefiniteDescriptorKey, Descriptor, DescriptorPublicKey, ForEachKey as _,
@@ -23,6 +23,28 @@ pub(super) const MAX_ENTRIES: usize = 100;
 /// The most alternatives of a multipath step (BIP389).
 const MAX_PATHS: usize = 4;
 
+/// The most addresses of one descriptor that are scanned.
+pub const MAX_SWEEP_ADDRESSES: u32 = 100_000;
+/// The longest word beside a WIF key that counts as a label; a longer one may be a damaged key.
+const MAX_LABEL_WORD: usize = 20;
+
+/// What Bitcoin Core's export says about the addresses of a descriptor.
+#[derive(Debug, Clone, Copy, Default)]
+struct Usage {
+    /// The number of addresses that were given out.
+    revealed: u64,
+    /// The number of addresses that were watched.
+    watched: u64,
+}
+
+/// A key or descriptor.
+struct Entry<'t> {
+    /// The position of its line or list item among the others, counted from 1.
+    number: usize,
+    text: &'t str,
+    usage: Usage,
+}
+
 /// An address of the swept keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyPlace {
@@ -35,10 +57,12 @@ pub struct KeyPlace {
 /// Descriptors with their private keys.
 pub struct SweepKeys {
     branches: Vec<(Descriptor<DescriptorPublicKey>, KeyMap)>,
+    /// By branch; several entries may describe the same one.
+    usages: Vec<(usize, Usage)>,
 }
 
 impl SweepKeys {
-    /// Reads WIF keys and descriptors with private keys, one per line, or the output of Bitcoin Core's `listdescriptors true`.
+    /// Reads lines with WIF keys or one private descriptor each, or the output of Bitcoin Core's `listdescriptors true`.
     ///
     /// A WIF key expands to every script type of one key. A descriptor that ends in `/0/*` covers `/1/*` too, where its
     /// wallet keeps change.
@@ -47,29 +71,34 @@ impl SweepKeys {
     /// When an entry is neither, has no private key, or is of the main network.
     pub fn parse(text: &str) -> Result<Self, SweepError> {
         let document: Value = serde_json::from_str(text).unwrap_or_default();
-        let entries: Vec<&str> = match document["descriptors"].as_array() {
-            Some(all) => all.iter().filter_map(|it| it["desc"].as_str()).collect(),
-            None => {
-                let lines = text.lines().map(str::trim);
-                lines
-                    .filter(|it| !it.is_empty() && !it.starts_with('#'))
-                    .collect()
-            }
+        let entries = match document["descriptors"].as_array() {
+            Some(list) => exported_entries(list)?,
+            None => line_entries(text),
         };
         if !(1..=MAX_ENTRIES).contains(&entries.len()) || text.len() > MAX_SWEEP_KEYS_BYTES {
             return Err(SweepError::Count);
         }
-        let (secp, mut branches) = (Secp256k1::new(), Vec::new());
-        for (number, entry) in (1..).zip(entries) {
-            let refused = |reason| SweepError::Key(number, reason);
-            for text in descriptor_texts(entry).map_err(refused)? {
+        let (secp, mut branches, mut usages) = (Secp256k1::new(), Vec::new(), Vec::new());
+        for entry in entries {
+            let refused = |reason| SweepError::Key(entry.number, reason);
+            for text in descriptor_texts(entry.text).map_err(refused)? {
                 let branch = parse_branch(&text, &secp).map_err(refused)?;
-                if !branches.contains(&branch) {
+                let known = branches.iter().position(|known| *known == branch);
+                usages.push((known.unwrap_or(branches.len()), entry.usage));
+                if known.is_none() {
                     branches.push(branch);
                 }
             }
         }
-        Ok(Self { branches })
+        Ok(Self { branches, usages })
+    }
+
+    /// Returns how many addresses of a ranged descriptor must be scanned even if none of them was paid.
+    pub fn min_addresses(&self, branch: usize, gap: u32) -> u32 {
+        let usages = self.usages.iter().filter(|(known, _)| *known == branch);
+        let ends = usages.map(|(_, usage)| usage.watched.max(usage.revealed + u64::from(gap)));
+        let end = u32::try_from(ends.max().unwrap_or(0)).unwrap_or(u32::MAX);
+        end.min(MAX_SWEEP_ADDRESSES)
     }
 
     /// Returns for each descriptor whether it has a range of addresses.
@@ -133,22 +162,64 @@ impl std::fmt::Debug for SweepKeys {
     }
 }
 
+/// Reads the list that `listdescriptors` prints.
+fn exported_entries(list: &[Value]) -> Result<Vec<Entry<'_>>, SweepError> {
+    let entries = (1..).zip(list).map(|(number, item)| {
+        let text = item["desc"].as_str().ok_or(SweepError::Key(number, "it has no field \"desc\""))?;
+        let usage = Usage {
+            revealed: item["next_index"].as_u64().or(item["next"].as_u64()).unwrap_or(0),
+            watched: item["range"][1].as_u64().map_or(0, |last| last.saturating_add(1)),
+        };
+        if usage.revealed > MAX_SWEEP_ADDRESSES.into() {
+            let reason = "its next_index is beyond the 100,000 addresses that a sweep scans; lower it to sweep only those";
+            return Err(SweepError::Key(number, reason));
+        }
+        Ok(Entry { number, text, usage })
+    });
+    entries.collect()
+}
+
+/// Reads lines with a descriptor, or with WIF keys among labels, addresses and script types (Electrum's `p2wpkh:KEY`).
+fn line_entries(text: &str) -> Vec<Entry<'_>> {
+    let lines = text
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let mut entries = Vec::new();
+    for (number, line) in (1..).zip(lines) {
+        let mut texts: Vec<&str> = line
+            .split(|c: char| !c.is_ascii_alphanumeric())
+            .filter(|word| {
+                word.len() > MAX_LABEL_WORD && word.parse::<Address<NetworkUnchecked>>().is_err()
+            })
+            .collect();
+        if texts.is_empty() || line.contains('(') {
+            texts = vec![line];
+        }
+        let usage = Usage::default();
+        entries.extend(texts.into_iter().map(|text| Entry {
+            number,
+            text,
+            usage,
+        }));
+    }
+    entries
+}
+
 /// Returns the single-path descriptors that an entry expands to.
 fn descriptor_texts(entry: &str) -> Result<Vec<Zeroizing<String>>, &'static str> {
     if entry.len() > MAX_DESCRIPTOR_BYTES {
         return Err("it is too long for a descriptor");
     }
     if !entry.contains('(') {
-        // Electrum writes the script type before a key: `p2wpkh:KEY`.
-        let wif = entry.rsplit(':').next().unwrap_or_default();
-        let key = PrivateKey::from_wif(wif);
-        let key = key.map_err(|_| "it is neither a private key (WIF) nor a descriptor")?;
+        let key = PrivateKey::from_wif(entry)
+            .map_err(|_| "it has text that is neither a private key (WIF) nor a descriptor")?;
         let all = ["pkh(*)", "pk(*)", "wpkh(*)", "sh(wpkh(*))", "tr(*)"];
         // Segwit takes compressed keys only.
         let kinds = if key.compressed { &all[..] } else { &all[..2] };
         return Ok(kinds
             .iter()
-            .map(|it| Zeroizing::new(it.replace('*', wif)))
+            .map(|it| Zeroizing::new(it.replace('*', entry)))
             .collect());
     }
     let (body, sum) = entry.split_once('#').unwrap_or((entry, ""));

@@ -13,6 +13,7 @@ use synod_wallet_offline::{
 use zeroize::Zeroizing;
 
 use super::{OpenWallet, Wallets, WalletsError, blocking};
+use crate::recovery::scan_restored;
 
 impl Wallets {
     /// Returns a wallet's encrypted backup, and warnings about what is not in it.
@@ -65,6 +66,7 @@ impl Wallets {
         warnings.extend(wallet.hot().unsent().await?.iter().map(|txid| {
             format!("payment {txid} was not sent when the backup was made, and is sent now")
         }));
+        warnings.extend(scan_restored(Some(self.explorer()), wallet.hot()).await);
         Ok((wallet, warnings))
     }
 }
