@@ -5,6 +5,7 @@
 //! never choose the same coin or reveal the same address. No request is sent to the explorer while it is held.
 
 mod amend;
+mod ancestors;
 mod backup;
 mod coins;
 mod contracts;

@@ -6,6 +6,7 @@
 //! Explorer responses go into BDK's transaction graph, with the hashes of the blocks that confirm them. All views come from one
 //! cached pass over that graph, so the cost depends on the wallet's transactions and not on the length of the chain.
 
+mod ancestry;
 mod blocks;
 mod build;
 mod builder_wallet;
@@ -14,6 +15,7 @@ mod child;
 mod conflicts;
 mod data;
 mod double_spend;
+mod effective_rate;
 mod esplora;
 mod funding;
 mod notes;
@@ -47,11 +49,11 @@ use bdk_wallet::{
     },
 };
 
-use self::{blocks::KnownBlocks, view::CanonicalView};
 pub use self::{
+    ancestry::{MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
     build::{BuildError, MAX_RECIPIENTS, Payment, Recipient},
     bump::{Replacement, check_replacement_fee},
-    child::{MAX_CHILD_COINS, MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
+    child::MAX_CHILD_COINS,
     conflicts::Conflicts,
     funding::{Funding, MAX_NAMED_COINS},
     payments::{Direction, Progress},
@@ -64,6 +66,7 @@ pub use self::{
     sync::{ScriptQuery, ScriptUpdate, SyncPosition, SyncRun},
     views::{Balance, CoinView, HistoryEntry, TransactionHeights, TransactionState},
 };
+use self::{blocks::KnownBlocks, view::CanonicalView};
 use crate::{NETWORK, descriptors::Descriptors};
 
 pub use bdk_wallet::ChangeSet;
@@ -126,6 +129,8 @@ pub struct Wallet {
     frozen: BTreeSet<OutPoint>,
     /// What excluded each other since the last look.
     conflicts: Conflicts,
+    /// The costs of unconfirmed transactions that spend coins of others, as the explorer reported them.
+    foreign_costs: Package,
     staged: ChangeSet,
     view: OnceLock<CanonicalView>,
 }
@@ -194,6 +199,7 @@ impl Wallet {
             held: BTreeSet::new(),
             frozen: BTreeSet::new(),
             conflicts: Conflicts::default(),
+            foreign_costs: Package::new(),
             staged,
             view: OnceLock::new(),
         }

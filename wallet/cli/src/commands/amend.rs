@@ -25,7 +25,7 @@ struct AmendArgs {
 pub(crate) struct BumpArgs {
     /// The unconfirmed transaction
     txid: Txid,
-    /// The new fee rate in sat/vB
+    /// The new fee rate in sat/vB, including unconfirmed ancestors
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: String,
     /// Also cancel later payments that spend this one's change; without this option the command lists them and fails

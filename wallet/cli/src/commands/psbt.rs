@@ -65,9 +65,9 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
     };
     let wallet = hot.fresh_wallet().await?;
-    let (request, _) = args.payment.request(hot, &wallet).await?;
-    let (review, payment) = wallet.draft(&request).await.map_err(failure)?;
-    draft_output(&review, &payment, &args.output)
+    let order = args.payment.order(hot, &wallet).await?;
+    let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
+    draft_output(&preview.review, &payment, &args.output)
 }
 
 /// Reads a PSBT and puts in the previous transactions that prove its amounts: many programs leave them out. Taproot

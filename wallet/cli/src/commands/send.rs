@@ -20,7 +20,7 @@ use super::{
     HotSession, failure, payees,
     submit::{Submission, payment_output},
 };
-use crate::hot::{HotWallet, PayRequest};
+use crate::hot::{HotWallet, Order, PayRequest};
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -36,7 +36,7 @@ pub(crate) struct PaymentArgs {
     /// Recipients from a CSV file with the columns address, amount and optionally label; - for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "max")]
     payees: Option<String>,
-    /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]
+    /// Fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
     /// Send the whole spendable balance to one recipient; with --from, all of those coins
@@ -89,12 +89,12 @@ pub(crate) struct SendArgs {
 }
 
 impl PaymentArgs {
-    /// Makes the request and the label of its transaction; fetches the fee rate from the explorer if none is given.
-    pub(crate) async fn request(
+    /// Makes the order; fetches the fee rate from the explorer if none is given.
+    pub(crate) async fn order(
         &self,
         hot: &HotSession,
         wallet: &HotWallet,
-    ) -> Result<(PayRequest, Option<String>), Failure> {
+    ) -> Result<Order, Failure> {
         let typed = self.to.iter().map(|to| PaymentText::parse(to));
         let mut payees = typed.collect::<Result<Vec<_>, _>>()?;
         if let Some(file) = &self.payees {
@@ -128,7 +128,14 @@ impl PaymentArgs {
             request_id: None,
             overrides: self.allow.overrides(),
         };
-        Ok((request, label(&payees)))
+        wallet
+            .fetch_funding_ancestors(hot.network(), &request.funding)
+            .await
+            .map_err(failure)?;
+        let mut order = request.order();
+        order.label = label(&payees);
+        order.payees = payees;
+        Ok(order)
     }
 }
 
@@ -167,12 +174,12 @@ fn label(payees: &[PaymentText]) -> Option<String> {
 
 pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
-    let (mut request, label) = args.payment.request(hot, &wallet).await?;
-    request.request_id.clone_from(&args.request_id);
+    let mut order = args.payment.order(hot, &wallet).await?;
+    order.request_id.clone_from(&args.request_id);
     let submission = Submission {
         hot,
         wallet: &wallet,
-        order: &request.order(),
+        order: &order,
         is_stdin_taken: args.payment.payees.as_deref() == Some("-"),
     };
     if args.dry_run {
@@ -180,14 +187,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     }
     hot.session.check_signers()?;
     let (paid, _) = submission.pay().await?;
-    let mut warning = None;
-    if let Some(label) = label {
-        let named = wallet.set_label(&paid.txid.to_string(), &label).await;
-        warning = named
-            .err()
-            .map(|e| format!("could not save the payment's label: {e}"));
-    }
-    Ok(payment_output(&paid)?.warn_all(warning))
+    payment_output(&paid)
 }
 
 #[cfg(test)]

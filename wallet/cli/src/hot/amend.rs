@@ -134,7 +134,11 @@ impl HotWallet {
         };
         let package = match request.amendment {
             Amendment::Cpfp => self.package(explorer, request.txid).await?,
-            _ => Package::new(),
+            _ => {
+                self.fetch_ancestors(explorer, vec![request.txid], false)
+                    .await?;
+                Package::new()
+            }
         };
         let rebuild = match request.amendment {
             Amendment::Bump => self.find_rebuild(explorer, request.txid).await?,
@@ -151,12 +155,20 @@ impl HotWallet {
     }
 
     /// Finds an unconfirmed transaction and its unconfirmed ancestors, in the wallet or else in the explorer.
-    async fn package(&self, explorer: Option<&Explorer>, txid: Txid) -> Result<Package, HotError> {
+    /// The wallet remembers their costs.
+    pub(super) async fn package(
+        &self,
+        explorer: Option<&Explorer>,
+        txid: Txid,
+    ) -> Result<Package, HotError> {
         let (mut package, mut seen) = (Package::new(), BTreeSet::from([txid]));
         let mut waiting = vec![txid];
         while let Some(next) = waiting.pop() {
-            let known = self.lock().await?.state.wallet.cost(next);
+            let (is_confirmed, known) = self
+                .read(|wallet| (wallet.is_in_block(next), wallet.cost(next)))
+                .await?;
             let cost = match (known, explorer) {
+                _ if is_confirmed => continue,
                 (Some(cost), _) => Some(cost),
                 (None, Some(explorer)) => explorer.cost(next).await?,
                 (None, None) => return Err(ExplorerError::Offline.into()),
@@ -173,6 +185,7 @@ impl HotWallet {
                 return Err(BuildError::Other(message).into());
             }
         }
+        self.lock().await?.state.wallet.add_foreign_costs(&package);
         Ok(package)
     }
 }
@@ -191,11 +204,15 @@ fn build(
     let mut raises = 0;
     loop {
         let built = match request.amendment {
-            Amendment::Bump => match &basis.rebuild {
-                Some(rebuild) => rebuild.build(wallet, &wanted),
-                None => wallet.build_bump(&wanted),
-            },
-            Amendment::Cancel => wallet.build_cancel(&wanted),
+            Amendment::Bump => {
+                wallet.replace_at_effective_rate(&wanted, |own| match &basis.rebuild {
+                    Some(rebuild) => rebuild.build(wallet, own),
+                    None => wallet.build_bump(own),
+                })
+            }
+            Amendment::Cancel => {
+                wallet.replace_at_effective_rate(&wanted, |own| wallet.build_cancel(own))
+            }
             Amendment::Cpfp => wallet.build_child(request.txid, basis.fee_rate, &basis.package),
         };
         match built {

@@ -2,6 +2,7 @@
 
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
+    payment_text::PaymentText,
     psbt::{self, Context, Horizon, Overrides, Review, Signer},
     wallet::{BuildError, Preconditions, Wallet},
 };
@@ -24,6 +25,8 @@ pub struct Order {
     pub request_id: Option<String>,
     /// Sentences for the review.
     pub notes: Vec<String>,
+    /// The payees in the order in which the review lists them, with their labels.
+    pub payees: Vec<PaymentText>,
     /// The label of the transaction.
     pub label: Option<String>,
     /// The refusals that are overridden.
@@ -47,6 +50,7 @@ impl Order {
         Self {
             request_id: None,
             notes: Vec::new(),
+            payees: Vec::new(),
             label: None,
             overrides,
             instead_of: None,
@@ -250,6 +254,8 @@ impl HotWallet {
         };
         let mut review = psbt::review(psbt, context);
         review.notes = notes;
+        review.set_payees(&order.payees);
+        wallet.review_ancestors(&mut review);
         review.set_horizon(Horizon {
             height: Some(wallet.height()),
             now_unix: now_unix(),

@@ -2,8 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use sqlx::Row;
-use synod_wallet_core::labels::{Label, LabelKind, normal_reference};
+use sqlx::{Row, SqliteConnection};
+use synod_wallet_core::{
+    bitcoin::ScriptBuf,
+    labels::{Label, LabelKind, normal_reference},
+    wallet::ChangeSet,
+};
 
 use super::{Store, StoreError};
 
@@ -15,6 +19,29 @@ pub const MAX_LABELS: i64 = 200_000;
 pub(crate) enum OnExisting {
     Replace,
     Keep,
+}
+
+/// Gives new transactions the labels of their PSBTs, where signing has changed the txid.
+pub(super) async fn inherit_from_drafts(
+    connection: &mut SqliteConnection,
+    changes: &ChangeSet,
+) -> Result<(), StoreError> {
+    for signed in &changes.tx_graph.txs {
+        if signed.is_coinbase() || signed.input.iter().all(|input| input.script_sig.is_empty()) {
+            continue;
+        }
+        let mut unsigned = signed.as_ref().clone();
+        for input in &mut unsigned.input {
+            input.script_sig = ScriptBuf::new();
+        }
+        sqlx::query("UPDATE OR IGNORE labels SET reference = ? WHERE kind = ? AND reference = ?")
+            .bind(signed.compute_txid().to_string())
+            .bind(LabelKind::Tx.as_str())
+            .bind(unsigned.compute_txid().to_string())
+            .execute(&mut *connection)
+            .await?;
+    }
+    Ok(())
 }
 
 impl Store {

@@ -47,6 +47,7 @@ pub(super) async fn append_changes(
     connection: &mut SqliteConnection,
     changes: &ChangeSet,
 ) -> Result<(), StoreError> {
+    super::labels::inherit_from_drafts(connection, changes).await?;
     let anchors = changes.tx_graph.anchors.iter();
     let heights: HashMap<Txid, u32> = anchors
         .map(|(at, txid)| (*txid, at.block_id.height))

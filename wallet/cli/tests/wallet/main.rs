@@ -5,6 +5,7 @@ mod arrows;
 mod backups;
 mod command_line;
 mod explorer_client;
+mod fee_rates;
 mod hints;
 mod history_details;
 mod holdings;

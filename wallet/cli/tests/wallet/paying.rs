@@ -395,3 +395,43 @@ fn payees_come_from_a_spreadsheet_and_errors_name_the_line() {
             .contains("Müller; Jo, Bo")
     );
 }
+
+#[test]
+fn a_psbt_is_reviewed_in_the_order_of_the_payee_file_and_keeps_its_labels() {
+    let payees = [
+        ("Ann", 70),
+        ("Bo", 20),
+        ("Cy", 90),
+        ("Di", 20),
+        ("Ed", 50),
+        ("Flo", 10),
+    ];
+    let rows = payees.map(|(name, amount)| format!("{ELSEWHERE},{amount}000,{name}\n"));
+    // Signing changes the txid of the second type.
+    for kind in ["wpkh", "sh-wpkh"] {
+        let program = HotProgram::new();
+        program.ok(&["create", "shop", "--type", kind]);
+        program.mock.fund(&program.new_address("shop"), &[900_000]);
+        program.write("payees.csv", rows.concat());
+        let created = program
+            .command(&["psbt", "create", "--payees", "payees.csv", "-o", "psbt"])
+            .assert()
+            .success();
+        let review = String::from_utf8_lossy(&created.get_output().stderr);
+        let mut lines = review.lines().filter(|line| line.starts_with("pays"));
+        for (name, amount) in payees {
+            let line = lines.next().expect("a line for each payee");
+            assert!(
+                line.contains(&format!("0.000{amount}000")) && line.contains(name),
+                "{review}"
+            );
+        }
+        program.ok(&["psbt", "sign", "psbt", "-o", "signed"]);
+        program.ok(&["tx", "broadcast", "signed"]);
+        let history = program.ok(&["history"]).to_string();
+        assert!(
+            history.contains("Ann, Bo, Cy, Di, Ed, Flo"),
+            "{kind}: {history}"
+        );
+    }
+}

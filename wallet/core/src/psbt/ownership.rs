@@ -220,6 +220,8 @@ pub(super) fn output_views(
             amount_sat: output.value.to_sat(),
             role,
             stake: stake.map(|(_, view)| view),
+            payee: None,
+            label: None,
         });
     }
     views

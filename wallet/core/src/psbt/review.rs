@@ -54,6 +54,12 @@ pub struct Review {
     pub fee_sat: Option<u64>,
     /// The fee rate in satoshis per 1000 virtual bytes, at the expected size.
     pub fee_rate_sat_per_kvb: Option<u64>,
+    /// The fee rate including unconfirmed ancestors, if they are known to lower it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub effective_fee_rate_sat_per_kvb: Option<u64>,
+    /// Whether there are unconfirmed ancestors whose fees are unknown.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_unknown_ancestors: bool,
     /// The expected size with all signatures, in virtual bytes.
     pub size_vb: u64,
     /// The lock time as a number.
@@ -150,6 +156,8 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
         returned_sat: sums.returned,
         fee_sat,
         fee_rate_sat_per_kvb,
+        effective_fee_rate_sat_per_kvb: None,
+        has_unknown_ancestors: false,
         size_vb,
         lock_time: psbt.unsigned_tx.lock_time.to_consensus_u32(),
         locks: lock_texts(&psbt.unsigned_tx),

@@ -3,7 +3,11 @@
 use bdk_wallet::bitcoin::OutPoint;
 use serde::Serialize;
 
-use crate::stake::{Delegate, StakeKind, StakeTag};
+use super::Review;
+use crate::{
+    payment_text::PaymentText,
+    stake::{Delegate, StakeKind, StakeTag},
+};
 
 /// Whose an output is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -67,6 +71,32 @@ pub struct OutputView {
     /// The stake that the output holds, whoever owns it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stake: Option<StakeView>,
+    /// The position of its payee in the request, counted from 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payee: Option<usize>,
+    /// The label of its payee.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
+}
+
+impl Review {
+    /// Marks the outputs, which are in random order, with the positions and labels of the requested payees.
+    pub fn set_payees(&mut self, payees: &[PaymentText]) {
+        // The amounts may have been reduced by the fee, so payments to one address are paired by rank.
+        let mut payees: Vec<_> = (1..).zip(payees).collect();
+        payees.sort_by_key(|(_, payee)| payee.amount);
+        for (position, payee) in payees {
+            let address = Some(payee.address.to_string());
+            let unmarked = self
+                .outputs
+                .iter_mut()
+                .filter(|output| output.payee.is_none() && output.address == address);
+            if let Some(output) = unmarked.min_by_key(|output| output.amount_sat) {
+                output.payee = Some(position);
+                output.label.clone_from(&payee.label);
+            }
+        }
+    }
 }
 
 /// The stake of an output or of a coin that is spent.

@@ -236,7 +236,7 @@ pub struct Recipient {
 pub struct Payment {
     /// The recipients.
     pub recipients: Vec<Recipient>,
-    /// The fee rate.
+    /// The effective fee rate, including unconfirmed ancestors.
     pub fee_rate: FeeRate,
     /// Coins that must not be used (reserved by other payments).
     pub reserved: Vec<OutPoint>,
@@ -331,8 +331,7 @@ impl Wallet {
             return self.build_with_fee_from_amount(payment, &coins);
         }
         if !is_named {
-            let input_fee = self.input_fee(payment.fee_rate)?;
-            coins.retain(|coin| coin.output.value > input_fee);
+            self.retain_economical(&mut coins, payment.fee_rate)?;
         }
         if everything || is_named || coins.len() <= OFFERED {
             return self.build_from(payment, &coins);

@@ -2,11 +2,7 @@
 
 use bdk_wallet::bitcoin::{Amount, FeeRate, Psbt, ScriptBuf, script::PushBytes};
 
-use super::{
-    BuildError, Funding, Wallet,
-    funding::{fee_of, output},
-    view::Coin,
-};
+use super::{BuildError, Funding, Wallet, funding::output, view::Coin};
 
 /// The most data in an `OP_RETURN` output that Bitcoin Core 28 relays, in bytes; the script then has 83.
 const MAX_DATA_BYTES: usize = 80;
@@ -31,33 +27,32 @@ impl Wallet {
         let (_, change) = self.change_address()?;
         let change = output(change.minimal_non_dust(), change);
         let outputs = [data.clone(), change.clone()];
-        let fee =
-            |inputs| Ok::<_, BuildError>(fee_of(fee_rate, self.signed_size(inputs, &outputs)?));
-        let needed = |inputs| {
-            let sum = fee(inputs)?.checked_add(change.value);
+        let ancestry = self.ancestry();
+        let fee = |coins: &[&Coin]| {
+            let size_vb = self.signed_size(coins.len().max(1), &outputs)?;
+            let parents = coins.iter().map(|coin| coin.outpoint.txid);
+            Ok::<_, BuildError>(ancestry.total_fee(parents, fee_rate, size_vb))
+        };
+        let needed = |coins: &[&Coin]| {
+            let sum = fee(coins)?.checked_add(change.value);
             Ok::<_, BuildError>(sum.unwrap_or(Amount::MAX))
         };
         let build = |coins: &[&Coin]| {
-            self.build_with_exact_fee(
-                coins,
-                vec![data.clone()],
-                fee(coins.len())?,
-                &Funding::default(),
-            )
+            self.build_with_exact_fee(coins, vec![data.clone()], fee(coins)?, &Funding::default())
         };
 
         let coins = self.spendable_coins(&[]);
         // A confirmed coin comes first: nodes limit chains of unconfirmed transactions, and a parent can be replaced.
         let confirmed = coins.iter().find(|coin| coin.height.is_some());
         if let Some(coin) = confirmed
-            && coin.output.value >= needed(1)?
+            && coin.output.value >= needed(&[coin])?
         {
             return build(&[coin]);
         }
         let mut available = Amount::ZERO;
         for (count, coin) in (1..).zip(&coins) {
             available += coin.output.value;
-            if available < needed(count)? {
+            if available < needed(&coins[..count])? {
                 continue;
             }
             if count > MAX_INPUTS {
@@ -68,7 +63,7 @@ impl Wallet {
             return build(&coins[..count]);
         }
         Err(self.with_incoming(BuildError::InsufficientFunds {
-            needed_sat: needed(coins.len().max(1))?.to_sat(),
+            needed_sat: needed(&coins)?.to_sat(),
             available_sat: available.to_sat(),
         }))
     }

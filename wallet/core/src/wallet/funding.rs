@@ -48,12 +48,13 @@ impl Funding {
         builder.set_condition(wallet.timelock(self.recovery_path)?.condition());
         if !self.is_repeatable {
             builder.nlocktime(tip_lock(tip));
-            let builder = builder.coin_selection(wallet.least_waste());
+            let builder = builder.coin_selection(wallet.ancestry().selection(wallet.least_waste()));
             return builder.finish().map_err(create_error);
         }
         let lock = LockTime::from_height(tip).unwrap_or(LockTime::ZERO);
         builder.nlocktime(lock).ordering(TxOrdering::Untouched);
-        let builder = builder.coin_selection(LargestFirstCoinSelection);
+        let builder =
+            builder.coin_selection(wallet.ancestry().selection(LargestFirstCoinSelection));
         builder.finish().map_err(create_error)
     }
 }
@@ -134,11 +135,14 @@ impl Wallet {
         let amounts = payment.recipients.iter().filter_map(|it| it.amount);
         let sum = amounts.clone().try_fold(Amount::ZERO, Amount::checked_add);
         let sum = sum.ok_or(BuildError::Recipients)?;
-        let mut chosen = coins.len();
-        if payment.funding.from.is_empty() {
-            chosen = coins_needed(coins, sum).unwrap_or(chosen);
-        }
-        let chosen = &coins[..chosen];
+        let (ancestry, rate) = (self.ancestry(), payment.fee_rate);
+        let mut free = coins.to_vec();
+        free.retain(|coin| ancestry.is_free(coin.outpoint.txid, rate));
+        let chosen = [&free[..], coins]
+            .into_iter()
+            .filter(|_| payment.funding.from.is_empty())
+            .find_map(|coins| Some(&coins[..coins_needed(coins, sum)?]))
+            .unwrap_or(coins);
         let available: Amount = chosen.iter().map(|coin| coin.output.value).sum();
         let change = available
             .checked_sub(sum)
@@ -158,7 +162,8 @@ impl Wallet {
         if has_change {
             outputs.push(output(change, change_script));
         }
-        let fee = fee_of(payment.fee_rate, self.signed_size(chosen.len(), &outputs)?);
+        let parents = chosen.iter().map(|coin| coin.outpoint.txid);
+        let fee = ancestry.total_fee(parents, rate, self.signed_size(chosen.len(), &outputs)?);
         if has_change {
             outputs.pop();
         }

@@ -15,6 +15,7 @@ use bdk_wallet::{
 
 use super::{
     BuildError, Wallet,
+    ancestry::parents,
     funding::{fee_of, output, take_shares},
     view::Coin,
 };
@@ -80,12 +81,15 @@ impl Wallet {
         let paid = paid.filter(|sum| *sum <= Amount::MAX_MONEY);
         let paid = paid.ok_or_else(|| invalid("the outputs exceed 21 million bitcoin"))?;
         let spent = self.add_inputs(&mut transaction, paid, &change_script, funding)?;
+        let (ancestry, parents) = (self.ancestry(), Vec::from_iter(parents(&transaction)));
+        let total_fee =
+            |size_vb| ancestry.total_fee(parents.iter().copied(), funding.fee_rate, size_vb);
         let (inputs, outputs) = (transaction.input.len(), &mut transaction.output);
         let position = funding.change_position.unwrap_or(outputs.len());
-        let least_fee = fee_of(funding.fee_rate, self.signed_size(inputs, outputs)?);
+        let least_fee = total_fee(self.signed_size(inputs, outputs)?);
         let mut change = output(spent - paid, change_script);
         let with_change = [outputs.as_slice(), std::slice::from_ref(&change)].concat();
-        let mut fee = fee_of(funding.fee_rate, self.signed_size(inputs, &with_change)?);
+        let mut fee = total_fee(self.signed_size(inputs, &with_change)?);
         if funding.fee_from_outputs.is_empty() {
             change.value = change.value.checked_sub(fee).unwrap_or_default();
         }
@@ -162,8 +166,8 @@ impl Wallet {
         };
         let (required, optional) = (weighted(required), weighted(optional));
         let selection = self
-            .least_waste()
-            .spending_change_at(DISCARD_RATE)
+            .ancestry()
+            .selection(self.least_waste().spending_change_at(DISCARD_RATE))
             .coin_select(required, optional, rate, target, change, &mut OsRng)
             .map_err(|lack| BuildError::InsufficientFunds {
                 needed_sat: lack.needed.to_sat(),

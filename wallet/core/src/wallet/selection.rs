@@ -19,7 +19,7 @@ use super::Wallet;
 /// Most steps of the search for a selection without change.
 const MAX_TRIES: usize = 100_000;
 /// The longest chain of unconfirmed transactions that nodes accept (Bitcoin Core 28: `limitancestorcount`).
-const MAX_CHAIN: usize = 25;
+pub(super) const MAX_CHAIN: usize = 25;
 /// Change of at least this amount is preferred: it is worth spending, and can pay for a fee bump.
 const PREFERRED_CHANGE_SAT: u64 = 50_000;
 

@@ -15,6 +15,7 @@ use bdk_wallet::{
 
 use super::{
     BuildError, Wallet,
+    ancestry::Ancestry,
     build::{create_error, tip_lock},
     view::Coin,
 };
@@ -163,7 +164,7 @@ impl Wallet {
     /// See [`BuildError`].
     pub fn build_stake(&self, plan: &StakePlan) -> Result<Psbt, BuildError> {
         let coins = self.spendable_coins(&plan.reserved);
-        self.build_stake_from(plan, &[], &coins)
+        self.build_stake_from(plan, &[], &coins, self.ancestry())
     }
 
     /// Builds the retry of a stake transaction that was rejected or abandoned. It spends the wallet's coins of the earlier
@@ -184,7 +185,7 @@ impl Wallet {
         };
         let coins = self.spendable_coins(&plan.reserved).into_iter();
         let (required, optional): (Vec<&Coin>, Vec<&Coin>) = coins.partition(was_spent);
-        self.build_stake_from(plan, &required, &optional)
+        self.build_stake_from(plan, &required, &optional, self.ancestry())
     }
 
     /// Builds a stake transaction that spends all of `required`, and of `optional` what it needs beside them.
@@ -193,6 +194,7 @@ impl Wallet {
         plan: &StakePlan,
         required: &[&Coin],
         optional: &[&Coin],
+        ancestry: Ancestry,
     ) -> Result<Psbt, BuildError> {
         plan.check()?;
         let mut psbt = match &plan.action {
@@ -202,7 +204,7 @@ impl Wallet {
             }
             StakeAction::Withdraw(_) => self.build_moved(plan, None)?,
             _ => {
-                let built = self.build_locked(plan, required, optional);
+                let built = self.build_locked(plan, required, optional, ancestry);
                 built.map_err(|error| self.with_incoming(error))?
             }
         };
@@ -239,11 +241,12 @@ impl Wallet {
         plan: &StakePlan,
         required: &[&Coin],
         optional: &[&Coin],
+        ancestry: Ancestry,
     ) -> Result<Psbt, BuildError> {
         let mut wallet_to_build = self.builder_wallet(&[required, optional].concat(), None)?;
         let required: Vec<OutPoint> = required.iter().map(|coin| coin.outpoint).collect();
         let builder = wallet_to_build.wallet.build_tx();
-        let mut builder = builder.coin_selection(self.least_waste());
+        let mut builder = builder.coin_selection(ancestry.selection(self.least_waste()));
         builder
             .add_utxos(&required)
             .map_err(|error| BuildError::Other(error.to_string()))?

@@ -2,7 +2,7 @@
 
 use bdk_wallet::bitcoin::{FeeRate, Psbt, ScriptBuf, Transaction, TxIn};
 
-use super::{BuildError, StakeAction, StakePlan, Wallet, view::Coin};
+use super::{BuildError, StakeAction, StakePlan, Wallet, ancestry::Ancestry, view::Coin};
 use crate::stake::{Registration, StakeCoin, StakeOwner, StakeProgram, StakeTag, StakeTerms};
 
 /// An unconfirmed stake transaction that is to be replaced.
@@ -95,7 +95,8 @@ impl Wallet {
         let mut others = self.spendable_coins(&[]);
         others.retain(|coin| coin.height.is_some());
         let required: Vec<&Coin> = spent.iter().collect();
-        let psbt = self.build_stake_from(&plan, &required, &others)?;
+        // The rate of a replacement already includes the ancestor fee.
+        let psbt = self.build_stake_from(&plan, &required, &others, Ancestry::default())?;
         if self.payees(&psbt.unsigned_tx) != self.payees(transaction) {
             return Err(refused());
         }

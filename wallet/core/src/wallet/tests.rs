@@ -372,3 +372,39 @@ fn m11_a_payment_is_locked_to_the_tip_or_a_little_below() {
         assert!(psbt.unsigned_tx.is_lock_time_enabled());
     }
 }
+
+/// Bitcoin Core 28 funds raw transactions the same way.
+#[test]
+fn raw_data_and_record_transactions_pay_for_their_unconfirmed_parent() {
+    let mut wallet = funded(ScriptKind::Wpkh, &[900_000]);
+    let parent = pay(&mut wallet, 100_000).expect("built");
+    let fee_rate = FeeRate::from_sat_per_vb_u32(10);
+    let missing = 10 * parent.unsigned_tx.vsize() as u64 - parent.fee().expect("a fee").to_sat();
+    let mut raw = payment_to(&foreign_address(9).script_pubkey(), &[50_000], 0);
+    raw.input.clear();
+    let fees = |wallet: &Wallet| {
+        let fund = |payers: &[usize]| {
+            let funding = RawFunding {
+                fee_rate,
+                max_fee: Amount::ONE_BTC,
+                fee_from_outputs: payers.iter().copied().collect(),
+                adds_inputs: true,
+                sequence: Sequence::MAX,
+                unconfirmed: false,
+                min_confirmations: 0,
+                change_script: None,
+                change_position: None,
+            };
+            wallet.fund_raw(raw.clone(), &funding).expect("funded").fee
+        };
+        let [data, record] = [
+            wallet.build_data(&[7], fee_rate),
+            wallet.build_record(&ScriptBuf::new_op_return([7]), None, fee_rate),
+        ]
+        .map(|built| built.expect("built").fee().expect("a fee"));
+        [fund(&[]), fund(&[0]), data, record].map(Amount::to_sat)
+    };
+    let alone = fees(&wallet);
+    wallet.apply_unconfirmed(parent.unsigned_tx, 1);
+    assert_eq!(fees(&wallet), alone.map(|fee| fee + missing));
+}

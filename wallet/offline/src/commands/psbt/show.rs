@@ -31,7 +31,9 @@ pub fn render(review: &Review) -> String {
             input.signatures, input.outpoint
         );
     }
-    for output in &review.outputs {
+    let mut outputs: Vec<_> = review.outputs.iter().collect();
+    outputs.sort_by_key(|output| output.payee.unwrap_or(usize::MAX));
+    for output in outputs {
         let role = match output.role {
             Role::Payment => "pays       ".to_owned(),
             Role::Change { index } => format!("change {index:<4}"),
@@ -43,9 +45,13 @@ pub fn render(review: &Review) -> String {
             .address
             .as_deref()
             .map_or_else(|| format!("script {}", output.script), grouped);
+        let label = output
+            .label
+            .as_ref()
+            .map_or_else(String::new, |label| format!("  \"{label}\""));
         let _ = writeln!(
             text,
-            "{role}  {}  to {target}",
+            "{role}  {}  to {target}{label}",
             format_btc(output.amount_sat)
         );
     }
@@ -81,8 +87,19 @@ fn fee_text(review: &Review) -> String {
     let sum = review.weighed_sat();
     // Hundredths of a percent, without floating point.
     let share = u128::from(fee) * 10_000 / u128::from(sum.max(1));
+    let ancestors = match review.effective_fee_rate_sat_per_kvb {
+        _ if review.has_unknown_ancestors => {
+            "; the effective rate may be lower: the fees of unconfirmed ancestors are unknown"
+                .to_owned()
+        }
+        Some(rate) => format!(
+            "; effective rate {} with unconfirmed ancestors",
+            format_rate(rate)
+        ),
+        None => String::new(),
+    };
     format!(
-        "{fee} sat ({}.{:02} %), {}",
+        "{fee} sat ({}.{:02} %), {}{ancestors}",
         share / 100,
         share % 100,
         format_rate(rate)

@@ -12,6 +12,7 @@ use crate::service::{
     AppState,
     bodies::{broadcast_deadline, idempotency_key, label, paid_body, pay_request},
     coins::funding,
+    error::of_hot,
 };
 
 /// Send a payment
@@ -53,6 +54,11 @@ pub(crate) async fn create(
     let payment = (body.recipients.as_slice(), funding);
     let request = pay_request(payment, body.fee_rate_sat_vb, key, explorer).await?;
     wallet.refresh(explorer).await?;
+    wallet
+        .hot()
+        .fetch_funding_ancestors(Some(explorer), &request.funding)
+        .await
+        .map_err(of_hot)?;
     let mut order = wallet.payment(request);
     order.label = label;
     Ok(paid_body(&wallet.pay(explorer, &order, deadline).await?))

@@ -39,6 +39,11 @@ pub(crate) async fn create(
     let payment = (body.recipients.as_slice(), funding);
     let request = pay_request(payment, body.fee_rate_sat_vb, None, explorer).await?;
     wallet.refresh(explorer).await?;
+    wallet
+        .hot()
+        .fetch_funding_ancestors(Some(explorer), &request.funding)
+        .await
+        .map_err(of_hot)?;
     let (review, _) = wallet.hot().draft(&request).await.map_err(of_hot)?;
     draft_body(&review)
 }

@@ -19,7 +19,7 @@ use synod_wallet_core::{
 };
 
 use super::synced;
-use crate::hot::{HotError, Order};
+use crate::hot::{HotError, HotWallet, Order};
 use crate::responses::amount;
 use crate::service::bodies::{broadcast_deadline, fee_rate, idempotency_key, label, paid_body};
 use crate::service::problems::{LabelProblem, PaymentProblem, WalletProblem};
@@ -56,6 +56,7 @@ pub(super) async fn send(
     let deadline = broadcast_deadline(&state);
     let wallet = synced(&state, &name).await?;
     wallet.test_keys()?;
+    fetch_ancestors(&state, wallet.hot(), &body.fund).await?;
     let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
     order.label = label(body.label)?;
     order.request_id = idempotency_key(&headers)?;
@@ -88,6 +89,7 @@ pub(super) async fn fund(
 ) -> Result<Json<FundedTransaction>, ApiError> {
     let wallet = synced(&state, &name).await?;
     wallet.test_keys()?;
+    fetch_ancestors(&state, wallet.hot(), &body).await?;
     let funding = funding(&body)?;
     let _turn = wallet.funding.lock().await;
     let funded = wallet.hot().fund_raw(decode(&body.raw)?, &funding);
@@ -167,4 +169,23 @@ fn funding(body: &FundTransaction) -> Result<RawFunding, ApiError> {
         change_script: body.change_script.clone().map(|it| it.0.into()),
         change_position: body.change_position.map(|it| it as usize),
     })
+}
+
+/// Fetches the ancestors of the coins that a request may spend, whose fees count towards its fee rate.
+async fn fetch_ancestors(
+    state: &AppState,
+    wallet: &HotWallet,
+    body: &FundTransaction,
+) -> Result<(), ApiError> {
+    let transaction: Transaction = decode(&body.raw)?;
+    let parents = transaction
+        .input
+        .iter()
+        .map(|input| input.previous_output.txid)
+        .collect();
+    let with_incoming = funding(body)?.unconfirmed;
+    wallet
+        .fetch_ancestors(Some(state.wallets.explorer()), parents, with_incoming)
+        .await
+        .map_err(of_hot)
 }
