@@ -31,7 +31,8 @@ def funded(tmp_path):
     try:
         run(reader, None, "synod up --detach --test --nodes 1")
         for command in COMMANDS[:FIRST_CLAIM]:
-            run(reader, command.machine, command.text)
+            # This network mines only on request.
+            run(reader, command.machine, command.text.replace(" --wait", " && synod mine"))
         yield reader
     finally:
         reader.close()
