@@ -215,6 +215,11 @@ impl Wallet {
         }
     }
 
+    /// Keeps the reported costs when the wallet is loaded again.
+    pub fn inherit_foreign_costs(&mut self, earlier: &Self) {
+        self.foreign_costs.clone_from(&earlier.foreign_costs);
+    }
+
     pub(super) fn ancestry(&self) -> Ancestry {
         let mut package = self.foreign_costs.clone();
         package.retain(|txid, _| !self.is_in_block(*txid));
