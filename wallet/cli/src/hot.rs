@@ -4,6 +4,7 @@
 //! store the transaction (`order`), and broadcast it (`delivery`). Every future may be dropped at any await.
 
 mod amend;
+mod ancestors;
 mod attempts;
 mod backup;
 mod coins;

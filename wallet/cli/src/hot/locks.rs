@@ -79,6 +79,7 @@ impl HotWallet {
             if state.is_dirty || revision != state.revision {
                 let mut wallet = load(&self.store, &self.descriptors).await?;
                 wallet.inherit_missing(&state.wallet);
+                wallet.inherit_foreign_costs(&state.wallet);
                 *state = State::new(wallet, revision);
             }
             if state.held_revision != Some(revision) {

@@ -3,6 +3,7 @@
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
+    payment_text::PaymentText,
     psbt::{self, Context, Horizon, Overrides, Review, Signer},
     wallet::{BuildError, Preconditions, Wallet},
 };
@@ -29,6 +30,8 @@ pub struct Order {
     pub request_id: Option<String>,
     /// Sentences for the review.
     pub notes: Vec<String>,
+    /// The payees in the order in which the review lists them, with their labels.
+    pub payees: Vec<PaymentText>,
     /// The label of the transaction.
     pub label: Option<String>,
     /// The refusals that are overridden.
@@ -53,6 +56,7 @@ impl Order {
         Self {
             request_id: None,
             notes: Vec::new(),
+            payees: Vec::new(),
             label: None,
             overrides,
             instead_of: None,
@@ -316,6 +320,8 @@ impl HotWallet {
         };
         let mut review = psbt::review(psbt, context);
         review.notes = notes;
+        review.set_payees(&order.payees);
+        wallet.review_ancestors(&mut review);
         review.set_horizon(Horizon {
             height: Some(wallet.height()),
             now_unix: now_unix(),

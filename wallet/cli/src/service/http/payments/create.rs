@@ -13,6 +13,7 @@ use crate::service::{
     AppState,
     bodies::{idempotency_key, label, paid_body, pay_request, recipients},
     coins::funding,
+    error::of_hot,
     spend::Spend,
 };
 
@@ -55,6 +56,11 @@ pub(crate) async fn create(
     let intent = Intent::payment(key, &recipients, &funding, label.as_deref());
     let order = Box::pin(async {
         let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;
+        wallet
+            .hot()
+            .fetch_funding_ancestors(Some(explorer), &request.funding)
+            .await
+            .map_err(of_hot)?;
         let mut order = wallet.payment(request);
         order.label = label;
         Ok(order)

@@ -19,7 +19,7 @@ use synod_wallet_core::{
 };
 
 use super::synced;
-use crate::hot::{HotError, Intent, Order};
+use crate::hot::{HotError, HotWallet, Intent, Order};
 use crate::responses::amount;
 use crate::service::bodies::{fee_rate, idempotency_key, label, paid_body};
 use crate::service::problems::{LabelProblem, PaymentProblem, WalletProblem};
@@ -73,7 +73,10 @@ pub(super) async fn send(
         options: options.to_string(),
         ..order.intent()
     };
-    let order = Box::pin(async { Ok(order) });
+    let order = Box::pin(async {
+        fetch_ancestors(&state, wallet.hot(), fund).await?;
+        Ok(order)
+    });
     Ok(paid_body(
         &Spend::new(&state, &wallet, intent).pay(order).await?,
     ))
@@ -103,6 +106,7 @@ pub(super) async fn fund(
 ) -> Result<Json<FundedTransaction>, ApiError> {
     let wallet = synced(&state, &name).await?;
     wallet.test_keys()?;
+    fetch_ancestors(&state, wallet.hot(), &body).await?;
     let funding = funding(&body)?;
     let funded = wallet.hot().fund_raw(decode(&body.raw)?, &funding);
     let funded = funded.await.map_err(of_hot)?;
@@ -181,4 +185,23 @@ fn funding(body: &FundTransaction) -> Result<RawFunding, ApiError> {
         change_script: body.change_script.clone().map(|it| it.0.into()),
         change_position: body.change_position.map(|it| it as usize),
     })
+}
+
+/// Fetches the ancestors of the coins that a request may spend, whose fees count towards its fee rate.
+async fn fetch_ancestors(
+    state: &AppState,
+    wallet: &HotWallet,
+    body: &FundTransaction,
+) -> Result<(), ApiError> {
+    let transaction: Transaction = decode(&body.raw)?;
+    let parents = transaction
+        .input
+        .iter()
+        .map(|input| input.previous_output.txid)
+        .collect();
+    let with_incoming = funding(body)?.unconfirmed;
+    wallet
+        .fetch_ancestors(Some(state.wallets.explorer()), parents, with_incoming)
+        .await
+        .map_err(of_hot)
 }
