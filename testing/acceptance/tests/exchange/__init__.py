@@ -1,0 +1,9 @@
+"""An exchange under faults, for test_exchange.py.
+
+deployment  the processes
+transports  one request over REST, JSON-RPC or the CLI, whose caller may disconnect
+clients     the operations; a new one is a method of Client and an entry in OPERATIONS
+faults      the faults; a new one is a method of Faults and an entry in FAULTS
+journal     every request with its responses, and the violations
+checker     compares the journal with the node's blocks
+"""

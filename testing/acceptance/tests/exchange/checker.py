@@ -1,0 +1,130 @@
+"""Verifies the responses against the node's blocks, with python-bitcoinlib and embit: no code is shared with the wallet.
+
+Transactions that never confirmed are read from the wallets, but only as bytes, which their txids authenticate.
+"""
+
+import collections
+import itertools
+
+from bitcoin.core import CBlock, CTransaction, b2lx
+from embit.descriptor import Descriptor
+from network import get
+
+from .deployment import WALLETS, RequestFailed
+from .journal import ACCEPTED, REFUSED
+
+GAP_LIMIT = 200
+
+
+def inputs(transaction):
+    return [(b2lx(txin.prevout.hash), txin.prevout.n) for txin in transaction.vin]
+
+
+def by_txid(transactions):
+    return {b2lx(transaction.GetTxid()): transaction for transaction in transactions}
+
+
+def read_chain(deployment):
+    block_hash = deployment.read_node("chain")["best_block_hash"]
+    while int(block_hash, 16):
+        block = CBlock.deserialize(get(f"{deployment.node}/v1/blocks/{block_hash}/raw").body)
+        yield from block.vtx
+        block_hash = b2lx(block.hashPrevBlock)
+
+
+class Checker:
+    """Reads a deployment that has settled."""
+
+    def __init__(self, deployment, journal):
+        self.deployment, self.journal = deployment, journal
+        self.confirmed = by_txid(read_chain(deployment))
+        self.spent = {outpoint for transaction in self.confirmed.values() for outpoint in inputs(transaction)}
+        self.known, self.unreadable = dict(self.confirmed), set()
+        for wallet in WALLETS:
+            self.read_transactions(wallet)
+        self.outputs_by_amount = collections.defaultdict(list)
+        for txid, transaction in self.known.items():
+            for output in transaction.vout:
+                self.outputs_by_amount[output.nValue].append((txid, output.scriptPubKey.hex()))
+        amendments = [spend for spend in journal.spends if spend.amends and spend.outcome != REFUSED]
+        amended = {spend.amends for spend in amendments}
+        # The transactions that conflict because a client asked for it.
+        self.contested = {spend.txid for spend in amendments}
+        self.contested.update(txid for spend in journal.spends if spend.key in amended for txid in self.attempts(spend))
+
+    def read_transactions(self, wallet):
+        try:
+            items = self.deployment.items(wallet, "transactions")
+            self.known |= by_txid(CTransaction.deserialize(bytes.fromhex(item["raw"])) for item in items)
+        except RequestFailed as error:
+            self.journal.violation("internal-error", error)
+            self.unreadable.add(wallet)
+
+    def attempts(self, spend):
+        return [txid for txid, script in self.outputs_by_amount[spend.amount_sat] if spend.marker in script]
+
+    def payments(self, spend):
+        return [txid for txid in self.attempts(spend) if txid in self.confirmed]
+
+    def is_excluded(self, txid):
+        """Returns whether it or an ancestor conflicts with the chain as the result of a bump or cancellation."""
+        lineage, queue, has_conflict = {txid}, [txid], False
+        for member in queue:
+            if member in self.known and member not in self.confirmed:
+                outpoints = inputs(self.known[member])
+                has_conflict |= not self.spent.isdisjoint(outpoints)
+                parents = {parent for parent, _ in outpoints} - lineage
+                lineage |= parents
+                queue += parents
+        return has_conflict and not lineage.isdisjoint(self.contested)
+
+    def check(self):
+        for spend in self.journal.spends:
+            if spend.marker:
+                self.check_spend(spend)
+        for wallet in WALLETS:
+            self.check_states(wallet)
+            self.check_balance(wallet)
+        self.check_explorer()
+
+    def check_spend(self, spend):
+        payments = self.payments(spend)
+        if len(payments) > 1:
+            self.journal.violation("paid-twice", f"{spend} in {payments}")
+        if spend.outcome == REFUSED and payments:
+            self.journal.violation("refused-but-paid", f"{spend} in {payments}")
+        if spend.outcome == ACCEPTED and spend.wallet not in self.unreadable:
+            if spend.txid in self.known and spend.txid not in self.attempts(spend):
+                self.journal.violation("wrong-transaction", spend)
+            elif not payments and not self.is_excluded(spend.txid):
+                self.journal.violation("not-delivered", spend)
+
+    def check_states(self, wallet):
+        for payment in self.deployment.items(wallet, "payments"):
+            is_confirmed = payment["txid"] in self.confirmed
+            if (payment["state"] == "confirmed") != is_confirmed or payment["state"] in ("unsent", "pending"):
+                self.journal.violation("wrong-state", f"{wallet}, {'in a' if is_confirmed else 'in no'} block: {payment}")
+
+    def check_balance(self, wallet):
+        unspent_sat = collections.Counter()
+        for txid, transaction in self.confirmed.items():
+            for index, output in enumerate(transaction.vout):
+                unspent_sat[bytes(output.scriptPubKey)] += 0 if (txid, index) in self.spent else output.nValue
+        public, expected_sat = self.deployment.call(f"wallets/{wallet}"), 0
+        for keychain in ("external_descriptor", "internal_descriptor"):
+            descriptor, last_used = Descriptor.from_string(public[keychain]), 0
+            for index in itertools.count():
+                script = descriptor.derive(index).script_pubkey().data
+                if script in unspent_sat:
+                    expected_sat, last_used = expected_sat + unspent_sat[script], index
+                elif index > last_used + GAP_LIMIT:
+                    break
+        balance = self.deployment.call(f"wallets/{wallet}/balance")
+        if not expected_sat == balance["confirmed_sat"] == balance["total_sat"]:
+            self.journal.violation("wrong-balance", f"{wallet} has {expected_sat} sat and reports {balance}")
+
+    def check_explorer(self):
+        """It has shown the tip once, so each of its database connections must."""
+        tips = {self.deployment.explorer_tip() for _ in range(16)}
+        if tips != {self.deployment.read_node("chain")["best_block_hash"]}:
+            self.journal.violation("stale-explorer", tips)

@@ -1,0 +1,128 @@
+"""A network of three nodes, and the exchange's own explorer, wallet service and JSON-RPC server on the first of them."""
+
+import base64
+import secrets
+
+from network import Network, Process, bearer, free_port, get, program, request, wait_for
+
+# `hot` has a keystore and is shared with the CLI; `core` is shared with JSON-RPC; `customers` makes the deposits.
+WALLETS = ("hot", "core", "customers")
+FUNDS_SAT = 1_000_000_000
+STORE = "audit"
+# A wallet that has delivered nothing for this many blocks never will.
+MAX_EMPTY_BLOCKS = 12
+MAX_SETTLING_BLOCKS = 200
+
+
+class RequestFailed(OSError):
+    """A response has an error status."""
+
+
+def successful(response):
+    if response.status >= 300:
+        raise RequestFailed(f"{response.status} {response.text}")
+    return response.json
+
+
+class Service:
+    """A process that can be killed and started again on the same port and files."""
+
+    def __init__(self, folder, environment, name, *arguments):
+        address = f"127.0.0.1:{free_port()}"
+        self.url, self.data, self.log = f"http://{address}", folder / name, folder / f"{name}.log"
+        self.arguments = [program(name), *arguments, "--listen", address, "--data", self.data]
+        self.environment = environment
+        self.process = None
+
+    def start(self, *arguments):
+        self.process = Process([*self.arguments, *arguments], self.log, self.environment)
+        wait_for(f"{self.arguments[0]} to be ready", self.is_ready)
+
+    def is_ready(self):
+        assert self.process.child.poll() is None, self.log.read_text()
+        return get(f"{self.url}/health/ready").status == 200
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+
+
+class Deployment:
+    def __init__(self, folder, engine, seed, cleanup):
+        self.folder, self.engine, self.cleanup = folder, engine, cleanup
+        self.network = Network(folder, "--test", "--nodes", "3", "--engine", engine, "--seed", str(seed))
+        cleanup.callback(self.network.stop)
+        self.node = self.network.node()
+        self.password_file = folder / "password"
+        self.password_file.touch(0o600)
+        self.password_file.write_text(secrets.token_hex())
+        self.environment = {"SYNOD_WALLET_DIR": str(folder / "wallets")}
+        self.explorer = self.launch("synod-explorer", "--node", self.node, "--esplora-listen", "127.0.0.1:0")
+        self.environment["SYNOD_EXPLORER"] = f"{self.explorer.url}/api"
+        self.wallet = self.launch("synod-wallet", "serve")
+        token_file = self.wallet.data / "wallet.token"
+        self.wallet_auth = bearer(token_file.read_text().strip())
+        password = secrets.token_hex()
+        self.environment |= {"SYNOD_RPC_USER": "exchange", "SYNOD_RPC_PASSWORD": password}
+        self.rpc_auth = {"Authorization": "Basic " + base64.b64encode(f"exchange:{password}".encode()).decode()}
+        self.rpc = self.launch("synod-rpc", "--node", self.node, "--wallet", self.wallet.url, "--wallet-token-file", token_file)
+        self.create_wallets()
+
+    def launch(self, *command):
+        service = Service(self.folder, dict(self.environment), *command)
+        self.cleanup.callback(service.kill)
+        service.start()
+        return service
+
+    def create_wallets(self):
+        """Each gets a single coin, for which the first concurrent requests compete."""
+        self.call("wallets", {"name": "hot", "passphrase": self.password_file.read_text()})
+        for wallet in WALLETS[1:]:
+            self.call("test-wallets", {"alias": wallet, "load_on_startup": True})
+        for wallet in WALLETS:
+            self.control("POST", "faucet", {"address": self.new_address(wallet), "amount_sat": FUNDS_SAT})
+        self.settle()
+        self.call("wallets/hot/stores", {"store": STORE, "wait": "pending"})
+        self.settle()
+
+    def call(self, path, body=None):
+        """Calls the wallet service."""
+        return successful(request("GET" if body is None else "POST", f"{self.wallet.url}/v1/{path}", body, self.wallet_auth))
+
+    def new_address(self, wallet):
+        return self.call(f"wallets/{wallet}/addresses", {})["address"]
+
+    def items(self, wallet, resource, limit=1000):
+        """Yields a wallet's list; a page is requested when its first item is needed."""
+        path = f"wallets/{wallet}/{resource}?limit={limit}"
+        page = self.call(path)
+        yield from page["items"]
+        while page["next_cursor"]:
+            page = self.call(f"{path}&cursor={page['next_cursor']}")
+            yield from page["items"]
+
+    def control(self, method, path, body=None):
+        control = self.network.endpoints["control"]
+        return successful(request(method, f"{control['url']}/control/v1/{path}", body, bearer(control["token"])))
+
+    def read_node(self, path):
+        return successful(get(f"{self.node}/v1/{path}"))
+
+    def explorer_tip(self):
+        return get(f"{self.explorer.url}/api/blocks/tip/hash").text
+
+    def mine(self):
+        """Mines a block, once the nodes have recovered from the last fault, and waits for the explorer."""
+        wait_for("a block", lambda: self.control("POST", "mine", {}))
+        wait_for("the explorer", lambda: self.explorer_tip() == self.read_node("chain")["best_block_hash"])
+
+    def settle(self):
+        """Mines until the wallets have nothing left to deliver. It only reads them, and repeats no request."""
+        empty_blocks = 0
+        for _ in range(MAX_SETTLING_BLOCKS):
+            self.mine()
+            states = {payment["state"] for wallet in WALLETS for payment in self.items(wallet, "payments")}
+            empty_blocks = 0 if self.read_node("mempool")["transactions"] else empty_blocks + 1
+            if empty_blocks >= (MAX_EMPTY_BLOCKS if states & {"unsent", "pending", "dropped"} else 2):
+                return
+        raise AssertionError(f"the mempool is not empty after {MAX_SETTLING_BLOCKS} blocks")

@@ -1,0 +1,84 @@
+"""Produces the blocks, and between them one fault at a time. Each fault is over when its method returns."""
+
+import random
+import time
+
+from network import wait_for
+
+from .deployment import RequestFailed
+
+# Methods of Faults; each round has all of them, in a random order.
+FAULTS = ("reorg", "reorg", "drop", "drop", "drop", "partition", "stop_node", "kill_explorer", "kill_wallet", "kill_rpc")
+NODES = ("node-1", "node-2", "node-3")
+
+
+class Faults:
+    def __init__(self, seed, deployment, journal):
+        self.deployment, self.journal = deployment, journal
+        self.random = random.Random(f"{seed} faults")
+        # The blocks that funded the wallets stay.
+        self.first_height = deployment.read_node("chain")["height"]
+
+    def run(self, duration_s):
+        deadline, remaining = time.monotonic() + duration_s, []
+        while time.monotonic() < deadline:
+            remaining = remaining or self.random.sample(FAULTS, len(FAULTS))
+            fault = remaining.pop()
+            self.deployment.mine()
+            self.pause()
+            try:
+                self.journal.count("faults", fault, getattr(self, fault)())
+            except RequestFailed as error:
+                # Blocks may be final, and a transaction may have left the mempool.
+                self.journal.count("faults not applied", fault, str(error))
+            self.pause()
+
+    def pause(self):
+        time.sleep(self.random.uniform(0.3, 1.2))
+
+    def reorg(self):
+        chain = self.deployment.read_node("chain")
+        floor = max(self.first_height, (chain.get("finalized") or {"height": 0})["height"])
+        depth = min(self.random.choice([1, 2, 3, 15]), chain["height"] - floor)
+        return self.deployment.control("POST", "reorg", {"depth": depth, "keep_mempool": self.random.random() < 0.8})
+
+    def drop(self):
+        position = self.random.random()
+        txids = self.deployment.read_node("mempool/txids")["txids"]
+        if not txids:
+            raise RequestFailed("the mempool is empty")
+        return self.deployment.control("DELETE", f"transactions/{txids[int(position * len(txids))]}")
+
+    def partition(self):
+        """Isolates the exchange's node. Under proof of work both sides mine, and the other side wins."""
+        try:
+            self.deployment.control("PUT", "partition", {"sides": [[NODES[0]], NODES[1:]]})
+            self.pause()
+            if self.deployment.engine == "pow":
+                self.deployment.control("POST", "mine", {"node": NODES[0]})
+                self.deployment.control("POST", "mine", {"node": NODES[1], "blocks": 2})
+            self.pause()
+        finally:
+            wait_for("the partition to end", lambda: self.deployment.control("DELETE", "partition"))
+
+    def stop_node(self):
+        path = f"nodes/{self.random.choice(NODES[:2])}/state"
+        try:
+            self.deployment.control("PUT", path, {"state": "stopped", "at_once": True})
+            self.pause()
+        finally:
+            wait_for("the node to start", lambda: self.deployment.control("PUT", path, {"state": "running"}))
+        return path
+
+    def kill_explorer(self):
+        self.deployment.explorer.kill()
+        self.pause()
+        self.deployment.explorer.start()
+
+    def kill_wallet(self):
+        self.deployment.wallet.kill()
+        self.deployment.wallet.start("--unlock", f"hot={self.deployment.password_file}")
+
+    def kill_rpc(self):
+        self.deployment.rpc.kill()
+        self.deployment.rpc.start()

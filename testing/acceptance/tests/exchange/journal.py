@@ -1,0 +1,79 @@
+"""What the clients requested, what the responses were, and which guarantees were violated."""
+
+import collections
+import dataclasses
+import json
+import threading
+import time
+
+ACCEPTED, REFUSED, UNKNOWN = "accepted", "refused", "unknown"
+
+
+@dataclasses.dataclass
+class Response:
+    outcome: str
+    # The status, error code or exit code.
+    code: str
+    txid: str | None = None
+    detail: str = ""
+    at: float = dataclasses.field(default_factory=time.time)
+
+
+@dataclasses.dataclass
+class Spend:
+    """One request to move money, with all its retries."""
+
+    key: str
+    kind: str
+    wallet: str
+    route: str
+    body: dict
+    transport: str = "rest"
+    # Only this spend has an output with this amount and this hex in its script. Bumps and cancellations have no marker.
+    marker: str | None = None
+    amount_sat: int = 0
+    # The key of the spend that it bumps or cancels.
+    amends: str | None = None
+    responses: list[Response] = dataclasses.field(default_factory=list)
+
+    @property
+    def outcome(self):
+        return self.responses[-1].outcome if self.responses else UNKNOWN
+
+    @property
+    def txid(self):
+        return self.responses[-1].txid
+
+    def __str__(self):
+        codes = ", ".join(response.code for response in self.responses[-6:])
+        return f"{self.key} ({self.kind} of {self.wallet} over {self.transport}: {codes}; {self.txid or self.responses[-1].detail})"
+
+
+class Journal:
+    def __init__(self):
+        self.lock = threading.Lock()
+        self.spends = []
+        self.events = []
+        self.violations = []
+
+    def count(self, group, kind, detail=None):
+        with self.lock:
+            self.events.append({"at": time.time(), "group": group, "kind": kind, "detail": detail})
+
+    def violation(self, kind, detail):
+        self.count("violations", kind, str(detail))
+        self.violations.append(f"{kind}: {detail}")
+
+    def accepted(self):
+        return [spend for spend in list(self.spends) if spend.outcome == ACCEPTED]
+
+    def summary(self):
+        lines = []
+        for group in ("operations", "outcomes", "faults", "faults not applied", "violations"):
+            counts = collections.Counter(event["kind"] for event in self.events if event["group"] == group)
+            lines.append(f"{counts.total()} {group}: " + ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items())))
+        return "\n".join(line.removesuffix(": ") for line in lines)
+
+    def save(self, path):
+        entries = [*map(dataclasses.asdict, self.spends), *self.events]
+        path.write_text("".join(json.dumps(entry) + "\n" for entry in entries))
