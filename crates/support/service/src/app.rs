@@ -73,7 +73,8 @@ impl App {
         }
     }
 
-    /// Adds long polls and event streams, which have a concurrency limit but no timeout.
+    /// Adds long polls and event streams, which have a concurrency limit but no timeout. Whatever their method, they
+    /// are cancelled when the client disconnects.
     #[must_use]
     pub fn streams(mut self, routes: OpenApiRouter) -> Self {
         let (router, document) = routes.split_for_parts();

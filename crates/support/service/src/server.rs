@@ -1,6 +1,5 @@
 //! The HTTP/1.1 server: accept loop, connection limits and graceful shutdown.
 
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,6 +20,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
+use crate::disconnect::run_to_completion;
 use crate::per_address::AddressSlots;
 use crate::slots::Slots;
 use crate::stream::GuardedStream;
@@ -158,14 +158,14 @@ impl Connection {
         // Small responses must not wait for more bytes; a failure only costs latency.
         let _ = stream.set_nodelay(true);
         let io = TokioIo::new(GuardedStream::new(stream, self.limits.write_timeout));
-        let router = self.router;
+        let (router, hard) = (self.router, self.hard.clone());
         let service = service_fn(move |request: Request<Incoming>| {
             let mut request = request.map(Body::new);
             let extensions = request.extensions_mut();
             extensions.insert(ConnectInfo(peer));
             extensions.insert(LocalAddress(local));
             extensions.insert(slots.clone());
-            call(router.clone(), request)
+            call(router.clone(), request, slots.clone(), hard.clone())
         });
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
@@ -194,6 +194,19 @@ impl Connection {
     }
 }
 
-async fn call(router: Router, request: Request<Body>) -> Result<Response, Infallible> {
-    router.oneshot(request).await
+async fn call(
+    router: Router,
+    request: Request<Body>,
+    slots: Slots,
+    hard: Shutdown,
+) -> io::Result<Response> {
+    let is_read = request.method().is_safe();
+    let handler = async move {
+        let Ok(response) = router.oneshot(request).await;
+        response
+    };
+    if is_read {
+        return Ok(handler.await);
+    }
+    run_to_completion(handler, slots, hard).await
 }

@@ -17,6 +17,7 @@ use synod_api::problem::code;
 use tokio::sync::Semaphore;
 use tracing::Instrument;
 
+use crate::disconnect::cancel_on_disconnect;
 use crate::docs::LazyDocument;
 use crate::documented::DocumentedStatuses;
 use crate::error::{ProblemMark, problem_body};
@@ -309,7 +310,7 @@ async fn enforce_limits(State(gate): State<Gate>, mut request: Request, next: Ne
                 None => Slots::of(stream),
             };
             request.extensions_mut().insert(slots.clone());
-            hold_slots(next.run(request).await, slots)
+            hold_slots(cancel_on_disconnect(next.run(request)).await, slots)
         }
         Some(timeout) => match tokio::time::timeout(timeout, next.run(request)).await {
             Ok(response) => response,

@@ -61,7 +61,7 @@ pub(super) async fn getblocktemplate(call: Call) -> Result<Value> {
         );
         return Err(Code::MISC.error(message));
     }
-    let template = node.template(&query).await?;
+    let template = synod_service::cancel_on_disconnect(node.template(&query)).await?;
     let extra_nonce = vec![0; template.extra_nonce_bytes as usize];
     let (prefix, suffix) = (&template.coinbase_prefix.0, &template.coinbase_suffix.0);
     let coinbase = render::decode(&[&prefix[..], &extra_nonce, suffix].concat())?;

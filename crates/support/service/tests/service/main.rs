@@ -3,6 +3,7 @@
 mod bodies;
 mod connections;
 mod conventions;
+mod disconnects;
 mod events;
 mod routes;
 mod smuggling;
