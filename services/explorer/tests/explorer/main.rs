@@ -1,5 +1,6 @@
 //! The explorer over HTTP, following a stand-in for the node.
 
+mod disconnects;
 mod electrum;
 mod esplora;
 mod examples;

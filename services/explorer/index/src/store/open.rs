@@ -161,6 +161,11 @@ impl Store {
             .max_connections(READERS)
             .acquire_timeout(ACQUIRE_TIMEOUT)
             .test_before_acquire(false)
+            .after_release(|connection, _| {
+                // The savepoint begins a transaction if none is open, so that the rollback cannot fail.
+                let rollback = connection.execute("SAVEPOINT released; ROLLBACK");
+                Box::pin(async move { rollback.await.map(|_| true) })
+            })
             .connect_with(
                 options(path)
                     .create_if_missing(false)
@@ -183,7 +188,11 @@ impl Store {
     pub fn begin(&self) -> BoxFuture<'_, Result<Reader, StoreError>> {
         Box::pin(async move {
             let tx = match &self.readers {
-                Readers::Sqlite(pool) => ReadTx::Sqlite(pool.begin().await?),
+                Readers::Sqlite(pool) => {
+                    let mut connection = pool.acquire().await?;
+                    connection.execute("BEGIN").await?;
+                    ReadTx::Sqlite(connection)
+                }
                 Readers::Postgres(server) => ReadTx::Postgres(server.begin().await?),
             };
             Ok(Reader { tx })

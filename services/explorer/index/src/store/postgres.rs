@@ -7,9 +7,9 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
+use sqlx::pool::PoolConnection;
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions, Postgres};
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _};
-use sqlx::{Postgres, Transaction};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -74,6 +74,10 @@ impl Server {
                 let executed = connection.execute(SETTINGS);
                 Box::pin(async move { executed.await.map(drop) })
             })
+            .after_release(|connection, _| {
+                let rollback = connection.execute("ROLLBACK");
+                Box::pin(async move { rollback.await.map(|_| true) })
+            })
             .connect_lazy_with(address.hosts[0].clone());
         let server = Arc::new(Self {
             address,
@@ -109,7 +113,7 @@ impl Server {
     ///
     /// # Errors
     /// No connection became free in time, or the server is unreachable.
-    pub(super) async fn begin(&self) -> Result<Transaction<'static, Postgres>, StoreError> {
+    pub(super) async fn begin(&self) -> Result<PoolConnection<Postgres>, StoreError> {
         // The pool retries a refused connection until its timeout, and then does not report the cause.
         let outage = async {
             loop {
@@ -119,8 +123,13 @@ impl Server {
                 }
             }
         };
+        let begin = async {
+            let mut connection = self.pool.acquire().await?;
+            connection.execute(BEGIN_READ).await?;
+            Ok(connection)
+        };
         let begun = tokio::select! {
-            begun = self.pool.begin_with(BEGIN_READ) => begun,
+            begun = begin => begun,
             error = outage => return Err(error),
         };
         if !matches!(begun, Ok(_) | Err(sqlx::Error::PoolClosed)) {

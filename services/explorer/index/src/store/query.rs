@@ -6,6 +6,7 @@
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
+use sqlx::pool::PoolConnection;
 use sqlx::postgres::{PgArguments, PgConnection, PgQueryResult, Postgres};
 use sqlx::sqlite::{Sqlite, SqliteArguments, SqliteConnection, SqliteQueryResult};
 use sqlx::{Either, Executor as _, SqlSafeStr, SqlStr};
@@ -102,10 +103,13 @@ impl Connection<'_> {
 }
 
 /// A read transaction: all its statements see one state of the index.
+///
+/// Correctness: a read may be dropped at any `await`, so the pool rolls back every connection that it gets back. sqlx's
+/// own transaction relies on a depth counter, which a dropped `COMMIT; BEGIN` leaves wrong for good.
 #[derive(Debug)]
 pub(super) enum ReadTx {
-    Sqlite(sqlx::Transaction<'static, Sqlite>),
-    Postgres(sqlx::Transaction<'static, Postgres>),
+    Sqlite(PoolConnection<Sqlite>),
+    Postgres(PoolConnection<Postgres>),
 }
 
 impl ReadTx {
