@@ -194,15 +194,28 @@ impl CoinStatsIndex {
         &self,
         accumulator: &mut Option<Accumulator>,
     ) -> Result<(Height, BlockHash), StoreError> {
+        let reached = self.advance(accumulator).await;
+        if reached.is_err() {
+            *accumulator = None;
+        }
+        reached
+    }
+
+    /// Correctness: each step is stored, so a request that is dropped loses no progress.
+    async fn advance(
+        &self,
+        accumulator: &mut Option<Accumulator>,
+    ) -> Result<(Height, BlockHash), StoreError> {
         // The blocks between may be pruned; the coins table is never below those.
         let pruned_below = self.reader.status().await?.pruned_below;
-        let known = accumulator.take();
+        let known = accumulator.clone();
         let mut at = match known.filter(|at| at.height.next() >= pruned_below) {
             Some(at) => at,
             None => Accumulator::scan(&self.reader).await?,
         };
         self.remember(&at);
         loop {
+            *accumulator = Some(at.clone());
             if self.reader.active_hash(at.height).await? != Some(at.hash) {
                 let (block, undo) = load_block(&self.reader, at.hash).await?;
                 self.cache().remove(&at.height);
@@ -225,9 +238,7 @@ impl CoinStatsIndex {
                 at = states.into_iter().next_back().expect("one for each block");
             }
         }
-        let reached = (at.height, at.hash);
-        *accumulator = Some(at);
-        Ok(reached)
+        Ok((at.height, at.hash))
     }
 
     fn cache(&self) -> MutexGuard<'_, BTreeMap<Height, CachedStats>> {

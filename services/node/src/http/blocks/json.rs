@@ -114,11 +114,16 @@ impl Renderers {
         finalized: Option<Finalized>,
         query: BlockQuery,
     ) -> Result<Bytes, ApiError> {
-        let _slot = self.0.acquire().await.map_err(ApiError::internal)?;
+        let slot = Arc::clone(&self.0)
+            .acquire_owned()
+            .await
+            .map_err(ApiError::internal)?;
         let raw = load::raw(state, located.record.hash).await?;
         let undo = load::undo(state, &located).await?;
         let state = state.clone();
         let write = move || {
+            // The thread goes on if the client disconnects, so it holds the slot.
+            let _slot = slot;
             let damaged = |cause| ApiError::internal(format!("block: {cause}"));
             let decoded = Block::decode(&raw).map_err(damaged)?;
             let loaded = LoadedBlock {
