@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use reqwest::Method;
+use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
 
-use super::http::{Http, constructors};
+use super::http::{Http, OCTETS, constructors};
 use super::{ClientError, EventStream, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::HashHex;
 use crate::node::{
@@ -168,6 +169,24 @@ impl NodeClient {
         self.http
             .json(self.http.post_bytes(&["v1", "transactions"], transaction))
             .await
+    }
+
+    /// Posts a raw transaction to `POST /v1/transactions?hold_orphan=false`: if its parents are missing, the node
+    /// does not keep it. Nodes of earlier releases ignore the option.
+    pub async fn submit_transaction_unless_orphan(
+        &self,
+        transaction: impl Into<Bytes>,
+    ) -> Result<SubmitTransaction, ClientError> {
+        let request = self
+            .http
+            .request(
+                Method::POST,
+                &["v1", "transactions"],
+                &[("hold_orphan", "false")],
+            )
+            .header(CONTENT_TYPE, OCTETS)
+            .body(transaction.into());
+        self.http.json(request).await
     }
 
     /// Posts a raw transaction to `POST /v1/transactions/test`.

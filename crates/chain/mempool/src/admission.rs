@@ -57,6 +57,8 @@ pub struct Options {
     pub max_fee_rate: Option<FeeRate>,
     /// When it came, in seconds since 1970, if not now: for transactions that were saved.
     pub arrived_at: Option<u64>,
+    /// Keeps the transaction out of the orphan pool if its parents are missing.
+    pub discard_orphan: bool,
 }
 
 /// A transaction that was admitted, or would be.

@@ -17,6 +17,9 @@ impl Node {
         admitted: &mut Vec<Txid>,
     ) -> Admission {
         match rejected.class() {
+            RejectionClass::MissingInputs if submitted.options.discard_orphan => {
+                Admission::Rejected(rejected)
+            }
             RejectionClass::MissingInputs => self.hold_orphan(submitted, rejected, now, admitted),
             RejectionClass::Reconsiderable if submitted.from != PeerId::LOCAL => {
                 self.pair_with_child(submitted, rejected, now, admitted)

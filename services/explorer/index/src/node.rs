@@ -264,9 +264,9 @@ impl Node {
         }
     }
 
-    /// Submits a transaction to the node.
+    /// Submits a transaction to the node, which keeps nothing that it rejects.
     pub async fn submit(&self, raw: Bytes) -> Result<Txid, ClientError> {
-        let accepted = self.client().submit_transaction(raw).await?;
+        let accepted = self.client().submit_transaction_unless_orphan(raw).await?;
         Ok(txid(accepted.txid))
     }
 

@@ -226,3 +226,34 @@ async fn the_retarget_schedule_is_read_from_the_node() {
         node.stop().await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_broadcast_that_lacks_its_parent_is_not_accepted_later() {
+    let node = RealNode::start().await;
+    let (explorer, _data) = explorer_of(&node.url, TIMEOUT).await;
+    let blocks = node.mine(102, &payout(1)).await;
+    // Only a direct submission to the node is held as an orphan.
+    for (hash, is_direct) in blocks.iter().zip([false, true]) {
+        let raw = explorer.get(&format!("/api/block/{hash}/raw")).await;
+        let block = Block::decode(&raw.bytes().await.expect("bytes")).expect("a block");
+        let parent = move_on(block.transactions()[0].outpoint(0), 4_999_999_000);
+        let child = move_on(parent.outpoint(0), 4_999_998_000);
+        let refusal = if is_direct {
+            let result = node.client.submit_transaction(child.raw().clone()).await;
+            format!("{result:?}")
+        } else {
+            explorer.post("/api/tx", hex::encode(child.raw())).await.1
+        };
+        assert!(refusal.contains("missingorspent"), "{refusal}");
+        assert_eq!(
+            explorer.post("/api/tx", hex::encode(parent.raw())).await.0,
+            200
+        );
+        let mempool = explorer.text("/api/mempool/txids").await;
+        assert_eq!(mempool.contains(&child.txid().to_string()), is_direct);
+        assert_eq!(
+            explorer.post("/api/tx", hex::encode(child.raw())).await.0,
+            200
+        );
+    }
+}

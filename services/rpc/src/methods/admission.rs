@@ -101,7 +101,7 @@ pub(super) async fn sendrawtransaction(call: Call) -> Result<Value> {
         }
     }
     match node
-        .submit_transaction(encode_transaction(transaction))
+        .submit_transaction_unless_orphan(encode_transaction(transaction))
         .await
     {
         Ok(_) => Ok(txid),

@@ -2,16 +2,25 @@
 
 use axum::extract::State;
 use bytes::Bytes;
+use serde::Deserialize;
 use synod_api::HashHex;
 use synod_api::node::SubmitTransaction;
 use synod_mempool::Options;
 use synod_node_core::{Admission, SubmittedTransaction};
 use synod_primitives::{PeerId, Transaction};
-use synod_service::{ApiError, Json, RawOrHex};
+use synod_service::{ApiError, Json, Query, RawOrHex};
+use utoipa::IntoParams;
 
 use crate::http::error;
 use crate::http::problems::BadTransaction;
 use crate::state::AppState;
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct SubmitQuery {
+    /// Whether a transaction with missing parents is held until they arrive; true by default.
+    hold_orphan: Option<bool>,
+}
 
 /// Submits a transaction to the mempool.
 #[utoipa::path(
@@ -21,7 +30,8 @@ use crate::state::AppState;
                    be submitted again. A rejection has Bitcoin Core's reject string. A \
                    transaction whose parents are missing gets 422 with `orphan: true`: it is held \
                    in memory for up to 20 minutes, outside the mempool, and accepted by itself \
-                   when its parents come.",
+                   when its parents come. With `hold_orphan=false` it is only rejected.",
+    params(SubmitQuery),
     request_body(content((Vec<u8> = "application/octet-stream"), (String = "text/plain"))),
     responses(
         (status = 200, description = "The transaction is in the mempool", body = SubmitTransaction),
@@ -30,6 +40,7 @@ use crate::state::AppState;
 )]
 pub(crate) async fn submit_transaction(
     State(state): State<AppState>,
+    Query(query): Query<SubmitQuery>,
     RawOrHex(raw): RawOrHex,
 ) -> Result<Json<SubmitTransaction>, ApiError> {
     let transaction = decode(&raw)?;
@@ -43,7 +54,10 @@ pub(crate) async fn submit_transaction(
     }
     let offer = SubmittedTransaction {
         transaction,
-        options: Options::default(),
+        options: Options {
+            discard_orphan: query.hold_orphan == Some(false),
+            ..Options::default()
+        },
         from: PeerId::LOCAL,
     };
     match state.chain.admit(offer).await.map_err(error::unavailable)? {
