@@ -4,13 +4,15 @@ Transactions that never confirmed are read from the wallets, but only as bytes, 
 """
 
 import collections
+import contextlib
 import itertools
+import sqlite3
 
 from bitcoin.core import CBlock, CTransaction, b2lx
 from embit.descriptor import Descriptor
-from network import get
+from network import PATIENCE_S, get
 
-from .deployment import WALLETS, RequestFailed
+from .deployment import WALLETS
 from .journal import ACCEPTED, REFUSED
 
 GAP_LIMIT = 200
@@ -32,6 +34,15 @@ def read_chain(deployment):
         block_hash = b2lx(block.hashPrevBlock)
 
 
+def read_stored(deployment):
+    """No route returns the bytes of a transaction that never reached the network."""
+    for wallet in WALLETS:
+        uri = (deployment.folder / "wallets" / f"{wallet}.sqlite").as_uri()
+        with contextlib.closing(sqlite3.connect(f"{uri}?mode=ro", uri=True, timeout=PATIENCE_S)) as database:
+            rows = database.execute("SELECT raw FROM transactions WHERE raw IS NOT NULL").fetchall()
+        yield from (CTransaction.deserialize(raw) for [raw] in rows)
+
+
 class Checker:
     """Reads a deployment that has settled."""
 
@@ -39,9 +50,9 @@ class Checker:
         self.deployment, self.journal = deployment, journal
         self.confirmed = by_txid(read_chain(deployment))
         self.spent = {outpoint for transaction in self.confirmed.values() for outpoint in inputs(transaction)}
-        self.known, self.unreadable = dict(self.confirmed), set()
-        for wallet in WALLETS:
-            self.read_transactions(wallet)
+        self.known = by_txid(read_stored(deployment)) | self.confirmed
+        self.listed = {wallet: list(deployment.items(wallet, "payments")) for wallet in WALLETS}
+        self.failed = {payment["txid"] for payments in self.listed.values() for payment in payments if payment["state"] == "failed"}
         self.outputs_by_amount = collections.defaultdict(list)
         for txid, transaction in self.known.items():
             for output in transaction.vout:
@@ -52,14 +63,6 @@ class Checker:
         self.contested = {spend.txid for spend in amendments}
         self.contested.update(txid for spend in journal.spends if spend.key in amended for txid in self.attempts(spend))
 
-    def read_transactions(self, wallet):
-        try:
-            items = self.deployment.items(wallet, "transactions")
-            self.known |= by_txid(CTransaction.deserialize(bytes.fromhex(item["raw"])) for item in items)
-        except RequestFailed as error:
-            self.journal.violation("internal-error", error)
-            self.unreadable.add(wallet)
-
     def attempts(self, spend):
         return [txid for txid, script in self.outputs_by_amount[spend.amount_sat] if spend.marker in script]
 
@@ -67,7 +70,7 @@ class Checker:
         return [txid for txid in self.attempts(spend) if txid in self.confirmed]
 
     def is_excluded(self, txid):
-        """Returns whether it or an ancestor conflicts with the chain as the result of a bump or cancellation."""
+        """Returns whether it or an ancestor lost a conflict that a bump or cancellation caused."""
         lineage, queue, has_conflict = {txid}, [txid], False
         for member in queue:
             if member in self.known and member not in self.confirmed:
@@ -76,7 +79,10 @@ class Checker:
                 parents = {parent for parent, _ in outpoints} - lineage
                 lineage |= parents
                 queue += parents
-        return has_conflict and not lineage.isdisjoint(self.contested)
+        if has_conflict:
+            return not lineage.isdisjoint(self.contested)
+        # A replaced ancestor can confirm after all, but a payment that was reported as failed is not sent again.
+        return txid in self.failed and not self.contested.isdisjoint(lineage - {txid})
 
     def check(self):
         for spend in self.journal.spends:
@@ -93,14 +99,14 @@ class Checker:
             self.journal.violation("paid-twice", f"{spend} in {payments}")
         if spend.outcome == REFUSED and payments:
             self.journal.violation("refused-but-paid", f"{spend} in {payments}")
-        if spend.outcome == ACCEPTED and spend.wallet not in self.unreadable:
+        if spend.outcome == ACCEPTED:
             if spend.txid in self.known and spend.txid not in self.attempts(spend):
                 self.journal.violation("wrong-transaction", spend)
             elif not payments and not self.is_excluded(spend.txid):
                 self.journal.violation("not-delivered", spend)
 
     def check_states(self, wallet):
-        for payment in self.deployment.items(wallet, "payments"):
+        for payment in self.listed[wallet]:
             is_confirmed = payment["txid"] in self.confirmed
             if (payment["state"] == "confirmed") != is_confirmed or payment["state"] in ("unsent", "pending"):
                 self.journal.violation("wrong-state", f"{wallet}, {'in a' if is_confirmed else 'in no'} block: {payment}")

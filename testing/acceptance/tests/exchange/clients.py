@@ -1,6 +1,5 @@
 """The exchange's clients. They disconnect at random moments and retry as the documentation says."""
 
-import contextlib
 import itertools
 import random
 import time
@@ -9,15 +8,15 @@ from embit.networks import NETWORKS
 from embit.script import Script, address_to_scriptpubkey
 from network import PATIENCE_S, get
 
-from .deployment import STORE, WALLETS
+from .deployment import STORE, WALLETS, RequestFailed
 from .journal import REFUSED, UNKNOWN, Spend
 from .transports import CONNECTION_ERRORS, send
 
 CLIENTS = 5
 # Methods of Client, with their weights.
 OPERATIONS = {
-    "deposit": 3, "withdraw_rest": 6, "withdraw_rpc": 3, "withdraw_cli": 1, "bump": 2, "cancel": 1, "stake": 1, "write_record": 4,
-    "read_balance": 3, "read_payments": 1, "load_pages": 1,
+    "deposit": 3, "withdraw_rest": 4, "withdraw_rpc": 3, "withdraw_cli": 1, "bump": 2, "cancel": 1, "stake": 1, "write_record": 4,
+    "read_balance": 3, "read_payments": 1, "read_transactions": 1, "load_pages": 1,
 }
 DISCONNECT_PROBABILITY = 0.3
 RETRY_PAUSE_S = 1
@@ -42,8 +41,12 @@ class Client:
             weights = OPERATIONS if self.stakes_left else OPERATIONS | {"stake": 0}
             [operation] = self.random.choices(list(weights), weights.values())
             started = time.monotonic()
-            with contextlib.suppress(*CONNECTION_ERRORS):
+            try:
                 self.perform(operation)
+            except CONNECTION_ERRORS as error:
+                # A read may fail while a service is down.
+                if isinstance(error, RequestFailed) and str(error).startswith("500"):
+                    self.journal.violation("internal-error", error)
             # The pause grows with the response time, which bounds the load on a slow machine.
             self.calm.wait(self.timing.uniform(0, 0.5) + min(3 * (time.monotonic() - started), 1.5))
 
@@ -109,9 +112,11 @@ class Client:
         return self.withdraw("hot", "cli")
 
     def amend(self, kind):
-        recent = [spend for spend in self.journal.accepted() if spend.route == "payments"][-2:]
+        """Pays, then bumps or cancels the newest payment of any client."""
+        self.perform(self.random.choice(["deposit", "withdraw_rest"]))
+        time.sleep(self.timing.uniform(0, 0.5))
         body = {"fee_rate_sat_vb": self.random.randrange(5, 20), "cancel_later": self.random.random() < 0.3}
-        target = self.random.choice(recent)
+        target = [spend for spend in self.journal.accepted() if spend.route == "payments"][-1]
         return self.submit(kind, target.wallet, f"payments/{target.txid}/{kind}", body, amends=target.key)
 
     def bump(self):
@@ -153,6 +158,9 @@ class Client:
         listed = {payment["txid"] for payment in self.deployment.items(wallet, "payments", min(len(expected) // 3 + 5, 1000))}
         if skipped := expected - listed:
             self.journal.violation("skipped-entry", f"the payments of {wallet} lack {skipped}")
+
+    def read_transactions(self):
+        self.deployment.call(f"wallets/{self.random.choice(WALLETS)}/transactions")
 
     def load_pages(self):
         for _ in range(10):
