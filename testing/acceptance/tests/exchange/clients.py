@@ -22,8 +22,6 @@ DISCONNECT_PROBABILITY = 0.3
 RETRY_PAUSE_S = 1
 # How often a request may stay without a result after the last fault.
 MAX_FINAL_RETRIES = 30
-# Delegations of one client; each locks the network's minimum.
-MAX_STAKES = 10
 
 
 class Client:
@@ -34,7 +32,7 @@ class Client:
         # The number of retries depends on timing, so they must not consume the numbers that choose operations.
         self.timing = random.Random(f"{seed} timing {number}")
         self.serials = itertools.count(number, CLIENTS)
-        self.stakes_left = MAX_STAKES if deployment.engine in ("pos", "dpos") else 0
+        self.stakes_left = deployment.stakes // CLIENTS
 
     def run(self):
         while not self.calm.is_set():

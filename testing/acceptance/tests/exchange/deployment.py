@@ -8,6 +8,8 @@ from network import Network, Process, bearer, free_port, get, program, request, 
 # `hot` has a keystore and is shared with the CLI; `core` is shared with JSON-RPC; `customers` makes the deposits.
 WALLETS = ("hot", "core", "customers")
 FUNDS_SAT = 1_000_000_000
+# Where the engine has stake, `hot` gets funds for this many delegations of the minimum amount, which is FUNDS_SAT.
+STAKES = 15
 STORE = "audit"
 # A wallet that has delivered nothing for this many blocks never will.
 MAX_EMPTY_BLOCKS = 12
@@ -50,6 +52,7 @@ class Service:
 class Deployment:
     def __init__(self, folder, engine, seed, cleanup):
         self.folder, self.engine, self.cleanup = folder, engine, cleanup
+        self.stakes = STAKES if engine in ("pos", "dpos") else 0
         self.network = Network(folder, "--test", "--nodes", "3", "--engine", engine, "--seed", str(seed))
         cleanup.callback(self.network.stop)
         self.node = self.network.node()
@@ -75,11 +78,11 @@ class Deployment:
         return service
 
     def create_wallets(self):
-        """Each gets a single coin, for which the first concurrent requests compete."""
+        """Apart from stake each gets a single coin, for which the first concurrent requests compete."""
         self.call("wallets", {"name": "hot", "passphrase": self.password_file.read_text()})
         for wallet in WALLETS[1:]:
             self.call("test-wallets", {"alias": wallet, "load_on_startup": True})
-        for wallet in WALLETS:
+        for wallet in WALLETS + ("hot",) * self.stakes:
             self.control("POST", "faucet", {"address": self.new_address(wallet), "amount_sat": FUNDS_SAT})
         self.settle()
         self.call("wallets/hot/stores", {"store": STORE, "wait": "pending"})
