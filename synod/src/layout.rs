@@ -32,13 +32,30 @@ pub(crate) fn files_of(data: &Path) -> PathBuf {
     }
 }
 
-/// Counts the data directories in a folder, which may be missing.
+/// Returns whether a name is that of a numbered data directory, as in `nodes/2`.
+pub(crate) fn is_service_number(name: &str) -> bool {
+    !name.starts_with(['0', '+']) && name.parse::<u8>().is_ok()
+}
+
+/// Returns whether a folder has the token, a key or a database of a service.
+pub(crate) fn holds_service_data(folder: &Path) -> bool {
+    const FILES: [&str; 4] = ["token", "member.key", "node.sqlite", "protection.sqlite"];
+    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.any(|entry| {
+        let name = entry.file_name();
+        let name = name.to_string_lossy();
+        FILES.contains(&&*name) || name.ends_with(".wallet") || name.ends_with(".watch.json")
+    })
+}
+
+/// Counts the numbered data directories in a folder, which may be missing.
 pub(crate) fn count_folders(folder: &Path) -> Result<u16> {
-    if !folder.exists() {
+    if !folder.is_dir() {
         return Ok(0);
     }
-    let entries = fs::read_dir(folder)?.filter_map(std::result::Result::ok);
-    Ok(u16::try_from(
-        entries.filter(|entry| entry.path().is_dir()).count(),
-    )?)
+    let services = fs::read_dir(folder)?.flatten().filter(|entry| {
+        entry.file_name().to_str().is_some_and(is_service_number)
+            && holds_service_data(&entry.path())
+    });
+    Ok(u16::try_from(services.count())?)
 }

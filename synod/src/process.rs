@@ -23,7 +23,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, watch};
 
 /// The socket in the data directory.
-const SOCKET_FILE: &str = "control.sock";
+pub(crate) const SOCKET_FILE: &str = "control.sock";
 /// The longest path that an address of a socket holds on every system.
 const MAX_SOCKET_PATH: usize = 103;
 /// The most connections at once; further ones wait.

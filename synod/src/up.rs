@@ -27,6 +27,7 @@ mod network;
 mod node_control;
 mod node_task;
 mod nodes;
+mod ownership;
 mod payout;
 mod producers;
 mod producers_context;
@@ -85,6 +86,9 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     args.apply_test_defaults();
     let files = NetworkFiles::open(&args.data, args.ephemeral)?;
     let data = files.data();
+    let last = last_endpoints(&data.join(ENDPOINTS_FILE))?;
+    ownership::check_names(data.path(), args.in_background)
+        .inspect_err(|_| drop(delete::remove_lock(data.path())))?;
     remembered::restore(&mut args, data.path())?;
     lightning::check(&args, data.path())?;
     let logged = watch::Sender::new(());
@@ -98,7 +102,6 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     snapshots::finish_revert(data.path())?;
     restore_clock(data.path())?;
     let network = Network::open(data, &args)?;
-    let last = last_endpoints(&data.join(ENDPOINTS_FILE))?;
     let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;

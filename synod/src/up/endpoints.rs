@@ -109,10 +109,7 @@ pub(super) fn last_endpoints(path: &Path) -> Result<Option<AllEndpoints>> {
     match AllEndpoints::parse(&path.display().to_string(), &text) {
         Ok(endpoints) => Ok(Some(endpoints)),
         // It is written anew when everything is ready; all that is lost are the ports.
-        Err(error @ FileError::Damaged { .. }) => {
-            tracing::warn!(%error, "the last ports cannot be read; choosing new ones");
-            Ok(None)
-        }
+        Err(FileError::Damaged { .. }) => Ok(None),
         Err(error @ FileError::Newer { .. }) => Err(error.into()),
     }
 }

@@ -19,8 +19,9 @@ use anyhow::{Context as _, Result, ensure};
 use synod_primitives::hex;
 use synod_service::DataDir;
 
-use super::delete::LOCK_FILE;
+use super::delete::{LOCK_FILE, remove_lock};
 use super::interfaces::CONF_FILE;
+use super::ownership::check_free;
 use crate::layout::{CONTROL_TOKEN_FILE, ENDPOINTS_FILE, EPHEMERAL_FOLDER, SEED_FILE, SPEC_FILE};
 
 /// Linux's file system in memory.
@@ -31,7 +32,7 @@ const MIN_FREE_BYTES: u64 = 1 << 30;
 const PREFIX: &str = "synod-ephemeral-";
 /// The file that marks a folder as an ephemeral network's. It is created once the folder is locked.
 const MARKER_FILE: &str = "delete-when-unlocked";
-/// The files that are linked from the data directory. Where one of them is a file, a durable network is stored.
+/// The files that are linked from the data directory.
 const LINKED: [&str; 4] = [ENDPOINTS_FILE, CONTROL_TOKEN_FILE, SPEC_FILE, SEED_FILE];
 
 /// The locked data directory of a network. The files of an ephemeral one are deleted when this value is dropped.
@@ -66,9 +67,12 @@ impl NetworkFiles {
             return Ok(files);
         }
         ensure!(
-            LINKED.iter().all(|it| !path.join(it).exists()),
+            !path.join(SEED_FILE).exists(),
             "{name} holds a durable network, which an ephemeral one does not replace; choose another directory with --data"
         );
+        for name in LINKED.into_iter().chain([EPHEMERAL_FOLDER]) {
+            check_free(&path.join(name)).inspect_err(|_| drop(remove_lock(path)))?;
+        }
         let created = files.create(memory);
         created.with_context(|| format!("creating an ephemeral network in {name}"))?;
         Ok(files)
@@ -107,7 +111,7 @@ impl Drop for NetworkFiles {
         };
         let named = self.named.path();
         let removed = unlink(named).and(remove_marked(folder.path()));
-        if let Err(error) = removed.and(fs::remove_file(named.join(LOCK_FILE))) {
+        if let Err(error) = removed.and(remove_lock(named)) {
             tracing::warn!(%error, "the files of the ephemeral network were not all deleted");
         }
         if self.is_created {
@@ -128,7 +132,7 @@ pub(crate) fn delete_killed(folder: &Path) -> Result<bool> {
     };
     let _locked = NetworkFiles::open(named, false)?;
     free_abandoned(Path::new(MEMORY));
-    fs::remove_file(named.join(LOCK_FILE))?;
+    remove_lock(named)?;
     // It stays if the user has put files into it.
     let _ = fs::remove_dir(named);
     Ok(true)

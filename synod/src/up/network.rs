@@ -15,13 +15,13 @@ use super::difficulty::start_bits;
 use super::members;
 use super::miners::{self, THREADS};
 use super::sealing::{self, Choices, Sealing};
-use super::secrets;
+use super::{ownership, secrets};
 use crate::control::time::{check_time, reason_for_running_clock};
 use crate::layout::{SPEC_FILE, count_folders};
 use crate::unix_time::UnixTime;
 
 /// The folder of the nodes' data directories.
-const NODES: &str = "nodes";
+pub(super) const NODES: &str = "nodes";
 /// The time that networks made with `--seed` start at: 2026-01-01.
 const SEEDED_TIME: u32 = 1_767_225_600;
 
@@ -91,6 +91,11 @@ impl Network {
         check(&spec, (preset, engine), args, data.path())?;
         check_mining(args, spec.consensus.engine.kind())?;
         if let Some(bytes) = args.max_data_bytes.filter(|it| *it != spec.max_data_bytes) {
+            ensure!(
+                !ownership::users_files(data.path())?.contains(Path::new(SPEC_FILE)),
+                "--max-data-bytes would overwrite {}, which you provided; set max_data_bytes in it instead",
+                spec_file.display()
+            );
             spec.max_data_bytes = bytes;
             secrets::write_private(&spec_file, &spec.format())?;
         }

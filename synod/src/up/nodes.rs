@@ -13,10 +13,10 @@ use super::bootstrap;
 use super::clock::{fix_clock, pace_slots};
 use super::group::{FirstEnded, Group};
 use super::listeners::url;
-use super::network::Network;
+use super::network::{NODES, Network};
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_task::NodeTask;
-use super::token;
+use super::{ownership, token};
 
 /// The value of `--trust-checkpoint` with which a node trusts its own tip.
 const TRUST_TIP: &str = "tip";
@@ -84,6 +84,7 @@ pub(super) async fn start_another(
     payout: &Payout,
     group: &mut Group,
 ) -> Result<((String, String), ControlledNode)> {
+    ownership::check_free(&data.join(NODES).join((network.nodes + 1).to_string()))?;
     let config = config(data, network, network.nodes, payout)?;
     let node = synod_node::open(&config).await?;
     serve(config, node, listener, group)

@@ -53,7 +53,7 @@ pub(super) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_B
         None => getrandom::fill(&mut seed)
             .map_err(|error| anyhow!("cannot get random bytes: {error}"))?,
     }
-    super::delete::record_users_files(data)?;
+    super::ownership::record_users_files(data)?;
     write_private(&path, &hex::encode(seed))?;
     Ok(seed)
 }

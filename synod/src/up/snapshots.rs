@@ -1,6 +1,6 @@
 //! Snapshots of a whole network: copies of all its files, taken while nothing runs.
 //!
-//! A revert first copies the snapshot beside the present files, then marks that copy as complete, and then moves it
+//! A revert first copies the snapshot beside the present files, then marks that copy as complete, and then links it
 //! into their place. A start finishes what broke off after the mark.
 
 use std::fs;
@@ -12,6 +12,7 @@ use anyhow::{Context as _, Result};
 use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
 use super::clock::CLOCK_FILE;
+use super::ownership::{entries, remove, service_entries};
 use super::secrets::write_private;
 use super::validators::VALIDATORS;
 use super::{lightning, miners};
@@ -21,7 +22,7 @@ use crate::failure::{Exit, Failure};
 pub(super) const SNAPSHOTS: &str = "snapshots";
 /// The file with a snapshot's metadata.
 const ABOUT_FILE: &str = "snapshot.json";
-/// The folders that a snapshot contains.
+/// The folders in which the services keep their data, perhaps beside files of the user.
 pub(super) const FOLDERS: [&str; 7] = [
     "nodes",
     miners::FIRST_FOLDER,
@@ -32,9 +33,11 @@ pub(super) const FOLDERS: [&str; 7] = [
     VALIDATORS,
 ];
 /// A copy for a revert that is not complete.
-const INCOMPLETE: &str = "revert.incomplete";
+pub(super) const INCOMPLETE: &str = "revert.incomplete";
 /// A copy for a revert that moves into the place of the present files.
-const COMPLETE: &str = "revert.complete";
+pub(super) const COMPLETE: &str = "revert.complete";
+/// The suffix of a snapshot that is being saved or deleted; its name also begins with a dot.
+const PARTIAL: &str = ".partial-snapshot";
 
 /// Returns the folder of a snapshot.
 ///
@@ -80,24 +83,25 @@ fn read_about(about: io::Result<Vec<u8>>, folder: &Path) -> Result<NetworkSnapsh
 /// # Errors
 /// One cannot be read.
 pub(crate) fn list(data: &Path) -> Result<NetworkSnapshots> {
-    let folders = match fs::read_dir(data.join(SNAPSHOTS)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => None,
-        folders => Some(folders?),
-    };
     let mut snapshots = Vec::new();
-    for folder in folders.into_iter().flatten() {
-        let folder = folder?.path();
-        let about = fs::read(folder.join(ABOUT_FILE));
-        // An incomplete one has a dot in its name.
-        if !folder
-            .file_name()
-            .is_some_and(|it| it.as_encoded_bytes().starts_with(b"."))
-        {
-            snapshots.push(read_about(about, &folder)?);
+    for folder in entries(data, SNAPSHOTS, |name| !name.starts_with('.'))? {
+        let folder = data.join(folder);
+        if folder.join(ABOUT_FILE).exists() {
+            snapshots.push(read_about(fs::read(folder.join(ABOUT_FILE)), &folder)?);
         }
     }
     snapshots.sort_by(|a, b| (a.saved, &a.name).cmp(&(b.saved, &b.name)));
     Ok(NetworkSnapshots { snapshots })
+}
+
+/// Lists the folders of all snapshots, also of partial ones, relative to the data directory.
+///
+/// # Errors
+/// They cannot be listed.
+pub(super) fn folders(data: &Path) -> Result<Vec<PathBuf>> {
+    entries(data, SNAPSHOTS, |name| {
+        name.ends_with(PARTIAL) || find(data, name).is_ok()
+    })
 }
 
 /// Checks that a new snapshot can have a name.
@@ -119,7 +123,7 @@ pub(crate) fn check_new(data: &Path, name: &str) -> Result<(), Failure> {
 /// They cannot be copied, as when the disk is full; then there is no snapshot.
 pub(super) fn save(data: &Path, snapshot: &NetworkSnapshot) -> Result<()> {
     let place = data.join(SNAPSHOTS);
-    let begun = place.join(format!(".{}", snapshot.name));
+    let begun = place.join(format!(".{}{PARTIAL}", snapshot.name));
     remove(&begun)?;
     let saved = copy_parts(data, &begun).and_then(|()| {
         let about = serde_json::to_string_pretty(snapshot)?;
@@ -165,22 +169,26 @@ pub(super) fn finish_revert(data: &Path) -> Result<()> {
         return Ok(());
     }
     for folder in FOLDERS {
-        if copy.join(folder).exists() {
-            remove(&data.join(folder))?;
-            fs::rename(copy.join(folder), data.join(folder))?;
-        } else if folder == lightning::FOLDER {
-            // The coins that its channels hold are not on that chain.
-            remove(&data.join(folder))?;
+        // Lightning nodes go in any case: the coins of their channels are not on that chain.
+        if copy.join(folder).exists() || folder == lightning::FOLDER {
+            for entry in service_entries(data, folder)? {
+                remove(&data.join(entry))?;
+            }
+            // Correctness: links leave the copy whole, so this can be repeated after a crash.
+            copy_entries((&copy, data), folder, link_file)?;
         }
     }
     // It stays in the copy, so that its absence there always means that the clock ran.
     let (saved, clock) = (copy.join(CLOCK_FILE), data.join(CLOCK_FILE));
-    if saved.exists() {
+    if saved.is_file() {
         fs::copy(saved, clock)?;
-    } else if clock.exists() {
+    } else if clock.is_file() {
         fs::remove_file(clock)?;
     }
-    remove(&copy)
+    fs::rename(copy, data.join(INCOMPLETE))?;
+    // Correctness: the services write to the linked files, so the mark must not return after a power cut.
+    fs::File::open(data)?.sync_all()?;
+    remove(&data.join(INCOMPLETE))
 }
 
 /// Deletes a snapshot.
@@ -191,7 +199,7 @@ pub(crate) fn delete(data: &Path, name: &str) -> Result<(), Failure> {
     find(data, name)?;
     let folder = folder(data, name)?;
     // If this is interrupted, the remains no longer count as a snapshot.
-    let begun = data.join(SNAPSHOTS).join(format!(".{name}"));
+    let begun = data.join(SNAPSHOTS).join(format!(".{name}{PARTIAL}"));
     remove(&begun)?;
     fs::rename(folder, &begun).map_err(anyhow::Error::from)?;
     Ok(remove(&begun)?)
@@ -206,41 +214,60 @@ pub(super) fn now() -> u64 {
 fn copy_parts(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for folder in FOLDERS {
-        if from.join(folder).exists() {
-            copy_folder(&from.join(folder), &to.join(folder)).context(folder)?;
-        }
+        copy_entries((from, to), folder, copy_file)?;
     }
     let clock = from.join(CLOCK_FILE);
-    if clock.exists() {
+    if clock.is_file() {
         fs::copy(clock, to.join(CLOCK_FILE))?;
     }
     Ok(())
 }
 
-/// Copies a folder with its permissions; only folders and files are in it.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    fs::set_permissions(to, fs::metadata(from)?.permissions())?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            copy_folder(&entry.path(), &target)?;
-        } else {
-            fs::copy(entry.path(), &target)?;
-            fs::File::open(&target)?.sync_all()?;
+type CopyFile = fn(&Path, &Path) -> io::Result<()>;
+
+/// Copies what the services keep in one of [`FOLDERS`].
+fn copy_entries((from, to): (&Path, &Path), folder: &str, copy: CopyFile) -> Result<()> {
+    for entry in service_entries(from, folder)? {
+        if !to.join(folder).exists() {
+            fs::create_dir(to.join(folder))?;
+            fs::set_permissions(
+                to.join(folder),
+                fs::metadata(from.join(folder))?.permissions(),
+            )?;
         }
+        copy_tree(&from.join(&entry), &to.join(&entry), copy)
+            .with_context(|| format!("copying {}", entry.display()))?;
     }
     Ok(())
 }
 
-fn remove(folder: &Path) -> Result<()> {
-    match fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != ErrorKind::NotFound => {
-            Err(error).with_context(|| folder.display().to_string())
-        }
-        _ => Ok(()),
+/// Copies a file or a folder with its permissions.
+fn copy_tree(from: &Path, to: &Path, copy: CopyFile) -> io::Result<()> {
+    let found = fs::metadata(from)?;
+    if !found.is_dir() {
+        return copy(from, to);
     }
+    fs::create_dir_all(to)?;
+    fs::set_permissions(to, found.permissions())?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        copy_tree(&entry.path(), &to.join(entry.file_name()), copy)?;
+    }
+    Ok(())
+}
+
+fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
+    fs::copy(from, to)?;
+    fs::File::open(to)?.sync_all()
+}
+
+/// Links a file, or copies it where the file system cannot.
+fn link_file(from: &Path, to: &Path) -> io::Result<()> {
+    // Correctness: a link left by an interrupted revert is the same file, which a copy would truncate.
+    if to.exists() {
+        fs::remove_file(to)?;
+    }
+    fs::hard_link(from, to).or_else(|_| copy_file(from, to))
 }
 
 #[cfg(test)]
@@ -270,13 +297,13 @@ mod tests {
     fn a_revert_that_breaks_off_at_any_move_is_finished_by_the_next_start() {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path();
-        write(data, "nodes/1/db", "old");
+        write(data, "nodes/1/node.sqlite", "old");
         write(data, "wallet/wallets/a", "old");
         save(data, &snapshot("one")).expect("saved");
         assert!(check_new(data, "one").is_err());
         for moved in 0..=FOLDERS.len() {
-            write(data, "nodes/1/db", "new");
-            write(data, "nodes/2/db", "new");
+            write(data, "nodes/1/node.sqlite", "new");
+            write(data, "nodes/2/node.sqlite", "new");
             write(data, "wallet/wallets/a", "new");
             write(data, CLOCK_FILE, "1");
             copy_parts(&data.join("snapshots/one"), &data.join(COMPLETE)).expect("copied");
@@ -285,19 +312,23 @@ mod tests {
                 let _ = fs::rename(data.join(COMPLETE).join(name), data.join(name));
             }
             finish_revert(data).expect("finished");
-            assert_eq!(read(data, "nodes/1/db").as_deref(), Some("old"), "{moved}");
+            assert_eq!(
+                read(data, "nodes/1/node.sqlite").as_deref(),
+                Some("old"),
+                "{moved}"
+            );
             assert_eq!(
                 read(data, "wallet/wallets/a").as_deref(),
                 Some("old"),
                 "{moved}"
             );
-            assert_eq!(read(data, "nodes/2/db"), None, "{moved}");
+            assert_eq!(read(data, "nodes/2/node.sqlite"), None, "{moved}");
             assert_eq!(read(data, CLOCK_FILE), None, "{moved}");
         }
-        write(data, "nodes/1/db", "new");
-        write(data, &format!("{INCOMPLETE}/nodes/1/db"), "half");
+        write(data, "nodes/1/node.sqlite", "new");
+        write(data, &format!("{INCOMPLETE}/nodes/1/node.sqlite"), "half");
         finish_revert(data).expect("nothing to do");
-        assert_eq!(read(data, "nodes/1/db").as_deref(), Some("new"));
+        assert_eq!(read(data, "nodes/1/node.sqlite").as_deref(), Some("new"));
         assert_eq!(
             list(data).expect("read").snapshots,
             [find(data, "one").expect("there")]

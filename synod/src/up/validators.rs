@@ -24,7 +24,7 @@ use super::{secrets, token};
 /// The folder of the validators' data directories.
 pub(super) const VALIDATORS: &str = "validators";
 /// The file in it with the passphrase of all key files.
-const PASSPHRASE_FILE: &str = "passphrase";
+pub(super) const PASSPHRASE_FILE: &str = "passphrase";
 /// Where `synod-validator` has its key files in a data directory.
 const KEYS: &str = "keys";
 /// Random bytes of the passphrase.

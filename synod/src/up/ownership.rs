@@ -1,0 +1,199 @@
+//! Which paths of a data directory belong to its network. `--data` may name a project folder, whose other files are
+//! never copied, changed or deleted.
+
+use std::collections::HashSet;
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{ErrorKind, Read as _};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail};
+use clap::ValueEnum as _;
+use synod_miner::config::SAVED_SETTINGS_FILE;
+use synod_service::atomic_file::{self, Mode};
+
+use super::clock::CLOCK_FILE;
+use super::remembered::OPTIONS_FILE;
+use super::snapshots::{COMPLETE, FOLDERS, INCOMPLETE, SNAPSHOTS};
+use super::validators::{PASSPHRASE_FILE, VALIDATORS};
+use super::{lightning, miners};
+use crate::layout::{
+    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, SEED_FILE, SPEC_FILE, holds_service_data, is_service_number,
+};
+use crate::log_file::{LOG_FILE, LoggedService, OLD_LOG_FILE};
+use crate::process::SOCKET_FILE;
+
+/// The paths that the user provided before the network was created, each ended by a NUL.
+pub(super) const USERS_FILES: &str = "preexisting";
+/// The files that a network overwrites.
+pub(super) const WRITTEN: [&str; 3] = [OPTIONS_FILE, ENDPOINTS_FILE, CLOCK_FILE];
+/// The files that a network creates only if the user has not provided them.
+pub(super) const INPUTS: [&str; 2] = [SPEC_FILE, CONTROL_TOKEN_FILE];
+/// The logs of a detached network.
+pub(super) const LOGS: [&str; 2] = [LOG_FILE, OLD_LOG_FILE];
+/// What services append to the name of a file for its companions.
+const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];
+
+/// Refuses to create a network where it would overwrite a file of the user.
+///
+/// # Errors
+/// A name is taken, or a folder cannot be read.
+pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
+    if data.join(SEED_FILE).exists() {
+        return Ok(());
+    }
+    let mut needed = Vec::from(WRITTEN.map(PathBuf::from));
+    needed.extend([USERS_FILES, INCOMPLETE, COMPLETE].map(PathBuf::from));
+    needed.extend(WRITTEN.map(|name| PathBuf::from(format!("{name}.new"))));
+    let logs = LOGS
+        .into_iter()
+        .filter(|name| writes_log && !is_log(&data.join(name)));
+    needed.extend(logs.map(PathBuf::from));
+    if !fs::metadata(data.join(SOCKET_FILE)).is_ok_and(|found| found.file_type().is_socket()) {
+        needed.push(SOCKET_FILE.into());
+    }
+    for folder in FOLDERS {
+        needed.extend(reserved_entries(data, folder)?);
+    }
+    needed
+        .iter()
+        .try_for_each(|path| check_free(&data.join(path)))
+}
+
+/// Refuses a path that exists, unless it is a folder that is empty or was prepared for a service.
+///
+/// # Errors
+/// The name is taken.
+pub(super) fn check_free(path: &Path) -> Result<()> {
+    let is_empty = || fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
+    if fs::symlink_metadata(path).is_err() || is_empty() || holds_service_data(path) {
+        return Ok(());
+    }
+    bail!(
+        "{} already exists, and the network would overwrite it; move it, or choose another directory with --data",
+        path.display()
+    )
+}
+
+/// Records the paths that a new network uses but has not created, so that deleting it leaves them.
+///
+/// # Errors
+/// A folder cannot be read, or the record cannot be written.
+pub(super) fn record_users_files(data: &Path) -> Result<()> {
+    let names = FOLDERS.into_iter().chain(INPUTS).chain([SNAPSHOTS]);
+    let mut paths: Vec<PathBuf> = names.map(PathBuf::from).collect();
+    for folder in FOLDERS.into_iter().chain([SNAPSHOTS]) {
+        paths.extend(entries(data, folder, |_| true)?);
+    }
+    let mut record = Vec::new();
+    for path in paths.iter().filter(|path| data.join(path).exists()) {
+        record.extend(path.as_os_str().as_bytes());
+        record.push(0);
+    }
+    if record.is_empty() {
+        return Ok(());
+    }
+    let path = data.join(USERS_FILES);
+    atomic_file::replace(&path, &record, Mode::Private)
+        .with_context(|| format!("writing {}", path.display()))
+}
+
+/// Reads the paths that [`record_users_files`] found, relative to the data directory.
+///
+/// # Errors
+/// The record cannot be read.
+pub(super) fn users_files(data: &Path) -> Result<HashSet<PathBuf>> {
+    let record = match fs::read(data.join(USERS_FILES)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+        read => read.with_context(|| format!("reading {USERS_FILES} in {}", data.display()))?,
+    };
+    let paths = record.split(|byte| *byte == 0);
+    Ok(paths.map(|path| OsStr::from_bytes(path).into()).collect())
+}
+
+/// Lists what the services keep in one of [`FOLDERS`], relative to the data directory or snapshot.
+///
+/// # Errors
+/// The folder cannot be read.
+pub(super) fn service_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
+    let mut found = reserved_entries(root, folder)?;
+    found.retain(|path| {
+        let name = path.file_name().and_then(OsStr::to_str);
+        !name.is_some_and(is_service_number) || holds_service_data(&root.join(path))
+    });
+    Ok(found)
+}
+
+fn reserved_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
+    entries(root, folder, |name| {
+        let stem = COMPANIONS
+            .iter()
+            .find_map(|suffix| name.strip_suffix(suffix));
+        let name = stem.unwrap_or(name);
+        let is_numbered =
+            |suffix: &str| is_service_number(name.strip_suffix(suffix).unwrap_or(name));
+        match folder {
+            "explorer" => ["lock", "explorer.sqlite"].contains(&name),
+            "wallet" => ["wallets", "seeded", synod_wallet::service::TOKEN_FILE].contains(&name),
+            miners::FIRST_FOLDER => ["lock", "token", SAVED_SETTINGS_FILE].contains(&name),
+            VALIDATORS => name == PASSPHRASE_FILE || is_numbered(".high-water"),
+            lightning::FOLDER => is_numbered(".log"),
+            _ => is_service_number(name),
+        }
+    })
+}
+
+/// Lists the entries of a folder whose names are wanted, relative to `root`. The folder may be missing, or be a file.
+///
+/// # Errors
+/// The folder cannot be read.
+pub(super) fn entries(
+    root: &Path,
+    folder: &str,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<PathBuf>> {
+    let (path, mut found) = (root.join(folder), Vec::new());
+    if !path.is_dir() {
+        return Ok(found);
+    }
+    for entry in fs::read_dir(&path).with_context(|| format!("reading {}", path.display()))? {
+        let name = entry?.file_name();
+        if name.to_str().is_some_and(&is_wanted) {
+            found.push(Path::new(folder).join(name));
+        }
+    }
+    Ok(found)
+}
+
+/// Returns whether a file is empty or begins as the log of a network does, with a service and a timestamp.
+pub(super) fn is_log(path: &Path) -> bool {
+    let mut head = [0; 64];
+    let Ok(length) = File::open(path).and_then(|mut file| file.read(&mut head)) else {
+        return false;
+    };
+    let head = String::from_utf8_lossy(&head[..length]);
+    let mut words = head.split_whitespace();
+    let (name, time) = (words.next(), words.next().unwrap_or_default());
+    let mut services = LoggedService::value_variants().iter();
+    length == 0
+        || (services.any(|service| Some(service.name()) == name)
+            && time.parse::<jiff::Timestamp>().is_ok())
+}
+
+/// Deletes a file or a folder, which may be missing.
+///
+/// # Errors
+/// It cannot be deleted.
+pub(super) fn remove(path: &Path) -> Result<()> {
+    let removed = if path.is_dir() {
+        fs::remove_dir_all(path)
+    } else {
+        fs::remove_file(path)
+    };
+    match removed {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed.with_context(|| format!("deleting {}", path.display())),
+    }
+}
