@@ -165,7 +165,8 @@ pub struct NetworkBlocks {
 pub struct FaucetPayment {
     /// The recipient's address.
     pub address: String,
-    /// The amount in satoshis.
+    /// The amount in satoshis. It may also be named `amount`, as in the explorer's faucet.
+    #[serde(alias = "amount")]
     pub amount_sat: AmountSat,
 }
 

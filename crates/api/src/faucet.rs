@@ -13,7 +13,8 @@ pub struct FaucetRequest {
     /// The address to pay.
     #[schema(examples("bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"))]
     pub address: String,
-    /// The amount in satoshis.
+    /// The amount in satoshis. It may also be named `amount_sat`, as in the control API.
+    #[serde(alias = "amount_sat")]
     pub amount: AmountSat,
 }
 

@@ -13,7 +13,7 @@ use axum::routing::any;
 use prometheus_client::metrics::gauge::Gauge;
 use synod_api::NodeClient;
 use synod_explorer_index::clock::Clock;
-use synod_explorer_index::follow::{Follower, Live};
+use synod_explorer_index::follow::Follower;
 use synod_explorer_index::index::Indexer;
 use synod_explorer_index::lightning::Lightning;
 use synod_explorer_index::node::Node;
@@ -89,7 +89,7 @@ async fn follow_and_serve(
         .as_deref()
         .map_or(IndexLocation::File(&file), IndexLocation::Server);
     let (store, writer) = Store::open(place).await?;
-    let live = Live::default();
+    let live = config.handle.live.clone();
     let snapshots = Snapshots::new(store.clone());
     let mut indexer = Indexer::new(writer, snapshots.clone()).await?;
     let records = indexer.records();
@@ -179,7 +179,7 @@ fn spawn_tasks(
         )),
         tokio::spawn(consensus_health::watch(explorer.clone())),
         tokio::spawn(fees::refresh(explorer.clone())),
-        tokio::spawn(webhooks::run(explorer.clone())),
+        tokio::spawn(webhooks::run(explorer.clone(), config.handle.clone())),
     ];
     if config.database.is_some() {
         let check = health.check("database");
@@ -264,6 +264,7 @@ impl Kit {
             .route("/api/v1/services/{*rest}", any(v1::nothing_is_sold))
             .route("/api/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
+            .idempotency_keys(&self.config.handle.idempotency_keys)
             .routes(routes)
             .streams(streams)
             .pages(undocumented)

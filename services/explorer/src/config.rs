@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use crate::console::Console;
 use crate::electrum::ElectrumConfig;
 use crate::faucet::Faucet;
+use crate::handle::ExplorerHandle;
 
 /// What an explorer needs to run.
 #[derive(Clone, Debug)]
@@ -57,6 +58,8 @@ pub struct ExplorerConfig {
     pub esplora_waits_for_index: bool,
     /// The settings of the Electrum listener.
     pub electrum: ElectrumConfig,
+    /// Kept by a program that restarts the service within its process.
+    pub handle: ExplorerHandle,
 }
 
 /// Requests handled at once: as many as there are connections, so that they wait for the index and
@@ -92,6 +95,7 @@ impl ExplorerConfig {
             catch_up_timeout: CATCH_UP_TIMEOUT,
             esplora_waits_for_index: false,
             electrum: ElectrumConfig::default(),
+            handle: ExplorerHandle::default(),
         }
     }
 }

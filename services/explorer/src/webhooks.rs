@@ -7,6 +7,7 @@
 mod deliver;
 mod messages;
 mod payments;
+mod revert;
 mod scan;
 pub(crate) mod signature;
 
@@ -14,17 +15,21 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+use crate::handle::ExplorerHandle;
 use crate::http::state::Explorer;
 
 /// How often the database is checked for what other explorers changed, and failed work is tried again.
 const POLL: Duration = Duration::from_secs(1);
 
 /// Scans and delivers until shutdown.
-pub(crate) async fn run(explorer: Explorer) {
+pub(crate) async fn run(explorer: Explorer, handle: ExplorerHandle) {
+    if let Err(error) = revert::resume(&explorer, &handle.webhooks).await {
+        tracing::warn!(%error, "webhooks were not notified of the revert");
+    }
     let queued = Notify::new();
     let working = async {
         tokio::join!(
-            scan::run(&explorer, &queued),
+            scan::run(&explorer, &queued, &handle.webhooks),
             deliver::run(&explorer, &queued)
         );
     };

@@ -76,11 +76,13 @@ async fn mine_and_serve(
         ..AccessPolicy::default()
     };
     let (token, served) = (config.token.clone(), state.clone());
+    let keys = config.idempotency_keys.clone();
     let router = App::deferred(move || {
         App::new(http::document(), &Limits::default())
             .routes(http::routes(&token).with_state(served.clone()))
             .streams(http::streams(&token).with_state(served.clone()))
             .access(access.clone())
+            .idempotency_keys(&keys)
             .health(&health)
             .metrics(&metrics)
     });

@@ -43,6 +43,8 @@ pub struct MinerConfig {
     /// A fixed extra nonce, so that the same transactions and times give the same blocks. Only for
     /// chains without real proof of work, since all threads search the same headers.
     pub only_extra_nonce: Option<u64>,
+    /// Kept by a program that restarts the service within its process.
+    pub idempotency_keys: synod_service::IdempotencyKeys,
     /// Nodes and explorers that should have a block before `POST /v1/mine` responds.
     pub wait_for: Vec<String>,
     /// How long it waits for them.
@@ -73,6 +75,7 @@ impl MinerConfig {
             saved_settings: None,
             cpu_share: 100,
             only_extra_nonce: None,
+            idempotency_keys: synod_service::IdempotencyKeys::default(),
             wait_for: Vec::new(),
             wait_limit: WAIT_LIMIT,
             token,

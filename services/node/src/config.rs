@@ -111,6 +111,9 @@ pub struct NodeConfig {
     /// Set by a program that runs the whole network in one process.
     #[serde(skip)]
     pub steering: Steering,
+    /// Kept by a program that restarts the service within its process.
+    #[serde(skip)]
+    pub idempotency_keys: synod_service::IdempotencyKeys,
     /// Blocks that the operator trusts, each `HEIGHT:HASH`; `tip` trusts the stored chain, for a
     /// network whose nodes were all down.
     #[serde(default)]
@@ -198,6 +201,7 @@ impl NodeConfig {
             dev: false,
             extra_nonce: None,
             steering: Steering::Off,
+            idempotency_keys: synod_service::IdempotencyKeys::default(),
             trust_checkpoint: Vec::new(),
             threads: None,
             no_batch_verify: false,

@@ -116,6 +116,8 @@ pub struct Wiring {
     pub metrics: Metrics,
     /// Whether the routes of `/dev` exist.
     pub has_dev: bool,
+    /// The idempotency keys of the main listener.
+    pub idempotency_keys: synod_service::IdempotencyKeys,
 }
 
 /// Builds the router of the main listener.
@@ -127,6 +129,7 @@ pub fn router(state: &AppState, wiring: Wiring) -> Router {
 fn app(state: &AppState, wiring: &Wiring) -> App {
     let mut app = App::new(Document::openapi(), &wiring.limits)
         .access(wiring.access.clone())
+        .idempotency_keys(&wiring.idempotency_keys)
         .health(&wiring.health)
         .metrics(&wiring.metrics);
     for (class, routes) in request_routes(&wiring.classes, Some(state)) {

@@ -30,6 +30,7 @@ use synod_service::{
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
 
+pub use self::wallets::restart::SuspendedWallets;
 pub use self::wallets::{
     CreatedWallet, MAX_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
 };
@@ -57,6 +58,8 @@ pub struct Config {
     pub access: AccessPolicy,
     /// Limits of the listener.
     pub limits: Limits,
+    /// Kept by a program that restarts the service within its process.
+    pub idempotency_keys: synod_service::IdempotencyKeys,
 }
 
 impl Config {
@@ -74,6 +77,7 @@ impl Config {
                 ..AccessPolicy::default()
             },
             limits: Limits::default(),
+            idempotency_keys: synod_service::IdempotencyKeys::default(),
         }
     }
 }
@@ -228,6 +232,7 @@ fn router(
             .routes(token.protect(routes))
             .streams(token.protect(streams))
             .access(config.access.clone())
+            .idempotency_keys(&config.idempotency_keys)
             .health(&health)
             .metrics(&metrics)
     })

@@ -17,6 +17,8 @@ use crate::node::{Event, Topic};
 const SILENCE: Duration = Duration::from_secs(45);
 /// The longest time for a node to begin its response.
 const ANSWER: Duration = Duration::from_secs(30);
+/// How often a resuming stream reconnects in a row. A revert may reset the first new connection.
+const RECONNECTS: u32 = 3;
 
 /// Events of a node or a wallet, in order.
 ///
@@ -29,6 +31,7 @@ pub struct EventStream<E = Event> {
     last_event_id: Option<u64>,
     connection: Option<Connection>,
     ready: VecDeque<Arrival<E>>,
+    is_resuming: bool,
 }
 
 /// A position to resume from, and the event at that position, if any.
@@ -67,7 +70,16 @@ impl<E: DeserializeOwned> EventStream<E> {
             last_event_id,
             connection: None,
             ready: VecDeque::new(),
+            is_resuming: false,
         }
+    }
+
+    /// Makes [`Self::next`] reconnect by itself when the connection ends, as it does for a snapshot. It still fails if
+    /// the service is gone.
+    #[must_use]
+    pub fn resuming(mut self) -> Self {
+        self.is_resuming = true;
+        self
     }
 
     /// Returns the id of the last event that was returned.
@@ -111,6 +123,7 @@ impl<E: DeserializeOwned> EventStream<E> {
     /// # Errors
     /// The connection failed, was interrupted, or was idle for 45 seconds.
     pub async fn next(&mut self) -> Result<E, ClientError> {
+        let mut failures = 0;
         loop {
             while let Some(arrival) = self.ready.pop_front() {
                 self.last_event_id = arrival.id.or(self.last_event_id);
@@ -118,15 +131,22 @@ impl<E: DeserializeOwned> EventStream<E> {
                     return Ok(event);
                 }
             }
-            self.connect().await?;
-            if let Err(error) = self.read().await {
-                self.connection = None;
-                return Err(error);
+            match self.read().await {
+                Ok(()) => failures = 0,
+                Err(error) => {
+                    self.connection = None;
+                    failures += 1;
+                    let is_lost = matches!(error, ClientError::Transport(_));
+                    if !(self.is_resuming && is_lost) || failures > RECONNECTS {
+                        return Err(error);
+                    }
+                }
             }
         }
     }
 
     async fn read(&mut self) -> Result<(), ClientError> {
+        self.connect().await?;
         let Some(connection) = &mut self.connection else {
             return Ok(());
         };

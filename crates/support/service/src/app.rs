@@ -27,6 +27,7 @@ pub struct App {
     limits: Limits,
     health: Health,
     metrics: Metrics,
+    idempotency_keys: IdempotencyKeys,
 }
 
 impl App {
@@ -47,6 +48,7 @@ impl App {
             limits: limits.clone(),
             health: Health::default(),
             metrics: Metrics::default(),
+            idempotency_keys: IdempotencyKeys::default(),
         }
     }
 
@@ -111,6 +113,13 @@ impl App {
         self
     }
 
+    /// Uses keys that outlive the router, for a service that is restarted within its process.
+    #[must_use]
+    pub fn idempotency_keys(mut self, keys: &IdempotencyKeys) -> Self {
+        self.idempotency_keys = keys.clone();
+        self
+    }
+
     /// Returns the router, to be given to [`serve`](crate::serve).
     pub fn build(mut self) -> Router {
         let title = self.document.info.title.clone();
@@ -147,7 +156,7 @@ impl App {
             telemetry: Telemetry::from_environment(title),
             documented,
             document,
-            idempotency_keys: IdempotencyKeys::default(),
+            idempotency_keys: self.idempotency_keys.for_router(),
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,
         };

@@ -146,6 +146,7 @@ impl<'a> Sources<'a> {
             None => Table::new(),
         };
         let (prefix, mut variables) = self.environment.unwrap_or_default();
+        variable::remove_service_links(&mut variables);
         variables.sort();
         for (name, text) in variables {
             let Some(path) = variable::path(&name, prefix) else {

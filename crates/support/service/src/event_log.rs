@@ -25,9 +25,11 @@ const MAX_BYTES: usize = 16 * 1024 * 1024;
 const BATCH: usize = 256;
 /// The keep-alive interval of a stream.
 const HEARTBEAT: Duration = Duration::from_secs(15);
-/// A run's ids start at its Unix start time multiplied by this, so a later run has greater ids even if
+/// A run's ids start at its Unix start time in microseconds, so a later run has greater ids even if
 /// the end of the journal was lost. A JavaScript number holds them exactly until the year 2255.
 const IDS_PER_SECOND: u64 = 1_000_000;
+/// The event after which a reader must read the state again.
+const RESYNC: &str = "resync";
 
 /// The most recent events of a service.
 ///
@@ -37,6 +39,19 @@ const IDS_PER_SECOND: u64 = 1_000_000;
 #[derive(Clone)]
 pub struct EventLog {
     shared: Arc<Shared>,
+}
+
+impl std::fmt::Debug for EventLog {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("EventLog").finish_non_exhaustive()
+    }
+}
+
+fn id_for_now() -> u64 {
+    let now = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default();
+    u64::try_from(now.as_micros()).unwrap_or(u64::MAX)
 }
 
 struct Shared {
@@ -73,10 +88,17 @@ impl Ring {
         }
     }
 
-    /// Returns whether a reader can resume after this event.
+    /// Returns whether a reader can resume after this event: it is known, or a revert has undone it.
     fn has(&self, id: u64) -> bool {
         let found = self.entries.binary_search_by_key(&id, |entry| entry.id);
-        id == self.before_oldest || found.is_ok()
+        let is_reverted = |next: usize| {
+            let mut markers = self
+                .entries
+                .range(next..)
+                .take_while(|entry| entry.topic == NO_TOPIC);
+            id > self.before_oldest && markers.any(|entry| entry.name == RESYNC)
+        };
+        id == self.before_oldest || found.err().is_none_or(is_reverted)
     }
 
     fn push(&mut self, entry: Entry, capacity: usize) {
@@ -182,10 +204,7 @@ impl EventLog {
     /// Keeps at most `capacity` events.
     #[must_use]
     pub fn new(capacity: usize) -> Self {
-        let now = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
-        Self::starting_at(capacity, now.as_secs().saturating_mul(IDS_PER_SECOND))
+        Self::starting_at(capacity, id_for_now())
     }
 
     fn starting_at(capacity: usize, newest_id: u64) -> Self {
@@ -212,14 +231,12 @@ impl EventLog {
         let capacity = capacity.max(1);
         let (journal, lines) = Journal::open(directory)?;
         let newest = lines.last().map_or(0, |line| line.id);
-        let now = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
-        // Correctness: the end of the journal may be lost, so the previous run's last id is unknown; a
-        // restart within the same second uses the ids of the next second.
+        // Correctness: the end of the journal may be lost, so the previous run's last id is unknown. If
+        // the clock was set back, the ids of the following second are used.
         let after_newest = (newest / IDS_PER_SECOND + 1).saturating_mul(IDS_PER_SECOND);
-        let start = now.as_secs().saturating_mul(IDS_PER_SECOND);
-        let start = start.max(after_newest);
+        let start = Some(id_for_now())
+            .filter(|now| *now > newest)
+            .unwrap_or(after_newest);
         let past = PastEvent::of_lines(&lines);
         let mut ring = Ring::new(lines.first().map_or(start, |line| line.id));
         ring.journal = Some(journal);
@@ -257,6 +274,14 @@ impl EventLog {
         let newest_id = ring.newest_id;
         drop(ring);
         self.shared.newest.send_replace(newest_id);
+    }
+
+    /// Sends `resync` to all readers, because the service's state was reverted. One that reconnects later gets it too,
+    /// followed by everything since.
+    pub fn announce_revert(&self) {
+        let body = |id: u64| serde_json::json!({"id": id, "type": RESYNC, "newest_id": id});
+        // A JSON value always serializes.
+        let _ = self.publish(NO_TOPIC, RESYNC, body);
     }
 
     /// Adds an event and returns its id; `build` makes the body that carries the id.
@@ -422,7 +447,10 @@ impl Reader {
             return false;
         };
         self.last_id = last.id;
-        for entry in batch.iter().filter(|it| self.request.wants(&it.topic)) {
+        for entry in batch
+            .iter()
+            .filter(|entry| entry.name == RESYNC || self.request.wants(&entry.topic))
+        {
             let event = Event::default().id(entry.id.to_string()).event(&entry.name);
             self.ready.push_back(event.data(&*entry.json));
         }
@@ -436,7 +464,7 @@ impl Reader {
         self.ready.push_back(
             Event::default()
                 .id(newest.to_string())
-                .event("resync")
+                .event(RESYNC)
                 .data(json),
         );
     }

@@ -144,6 +144,22 @@ pub struct IdempotencyKeys {
     /// The oldest first.
     entries: Arc<Mutex<VecDeque<Entry>>>,
     hasher: RandomState,
+    _router: Option<Arc<RouterGuard>>,
+}
+
+impl std::fmt::Debug for IdempotencyKeys {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("IdempotencyKeys").finish_non_exhaustive()
+    }
+}
+
+/// Ends the running requests when their router is dropped, even if the keys are kept for a restart.
+struct RouterGuard(IdempotencyKeys);
+
+impl Drop for RouterGuard {
+    fn drop(&mut self) {
+        self.0.entries().retain(|entry| !entry.is_running());
+    }
 }
 
 struct Entry {
@@ -176,6 +192,14 @@ impl IdempotencyKeys {
     /// Forgets all finished requests, for when their effects have been undone.
     pub fn forget(&self) {
         self.entries().retain(Entry::is_running);
+    }
+
+    /// Returns the same keys for the lifetime of one router.
+    pub(crate) fn for_router(self) -> Self {
+        Self {
+            _router: Some(Arc::new(RouterGuard(self.clone()))),
+            ..self
+        }
     }
 
     fn entries(&self) -> MutexGuard<'_, VecDeque<Entry>> {

@@ -1,10 +1,13 @@
 //! OpenTelemetry tracing: one span per request, exported if the standard variables name a collector.
 
+use std::net::IpAddr;
+use std::time::Duration;
+
 use axum::http::{HeaderMap, Method, StatusCode};
 use opentelemetry::propagation::{Extractor, TextMapPropagator as _};
 use opentelemetry::trace::{Span as _, SpanKind, Status, Tracer as _, TracerProvider as _};
 use opentelemetry::{Context, KeyValue};
-use opentelemetry_otlp::SpanExporter;
+use opentelemetry_otlp::{SpanExporter, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider, Span};
@@ -36,7 +39,11 @@ impl Telemetry {
             );
             return None;
         }
-        let exporter = SpanExporter::builder().with_http().build();
+        let exporter = SpanExporter::builder().with_http();
+        let exporter = match loopback_client(&endpoint) {
+            Some(client) => exporter.with_http_client(client).build(),
+            None => exporter.build(),
+        };
         let exporter = exporter.inspect_err(|error| tracing::error!(%error, "tracing is disabled"));
         let name = variable("OTEL_SERVICE_NAME").unwrap_or_else(|| service_name(title));
         let provider = SdkTracerProvider::builder()
@@ -65,6 +72,33 @@ impl Telemetry {
         let span = span.with_kind(SpanKind::Server).with_attributes(attributes);
         RequestSpan(span.start_with_context(&self.0, &parent))
     }
+}
+
+/// Returns a client that ignores `http_proxy`, if the collector is on this machine.
+fn loopback_client(endpoint: &str) -> Option<reqwest::blocking::Client> {
+    let url = reqwest::Url::parse(endpoint).ok()?;
+    let host = url.host_str()?.trim_matches(['[', ']']);
+    if host != "localhost" && !host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()) {
+        return None;
+    }
+    let timeout = [
+        "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT",
+        "OTEL_EXPORTER_OTLP_TIMEOUT",
+    ]
+    .into_iter()
+    .find_map(|name| variable(name)?.parse().ok())
+    .map_or(
+        opentelemetry_otlp::OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT,
+        Duration::from_millis,
+    );
+    // A blocking client cannot be built on a thread of the runtime.
+    let build = move || {
+        reqwest::blocking::Client::builder()
+            .no_proxy()
+            .timeout(timeout)
+            .build()
+    };
+    std::thread::spawn(build).join().ok()?.ok()
 }
 
 fn variable(name: &str) -> Option<String> {

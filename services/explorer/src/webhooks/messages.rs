@@ -36,6 +36,16 @@ impl<'a> Messages<'a> {
         Ok(())
     }
 
+    /// Adds a message that was queued before, with its id and the next sequence number.
+    pub(super) fn add_again(&mut self, message: NewMessage) -> Result<()> {
+        let mut body: Value = serde_json::from_str(&message.body)?;
+        if let Some(sequence) = body.get_mut("sequence") {
+            *sequence = self.next_sequence()?.into();
+        }
+        self.push(message.id, &body);
+        Ok(())
+    }
+
     /// Adds an event about a block.
     pub(super) fn add_block(&mut self, kind: &str, block: Tip) -> Result<()> {
         let data = json!({ "block_height": block.height, "block_hash": block.hash });
@@ -121,11 +131,15 @@ impl<'a> Messages<'a> {
             "type": kind,
             "timestamp": iso_time(self.now),
             "webhook_id": self.webhook.id,
-            "sequence": self.webhook.queued + i64::try_from(self.list.len())? + 1,
+            "sequence": self.next_sequence()?,
             "data": data,
         });
         self.push(id, &body);
         Ok(())
+    }
+
+    fn next_sequence(&self) -> Result<i64> {
+        Ok(self.webhook.queued + i64::try_from(self.list.len())? + 1)
     }
 
     fn push(&mut self, id: String, body: &Value) {

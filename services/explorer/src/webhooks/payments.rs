@@ -43,6 +43,8 @@ pub(super) struct PaymentScan<'a> {
     pub(super) final_height: Option<u32>,
     /// Unix seconds.
     pub(super) now: i64,
+    /// Whether payments that have left the mempool are known to have no replacement.
+    pub(super) has_evicted: bool,
 }
 
 impl PaymentScan<'_> {
@@ -195,6 +197,7 @@ impl PaymentScan<'_> {
                     false => PaymentState::Replaced { by },
                 }
             }
+            (None, Some(state)) if self.has_evicted && !state.is_gone() => PaymentState::Dropped,
             (None, Some(PaymentState::Mempool)) => PaymentState::Missing { since: self.now },
             (None, Some(PaymentState::Missing { since }))
                 if (0..DROP_DELAY_S).contains(&(self.now - since)) =>

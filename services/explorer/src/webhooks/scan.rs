@@ -1,5 +1,6 @@
 //! Compares the chain and the mempool with what each webhook was last sent, and queues the difference.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
@@ -12,6 +13,7 @@ use tokio::time::{sleep, timeout};
 use super::messages::Messages;
 use super::payments::{PaymentScan, TRACKED_BLOCKS};
 use super::{FailureLog, POLL};
+use crate::handle::WebhookControl;
 use crate::http::esplora::parse::Subject;
 use crate::http::state::Explorer;
 use crate::http::v1::block_messages;
@@ -33,34 +35,56 @@ pub(super) struct Fork {
     pub(super) is_exact: bool,
 }
 
-/// Scans whenever the chain or the mempool changes.
-pub(super) async fn run(explorer: &Explorer, queued: &Notify) {
+/// Scans whenever the chain or the mempool changes, and at once on request.
+pub(super) async fn run(explorer: &Explorer, queued: &Notify, control: &WebhookControl) {
     let mut changes = explorer.snapshots.changes();
     let mut scanner = Scanner {
         explorer,
         queued,
+        control,
+        has_evicted: false,
         finalized: None,
     };
     let mut log = FailureLog::default();
+    let mut requests = control.requested.subscribe();
     loop {
-        log.note("scanning for webhooks", &scanner.scan_all().await);
-        sleep(GAP).await;
-        let _ = timeout(POLL, changes.changed()).await;
+        let request = *requests.borrow_and_update();
+        let is_requested = request > *control.completed.borrow();
+        scanner.has_evicted = is_requested && control.has_evicted.swap(false, Ordering::Relaxed);
+        log.note(
+            "scanning for webhooks",
+            &scanner.scan_all(is_requested).await,
+        );
+        control.completed.send_replace(request);
+        let changed = async {
+            sleep(GAP).await;
+            let _ = timeout(POLL, changes.changed()).await;
+        };
+        tokio::select! {
+            () = changed => {}
+            _ = requests.changed() => {}
+        }
     }
 }
 
 struct Scanner<'a> {
     explorer: &'a Explorer,
     queued: &'a Notify,
+    control: &'a WebhookControl,
+    /// Whether payments that have left the mempool are known to have no replacement.
+    has_evicted: bool,
     /// The last block of the index that was verified to be final.
     finalized: Option<Tip>,
 }
 
 impl Scanner<'_> {
-    async fn scan_all(&mut self) -> anyhow::Result<()> {
+    async fn scan_all(&mut self, is_requested: bool) -> anyhow::Result<()> {
         let explorer = self.explorer;
         if explorer.store.begin().await?.webhooks().await?.is_empty() {
             return Ok(());
+        }
+        if is_requested {
+            explorer.follower.catch_up().await;
         }
         // Correctness: explorers have mempools of their own, so one of them scans, and only while it follows its node.
         let progress = *explorer.follower.progress().borrow();
@@ -125,6 +149,7 @@ impl Scanner<'_> {
                 fork: &fork,
                 final_height: final_height.filter(|_| subscription.format == WebhookFormat::Events),
                 now,
+                has_evicted: self.has_evicted,
             };
             let (scanned, changes) = scan.run(snapshot).await?;
             messages.add_payments(&script, &changes)?;
@@ -139,6 +164,7 @@ impl Scanner<'_> {
             payments: changes.into_iter().map(|it| it.payment).collect(),
             messages: messages.into_list(),
         };
+        self.control.note_sequence(&webhook, scan.messages.len());
         if scan.cursor != webhook.cursor || !scan.payments.is_empty() {
             self.explorer.records.store_scan(webhook, scan).await?;
             self.queued.notify_one();

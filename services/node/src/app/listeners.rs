@@ -88,6 +88,7 @@ fn wiring(config: &NodeConfig, state: &AppState, health: &Health) -> Wiring {
         health: health.clone(),
         metrics: metrics::register(state),
         has_dev: config.dev,
+        idempotency_keys: config.idempotency_keys.clone(),
     }
 }
 

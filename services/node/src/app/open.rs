@@ -49,6 +49,11 @@ impl OpenedNode {
         &self.token
     }
 
+    /// Notifies subscribers that the data directory was replaced by an earlier copy.
+    pub fn announce_revert(&self) {
+        self.event_log.announce_revert();
+    }
+
     /// Returns the chain handle, for programs that run the node in their own process.
     #[must_use]
     pub fn chain(&self) -> &ChainHandle {

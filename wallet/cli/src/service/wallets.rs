@@ -10,6 +10,7 @@ mod manage;
 mod messages;
 mod open_wallet;
 mod psbts;
+pub(super) mod restart;
 mod test_wallets;
 mod unlocked;
 

@@ -13,6 +13,20 @@ pub(super) fn path(name: &str, prefix: &str) -> Option<Vec<String>> {
     Some(key.split(NESTING).map(str::to_ascii_lowercase).collect())
 }
 
+/// Removes the variables that Kubernetes injects for each Service, such as `SYNOD_NODE_PORT=tcp://10.0.0.1:9330` for
+/// one named `synod-node`. A mistaken `SYNOD_NODE_PORT=9330` is still reported.
+pub(super) fn remove_service_links(variables: &mut Vec<(String, String)>) {
+    variables.retain(|(name, value)| {
+        let words: Vec<&str> = name.split('_').collect();
+        let is_link = words.windows(2).any(|pair| match pair {
+            ["SERVICE", "HOST" | "PORT"] => true,
+            ["PORT", number] => number.parse::<u16>().is_ok(),
+            _ => false,
+        });
+        !(is_link || (name.ends_with("_PORT") && value.contains("://")))
+    });
+}
+
 /// Reads a variable whose type is not known yet: a TOML table or quoted string, else plain text.
 pub(super) fn value(text: String) -> Value {
     match parse_toml(&text) {
@@ -60,4 +74,24 @@ fn parse_toml(text: &str) -> Option<Value> {
     let mut table: Table = format!("it = {text}").parse().ok()?;
     // Text with a line break can define further keys; then it is not a single value.
     table.remove("it").filter(|_| table.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_variables_of_kubernetes_are_removed() {
+        let all = [
+            ("PORT", "9330"),
+            ("PEER", "http://127.0.0.1:9330"),
+            ("PORT", "tcp://127.0.0.1:9330"),
+            ("2_PORT", "tcp://127.0.0.1:9330"),
+            ("PORT_9330_TCP_PORT", "9330"),
+            ("SERVICE_HOST", "127.0.0.1"),
+            ("SERVICE_PORT_HTTP", "9330"),
+        ]
+        .map(|(name, value)| (format!("SYNOD_NODE_{name}"), value.to_owned()));
+        let mut variables = all.to_vec();
+        super::remove_service_links(&mut variables);
+        assert_eq!(variables, all[..2]);
+    }
 }

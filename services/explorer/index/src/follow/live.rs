@@ -1,7 +1,7 @@
 //! The explorer's own events, for pages and other subscribers.
 
 use serde::Serialize;
-use tokio::sync::broadcast;
+use synod_service::EventLog;
 use utoipa::ToSchema;
 
 /// Events that a slow listener may lag behind before it gets a `resync` event.
@@ -54,14 +54,14 @@ impl LiveEvent {
 /// Where events are announced.
 #[derive(Clone, Debug)]
 pub struct Live {
-    sender: broadcast::Sender<LiveEvent>,
+    log: EventLog,
 }
 
 impl Default for Live {
     /// Starts without listeners.
     fn default() -> Self {
         Self {
-            sender: broadcast::Sender::new(BACKLOG),
+            log: EventLog::new(BACKLOG),
         }
     }
 }
@@ -69,12 +69,12 @@ impl Default for Live {
 impl Live {
     /// Notifies all subscribers.
     pub fn announce(&self, event: LiveEvent) {
-        // Having no subscriber is not an error.
-        let _ = self.sender.send(event);
+        // The only failure is a value that is not JSON, which these are not.
+        let _ = self.log.publish("live", event.name(), |_| event);
     }
 
-    /// Listens from now on.
-    pub fn listen(&self) -> broadcast::Receiver<LiveEvent> {
-        self.sender.subscribe()
+    /// Returns the log that subscribers read.
+    pub fn log(&self) -> &EventLog {
+        &self.log
     }
 }

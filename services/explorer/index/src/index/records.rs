@@ -64,6 +64,19 @@ impl Records {
             .await
     }
 
+    /// Replaces a webhook's pending messages by those of a scan, numbered after `webhook.queued`.
+    pub async fn restart_outbox(
+        &self,
+        webhook: Webhook,
+        scan: ScanResult,
+    ) -> Result<(), StoreError> {
+        self.write(move |writer| {
+            writer.skip_messages(&webhook)?;
+            writer.store_scan(&webhook, &scan)
+        })
+        .await
+    }
+
     /// Records an attempt to deliver a message; after the last attempt the next message is due.
     pub async fn record_attempt(
         &self,

@@ -115,6 +115,23 @@ impl WriteTx<'_> {
 }
 
 impl Writer {
+    /// Deletes a webhook's pending messages, and counts all numbers up to `webhook.queued` as finished.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) fn skip_messages(&mut self, webhook: &Webhook) -> Result<(), StoreError> {
+        let tx = self.begin()?.tx;
+        tx.run(
+            "DELETE FROM webhook_messages WHERE webhook_id = $1 AND sequence > $2",
+            &[webhook.id.into(), webhook.finished.into()],
+        )?;
+        tx.run(
+            "UPDATE webhooks SET queued = $1, finished = $1 WHERE id = $2",
+            &[webhook.queued.into(), webhook.id.into()],
+        )?;
+        tx.commit()
+    }
+
     /// Records an attempt to deliver the oldest pending message; after the last attempt the next message is due.
     ///
     /// # Errors

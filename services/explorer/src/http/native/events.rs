@@ -1,23 +1,17 @@
 //! `GET /v1/events`.
 
-use std::convert::Infallible;
-use std::time::Duration;
-
 use axum::extract::State;
-use axum::response::sse::{Event, KeepAlive, Sse};
-use futures_util::stream::{self, Stream};
+use axum::http::HeaderMap;
+use axum::response::Response;
 use synod_explorer_index::follow::LiveEvent;
-use tokio::sync::broadcast::error::RecvError;
+use synod_service::EventRequest;
 
 use crate::http::state::Explorer;
 
-/// The longest silence on a stream.
-const HEARTBEAT: Duration = Duration::from_secs(15);
-
 /// Stream changes as server-sent events
 ///
-/// An event reports that something changed; read the new state from the other routes. After a reconnect, read them
-/// again.
+/// An event reports that something changed; read the new state from the other routes. With `Last-Event-ID` the
+/// stream resumes; after `resync`, read them again.
 #[utoipa::path(
     get,
     path = "/v1/events",
@@ -27,30 +21,11 @@ const HEARTBEAT: Duration = Duration::from_secs(15);
         (status = 200, description = "A stream of `tip`, `reorg`, `mempool`, `health` and `resync` events.", body = LiveEvent, content_type = "text/event-stream"),
     ),
 )]
-pub(crate) async fn stream(
-    State(explorer): State<Explorer>,
-) -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
-    let receiver = explorer.live.listen();
-    let shutdown = explorer.shutdown.clone();
-    let events = stream::unfold(
-        (receiver, shutdown),
-        |(mut receiver, shutdown)| async move {
-            let event = tokio::select! {
-                () = shutdown.stopping() => return None,
-                event = receiver.recv() => event,
-            };
-            let event = match event {
-                Ok(event) => event,
-                Err(RecvError::Lagged(_)) => LiveEvent::Resync,
-                Err(RecvError::Closed) => return None,
-            };
-            // The only failure is a value that is not JSON, which these are not.
-            let message = Event::default()
-                .event(event.name())
-                .json_data(&event)
-                .unwrap_or_default();
-            Some((Ok(message), (receiver, shutdown)))
-        },
-    );
-    Sse::new(events).keep_alive(KeepAlive::new().interval(HEARTBEAT))
+pub(crate) async fn stream(State(explorer): State<Explorer>, headers: HeaderMap) -> Response {
+    let last_event_id = headers.get("last-event-id");
+    let request = EventRequest {
+        last_event_id: last_event_id.and_then(|id| id.to_str().ok()?.parse().ok()),
+        topics: None,
+    };
+    explorer.live.log().respond(request, &explorer.shutdown)
 }

@@ -25,8 +25,15 @@ const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A wallet's events since the first subscription.
 pub(super) struct WalletEvents {
-    log: EventLog,
+    pub(super) log: EventLog,
     seen: Mutex<Option<Seen>>,
+}
+
+impl From<EventLog> for WalletEvents {
+    fn from(log: EventLog) -> Self {
+        let seen = Mutex::default();
+        Self { log, seen }
+    }
 }
 
 impl std::fmt::Debug for WalletEvents {

@@ -1,0 +1,82 @@
+//! The explorer as `synod up` controls it, across the restarts for snapshots.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use synod_explorer_index::follow::Live;
+use synod_explorer_index::store::Webhook;
+use synod_service::IdempotencyKeys;
+use tokio::sync::watch;
+
+/// The most webhooks whose sequence numbers are remembered; beyond it the oldest is forgotten.
+const MAX_SEQUENCES: usize = 10_000;
+
+/// The state of an explorer that outlives one run. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct ExplorerHandle {
+    pub(crate) live: Live,
+    pub(crate) idempotency_keys: IdempotencyKeys,
+    pub(crate) webhooks: Arc<WebhookControl>,
+}
+
+/// What the handle shares with the webhook scanner.
+#[derive(Debug, Default)]
+pub(crate) struct WebhookControl {
+    /// The number of the last scan that was requested.
+    pub(crate) requested: watch::Sender<u64>,
+    /// The number of the last requested scan that has ended.
+    pub(crate) completed: watch::Sender<u64>,
+    /// Whether the next requested scan reports missing payments as dropped without the usual delay.
+    pub(crate) has_evicted: AtomicBool,
+    /// Whether the next run starts on an earlier copy of the database.
+    pub(crate) is_reverted: AtomicBool,
+    sequences: Mutex<BTreeMap<i64, i64>>,
+}
+
+impl WebhookControl {
+    /// Remembers how far a webhook's sequence numbers are used once some more messages are queued.
+    pub(crate) fn note_sequence(&self, webhook: &Webhook, more: usize) {
+        let mut sequences = self.sequences();
+        sequences.insert(
+            webhook.id,
+            webhook.queued.saturating_add_unsigned(more as u64),
+        );
+        if sequences.len() > MAX_SEQUENCES {
+            sequences.pop_first();
+        }
+    }
+
+    /// Returns the last sequence number that each webhook has used, by id.
+    pub(crate) fn sequences(&self) -> MutexGuard<'_, BTreeMap<i64, i64>> {
+        self.sequences
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl ExplorerHandle {
+    /// Waits until the webhook messages for the node's current state are queued. It waits as long as no explorer runs.
+    pub async fn queue_webhooks(&self) {
+        let mut wanted = 0;
+        self.webhooks.requested.send_modify(|number| {
+            *number += 1;
+            wanted = *number;
+        });
+        let mut completed = self.webhooks.completed.subscribe();
+        // It fails only when the sender is gone, which this value holds.
+        let _ = completed.wait_for(|number| *number >= wanted).await;
+    }
+
+    /// Notes that payments were evicted on purpose, so the next [`Self::queue_webhooks`] need not expect replacements.
+    pub fn note_eviction(&self) {
+        self.webhooks.has_evicted.store(true, Ordering::Relaxed);
+    }
+
+    /// Notifies subscribers and webhooks that the stopped explorer's database was replaced by an earlier copy.
+    pub fn announce_revert(&self) {
+        self.idempotency_keys.forget();
+        self.live.log().announce_revert();
+        self.webhooks.is_reverted.store(true, Ordering::Relaxed);
+    }
+}

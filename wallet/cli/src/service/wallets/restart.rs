@@ -1,0 +1,76 @@
+//! What `synod up` carries across the restart for a snapshot: unlocked keys and event logs. Both stay in memory.
+
+use std::sync::PoisonError;
+
+use synod_service::EventLog;
+use synod_wallet_core::descriptors::Descriptors;
+
+use super::{Wallets, unlocked::UnlockedKeys};
+
+/// The wallets that were unlocked or had subscribers when a service stopped.
+#[derive(Default)]
+pub struct SuspendedWallets(Vec<SuspendedWallet>);
+
+struct SuspendedWallet {
+    name: String,
+    descriptors: Descriptors,
+    keys: Option<UnlockedKeys>,
+    events: Option<EventLog>,
+}
+
+impl Wallets {
+    /// Syncs the wallets that have an event log, so that it has all changes up to now.
+    pub async fn publish_events(&self) {
+        for wallet in self.open_ones().await {
+            if wallet.watch.get().is_some()
+                && let Err(error) = wallet.refresh(self.explorer()).await
+            {
+                tracing::debug!(wallet = wallet.hot().name(), %error, "events delayed");
+            }
+        }
+    }
+
+    /// Returns what [`Self::resume`] needs. Call it after the last request, and before [`Self::close`].
+    pub async fn suspend(&self) -> SuspendedWallets {
+        let open = self.open_ones().await;
+        let suspended = open.iter().map(|wallet| SuspendedWallet {
+            name: wallet.hot().name().to_owned(),
+            descriptors: wallet.hot().descriptors().clone(),
+            // Wallets without a keystore get their keys when they are opened.
+            keys: wallet
+                .unlocked()
+                .ok()
+                .filter(|keys| keys.keystore.is_some()),
+            events: wallet.watch.get().map(|events| events.log.clone()),
+        });
+        let needed = suspended.filter(|wallet| wallet.keys.is_some() || wallet.events.is_some());
+        SuspendedWallets(needed.collect())
+    }
+
+    /// Unlocks wallets until their old deadlines, and continues their event logs.
+    pub async fn resume(&self, suspended: &SuspendedWallets, is_reverted: bool) {
+        for old in &suspended.0 {
+            // After a revert the name may be unknown, or belong to other keys.
+            let found = self.find(&old.name).await.ok();
+            let Some(wallet) = found.filter(|new| *new.hot().descriptors() == old.descriptors)
+            else {
+                continue;
+            };
+            if let Some(keys) = old.keys.clone().filter(|_| !wallet.is_watch_only()) {
+                *wallet
+                    .unlocked
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner) = Some(keys);
+                wallet.lock_in_time();
+            }
+            if let Some(log) = &old.events {
+                wallet.watch.get_or_init(|| log.clone().into());
+                // The stored state is what later events are relative to.
+                wallet.announce_changes(None).await;
+                if is_reverted {
+                    log.announce_revert();
+                }
+            }
+        }
+    }
+}
