@@ -1,9 +1,12 @@
 //! The command line of `synod`.
 
+mod help;
+
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::error::{ContextKind, ContextValue};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use synod_lab::commands::{attack, compare, sim};
 
 use crate::control::{
@@ -96,7 +99,23 @@ enum Command {
 /// Describes the command line, for man pages and completions.
 #[must_use]
 pub fn command() -> clap::Command {
-    Cli::command()
+    help::grouped(Cli::command())
+}
+
+fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
+    let matches = command().try_get_matches_from(words).map_err(|mut error| {
+        if let Some(meant) = words
+            .get(1)
+            .and_then(|word| help::equivalent(word.to_str()?))
+        {
+            error.insert(
+                ContextKind::SuggestedSubcommand,
+                ContextValue::String(meant.to_owned()),
+            );
+        }
+        error
+    })?;
+    Cli::from_arg_matches(&matches)
 }
 
 /// Runs the command that the process was given, and prints how it ended.
@@ -106,7 +125,7 @@ pub fn run() -> ExitCode {
         return ended;
     }
     let as_json = words.iter().any(|word| word == "--json");
-    let command = match Cli::try_parse_from(&words) {
+    let command = match parse(&words) {
         Ok(Cli::Wallet(args)) => return wallet::run(args),
         Ok(Cli::Own(command)) => command,
         Err(error) if as_json && error.use_stderr() => {

@@ -25,6 +25,7 @@ pub mod reorg;
 mod reseal;
 pub mod snapshot;
 pub mod status;
+mod step;
 pub mod time;
 pub mod tx;
 pub mod wait;

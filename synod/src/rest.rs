@@ -15,6 +15,7 @@ mod problems;
 mod snapshots;
 mod state;
 mod status;
+mod step;
 mod stop;
 mod time;
 mod transactions;
@@ -23,6 +24,7 @@ mod wait;
 use std::time::Duration;
 
 use anyhow::Result;
+use axum::Extension;
 use synod_service::{
     AccessPolicy, App, Limits, Shutdown, Token, WebOrigin, docs, idempotent, routes, serve,
 };
@@ -30,6 +32,7 @@ use tokio::net::TcpListener;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
+use self::step::step;
 pub(crate) use state::{ControlState, Reply, SnapshotOrder, SuiteOrder};
 
 /// The time that open requests have to end when the network has ended.
@@ -72,7 +75,12 @@ pub(crate) async fn run(
     let router = App::deferred(move || {
         App::new(Document::openapi(), &route_limits)
             .routes(reads().with_state(state.clone()))
-            .streams(token.protect(writes()).with_state(state.clone()))
+            .streams(
+                token
+                    .protect(writes())
+                    .layer(Extension(state.clone()))
+                    .with_state(state.clone()),
+            )
             .access(AccessPolicy {
                 allowed_origins: allowed_origins.clone(),
                 ..AccessPolicy::default()
@@ -93,26 +101,26 @@ fn reads() -> OpenApiRouter<ControlState> {
 /// Routes that respond once the whole network has applied the change.
 fn writes() -> OpenApiRouter<ControlState> {
     OpenApiRouter::new()
-        .routes(idempotent(routes!(chain::mine)))
-        .routes(idempotent(routes!(chain::reorg)))
-        .routes(idempotent(routes!(faucet::pay)))
+        .routes(idempotent(step(routes!(chain::mine))))
+        .routes(idempotent(step(routes!(chain::reorg))))
+        .routes(idempotent(step(routes!(faucet::pay))))
         .routes(idempotent(routes!(load::send)))
         .routes(routes!(wait::wait))
-        .routes(routes!(members::change))
+        .routes(step(routes!(members::change)))
         .routes(routes!(logs::show))
-        .routes(routes!(time::set))
-        .routes(idempotent(routes!(time::advance)))
-        .routes(idempotent(routes!(transactions::double_spend)))
-        .routes(routes!(transactions::remove))
-        .routes(routes!(fees::set))
-        .routes(idempotent(routes!(fees::fill)))
-        .routes(routes!(nodes::add))
-        .routes(routes!(nodes::set_state))
-        .routes(routes!(nodes::set_link))
-        .routes(routes!(partition::part, partition::heal))
-        .routes(routes!(snapshots::save))
-        .routes(routes!(snapshots::revert))
-        .routes(routes!(snapshots::delete))
+        .routes(step(routes!(time::set)))
+        .routes(idempotent(step(routes!(time::advance))))
+        .routes(idempotent(step(routes!(transactions::double_spend))))
+        .routes(step(routes!(transactions::remove)))
+        .routes(step(routes!(fees::set)))
+        .routes(idempotent(step(routes!(fees::fill))))
+        .routes(step(routes!(nodes::add)))
+        .routes(step(routes!(nodes::set_state)))
+        .routes(step(routes!(nodes::set_link)))
+        .routes(step(routes!(partition::part, partition::heal)))
+        .routes(step(routes!(snapshots::save)))
+        .routes(step(routes!(snapshots::revert)))
+        .routes(step(routes!(snapshots::delete)))
         .routes(routes!(checks::doctor))
         .routes(idempotent(routes!(checks::scenario)))
         .routes(routes!(stop::stop))

@@ -21,10 +21,12 @@ mod interfaces;
 mod lightning;
 mod listeners;
 mod members;
+mod memory;
 mod miners;
 mod mining;
 mod network;
 mod node_control;
+mod node_port;
 mod node_task;
 mod nodes;
 mod ownership;
@@ -60,11 +62,13 @@ pub(crate) use ephemeral::delete_killed;
 pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use remembered::is_manual;
+pub(crate) use seeded_wallets::{is_seeded, usage_example};
 
 use clock::restore_clock;
 use endpoints::last_endpoints;
 use ephemeral::NetworkFiles;
-use listeners::{bind_compat, bind_control, url};
+use interfaces::Interfaces;
+use listeners::{Listeners, bind_compat, bind_control, url};
 use network::Network;
 use suite::Suite;
 
@@ -112,7 +116,10 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         token: token.reveal().to_owned(),
     };
     let operator = Operator::new(&control_endpoint.url, token.reveal(), &network.faucet_seed)?;
-    let (control, orders) = ControlState::new(data.path(), &shutdown);
+    let listeners = Listeners::bind(&args, &network, last.as_ref()).await?;
+    let interfaces =
+        Interfaces::bind(&args, &interfaces.unwrap_or_default(), &control_endpoint).await?;
+    let (control, orders) = ControlState::new(data.path(), &shutdown, &network.memory.explorer);
     let stop = shutdown.child();
     let access = (token, args.allowed_origin.clone());
     let served = tokio::spawn(rest::run(control.clone(), access, listener, stop.clone()));
@@ -130,7 +137,8 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         nigiri_url,
         orders,
         last,
-        interfaces: interfaces.unwrap_or_default(),
+        listeners,
+        interfaces,
     };
     let ended = suite.run(started).await;
     stop.begin();

@@ -3,14 +3,17 @@
 use std::time::Duration;
 
 use clap::Args;
+use futures_util::future::join_all;
+use reqwest::Method;
 use serde_json::json;
+use synod_api::control::{FaucetPaid, FaucetPayment};
 use synod_api::payment_text::{BareNumber, PaymentText, PaymentTextError, parse_amount};
 use synod_api::{AmountSat, ExplorerClient, HashHex};
 use tokio::time::{sleep, timeout};
 
 use super::condition::Condition;
 use super::network::RunningNetwork;
-use super::{NetworkArgs, quorum};
+use super::{NetworkArgs, quorum, step};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -128,13 +131,15 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
             Ok(()) => {}
         }
     }
-    let paid = explorer.faucet(&payment.address, typed.amount).await;
-    let paid = paid.map_err(|error| {
-        let what = format!("the faucet at {} did not pay", explorer.root());
-        Failure::of_request(&what, &error)
-    })?;
-    let data = json!({"txid": paid.txid, "address": paid.address, "amount_sat": paid.amount});
-    let output = CommandOutput::new(data, paid.txid.to_string());
+    let request = FaucetPayment {
+        address: payment.address,
+        amount_sat: typed.amount,
+    };
+    let paid = match &network {
+        Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await?,
+        None => request_coins(&explorer, &request).await?,
+    };
+    let output = CommandOutput::new(json!(paid), paid.txid.to_string());
     let output = output.warn(typed.note).warn(warning);
     if !args.wait {
         return Ok(output);
@@ -149,6 +154,52 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
         // The payment was made all the same.
         Err(failure) => Err(failure.with_output(output)),
     }
+}
+
+/// Executes the step that [`pay`] requests. With `has_faulty_links` the other nodes get the payment only by relay.
+pub(crate) async fn execute(
+    args: &NetworkArgs,
+    mut request: FaucetPayment,
+    has_faulty_links: bool,
+) -> Result<FaucetPaid, Failure> {
+    request.address = PaymentText::parse(&request.address)
+        .map_err(|error| Failure::new(Exit::Usage, "usage", error))?
+        .address;
+    let network = RunningNetwork::find(args).await?.services;
+    let first = network.first_node()?;
+    let paid = request_coins(&network.explorer, &request).await?;
+    let others = &network.nodes[1..];
+    if !has_faulty_links
+        && !others.is_empty()
+        && let Ok(raw) = first.transaction_raw(paid.txid).await
+    {
+        // A node may have it already, by relay or in a block.
+        join_all(
+            others
+                .iter()
+                .map(|node| node.client.submit_transaction(raw.clone())),
+        )
+        .await;
+    }
+    Ok(paid)
+}
+
+async fn request_coins(
+    explorer: &ExplorerClient,
+    request: &FaucetPayment,
+) -> Result<FaucetPaid, Failure> {
+    let paid = explorer
+        .faucet(&request.address, request.amount_sat)
+        .await
+        .map_err(|error| {
+            let what = format!("the faucet at {} did not pay", explorer.root());
+            Failure::of_request(&what, &error)
+        })?;
+    Ok(FaucetPaid {
+        txid: paid.txid,
+        address: paid.address,
+        amount_sat: paid.amount,
+    })
 }
 
 /// Waits until a transaction is confirmed on a network, as `--wait` does.

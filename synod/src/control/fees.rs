@@ -2,11 +2,12 @@
 
 use clap::Subcommand;
 use futures_util::future::try_join_all;
+use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{FeeLevel, MAX_STEP_SAT_PER_VB};
 
-use super::NetworkArgs;
 use super::network::RunningNetwork;
+use super::{NetworkArgs, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -38,8 +39,9 @@ pub async fn run(command: &FeesCommand) -> Result<CommandOutput, Failure> {
         } => (network, Some(*sat_per_vb)),
         FeesCommand::Clear(network) => (network, None),
     };
-    let level = FeeLevel { sat_per_vb };
-    set(network, level).await?;
+    sat_per_vb.map(check_rate).transpose()?;
+    let level: FeeLevel =
+        step::request(network, Method::PUT, "fees", &FeeLevel { sat_per_vb }).await?;
     let text = match sat_per_vb {
         Some(rate) => format!("all fee estimates are {rate} sat/vB"),
         None => "fee estimates follow the mempool".to_owned(),

@@ -4,13 +4,14 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
+use reqwest::Method;
 use serde_json::json;
 use synod_api::node::{ChangeMembers, MemberRole, MemberStatus};
 use synod_api::{HashHex, NodeClient};
 use tokio::time::sleep;
 
 use super::network::{RunningNetwork, Services};
-use super::{NetworkArgs, quorum};
+use super::{NetworkArgs, quorum, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -79,12 +80,10 @@ pub async fn run(args: &MembersArgs) -> Result<CommandOutput, Failure> {
         Some(Change::Remove { key, options }) => (options, None, Some(*key)),
         Some(Change::Replace { old, new, options }) => (options, Some(*new), Some(*old)),
     };
-    change(
-        &options.network,
-        &ChangeMembers { joins, leaves },
-        options.force,
-    )
-    .await
+    let path = format!("members/changes?force={}", options.force);
+    let change = ChangeMembers { joins, leaves };
+    let status = step::request(&options.network, Method::POST, &path, &change).await?;
+    Ok(to_output(&status))
 }
 
 /// Lists the members.

@@ -5,6 +5,7 @@ mod filler;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{DEFAULT_FILL_SAT_PER_VB, FillMempool, FilledMempool, MAX_FILL_BLOCKS};
 use synod_wallet_core::bitcoin::consensus::serialize;
@@ -12,7 +13,7 @@ use synod_wallet_core::bitcoin::consensus::serialize;
 use self::filler::Filler;
 use super::condition::Condition;
 use super::network::RunningNetwork;
-use super::{NetworkArgs, fees, funding};
+use super::{NetworkArgs, fees, funding, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -49,7 +50,9 @@ pub async fn run(command: &MempoolCommand) -> Result<CommandOutput, Failure> {
         sat_per_vb: args.fee_rate,
         blocks: args.blocks,
     };
-    let filled = fill(&args.network, wanted).await?;
+    fees::check_rate(args.fee_rate)?;
+    let filled: FilledMempool =
+        step::request(&args.network, Method::POST, "mempool/fill", &wanted).await?;
     let text = format!(
         "added {} transactions of {} vB in total at {} sat/vB",
         filled.transactions, filled.size_vb, filled.sat_per_vb
@@ -57,7 +60,7 @@ pub async fn run(command: &MempoolCommand) -> Result<CommandOutput, Failure> {
     Ok(CommandOutput::new(json!(filled), text))
 }
 
-/// As [`run`].
+/// Executes the step that [`run`] requests.
 ///
 /// # Errors
 /// As [`run`].

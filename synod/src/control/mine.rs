@@ -5,14 +5,16 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use reqwest::Method;
 use serde_json::json;
+use synod_api::control::{MineNetworkBlocks, NetworkBlocks};
 use synod_api::miner::MAX_MINE_BLOCKS;
 use synod_api::{HashHex, MinerClient, NodeClient};
 use tokio::time::{sleep, timeout};
 
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
-use super::{NetworkArgs, produce, quorum};
+use super::{NetworkArgs, obstacle, produce, quorum, step};
 use crate::failure::{Exit, Failure};
 use crate::layout::FAUCET_BLOCKS;
 use crate::output::CommandOutput;
@@ -55,7 +57,26 @@ pub struct MineArgs {
 /// # Errors
 /// No network runs, too few members are reachable, or the address is wrong.
 pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
-    let mut network = RunningNetwork::find(&args.network).await?;
+    let request = MineNetworkBlocks {
+        blocks: args.blocks,
+        to: args.to.clone(),
+        node: args.node.clone(),
+    };
+    let mined: NetworkBlocks = step::request(&args.network, Method::POST, "mine", &request).await?;
+    let text = match mined.blocks.as_slice() {
+        [] => String::new(),
+        [only] => format!("mined block {only}"),
+        all @ [.., last] => format!("mined {} blocks, the last is {last}", all.len()),
+    };
+    Ok(CommandOutput::new(json!(mined), text))
+}
+
+/// Executes the step that [`run`] requests.
+pub(crate) async fn execute(
+    network: &NetworkArgs,
+    args: &MineNetworkBlocks,
+) -> Result<NetworkBlocks, Failure> {
+    let mut network = RunningNetwork::find(network).await?;
     let source = Source::of(&mut network.services, args).await?;
     quorum::require(network.services.clone(), mine(&mut network, &source, args)).await
 }
@@ -63,8 +84,8 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
 async fn mine(
     network: &mut RunningNetwork,
     source: &Source,
-    args: &MineArgs,
-) -> Result<CommandOutput, Failure> {
+    args: &MineNetworkBlocks,
+) -> Result<NetworkBlocks, Failure> {
     let node = match source {
         Source::Node(node, _) => node,
         Source::Miner(_) | Source::Signers(..) => network.services.first_node()?,
@@ -94,11 +115,7 @@ async fn mine(
         ));
     };
     Condition::Block(*last).wait(network, SPREAD_LIMIT).await?;
-    let text = match mined.len() {
-        1 => format!("mined block {last}"),
-        count => format!("mined {count} blocks, the last is {last}"),
-    };
-    Ok(CommandOutput::new(json!({"blocks": mined}), text))
+    Ok(NetworkBlocks { blocks: mined })
 }
 
 /// Waits, up to a limit, until a node has as much work as the other nodes of its side. Blocks that it made right after a
@@ -163,7 +180,7 @@ enum Source {
 }
 
 impl Source {
-    async fn of(network: &mut Services, args: &MineArgs) -> Result<Self, Failure> {
+    async fn of(network: &mut Services, args: &MineNetworkBlocks) -> Result<Self, Failure> {
         let named = args
             .node
             .as_deref()
@@ -178,6 +195,7 @@ impl Source {
             }
             if !network.has_members() {
                 network.check_shared_clock("not-mined").await?;
+                obstacle::check_validators(network)?;
             }
             return Ok(Self::Signers(network.data.clone(), network.clients()));
         };

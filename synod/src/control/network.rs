@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use synod_api::control::NodeState;
-use synod_api::endpoints::{AllEndpoints, EndpointsFile};
+use synod_api::endpoints::{AllEndpoints, EndpointsFile, TokenEndpoint};
 use synod_api::{ClientError, ControlClient, ExplorerClient, NodeClient};
 use synod_chainspec::EngineKind;
 use tokio::time::timeout;
@@ -78,22 +78,27 @@ impl RunningNetwork {
             }
         }
         let endpoints = read_endpoints(&data)?;
-        let mut services = Services::new(data, endpoints)
+        let services = Services::new(data, endpoints)
             .map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))?;
-        if let Err(failure) = services.refresh_states().await {
-            let has_ended = failure.exit() == Exit::Unreachable
-                && timeout(CLOSING, process.ended()).await.is_ok();
-            return Err(if has_ended {
-                stopped(&services.data)
-            } else {
-                failure
-            });
-        }
-        Ok(Self {
+        let mut network = Self {
             services,
             process,
             args: args.clone(),
-        })
+        };
+        match network.services.refresh_states().await {
+            Ok(()) => Ok(network),
+            Err(failure) => Err(network.stopped_or(failure).await),
+        }
+    }
+
+    /// Returns the failure of a request, or that the network has stopped if that was the cause.
+    pub(super) async fn stopped_or(&mut self, failure: Failure) -> Failure {
+        if failure.exit() == Exit::Unreachable
+            && timeout(CLOSING, self.process.ended()).await.is_ok()
+        {
+            return stopped(&self.services.data);
+        }
+        failure
     }
 }
 
@@ -127,13 +132,18 @@ impl Services {
     /// # Errors
     /// An older program runs the network.
     pub(super) fn control(&self) -> Result<ControlClient, Failure> {
-        let Some(control) = &self.endpoints.control else {
-            let message = "the network was started by an older program";
-            return Err(Failure::new(Exit::Refused, "no-control", message)
-                .hint("stop it with `synod down`, and start it again"));
-        };
+        let control = self.control_endpoint()?;
         let client = ControlClient::new(&control.url).and_then(|it| it.with_token(&control.token));
         client.map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))
+    }
+
+    /// As [`Self::control`], for its URL and token.
+    pub(super) fn control_endpoint(&self) -> Result<&TokenEndpoint, Failure> {
+        self.endpoints.control.as_ref().ok_or_else(|| {
+            let message = "the network was started by an older program";
+            Failure::new(Exit::Refused, "no-control", message)
+                .hint("stop it with `synod down`, and start it again")
+        })
     }
 
     /// Finds out which nodes run, and which can reach each other.

@@ -5,7 +5,8 @@ use synod_api::control::NodeState;
 use synod_api::miner::MiningPolicy;
 
 use super::network::Services;
-use super::quorum;
+use super::{produce, quorum};
+use crate::failure::{Exit, Failure};
 
 /// The block time above which a user is better off mining than waiting, in milliseconds.
 const LONG_BLOCK_TIME_MS: u64 = 30_000;
@@ -39,6 +40,23 @@ pub(super) async fn to_blocks(network: &Services) -> Option<String> {
         _ => return None,
     };
     Some(format!("{reason}; run `synod mine` in another terminal"))
+}
+
+/// Refuses to run slots on a side of a partition without validators: there, validator N uses only node N.
+///
+/// # Errors
+/// No validator uses one of the addressed nodes.
+pub(super) fn check_validators(network: &Services) -> Result<(), Failure> {
+    let mut used = network
+        .all_nodes
+        .iter()
+        .take(network.endpoints.validators.len());
+    let has_validator = used.any(|used| network.nodes.iter().any(|node| node.name == used.name));
+    if has_validator || !network.is_partitioned() {
+        return Ok(());
+    }
+    let message = "no validator is on this side of the partition";
+    Err(Failure::new(Exit::Refused, produce::NOT_SEALED, message).hint(network.remedy()))
 }
 
 /// Returns what keeps the nodes from settling on one tip: only a further block decides between branches of equal work.

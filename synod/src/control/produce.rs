@@ -39,6 +39,16 @@ pub(crate) async fn blocks(
     nodes: &[NodeClient],
     count: u32,
 ) -> Result<Vec<HashHex>, Failure> {
+    blocks_within(data, nodes, count, MAX_EMPTY_SLOTS).await
+}
+
+/// As [`blocks`], and gives up after so many slots in a row without a block.
+pub(super) async fn blocks_within(
+    data: &Path,
+    nodes: &[NodeClient],
+    count: u32,
+    max_empty_slots: u32,
+) -> Result<Vec<HashHex>, Failure> {
     let Some(first) = nodes.first() else {
         return Ok(Vec::new());
     };
@@ -49,7 +59,7 @@ pub(crate) async fn blocks(
         let decided = try_join_all(nodes.iter().map(|node| node.dev_decide(last)));
         decided.await.map(drop).map_err(failed)
     } else {
-        run_slots(nodes, before.clone(), last).await
+        run_slots(nodes, before.clone(), last, max_empty_slots).await
     };
     save_clock(data, first.dev_clock().await.map_err(failed)?)?;
     made?;
@@ -61,7 +71,12 @@ pub(crate) async fn blocks(
 }
 
 /// Runs slots until the chain has a height.
-async fn run_slots(nodes: &[NodeClient], mut tip: ChainStatus, last: u32) -> Result<(), Failure> {
+async fn run_slots(
+    nodes: &[NodeClient],
+    mut tip: ChainStatus,
+    last: u32,
+    max_empty_slots: u32,
+) -> Result<(), Failure> {
     let (mut since, mut empty_slots) = (Instant::now(), 0);
     while let Some(first) = nodes.first().filter(|_| tip.height < last) {
         let now = first.dev_clock().await.map_err(failed)?.unix.max(tip.time);
@@ -70,7 +85,7 @@ async fn run_slots(nodes: &[NodeClient], mut tip: ChainStatus, last: u32) -> Res
         let before = std::mem::replace(&mut tip, level_chains(nodes).await?);
         if tip.height > before.height {
             (since, empty_slots) = (Instant::now(), 0);
-        } else if since.elapsed() < BLOCK_LIMIT && empty_slots < MAX_EMPTY_SLOTS {
+        } else if since.elapsed() < BLOCK_LIMIT && empty_slots < max_empty_slots {
             empty_slots += 1;
             sleep(EMPTY_SLOT_PAUSE).await;
         } else {

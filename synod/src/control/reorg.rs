@@ -7,8 +7,9 @@
 use std::time::Duration;
 
 use clap::Args;
+use reqwest::Method;
 use serde_json::json;
-use synod_api::control::ReplacedBlocks;
+use synod_api::control::{ReplaceBlocks, ReplacedBlocks};
 use synod_api::node::{BlockTransactions, SubmitStatus, TemplateQuery};
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Amount, Block, BlockHash, CompactTarget, Transaction, TxIn, Txid, Witness};
@@ -17,7 +18,7 @@ use super::branch::{Choice, Draft};
 use super::condition::Condition;
 use super::mine::catch_up;
 use super::network::RunningNetwork;
-use super::{NetworkArgs, reseal};
+use super::{NetworkArgs, reseal, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -57,7 +58,31 @@ pub(super) struct Conflict {
 /// # Errors
 /// No network runs, one of the blocks is final, or the chain is too short.
 pub async fn run(args: &ReorgArgs) -> Result<CommandOutput, Failure> {
-    let mut network = RunningNetwork::find(&args.network).await?;
+    let request = ReplaceBlocks {
+        depth: args.depth,
+        drop: args.drop.clone(),
+        keep_mempool: args.keep_mempool,
+    };
+    let report: ReplacedBlocks =
+        step::request(&args.network, Method::POST, "reorg", &request).await?;
+    let fork = report.fork_height;
+    let (old, new) = (report.replaced.len(), report.blocks.len());
+    let mut text = format!("after height {fork}, {new} new blocks replace {old}");
+    if let Some(last) = report.blocks.last() {
+        text.push_str(&format!("; the last is {last}"));
+    }
+    for txid in &report.unconfirmed {
+        text.push_str(&format!("\nunconfirmed again: {txid}"));
+    }
+    Ok(CommandOutput::new(json!(report), text))
+}
+
+/// Executes the step that [`run`] requests.
+pub(crate) async fn execute(
+    network: &NetworkArgs,
+    args: &ReplaceBlocks,
+) -> Result<ReplacedBlocks, Failure> {
+    let mut network = RunningNetwork::find(network).await?;
     let node = network.services.first_node()?.clone();
     catch_up(&network.services, &node).await;
     let height = node.chain().await.map_err(unread)?.height;
@@ -71,16 +96,7 @@ pub async fn run(args: &ReorgArgs) -> Result<CommandOutput, Failure> {
         .iter()
         .map(|it| Txid::from_bytes(it.to_internal()));
     let choice = Choice::new(dropped, args.keep_mempool);
-    let report = replace(&mut network, fork, choice, None).await?;
-    let (old, new) = (report.replaced.len(), report.blocks.len());
-    let mut text = format!("after height {fork}, {new} new blocks replace {old}");
-    if let Some(last) = report.blocks.last() {
-        text.push_str(&format!("; the last is {last}"));
-    }
-    for txid in &report.unconfirmed {
-        text.push_str(&format!("\nunconfirmed again: {txid}"));
-    }
-    Ok(CommandOutput::new(json!(report), text))
+    replace(&mut network, fork, choice, None).await
 }
 
 /// Replaces the blocks above a height, and returns when all nodes and the explorer have the new ones.

@@ -17,6 +17,8 @@ use crate::failure::{Exit, Failure};
 
 /// The fee delta that keeps a transaction, and any package with it, out of blocks: minus all coins there are.
 const HOLD_SAT: i64 = -2_100_000_000_000_000;
+/// The rounds without a block after which no validator will seal the new branch. Each empty slot moves the clock.
+const MAX_EMPTY_ROUNDS: usize = 4;
 
 /// Replaces the blocks above a height by one more.
 ///
@@ -46,11 +48,12 @@ pub(super) async fn replace(
     held.extend(mine::mempool(first).await?);
     add_fee_deltas(&nodes, &held, HOLD_SAT).await?;
     let blocks = seal_branch(network, &replaced, conflict).await;
-    add_fee_deltas(&nodes, &held, -HOLD_SAT).await?;
     let blocks = match (blocks, replaced.last()) {
-        (Err(failure), Some(tip)) => return Err(restore(&nodes, *tip, failure).await),
-        (blocks, _) => blocks?,
+        (Err(failure), Some(tip)) => Err(restore(&nodes, fork, *tip, failure).await),
+        (blocks, _) => blocks,
     };
+    add_fee_deltas(&nodes, &held, -HOLD_SAT).await?;
+    let blocks = blocks?;
     Ok(ReplacedBlocks {
         fork_height: fork,
         blocks,
@@ -110,19 +113,30 @@ async fn seal_branch(
         sent.map_err(|error| Failure::of_request("the double spend is rejected", &error))?;
     }
     let count = u32::try_from(replaced.len() + 1).map_err(malformed)?;
-    produce::blocks(&network.data, &nodes, count).await
+    if !synod_registry::find(&network.endpoints.engine).is_some_and(|engine| engine.has_elections) {
+        return produce::blocks(&network.data, &nodes, count).await;
+    }
+    let slots =
+        u32::try_from(MAX_EMPTY_ROUNDS * network.endpoints.validators.len()).map_err(malformed)?;
+    produce::blocks_within(&network.data, &nodes, count, slots).await
 }
 
 /// Returns to the old branch after the new one has failed; returns the failure to report.
-async fn restore(nodes: &[NodeClient], tip: HashHex, failure: Failure) -> Failure {
+async fn restore(nodes: &[NodeClient], fork: u32, tip: HashHex, failure: Failure) -> Failure {
     let not_restored = format!(
         "{}, and the old blocks were not restored",
         failure.message()
     );
+    // Fork choice may prefer what was sealed of the new branch, even if that is shorter.
+    for node in nodes {
+        if let Ok(block) = node.block_at(fork + 1).await {
+            // The check below reports a failure.
+            let _ = node.dev_invalidate(block.header.hash).await;
+        }
+    }
     if let Err(error) = try_join_all(nodes.iter().map(|it| it.dev_reconsider(tip))).await {
         return Failure::of_request(&not_restored, &error);
     }
-    // Fork choice may prefer what was sealed of the new branch.
     for node in nodes {
         let status = match node.block(tip).await {
             Ok(block) => block.header.status,

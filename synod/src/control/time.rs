@@ -8,14 +8,15 @@
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
+use reqwest::Method;
 use serde_json::json;
-use synod_api::control::NodeState;
+use synod_api::control::{NetworkTime, NodeState};
 use synod_api::node::{DevClock, MemberRole};
 use synod_chainspec::ChainSpec;
 use synod_engine_pow::Pow;
 
-use super::NetworkArgs;
 use super::network::{RunningNetwork, Services, unreadable};
+use super::{NetworkArgs, step};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::SPEC_FILE;
@@ -70,6 +71,31 @@ pub struct AdvanceArgs {
 /// # Errors
 /// No network runs, it needs a running clock, or no block could follow at that time.
 pub async fn run(command: &TimeCommand) -> Result<CommandOutput, Failure> {
+    let set = |unix: Option<u32>| (Method::PUT, "time", json!({"unix": unix}));
+    let (network, (method, path, body)) = match command {
+        TimeCommand::Show(_) => return execute(command).await,
+        TimeCommand::Set(args) => (&args.network, set(Some(args.moment.0))),
+        TimeCommand::Reset(network) => (network, set(None)),
+        TimeCommand::Freeze(network) => {
+            let services = RunningNetwork::find(network).await?.services;
+            let clock = read(&services).await?;
+            if clock.is_fixed {
+                return Ok(to_output(clock));
+            }
+            check_rules(&services)?;
+            (network, set(Some(clock.unix)))
+        }
+        TimeCommand::Advance(args) => {
+            let body = json!({"seconds": later(0, args.by)?});
+            (&args.network, (Method::POST, "time/advance", body))
+        }
+    };
+    let NetworkTime { unix, is_fixed, .. } = step::request(network, method, path, &body).await?;
+    Ok(to_output(DevClock { unix, is_fixed }))
+}
+
+/// Executes the step that [`run`] requests.
+pub(crate) async fn execute(command: &TimeCommand) -> Result<CommandOutput, Failure> {
     let network = match command {
         TimeCommand::Show(network) | TimeCommand::Freeze(network) | TimeCommand::Reset(network) => {
             network
@@ -88,10 +114,6 @@ pub async fn run(command: &TimeCommand) -> Result<CommandOutput, Failure> {
     };
     let unix = wanted.unwrap_or(machine_time()?);
     if network.is_sealed() {
-        let is_freeze = matches!(command, TimeCommand::Freeze(_));
-        if is_freeze && !clock.is_fixed {
-            check_rules(&network)?;
-        }
         move_forward(&network, clock, unix).await?;
     } else {
         check_rules(&network)?;

@@ -4,12 +4,13 @@ pub(crate) mod double_spend;
 
 use clap::{Args, Subcommand};
 use futures_util::future::try_join_all;
+use reqwest::Method;
 use serde_json::json;
 use synod_api::HashHex;
 use synod_api::control::{DoubleSpend, DroppedTransactions};
 
-use super::NetworkArgs;
 use super::network::RunningNetwork;
+use super::{NetworkArgs, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -66,7 +67,9 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
             Ok(CommandOutput::new(json!(spent), text))
         }
         TxCommand::Drop(target) => {
-            let report = drop_everywhere(&target.network, target.txid).await?;
+            let path = format!("transactions/{}", target.txid);
+            let report: DroppedTransactions =
+                step::request(&target.network, Method::DELETE, &path, &json!({})).await?;
             let lines = report.dropped.iter().map(|it| format!("dropped {it}\n"));
             Ok(CommandOutput::new(json!(report), lines.collect::<String>()))
         }

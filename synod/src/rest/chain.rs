@@ -5,10 +5,10 @@ use synod_api::control::{MineNetworkBlocks, NetworkBlocks, ReplaceBlocks, Replac
 use synod_api::miner::MAX_MINE_BLOCKS;
 use synod_service::{ApiError, Json};
 
-use super::problems::{ControlProblem, body, check_range};
+use super::problems::{ControlProblem, check_range};
 use super::state::ControlState;
-use crate::control::mine::{self, MineArgs};
-use crate::control::reorg::{self, MAX_DEPTH, ReorgArgs};
+use crate::control::mine;
+use crate::control::reorg::{self, MAX_DEPTH};
 
 /// Mines blocks.
 #[utoipa::path(
@@ -25,13 +25,7 @@ pub(super) async fn mine(
     Json(request): Json<MineNetworkBlocks>,
 ) -> Result<Json<NetworkBlocks>, ApiError> {
     check_range("blocks", request.blocks, MAX_MINE_BLOCKS)?;
-    let args = MineArgs {
-        blocks: request.blocks,
-        to: request.to,
-        node: request.node,
-        network: state.network(),
-    };
-    body(mine::run(&args).await)
+    Ok(Json(mine::execute(&state.network(), &request).await?))
 }
 
 /// Replaces the last blocks.
@@ -49,15 +43,5 @@ pub(super) async fn reorg(
     Json(request): Json<ReplaceBlocks>,
 ) -> Result<Json<ReplacedBlocks>, ApiError> {
     check_range("depth", request.depth, MAX_DEPTH)?;
-    let args = ReorgArgs {
-        depth: request.depth,
-        drop: request.drop,
-        keep_mempool: request.keep_mempool,
-        network: state.network(),
-    };
-    body(
-        state
-            .reorganize(async move { reorg::run(&args).await })
-            .await,
-    )
+    Ok(Json(reorg::execute(&state.network(), &request).await?))
 }

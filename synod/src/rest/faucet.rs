@@ -4,9 +4,9 @@ use axum::extract::State;
 use synod_api::control::{FaucetPaid, FaucetPayment};
 use synod_service::{ApiError, Json};
 
-use super::problems::{ControlProblem, body};
+use super::problems::ControlProblem;
 use super::state::ControlState;
-use crate::control::faucet::{self, FaucetArgs};
+use crate::control::faucet;
 
 /// Pays an address.
 #[utoipa::path(
@@ -21,6 +21,14 @@ pub(super) async fn pay(
     State(state): State<ControlState>,
     Json(request): Json<FaucetPayment>,
 ) -> Result<Json<FaucetPaid>, ApiError> {
-    let args = FaucetArgs::new(request.address, request.amount_sat, state.network());
-    body(faucet::pay(&args).await)
+    let has_faulty_links = state.nodes().is_ok_and(|control| {
+        control
+            .list()
+            .nodes
+            .iter()
+            .any(|node| node.delay_ms + node.drop_percent > 0)
+    });
+    Ok(Json(
+        faucet::execute(&state.network(), request, has_faulty_links).await?,
+    ))
 }

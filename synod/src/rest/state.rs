@@ -3,15 +3,21 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use synod_api::control::{NetworkNodes, NetworkSnapshot};
+use synod_explorer::ExplorerHandle;
 use synod_service::Shutdown;
 use synod_wallet::service::Wallets;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
+use tokio::time::timeout;
 
 use crate::control::NetworkArgs;
 use crate::failure::{Exit, Failure};
 use crate::up::NodeControl;
+
+/// The longest that a step waits for events to be published; after it they follow in the background.
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The channel for the result of a command.
 pub(crate) type Reply<T> = oneshot::Sender<Result<T, Failure>>;
@@ -40,19 +46,24 @@ struct Shared {
     data: PathBuf,
     shutdown: Shutdown,
     orders: mpsc::Sender<SuiteOrder>,
-    /// None while the services are temporarily stopped.
+    /// None until the network is ready.
     nodes: Mutex<Option<Arc<NodeControl>>>,
     /// The wallets of the running wallet service.
     wallets: Mutex<Weak<Wallets>>,
     /// Whether the network's files are deleted when it has stopped.
     deletes_files: AtomicBool,
-    /// Held while blocks are replaced.
-    reorganizing: Arc<tokio::sync::Mutex<()>>,
+    explorer: ExplorerHandle,
+    /// Held during a step.
+    turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl ControlState {
     /// Creates the state for the network of a data directory, and the receiver of its commands.
-    pub(crate) fn new(data: &Path, shutdown: &Shutdown) -> (Self, mpsc::Receiver<SuiteOrder>) {
+    pub(crate) fn new(
+        data: &Path,
+        shutdown: &Shutdown,
+        explorer: &ExplorerHandle,
+    ) -> (Self, mpsc::Receiver<SuiteOrder>) {
         let (orders, ordered) = mpsc::channel(1);
         let shared = Shared {
             data: data.to_owned(),
@@ -61,21 +72,22 @@ impl ControlState {
             nodes: Mutex::default(),
             wallets: Mutex::default(),
             deletes_files: AtomicBool::new(false),
-            reorganizing: Arc::default(),
+            explorer: explorer.clone(),
+            turn: Arc::default(),
         };
         (Self(Arc::new(shared)), ordered)
     }
 
     /// Sets the current nodes.
-    pub(crate) fn set_nodes(&self, nodes: Option<Arc<NodeControl>>) {
+    pub(crate) fn set_nodes(&self, nodes: Arc<NodeControl>) {
         let mut place = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        *place = nodes;
+        *place = Some(nodes);
     }
 
     /// Returns the nodes.
     ///
     /// # Errors
-    /// They are temporarily stopped.
+    /// They have not started yet.
     pub(super) fn nodes(&self) -> Result<Arc<NodeControl>, Failure> {
         let place = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
         place.clone().ok_or_else(restarting)
@@ -127,18 +139,27 @@ impl ControlState {
         NetworkArgs::of(&self.0.data)
     }
 
-    /// Runs a step that replaces blocks, after the one before it and to its end even if the client disconnects: two at
-    /// once undo each other, and half of one leaves blocks invalid and payments held back.
-    pub(super) async fn reorganize<T: Send + 'static>(
-        &self,
-        step: impl Future<Output = Result<T, Failure>> + Send + 'static,
-    ) -> Result<T, Failure> {
-        let turn = Arc::clone(&self.0.reorganizing).lock_owned().await;
-        let task = tokio::spawn(async move {
-            let _turn = turn;
-            step.await
-        });
-        task.await.map_err(anyhow::Error::from)?
+    pub(super) fn explorer(&self) -> &ExplorerHandle {
+        &self.0.explorer
+    }
+
+    /// Waits for the steps that were requested earlier.
+    pub(super) async fn take_turn(&self) -> OwnedMutexGuard<()> {
+        Arc::clone(&self.0.turn).lock_owned().await
+    }
+
+    /// Waits until webhook messages are queued, and wallet events published, for all that has happened.
+    pub(super) async fn publish_events(&self) {
+        let Ok(wallets) = self.wallets() else {
+            return;
+        };
+        // A task, since a wallet's sync must not be dropped halfway.
+        let syncing = tokio::spawn(async move { wallets.publish_events().await });
+        let published = async { tokio::join!(self.0.explorer.queue_webhooks(), syncing) };
+        tokio::select! {
+            _ = timeout(PUBLISH_TIMEOUT, published) => {}
+            () = self.0.shutdown.stopping() => {}
+        }
     }
 
     /// Sends a command and waits until it has been executed.

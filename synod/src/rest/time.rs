@@ -19,7 +19,7 @@ use crate::unix_time::UnixTime;
     responses((status = 200, description = "The time", body = NetworkTime), ControlProblem)
 )]
 pub(super) async fn show(State(state): State<ControlState>) -> Result<Json<NetworkTime>, ApiError> {
-    body(time::run(&TimeCommand::Show(state.network())).await)
+    body(time::execute(&TimeCommand::Show(state.network())).await)
 }
 
 /// Changes the time.
@@ -44,7 +44,7 @@ pub(super) async fn set(
         }),
         None => TimeCommand::Reset(network),
     };
-    body(time::run(&command).await)
+    body(time::execute(&command).await)
 }
 
 /// Moves the time forward.
@@ -66,5 +66,5 @@ pub(super) async fn advance(
         by: Duration::from_secs(request.seconds.into()),
         network: state.network(),
     };
-    body(time::run(&TimeCommand::Advance(args)).await)
+    body(time::execute(&TimeCommand::Advance(args)).await)
 }

@@ -27,9 +27,7 @@ pub(super) async fn double_spend(
     Json(request): Json<DoubleSpend>,
 ) -> Result<Json<DoubleSpent>, ApiError> {
     let (network, wallets) = (state.network(), state.wallets()?);
-    let spent = state.reorganize(async move {
-        tx::double_spend::run(&network, &wallets, txid, request.to.as_deref()).await
-    });
+    let spent = tx::double_spend::run(&network, &wallets, txid, request.to.as_deref());
     Ok(Json(spent.await?))
 }
 
@@ -47,5 +45,7 @@ pub(super) async fn remove(
     State(state): State<ControlState>,
     Path(txid): Path<HashHex>,
 ) -> Result<Json<DroppedTransactions>, ApiError> {
-    Ok(Json(tx::drop_everywhere(&state.network(), txid).await?))
+    let dropped = tx::drop_everywhere(&state.network(), txid).await?;
+    state.explorer().note_eviction();
+    Ok(Json(dropped))
 }

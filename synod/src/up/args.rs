@@ -153,7 +153,7 @@ pub struct UpArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_MINERS))]
     pub miners: Option<u16>,
     /// A wallet of the wallet service that can pay without a password, and its first coins, such as shop=1btc; may be
-    /// given several times.
+    /// given several times. Use it at /v1/wallets/NAME of that service; `synod wallet` has its own wallets.
     #[arg(long, value_name = "NAME=AMOUNT", value_parser = parse_wallet)]
     pub wallet: Vec<(String, AmountSat)>,
     /// Fixes the keys of a new network, and under pow its first blocks.

@@ -78,6 +78,7 @@ impl Group {
                 failure = failure.and(Err(error.context(self.name)));
             }
         }
+        tracing::debug!(service = self.name, "stopped");
         failure
     }
 }

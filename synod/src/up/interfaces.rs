@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 
 use super::args::{Ports, UpArgs};
 use super::group::Group;
-use super::listeners::{bind_port, port_of, url};
+use super::listeners::{bind_port, duplicate, port_of, url};
 
 /// The preferred ports of JSON-RPC, ZMQ and Electrum. They leave those of a real `bitcoind` free.
 const PORTS: [u16; 3] = [9337, 9338, 9329];
@@ -104,6 +104,26 @@ impl Interfaces {
             endpoints,
             electrum,
             rpc,
+        })
+    }
+
+    /// Returns the same sockets for one run of the services.
+    pub(super) fn duplicate(&self) -> Result<Self> {
+        let zmq = self.rpc.zmq.iter().map(|endpoint| {
+            Ok(ZmqEndpoint {
+                listener: duplicate(&endpoint.listener)?,
+                topics: endpoint.topics.clone(),
+            })
+        });
+        Ok(Self {
+            endpoints: self.endpoints.clone(),
+            electrum: duplicate(&self.electrum)?,
+            rpc: RpcService {
+                listener: duplicate(&self.rpc.listener)?,
+                zmq: zmq.collect::<Result<_>>()?,
+                login: self.rpc.login.clone(),
+                control: self.rpc.control.clone(),
+            },
         })
     }
 }

@@ -1,6 +1,7 @@
 //! All ports of a network, bound before anything starts.
 
 use std::net::SocketAddr;
+use std::os::fd::AsFd as _;
 
 use anyhow::{Context, Result, anyhow};
 use synod_api::endpoints::EndpointsFile;
@@ -12,6 +13,7 @@ use tokio::net::TcpListener;
 
 use super::args::{Compat, Ports, UpArgs};
 use super::network::Network;
+use super::node_port::NodePort;
 
 /// The distance between the ports of two nodes, or of two validators.
 pub(super) const PORT_STEP: u16 = 10;
@@ -23,7 +25,7 @@ const NIGIRI_EXPLORER_PORTS: [u16; 2] = [5000, 30_000];
 
 /// Bound listeners of all services.
 pub(super) struct Listeners {
-    pub(super) nodes: Vec<TcpListener>,
+    pub(super) nodes: Vec<NodePort>,
     /// Under proof of work.
     pub(super) miners: Vec<TcpListener>,
     /// Under every other engine.
@@ -60,7 +62,11 @@ impl Listeners {
         let mut bound = bound.into_iter();
         let missing = "there is a listener for each service";
         Ok(Self {
-            nodes: bound.by_ref().take(counts.nodes).collect(),
+            nodes: bound
+                .by_ref()
+                .take(counts.nodes)
+                .map(NodePort::new)
+                .collect::<Result<_>>()?,
             validators: bound.by_ref().take(counts.validators).collect(),
             miners: bound.by_ref().take(counts.miners).collect(),
             explorer: bound.next().context(missing)?,
@@ -68,6 +74,44 @@ impl Listeners {
             wallet: bound.next().context(missing)?,
         })
     }
+
+    /// Returns the same sockets for one run of the services.
+    pub(super) fn duplicate(&self) -> Result<Self> {
+        Ok(Self {
+            nodes: self.nodes.clone(),
+            miners: self.miners.iter().map(duplicate).collect::<Result<_>>()?,
+            validators: self
+                .validators
+                .iter()
+                .map(duplicate)
+                .collect::<Result<_>>()?,
+            explorer: duplicate(&self.explorer)?,
+            esplora: duplicate(&self.esplora)?,
+            wallet: duplicate(&self.wallet)?,
+        })
+    }
+
+    /// Prepares the ports for the nodes of a snapshot, which may be more or fewer.
+    ///
+    /// # Errors
+    /// A port is taken.
+    pub(super) async fn revert_nodes(&mut self, count: u16, ports: Ports) -> Result<()> {
+        self.nodes.truncate(count.into());
+        for index in 0..count {
+            match self.nodes.get(usize::from(index)) {
+                Some(port) => port.discard_queue().await?,
+                None => self.nodes.push(bind_node(index, ports).await?),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns another listener on the same socket, which stays open until both are dropped.
+pub(super) fn duplicate(listener: &TcpListener) -> Result<TcpListener> {
+    Ok(TcpListener::from_std(
+        listener.as_fd().try_clone_to_owned()?.into(),
+    )?)
 }
 
 /// The services of a network. Lists of ports have nodes, validators, miners, explorer, Esplora and
@@ -115,8 +159,8 @@ pub(super) async fn bind_compat(
 ///
 /// # Errors
 /// It is taken.
-pub(super) async fn bind_node(index: u16, ports: Ports) -> Result<TcpListener> {
-    bind_single(NODE_PORT + index * PORT_STEP, ports, None).await
+pub(super) async fn bind_node(index: u16, ports: Ports) -> Result<NodePort> {
+    NodePort::new(bind_single(NODE_PORT + index * PORT_STEP, ports, None).await?)
 }
 
 async fn bind_single(documented: u16, ports: Ports, last: Option<u16>) -> Result<TcpListener> {

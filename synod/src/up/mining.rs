@@ -10,6 +10,7 @@ use tokio::net::TcpListener;
 
 use super::group::Group;
 use super::listeners::url;
+use super::memory::Start;
 use super::miners::{FIRST_FOLDER, OTHERS_FOLDER, THREADS, cpu_share};
 use super::producers_context::ProducersContext;
 use super::token;
@@ -53,10 +54,17 @@ async fn config(
     let mut awaited: Vec<String> = context.nodes.iter().map(|(url, _)| url.clone()).collect();
     awaited.push(context.explorer_url.to_owned());
     let saved_settings = data.join(SAVED_SETTINGS_FILE);
+    let memory = &context.network.memory;
+    // The restart for a snapshot keeps what was set over REST.
+    let given = match memory.start {
+        Start::First => args.given_mining.clone(),
+        Start::AfterSave | Start::AfterRevert => MiningSettings::default(),
+    };
     // Otherwise what was once set over REST would override these options again at the next start.
-    forget_saved_settings(&saved_settings, &args.given_mining)?;
+    forget_saved_settings(&saved_settings, &given)?;
     Ok(MinerConfig {
-        given: args.given_mining.clone(),
+        given,
+        idempotency_keys: memory.idempotency_keys(data),
         defaults: args.mining_settings().or(MiningSettings {
             threads: Some(THREADS),
             payout: Some(super::payout::of_miner(

@@ -13,6 +13,7 @@ use super::args::{DEFAULT_NODES, Mine, Preset, UpArgs};
 use super::clock::machine_time;
 use super::difficulty::start_bits;
 use super::members;
+use super::memory::ServiceMemory;
 use super::miners::{self, THREADS};
 use super::sealing::{self, Choices, Sealing};
 use super::{ownership, secrets};
@@ -46,6 +47,7 @@ pub(super) struct Network {
     pub(super) is_manual: bool,
     /// The keys of a network whose blocks are sealed; `None` under proof of work.
     pub(super) sealing: Option<Sealing>,
+    pub(super) memory: ServiceMemory,
 }
 
 impl Network {
@@ -125,6 +127,7 @@ impl Network {
             new_time,
             is_manual: args.mine == Some(Mine::Manual),
             sealing,
+            memory: ServiceMemory::default(),
         })
     }
 

@@ -1,13 +1,13 @@
 //! A node of a network as a task that can be stopped, frozen and started again, on its port and its files.
 
-use std::net::SocketAddr;
-
 use anyhow::{Context as _, Result};
 use synod_node::chain::ChainHandle;
 use synod_node::{NodeConfig, OpenedNode};
-use synod_service::{Shutdown, bind};
+use synod_service::Shutdown;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
+
+use super::node_port::NodePort;
 
 /// What a node shall do.
 pub(super) enum DesiredState {
@@ -25,7 +25,7 @@ pub(super) type Reply = oneshot::Sender<Result<()>>;
 /// Runs one node as long as the network runs.
 pub(super) struct NodeTask {
     pub(super) config: NodeConfig,
-    pub(super) address: SocketAddr,
+    pub(super) port: NodePort,
     pub(super) orders: mpsc::Receiver<(DesiredState, Reply)>,
     /// Ends the task.
     pub(super) stop: Shutdown,
@@ -36,12 +36,13 @@ impl NodeTask {
     ///
     /// # Errors
     /// The node failed.
-    pub(super) async fn run(mut self, opened: OpenedNode, listener: TcpListener) -> Result<()> {
-        let mut next = Some((opened, listener));
+    pub(super) async fn run(mut self, opened: OpenedNode) -> Result<()> {
+        let mut next = Some((opened, self.port.listen().await?));
         while let Some((opened, listener)) = next {
             let Some(reply) = self.serve(opened, listener).await? else {
                 return Ok(());
             };
+            self.port.close().await;
             // The caller may have stopped waiting.
             let _ = reply.send(Ok(()));
             next = self.wait_for_start().await;
@@ -124,8 +125,15 @@ impl NodeTask {
     }
 
     async fn open(&self) -> Result<(OpenedNode, TcpListener)> {
-        let listener = bind(self.address).await?;
-        Ok((synod_node::open(&self.config).await?, listener))
+        let listener = self.port.listen().await?;
+        match synod_node::open(&self.config).await {
+            Ok(opened) => Ok((opened, listener)),
+            Err(error) => {
+                drop(listener);
+                self.port.close().await;
+                Err(error)
+            }
+        }
     }
 }
 

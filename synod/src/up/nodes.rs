@@ -6,15 +6,15 @@ use synod_node::app::TOKEN_FILE;
 use synod_node::config::Steering;
 use synod_node::{NodeConfig, OpenedNode};
 use synod_service::DataDir;
-use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use super::bootstrap;
 use super::clock::{fix_clock, pace_slots};
 use super::group::{FirstEnded, Group};
-use super::listeners::url;
+use super::memory::Start;
 use super::network::{NODES, Network};
 use super::node_control::{ControlledNode, NodeControl};
+use super::node_port::NodePort;
 use super::node_task::NodeTask;
 use super::{ownership, token};
 
@@ -38,14 +38,14 @@ pub(super) struct Nodes {
 pub(super) async fn start(
     data: &DataDir,
     network: &Network,
-    listeners: Vec<TcpListener>,
+    ports: Vec<NodePort>,
     payout: &Payout,
     ended: &FirstEnded,
 ) -> Result<Nodes> {
     if network.spec.consensus.engine.slot_s().is_some() {
         pace_slots(data.path(), network.is_manual)?;
     }
-    let urls = listeners.iter().map(url).collect::<Result<Vec<_>>>()?;
+    let urls: Vec<String> = ports.iter().map(NodePort::url).collect();
     let opened = open_all(data, network, &urls, payout).await?;
     let handles: Vec<_> = opened
         .iter()
@@ -61,8 +61,11 @@ pub(super) async fn start(
     drop(handles);
     let mut group = Group::new("node", ended);
     let (mut endpoints, mut controlled) = (Vec::new(), Vec::new());
-    for ((config, node), listener) in opened.into_iter().zip(listeners) {
-        let (endpoint, node) = serve(config, node, listener, &mut group)?;
+    for ((config, node), port) in opened.into_iter().zip(ports) {
+        if network.memory.start == Start::AfterRevert {
+            node.announce_revert();
+        }
+        let (endpoint, node) = serve(config, node, port, &mut group)?;
         endpoints.push(endpoint);
         controlled.push(node);
     }
@@ -80,25 +83,25 @@ pub(super) async fn start(
 /// Its data directory cannot be used.
 pub(super) async fn start_another(
     (data, network): (&DataDir, &Network),
-    listener: TcpListener,
+    port: NodePort,
     payout: &Payout,
     group: &mut Group,
 ) -> Result<((String, String), ControlledNode)> {
     ownership::check_free(&data.join(NODES).join((network.nodes + 1).to_string()))?;
     let config = config(data, network, network.nodes, payout)?;
     let node = synod_node::open(&config).await?;
-    serve(config, node, listener, group)
+    serve(config, node, port, group)
 }
 
 fn serve(
     config: NodeConfig,
     node: OpenedNode,
-    listener: TcpListener,
+    port: NodePort,
     group: &mut Group,
 ) -> Result<((String, String), ControlledNode)> {
-    let (url, token) = (url(&listener)?, node.token().reveal().to_owned());
+    let (url, token) = (port.url(), node.token().reveal().to_owned());
     let (orders, ordered) = mpsc::channel(1);
-    let address = listener.local_addr()?;
+    let address = port.address();
     let controlled = ControlledNode {
         address,
         client: NodeClient::new(&url)?.with_token(&token)?,
@@ -106,11 +109,11 @@ fn serve(
     };
     let task = NodeTask {
         config,
-        address,
+        port,
         orders: ordered,
         stop: group.stop.clone(),
     };
-    group.spawn(task.run(node, listener));
+    group.spawn(task.run(node));
     Ok(((url, token), controlled))
 }
 
@@ -119,6 +122,7 @@ fn config(data: &DataDir, network: &Network, index: u16, payout: &Payout) -> Res
     let mut config = NodeConfig::new(network.node_directory(data, index)?);
     config.network = network.spec_file.display().to_string();
     config.dev = true;
+    config.idempotency_keys = network.memory.idempotency_keys(&config.data);
     config.allowed_origin.clone_from(&network.allowed_origins);
     token::of_service(data.path(), &config.data.join(TOKEN_FILE))?;
     config.steering = if network.is_manual {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
@@ -26,6 +27,18 @@ const NAMES: &str = "wallet/seeded";
 const LIMIT: Duration = Duration::from_secs(120);
 /// How often the wallets are polled for those coins.
 const POLL: Duration = Duration::from_millis(20);
+
+/// Returns whether the network of a data directory has such a wallet.
+pub(crate) fn is_seeded(data: &Path, name: &str) -> bool {
+    data.join(NAMES).join(name).is_file()
+}
+
+/// Returns a command line that reads such a wallet. `options` select the network.
+pub(crate) fn usage_example(name: &str, options: &str) -> String {
+    format!(
+        "eval \"$(synod env{options})\"; curl -H \"Authorization: Bearer $SYNOD_TOKEN\" $SYNOD_URL_WALLET/v1/wallets/{name}/balance"
+    )
+}
 
 /// Opens the requested wallets, and those of earlier starts.
 ///

@@ -8,8 +8,7 @@ use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
 use synod_api::{ExplorerClient, Payout};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
-use synod_wallet::service::Wallets;
-use tokio::net::TcpListener;
+use synod_wallet::service::{SuspendedWallets, Wallets};
 use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;
@@ -17,8 +16,10 @@ use super::group::{FirstEnded, Group};
 use super::interfaces::Interfaces;
 use super::lightning::{self, LightningContext};
 use super::listeners::{Listeners, url};
+use super::memory::Start;
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
+use super::node_port::NodePort;
 use super::nodes::{self, Nodes};
 use super::producers;
 use super::producers_context::ProducersContext;
@@ -64,15 +65,18 @@ impl Services {
         operator: &Arc<Operator>,
     ) -> Result<Self> {
         let (explorer_url, esplora_url) = (url(&listeners.explorer)?, url(&listeners.esplora)?);
-        let service = WalletService::open(args, data, &esplora_url).await?;
+        let service = WalletService::open(args, data, &network.memory, &esplora_url).await?;
         let wallets = Arc::clone(&service.wallets);
         let address = service.faucet_address(&network.faucet_seed).await?;
         seeded_wallets::open(&wallets, args, data, &network.faucet_seed).await?;
+        let is_reverted = network.memory.start == Start::AfterRevert;
+        wallets.resume(&network.memory.wallets, is_reverted).await;
         if args.is_nigiri() {
             // Nigiri's faucet pays from the wallet with the empty name.
             wallets.load_as(FAUCET_WALLET, "").await;
         }
         let payout = payout::of_network(&address, &network.faucet_seed)?;
+        tracing::debug!("opened the wallets");
         let ended = FirstEnded::new();
         let nodes = nodes::start(data, network, listeners.nodes, &payout, &ended);
         let Nodes {
@@ -81,6 +85,7 @@ impl Services {
             control: node_control,
             is_new_chain,
         } = nodes.await.context("nodes")?;
+        tracing::debug!("opened the nodes");
         let mut wallet_group = Group::new("wallet service", &ended);
         let wallet = service.start(data, listeners.wallet, &mut wallet_group)?;
         let mut explorer_group = Group::new("explorer", &ended);
@@ -130,6 +135,7 @@ impl Services {
             wallets,
             payout,
         };
+        tracing::debug!("started the services");
         services.force_with(shutdown);
         Ok(services)
     }
@@ -161,6 +167,7 @@ impl Services {
         let answering = async {
             for root in &roots {
                 until_ready(&ExplorerClient::new(root)?).await;
+                tracing::debug!(root, "ready");
             }
             anyhow::Ok(())
         };
@@ -232,10 +239,10 @@ impl Services {
     pub(super) async fn start_node(
         &mut self,
         place: (&DataDir, &Network),
-        listener: TcpListener,
+        port: NodePort,
     ) -> Result<ControlledNode> {
         let group = self.groups.last_mut().context("the nodes stop last")?;
-        let (endpoint, node) = nodes::start_another(place, listener, &self.payout, group).await?;
+        let (endpoint, node) = nodes::start_another(place, port, &self.payout, group).await?;
         self.nodes.push(endpoint);
         Ok(node)
     }
@@ -268,12 +275,18 @@ impl Services {
     /// # Errors
     /// A service failed; the first failure is reported after all have ended.
     pub(super) async fn stop(&mut self) -> Result<()> {
+        self.suspend().await.map(drop)
+    }
+
+    /// As [`Self::stop`], and returns what the wallets need to resume.
+    pub(super) async fn suspend(&mut self) -> Result<SuspendedWallets> {
         let mut failure = Ok(());
         for group in &mut self.groups {
             failure = failure.and(group.end().await);
         }
+        let suspended = self.wallets.suspend().await;
         // Correctness: a database that is only dropped merges and deletes its log later, while a snapshot copies it.
         self.wallets.close().await;
-        failure
+        failure.map(|()| suspended)
     }
 }

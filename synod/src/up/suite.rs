@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use synod_api::NodeClient;
-use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState};
-use synod_api::endpoints::{AllEndpoints, CompatEndpoints, EndpointsFile, TokenEndpoint};
+use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState, SetNodeLink};
+use synod_api::endpoints::{AllEndpoints, EndpointsFile, TokenEndpoint};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
+use synod_wallet::service::SuspendedWallets;
 use tokio::sync::mpsc;
 
 use super::args::{MAX_NODES, UpArgs};
@@ -17,6 +18,7 @@ use super::clock::restore_clock;
 use super::endpoints::{endpoints, save_endpoints, show_endpoints};
 use super::interfaces::Interfaces;
 use super::listeners::{Listeners, bind_node};
+use super::memory::Start;
 use super::network::Network;
 use super::services::Services;
 use super::{remembered, seeded_wallets, snapshots};
@@ -45,8 +47,9 @@ pub(super) struct Suite<'a> {
     pub(super) orders: mpsc::Receiver<SuiteOrder>,
     /// Where the services listened last.
     pub(super) last: Option<EndpointsFile>,
-    /// Where JSON-RPC, ZMQ and Electrum were served last.
-    pub(super) interfaces: CompatEndpoints,
+    /// The sockets stay open during a restart: no other process gets their ports, and clients wait to be accepted.
+    pub(super) listeners: Listeners,
+    pub(super) interfaces: Interfaces,
 }
 
 impl Suite<'_> {
@@ -55,7 +58,7 @@ impl Suite<'_> {
     /// # Errors
     /// A port is taken, or a service failed.
     pub(super) async fn run(mut self, started: Instant) -> Result<()> {
-        let Some(mut services) = self.start(started, true).await? else {
+        let Some(mut services) = self.start(started).await? else {
             return Ok(());
         };
         // From now on the clock is what `synod time` and snapshots make it.
@@ -64,11 +67,16 @@ impl Suite<'_> {
         let link = self.operator.link(&endpoints.explorer.url);
         show_endpoints(&self.with_interfaces(endpoints), &link, self.args)?;
         while let Some((order, rewinds_keys, reply)) = self.next_order(&mut services).await? {
+            let nodes = services.node_control.list();
             let done = self.execute_order(order, rewinds_keys, services).await?;
-            match self.start(Instant::now(), false).await? {
+            match self.start(Instant::now()).await? {
                 Some(started) => services = started,
                 None => return Ok(()),
             }
+            let done = match self.network.memory.start {
+                Start::AfterSave => restore_links(&services, nodes).await.and(done),
+                _ => done,
+            };
             // The caller may have stopped waiting.
             let _ = reply.send(done);
         }
@@ -76,14 +84,13 @@ impl Suite<'_> {
     }
 
     /// Starts all services; `None` if shutdown was requested before they were ready.
-    async fn start(&mut self, started: Instant, is_first: bool) -> Result<Option<Services>> {
+    async fn start(&mut self, started: Instant) -> Result<Option<Services>> {
         let (args, data, network) = (self.args, self.data, &self.network);
-        let listeners = Listeners::bind(args, network, self.last.as_ref()).await?;
-        let interfaces = Interfaces::bind(args, &self.interfaces, &self.control_endpoint).await?;
-        self.interfaces = interfaces.endpoints.clone();
-        let bound = (listeners, interfaces);
+        let is_first = network.memory.start == Start::First;
+        let bound = (self.listeners.duplicate()?, self.interfaces.duplicate()?);
         let services = Services::start(args, data, network, bound, self.shutdown, &self.operator);
         let mut services = services.await?;
+        self.network.memory.wallets = SuspendedWallets::default();
         let last = self.last.as_ref();
         let ready = async {
             services.wait_until_ready(READY_TIMEOUT).await?;
@@ -106,7 +113,8 @@ impl Suite<'_> {
         }
         let ready_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.publish(&services, ready_ms)?;
-        self.control.set_nodes(Some(services.node_control.clone()));
+        self.control.set_nodes(services.node_control.clone());
+        tracing::debug!(ready_ms, "the network is ready");
         self.control.set_wallets(&services.wallets);
         if let Some(socket) = &self.socket {
             socket.announce(true);
@@ -129,7 +137,7 @@ impl Suite<'_> {
     }
 
     fn with_interfaces(&self, services: EndpointsFile) -> AllEndpoints {
-        let compat = self.interfaces.clone();
+        let compat = self.interfaces.endpoints.clone();
         AllEndpoints { services, compat }
     }
 
@@ -149,9 +157,14 @@ impl Suite<'_> {
             let message = format!("no node was added: {error:#}");
             Failure::new(Exit::Refused, "node-failed", message)
         };
-        let listener = bind_node(self.network.nodes, self.args.ports()).await;
-        let node = services.start_node((self.data, &self.network), listener.map_err(not_started)?);
-        let node = node.await.map_err(not_started)?;
+        let port = bind_node(self.network.nodes, self.args.ports())
+            .await
+            .map_err(not_started)?;
+        let node = services
+            .start_node((self.data, &self.network), port.clone())
+            .await
+            .map_err(not_started)?;
+        self.listeners.nodes.push(port);
         self.network.nodes += 1;
         let added = services.node_control.add(node).await;
         self.publish(services, self.last.as_ref().map_or(0, |it| it.ready_ms))?;
@@ -238,10 +251,11 @@ impl Suite<'_> {
         if let Some(socket) = &self.socket {
             socket.announce(false);
         }
-        self.control.set_nodes(None);
+        tracing::debug!("stopping the services for a snapshot");
         services.stop_producers().await?;
         let chain = NodeClient::new(&services.nodes[0].0)?.chain().await;
-        services.stop().await?;
+        self.network.memory.wallets = services.suspend().await?;
+        self.network.memory.start = Start::AfterSave;
         drop(services);
         let data = self.data.path().to_owned();
         let is_revert = matches!(order, SnapshotOrder::Revert(_));
@@ -264,12 +278,33 @@ impl Suite<'_> {
             }
         });
         let done = copying.await?;
+        tracing::debug!("copied the files");
         restore_clock(self.data.path())?;
         if is_revert && done.is_ok() {
             self.network.recount_nodes(self.data)?;
+            self.network.memory.revert();
+            self.listeners
+                .revert_nodes(self.network.nodes, self.args.ports())
+                .await?;
         }
         Ok(done)
     }
+}
+
+/// Gives restarted nodes the delays and losses that they had.
+async fn restore_links(services: &Services, before: NetworkNodes) -> Result<(), Failure> {
+    for node in before
+        .nodes
+        .iter()
+        .filter(|node| node.delay_ms + node.drop_percent > 0)
+    {
+        let link = SetNodeLink {
+            delay_ms: Some(node.delay_ms),
+            drop_percent: Some(node.drop_percent),
+        };
+        services.node_control.set_link(&node.name, link).await?;
+    }
+    Ok(())
 }
 
 /// Prints a notice on the terminal, since shutdown takes a moment.

@@ -30,4 +30,5 @@ mod stake_rules;
 mod steps;
 mod support;
 mod up;
+mod users_files;
 mod wallet_service;

@@ -191,3 +191,17 @@ async fn down_with_delete_removes_the_network_and_nothing_else() {
     network.wait();
     assert!(!other.exists());
 }
+
+#[tokio::test]
+async fn a_resuming_stream_continues_after_a_snapshot() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let network = Network::start(&here.join(".synod"), &["--test", "--nodes=1"]);
+    let mut events = network.nodes()[0].events(&[], None).resuming();
+    events.connect().await.expect("connected");
+    ask(here, "snapshot save one");
+    let mined = ask(here, "mine");
+    let event = serde_json::json!(events.next().await.expect("an event"));
+    assert_eq!(event["hash"], mined["blocks"][0]);
+    network.stop();
+}

@@ -34,7 +34,7 @@ def table(headings, rows):
 def helps(command):
     """What a command and all below it say with `-h`, by their names."""
     text = re.sub(r"(\[env: \w+)=[^]]*", r"\1", help_of(command, "-h"))
-    listed = re.search(r"^Commands:\n((?:  .*\n)+)", text, re.M)
+    listed = re.search(r"^Commands:\n((?: .*\n)+)", text, re.M)
     found = {command: text}
     if command == "synod wallet":
         return {command: "The commands of synod-wallet, for the network that the other commands of synod control."}

@@ -114,6 +114,8 @@ fn spawn(program: &Path, settings: &Settings, log: &Path) -> Result<Child> {
     for origin in &settings.allowed_origins {
         command.args(["--allowed-origin", origin.as_str()]);
     }
+    // All its requests go to this machine, and LDK's client would send them to `http_proxy`.
+    command.env("NO_PROXY", "127.0.0.1,localhost");
     // Ctrl-C is for this process, which stops the services in order.
     command.process_group(0);
     command

@@ -1,0 +1,64 @@
+//! Has the network's process execute a step. There it waits for its turn, and Ctrl-C cannot leave it half done.
+
+use reqwest::{Client, Method};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use synod_api::Problem;
+
+use super::NetworkArgs;
+use super::network::RunningNetwork;
+use crate::failure::{Exit, Failure};
+
+/// Sends a request to a route under `/control/v1`, without a timeout: steps have their own.
+///
+/// # Errors
+/// No network runs, or the step has failed.
+pub(super) async fn request<T: DeserializeOwned>(
+    args: &NetworkArgs,
+    method: Method,
+    path: &str,
+    body: &impl Serialize,
+) -> Result<T, Failure> {
+    let mut network = RunningNetwork::find(args).await?;
+    let control = network.services.control_endpoint()?;
+    let client = Client::builder()
+        .no_proxy()
+        .build()
+        .map_err(anyhow::Error::from)?;
+    let request = client
+        .request(method, format!("{}/control/v1/{path}", control.url))
+        .bearer_auth(&control.token)
+        .json(body);
+    let exchange = async {
+        let response = request.send().await?;
+        if response.status().is_success() {
+            return response.json().await.map(Ok);
+        }
+        response.json().await.map(Err)
+    };
+    match exchange.await {
+        Ok(outcome) => outcome.map_err(to_failure),
+        Err(error) => {
+            let failure = Failure::of_request("the step has no result", &error.into());
+            Err(network.stopped_or(failure).await)
+        }
+    }
+}
+
+/// Restores the failure that a route has turned into a problem document.
+fn to_failure(problem: Problem) -> Failure {
+    let exit = match problem.status {
+        404 | 409 => Exit::Refused,
+        400 | 422 => Exit::Usage,
+        502 => Exit::Unreachable,
+        503 => Exit::NotRunning,
+        504 => Exit::Timeout,
+        _ => Exit::Internal,
+    };
+    let message = problem.detail.strip_suffix('.').unwrap_or(&problem.detail);
+    let failure = Failure::new(exit, &problem.code, message);
+    match problem.hint {
+        Some(hint) => failure.hint(hint),
+        None => failure,
+    }
+}

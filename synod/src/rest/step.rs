@@ -1,0 +1,47 @@
+//! Routes that change the network run as steps: one at a time, to their end, and with their events published.
+
+use axum::Extension;
+use axum::extract::Request;
+use axum::middleware::{Next, from_fn};
+use axum::response::Response;
+use synod_api::client::RequestContext;
+use synod_service::ApiError;
+use synod_service::extract::read_body;
+use tracing::Instrument as _;
+use utoipa_axum::router::UtoipaMethodRouter;
+
+use super::state::ControlState;
+
+/// Makes a route a step. Its handler must not request another step, which would wait for it.
+pub(super) fn step(
+    (schemas, paths, router): UtoipaMethodRouter<ControlState>,
+) -> UtoipaMethodRouter<ControlState> {
+    (schemas, paths, router.route_layer(from_fn(run)))
+}
+
+async fn run(
+    Extension(state): Extension<ControlState>,
+    request: Request,
+    next: Next,
+) -> Result<Response, ApiError> {
+    // A client that sends slowly must not hold up the others.
+    let (parts, body) = request.into_parts();
+    let body = read_body(Request::from_parts(parts.clone(), body)).await?;
+    let request = Request::from_parts(parts, body.into());
+    let (turn, context) = (state.take_turn().await, RequestContext::current());
+    let step = async move {
+        let _turn = turn;
+        // Webhooks and wallets compare states, so they would miss a payment that this step confirms or removes.
+        state.publish_events().await;
+        let response = match context {
+            Some(context) => context.scope(next.run(request)).await,
+            None => next.run(request).await,
+        };
+        state.publish_events().await;
+        response
+    };
+    // Correctness: half a step would leave blocks invalid, payments held back or nodes disconnected.
+    tokio::spawn(step.in_current_span())
+        .await
+        .map_err(ApiError::internal)
+}

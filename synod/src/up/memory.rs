@@ -1,0 +1,46 @@
+//! What the services keep only in memory, carried across the restart for a snapshot.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use synod_explorer::ExplorerHandle;
+use synod_service::IdempotencyKeys;
+use synod_wallet::service::SuspendedWallets;
+
+/// Why the services start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Start {
+    #[default]
+    First,
+    AfterSave,
+    AfterRevert,
+}
+
+/// The state that each start of the services continues from.
+#[derive(Default)]
+pub(super) struct ServiceMemory {
+    pub(super) start: Start,
+    pub(super) explorer: ExplorerHandle,
+    /// Empty while the services run, so that keys do not outlive their unlock timeout.
+    pub(super) wallets: SuspendedWallets,
+    idempotency_keys: Mutex<BTreeMap<PathBuf, IdempotencyKeys>>,
+}
+
+impl ServiceMemory {
+    /// Returns the idempotency keys of the service with this data directory.
+    pub(super) fn idempotency_keys(&self, service: &Path) -> IdempotencyKeys {
+        let mut keys = self
+            .idempotency_keys
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        keys.entry(service.to_owned()).or_default().clone()
+    }
+
+    /// Forgets the responses to requests that a revert has undone, and has subscribers notified.
+    pub(super) fn revert(&mut self) {
+        self.start = Start::AfterRevert;
+        self.idempotency_keys = Mutex::default();
+        self.explorer.announce_revert();
+    }
+}
