@@ -2,8 +2,13 @@
 
 import { createInterface } from 'node:readline';
 
+import { checkOptions } from './options.js';
+
+/** Attempts to resume a stream. A revert may reset the first new connection. */
+const RECONNECTS = 3;
+
 /**
- * The events since it was opened, in order. An open stream does not keep the process alive.
+ * The events since it was opened, in order, also across snapshots. An open stream does not keep the process alive.
  * @template {{ type: string }} Event
  */
 export class EventStream {
@@ -26,20 +31,51 @@ export class EventStream {
    * @returns {Promise<EventStream<Event>>}
    */
   static async open(service, path) {
-    const response = await service.send('GET', path);
-    response.socket.unref();
     /** @type {EventStream<Event>} */
-    const stream = new EventStream(() => response.destroy());
-    response.on('close', () => stream.close());
+    const stream = new EventStream(() => {});
+    await stream.#connect(service, path);
+    return stream;
+  }
+
+  /**
+   * Reads the events after an id, and resumes when the connection ends.
+   * @param {import('./service.js').Service} service
+   * @param {string} path
+   * @param {string} [lastId]
+   */
+  async #connect(service, path, lastId) {
+    const response = await service.send('GET', path, undefined, undefined, lastId);
+    response.socket.unref();
+    this.#close = () => response.destroy();
+    let [id, data] = [lastId, ''];
     createInterface({ input: response })
-      .on('error', () => stream.close())
+      .on('error', () => response.destroy())
       .on('line', (line) => {
-        // Each event is one line of JSON.
-        if (line.startsWith('data:') && line.slice(5).trim()) {
-          stream.push(JSON.parse(line.slice(5)));
+        if (line.startsWith('id:')) {
+          id = line.slice(3).trim();
+        } else if (line.startsWith('data:')) {
+          data = line.slice(5).trim();
+        } else if (!line) {
+          // Each event is one line of JSON, and ends with an empty line.
+          if (data) {
+            this.push(JSON.parse(data));
+          }
+          [lastId, data] = [id, ''];
         }
       });
-    return stream;
+    response.on('close', async () => {
+      for (let attempt = 0; attempt < RECONNECTS && !this.#end; attempt++) {
+        try {
+          return await this.#connect(service, path, lastId);
+        } catch {
+          // After the last attempt the service or wallet is gone.
+        }
+      }
+      this.close();
+    });
+    if (this.#end) {
+      response.destroy();
+    }
   }
 
   /**
@@ -58,7 +94,8 @@ export class EventStream {
    * @param {{ timeoutMs?: number }} [options]
    * @returns {Promise<Event & { type: Type }>}
    */
-  async next(type, { timeoutMs = 60_000 } = {}) {
+  async next(type, options = {}) {
+    const { timeoutMs = 60_000 } = checkOptions(options, 'timeoutMs');
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;

@@ -3,6 +3,7 @@
 import { ControlError } from './control.js';
 import { EventStream } from './events.js';
 import { Inbox } from './inbox.js';
+import { checkOptions } from './options.js';
 import { Service } from './service.js';
 
 /** @import * as schemas from '../types/schemas.js' */
@@ -101,7 +102,8 @@ export class Explorer extends Service {
    * @param {{ address?: string, confirmations?: number }} [options]
    * @returns {Promise<schemas.Webhook>}
    */
-  addWebhook(url, { address, confirmations } = {}) {
+  async addWebhook(url, options = {}) {
+    const { address, confirmations } = checkOptions(options, 'address', 'confirmations');
     return this.call('POST', '/v1/webhooks', { url, address, confirmations, format: 'events' });
   }
 
@@ -146,7 +148,8 @@ export class Explorer extends Service {
    * @param {ReadOptions & { proof?: boolean }} [options]
    * @returns {Promise<schemas.RecordVersion | null>}
    */
-  async record(store, key, { consistency = 'latest', proof = false } = {}) {
+  async record(store, key, options = {}) {
+    const { consistency = 'latest', proof = false } = checkOptions(options, 'consistency', 'proof');
     try {
       return await this.call('GET', `${storePath(store)}/record?${new URLSearchParams({ key, consistency, proof: `${proof}` })}`);
     } catch (error) {
@@ -164,7 +167,8 @@ export class Explorer extends Service {
    * @param {ReadOptions} [options]
    * @returns {Promise<schemas.RecordVersion[]>}
    */
-  records(store, prefix = '', { consistency = 'latest' } = {}) {
+  async records(store, prefix = '', options = {}) {
+    const { consistency = 'latest' } = checkOptions(options, 'consistency');
     return this.items(`${storePath(store)}/records`, { prefix, consistency });
   }
 
@@ -175,7 +179,8 @@ export class Explorer extends Service {
    * @param {ReadOptions} [options]
    * @returns {Promise<schemas.RecordVersion[]>}
    */
-  recordHistory(store, key, { consistency = 'latest' } = {}) {
+  async recordHistory(store, key, options = {}) {
+    const { consistency = 'latest' } = checkOptions(options, 'consistency');
     return this.items(`${storePath(store)}/history`, { key, consistency });
   }
 
@@ -186,7 +191,8 @@ export class Explorer extends Service {
    * @param {{ after?: string, waitMs?: number }} [options]
    * @returns {Promise<schemas.RecordChanges>}
    */
-  watchRecords(store, prefix = '', { after, waitMs = 25_000 } = {}) {
+  async watchRecords(store, prefix = '', options = {}) {
+    const { after, waitMs = 25_000 } = checkOptions(options, 'after', 'waitMs');
     const query = new URLSearchParams({ prefix, wait_ms: `${waitMs}`, ...(after !== undefined && { after }) });
     return this.call('GET', `${storePath(store)}/watch?${query}`);
   }

@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import { Control } from './control.js';
 import { EventStream } from './events.js';
 import { Explorer } from './explorer.js';
+import { checkOptions } from './options.js';
 import { Service } from './service.js';
 import { WALLET_PASSPHRASE, Wallet } from './wallet.js';
 
@@ -113,7 +114,7 @@ export class Network {
 
   /** Stops any network, also an attached one, and may delete its files. */
   async down(options = {}) {
-    await this.#control.request('POST', 'stop', { delete: options.delete });
+    await this.#control.request('POST', 'stop', checkOptions(options, 'delete'));
     await this.stop();
   }
 
@@ -148,23 +149,27 @@ export class Network {
   }
 
   /** Mines blocks, and returns their hashes when all nodes and the explorer have them. */
-  async mine(blocks = 1, { to, node } = {}) {
+  async mine(blocks = 1, options = {}) {
+    const { to, node } = checkOptions(options, 'to', 'node');
     return (await this.#control.request('POST', 'mine', { blocks, to, node })).blocks;
   }
 
   /** Waits for a height, a transaction or finality; with none of them until all have the same tip. */
-  async wait({ height, txid, confirmations, final, timeoutMs } = {}) {
+  async wait(options = {}) {
+    const { height, txid, confirmations, final, timeoutMs } = checkOptions(options, 'height', 'txid', 'confirmations', 'final', 'timeoutMs');
     const body = { height, txid, confirmations, final, timeout_ms: timeoutMs };
     return this.#control.request('POST', 'wait', body);
   }
 
   /** Replaces the last blocks by a branch with more work. */
-  async reorg({ depth, drop, keepMempool }) {
+  async reorg(options) {
+    const { depth, drop, keepMempool } = checkOptions(options, 'depth', 'drop', 'keepMempool');
     return this.#control.request('POST', 'reorg', { depth, drop, keep_mempool: keepMempool });
   }
 
   /** Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id. */
-  async doubleSpend(txid, { to } = {}) {
+  async doubleSpend(txid, options = {}) {
+    const { to } = checkOptions(options, 'to');
     const path = `transactions/${encodeURIComponent(txid)}/double-spend`;
     return (await this.#control.request('POST', path, { to })).replaced_by;
   }
@@ -180,12 +185,14 @@ export class Network {
   }
 
   /** Fills the next blocks with transactions at a rate in sat/vB, and returns their number. */
-  async fillMempool({ feeRate, blocks } = {}) {
+  async fillMempool(options = {}) {
+    const { feeRate, blocks } = checkOptions(options, 'feeRate', 'blocks');
     return (await this.#control.request('POST', 'mempool/fill', { sat_per_vb: feeRate, blocks })).transactions;
   }
 
   /** Sends payments at a steady rate, and returns at the end. */
-  async load({ tps, durationMs, feeRate }) {
+  async load(options) {
+    const { tps, durationMs, feeRate } = checkOptions(options, 'tps', 'durationMs', 'feeRate');
     return this.#control.request('POST', 'load', { tps, duration_ms: durationMs, sat_per_vb: feeRate });
   }
 
@@ -215,13 +222,15 @@ export class Network {
   }
 
   /** Makes a node `running`, `paused` or `stopped`. */
-  async setNode(name, state, { atOnce } = {}) {
+  async setNode(name, state, options = {}) {
+    const { atOnce } = checkOptions(options, 'atOnce');
     const path = `nodes/${encodeURIComponent(name)}/state`;
     return (await this.#control.request('PUT', path, { state, at_once: atOnce })).nodes;
   }
 
   /** Lets what a node sends and gets arrive late, or loses some of it; what is left out stays as it is. */
-  async setLink(name, { delayMs, dropPercent }) {
+  async setLink(name, options) {
+    const { delayMs, dropPercent } = checkOptions(options, 'delayMs', 'dropPercent');
     const path = `nodes/${encodeURIComponent(name)}/link`;
     const body = { delay_ms: delayMs, drop_percent: dropPercent };
     return (await this.#control.request('PUT', path, body)).nodes;

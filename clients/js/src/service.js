@@ -24,14 +24,16 @@ export class Service {
    * @param {string} path
    * @param {unknown} [body]
    * @param {string} [idempotencyKey]
+   * @param {string} [lastEventId]
    * @returns {Promise<import('node:http').IncomingMessage>}
    */
-  async send(method, path, body, idempotencyKey) {
+  async send(method, path, body, idempotencyKey, lastEventId) {
     const isText = typeof body === 'string';
     const headers = {
       'content-type': isText ? 'text/plain' : 'application/json',
       ...(this.#token && { authorization: `Bearer ${this.#token}` }),
       ...(idempotencyKey !== undefined && { 'idempotency-key': idempotencyKey }),
+      ...(lastEventId !== undefined && { 'last-event-id': lastEventId }),
     };
     const response = await new Promise((resolve, reject) => {
       request(this.url + path, { method, headers, agent: false }, resolve)

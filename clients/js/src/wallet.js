@@ -1,6 +1,7 @@
 /** A wallet of the wallet service. */
 
 import { EventStream } from './events.js';
+import { checkOptions } from './options.js';
 import { Service } from './service.js';
 
 /** @import * as schemas from '../types/schemas.js' */
@@ -60,7 +61,7 @@ export class Wallet extends Service {
    * @param {SpendOptions & { label?: string }} [options]
    */
   pay(address, amountSat, options = {}) {
-    return this.#spend('/payments', { recipients: [{ address, amount_sat: amountSat }], label: options.label }, options);
+    return this.#spend('/payments', { recipients: [{ address, amount_sat: amountSat }], label: options.label }, options, 'label');
   }
 
   /**
@@ -115,7 +116,7 @@ export class Wallet extends Service {
    * @param {SpendOptions & { name?: string }} [options]
    */
   bond(delegate, anchor, amountSat, options = {}) {
-    return this.#spend('/stake/bond', { delegate, anchor, amount_sat: amountSat, name: options.name }, options);
+    return this.#spend('/stake/bond', { delegate, anchor, amount_sat: amountSat, name: options.name }, options, 'name');
   }
 
   /**
@@ -142,7 +143,7 @@ export class Wallet extends Service {
    * @param {SpendOptions & { outputs?: string[] }} [options]
    */
   withdraw(options = {}) {
-    return this.#spend('/stake/withdraw', { outputs: options.outputs }, options);
+    return this.#spend('/stake/withdraw', { outputs: options.outputs }, options, 'outputs');
   }
 
   /**
@@ -188,7 +189,8 @@ export class Wallet extends Service {
    * @param {WriteOptions} [options]
    * @returns {Promise<schemas.RecordWrite>}
    */
-  createStore(store, writers = [], { wait, idempotencyKey } = {}) {
+  async createStore(store, writers = [], options = {}) {
+    const { wait, idempotencyKey } = checkOptions(options, 'wait', 'idempotencyKey');
     return this.call('POST', '/stores', { store, writers, wait }, idempotencyKey);
   }
 
@@ -199,7 +201,8 @@ export class Wallet extends Service {
    * @param {WriteOptions} [options]
    * @returns {Promise<schemas.RecordWrite>}
    */
-  setWriters(store, writers, { wait, idempotencyKey } = {}) {
+  async setWriters(store, writers, options = {}) {
+    const { wait, idempotencyKey } = checkOptions(options, 'wait', 'idempotencyKey');
     return this.call('POST', `/stores/${encodeURIComponent(store)}/writers`, { writers, wait }, idempotencyKey);
   }
 
@@ -211,7 +214,8 @@ export class Wallet extends Service {
    * @param {WriteOptions & { expect?: Record<string, string | null> }} [options]
    * @returns {Promise<schemas.RecordWrite>}
    */
-  writeRecords(store, changes, { expect = {}, wait, idempotencyKey } = {}) {
+  async writeRecords(store, changes, options = {}) {
+    const { expect = {}, wait, idempotencyKey } = checkOptions(options, 'expect', 'wait', 'idempotencyKey');
     const all = Object.entries(changes).map(([key, value]) => ({ key, value }));
     const body = {
       put: all.filter(({ value }) => value !== null),
@@ -234,9 +238,11 @@ export class Wallet extends Service {
    * @param {string} path
    * @param {object} body
    * @param {SpendOptions} options
+   * @param {...string} otherNames The options that the caller has read.
    * @returns {Promise<string>}
    */
-  async #spend(path, body, { feeRate, idempotencyKey }) {
+  async #spend(path, body, options, ...otherNames) {
+    const { feeRate, idempotencyKey } = checkOptions(options, 'feeRate', 'idempotencyKey', ...otherNames);
     return (await this.call('POST', path, { ...body, fee_rate_sat_vb: feeRate }, idempotencyKey)).txid;
   }
 }

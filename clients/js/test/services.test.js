@@ -62,3 +62,29 @@ test('a payment is followed through wallets, explorer, events and a webhook', as
   await network.down();
   await assert.rejects(ofBob.next('never'), /has ended/);
 });
+
+test('a misplaced or misspelled option is an error, and nothing is paid', async (t) => {
+  const network = await testNetwork(t, '--nodes', '1', '--wallet', 'shop=1btc');
+  const shop = network.wallet('shop');
+  for (const misplaced of ['ab'.repeat(32), 500, Promise.resolve()]) {
+    await assert.rejects(network.wait(misplaced), TypeError);
+  }
+  await assert.rejects(shop.pay(await shop.newAddress(), 5_000, { idempotency_key: 'one' }), /unknown option "idempotency_key"/);
+  assert.equal((await network.explorer.mempool()).count, 0);
+});
+
+test('event streams resume after a save, report a revert, and end with the network', async (t) => {
+  const network = await testNetwork(t, '--nodes', '1');
+  const events = await network.events();
+  await network.saveSnapshot('start');
+  const [discarded] = await network.mine();
+  const first = await events.next();
+  assert.equal(first.hash, discarded);
+  await network.revert('start');
+  const [kept] = await network.mine();
+  await events.next('resync');
+  const second = await events.next(first.type);
+  assert.ok(second.hash === kept && second.id > first.id);
+  await network.stop();
+  await assert.rejects(events.next('resync'), /has ended/);
+});

@@ -97,6 +97,8 @@ class Network:
             return
         process, self._process = self._process, None
         assert process.stdin is not None
+        # A forked child holds the input open, so closing it is not enough.
+        process.terminate()
         process.stdin.close()
         try:
             process.wait(STOP_S)

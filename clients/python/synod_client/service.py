@@ -30,13 +30,21 @@ class Service:
         return http.client.HTTPConnection(urllib.parse.urlsplit(self.url).netloc, timeout=TIMEOUT_S)
 
     def send(
-        self, connection: http.client.HTTPConnection, method: str, path: str, body: Any = None, idempotency_key: str | None = None
+        self,
+        connection: http.client.HTTPConnection,
+        method: str,
+        path: str,
+        body: Any = None,
+        idempotency_key: str | None = None,
+        last_event_id: str | None = None,
     ) -> http.client.HTTPResponse:
         """Sends a request, and returns its unread response unless that is an error."""
         is_text = isinstance(body, str)
         headers = {**self._headers, "Content-Type": "text/plain" if is_text else "application/json"}
         if idempotency_key is not None:
             headers["Idempotency-Key"] = idempotency_key
+        if last_event_id is not None:
+            headers["Last-Event-ID"] = last_event_id
         data = None if body is None else (body if is_text else json.dumps(body)).encode()
         connection.request(method, urllib.parse.urlsplit(self.url).path + path, data, headers)
         response = connection.getresponse()
