@@ -143,11 +143,12 @@ async fn move_forward(network: &Services, clock: DevClock, unix: u32) -> Result<
     network.check_shared_clock("needs-clock").await?;
     let moved = network.first_node()?.dev_forward(unix).await;
     moved.map_err(|error| Failure::of_request("the clock was not set", &error))?;
-    // A leader dates its blocks by the clocks that the other members reported last.
+    // A leader dates its blocks by the clocks that the other members reported last. BFT members report none while idle.
     let started = Instant::now();
     for node in network.nodes.iter().filter(|_| network.has_members()) {
         while started.elapsed() < HEARTBEAT_LIMIT
             && let Ok(status) = node.client.members().await
+            && !status.tolerates_lies
         {
             let members = status.members.iter();
             let heard = members.filter(|it| it.role != MemberRole::Silent).count();

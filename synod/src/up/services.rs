@@ -152,13 +152,14 @@ impl Services {
         });
     }
 
-    /// Waits until every service responds and the faucet's coins can be spent.
+    /// Waits until every service responds and, at the first start, the faucet's coins can be spent.
     ///
     /// # Errors
     /// It takes too long, or a service ended.
-    pub(super) async fn wait_until_ready(&mut self, limit: Duration) -> Result<()> {
-        let mut roots: Vec<String> = self.nodes.iter().map(|(url, _)| url.clone()).collect();
-        roots.extend([self.explorer_url.clone(), self.esplora_url.clone()]);
+    pub(super) async fn wait_until_ready(&mut self, limit: Duration, is_first: bool) -> Result<()> {
+        // This listener responds only when the index has caught up, so the others rarely need a second request.
+        let mut roots = vec![self.esplora_url.clone(), self.explorer_url.clone()];
+        roots.extend(self.nodes.iter().map(|(url, _)| url.clone()));
         roots.push(self.wallet.0.clone());
         let producers = self.miners.iter().chain(&self.validators);
         roots.extend(producers.map(|(url, _)| url.clone()));
@@ -186,6 +187,9 @@ impl Services {
             tokio::select! {
                 answering = answering => answering?,
                 () = stalled(&explorer, limit) => return Err(late()),
+            }
+            if !is_first {
+                return Ok(());
             }
             timeout(limit, paying).await.map_err(|_| late())?
         };
@@ -256,6 +260,14 @@ impl Services {
         match self.stop().await {
             Ok(()) => anyhow!("the {name} stopped unexpectedly"),
             Err(error) => error,
+        }
+    }
+
+    /// Syncs the open wallets before a save, which otherwise every revert to it would repeat.
+    pub(super) async fn sync_wallets(&self) {
+        for wallet in self.wallets.open_ones().await {
+            // One that fails syncs after the restart.
+            let _ = wallet.refresh(self.wallets.explorer()).await;
         }
     }
 

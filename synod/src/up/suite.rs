@@ -93,7 +93,7 @@ impl Suite<'_> {
         self.network.memory.wallets = SuspendedWallets::default();
         let last = self.last.as_ref();
         let ready = async {
-            services.wait_until_ready(READY_TIMEOUT).await?;
+            services.wait_until_ready(READY_TIMEOUT, is_first).await?;
             services.start_lightning(args, data, last).await?;
             if is_first {
                 seeded_wallets::fund(&services, args, data).await?;
@@ -112,7 +112,11 @@ impl Suite<'_> {
             return Err(error);
         }
         let ready_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        self.publish(&services, ready_ms)?;
+        // A restart keeps all other endpoints, and writing the files costs several syncs.
+        let has_same_nodes = last.is_some_and(|last| last.nodes.len() == services.nodes.len());
+        if is_first || !has_same_nodes || !services.lightning.is_empty() {
+            self.publish(&services, ready_ms)?;
+        }
         self.control.set_nodes(services.node_control.clone());
         tracing::debug!(ready_ms, "the network is ready");
         self.control.set_wallets(&services.wallets);
@@ -253,12 +257,15 @@ impl Suite<'_> {
         }
         tracing::debug!("stopping the services for a snapshot");
         services.stop_producers().await?;
+        let is_revert = matches!(order, SnapshotOrder::Revert(_));
+        if !is_revert {
+            services.sync_wallets().await;
+        }
         let chain = NodeClient::new(&services.nodes[0].0)?.chain().await;
         self.network.memory.wallets = services.suspend().await?;
         self.network.memory.start = Start::AfterSave;
         drop(services);
         let data = self.data.path().to_owned();
-        let is_revert = matches!(order, SnapshotOrder::Revert(_));
         let copying = tokio::task::spawn_blocking(move || match order {
             SnapshotOrder::Save(name) => {
                 let chain =
