@@ -57,6 +57,9 @@ pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
     for folder in FOLDERS {
         needed.extend(reserved_entries(data, folder)?);
     }
+    // Secrets that the user provides are only read.
+    let secrets = ["token", synod_wallet::service::TOKEN_FILE, PASSPHRASE_FILE];
+    needed.retain(|path| !secrets.iter().any(|name| path.ends_with(name)));
     needed
         .iter()
         .try_for_each(|path| check_free(&data.join(path)))
