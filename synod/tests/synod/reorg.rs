@@ -110,7 +110,13 @@ async fn a_devnets_blocks_are_replaced_with_the_work_that_they_cost() {
 fn where_blocks_are_final_nothing_is_replaced() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
-    let arguments = ["--nodes=1", "--engine=dpos", "--validators=1"];
+    // Without slots the tip stays the last bootstrap block, which is final.
+    let arguments = [
+        "--nodes=1",
+        "--engine=dpos",
+        "--validators=1",
+        "--mine=manual",
+    ];
     let network = Network::start(&here.join(".synod"), &arguments);
     let (code, text) = refused(here, "reorg --depth 1");
     assert!(

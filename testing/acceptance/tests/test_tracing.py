@@ -91,3 +91,15 @@ def test_a_collector_that_cannot_be_used_is_told_and_stops_nothing(tmp_path, mon
     with synod_client.Network.up(tmp_path, "--preset", "regtest", "--nodes", "1") as network:
         network.mine()
     assert "needs an http:// address" in (tmp_path / "up.log").read_text()
+
+
+def test_spans_reach_a_local_collector_without_the_proxy(tmp_path, spans, monkeypatch):
+    with http.server.HTTPServer(("127.0.0.1", 0), None, bind_and_activate=False) as refusing:
+        refusing.server_bind()
+        for name in ["http_proxy", "HTTP_PROXY"]:
+            monkeypatch.setenv(name, f"http://127.0.0.1:{refusing.server_port}")
+        for name in ["no_proxy", "NO_PROXY"]:
+            monkeypatch.delenv(name, raising=False)
+        with synod_client.Network.up(tmp_path, "--test", "--nodes", "1") as network:
+            network.faucet(SOMEBODY, 9000)
+    assert spans
