@@ -21,12 +21,15 @@ mod interfaces;
 mod lightning;
 mod listeners;
 mod members;
+mod memory;
 mod miners;
 mod mining;
 mod network;
 mod node_control;
+mod node_port;
 mod node_task;
 mod nodes;
+mod ownership;
 mod payout;
 mod producers;
 mod producers_context;
@@ -59,11 +62,13 @@ pub(crate) use ephemeral::delete_killed;
 pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use remembered::is_manual;
+pub(crate) use seeded_wallets::{is_seeded, usage_example};
 
 use clock::restore_clock;
 use endpoints::last_endpoints;
 use ephemeral::NetworkFiles;
-use listeners::{bind_compat, bind_control, url};
+use interfaces::Interfaces;
+use listeners::{Listeners, bind_compat, bind_control, url};
 use network::Network;
 use suite::Suite;
 
@@ -85,6 +90,9 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     args.apply_test_defaults();
     let files = NetworkFiles::open(&args.data, args.ephemeral)?;
     let data = files.data();
+    let last = last_endpoints(&data.join(ENDPOINTS_FILE))?;
+    ownership::check_names(data.path(), args.in_background)
+        .inspect_err(|_| drop(delete::remove_lock(data.path())))?;
     remembered::restore(&mut args, data.path())?;
     lightning::check(&args, data.path())?;
     let logged = watch::Sender::new(());
@@ -98,7 +106,6 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     snapshots::finish_revert(data.path())?;
     restore_clock(data.path())?;
     let network = Network::open(data, &args)?;
-    let last = last_endpoints(&data.join(ENDPOINTS_FILE))?;
     let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;
@@ -109,7 +116,10 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         token: token.reveal().to_owned(),
     };
     let operator = Operator::new(&control_endpoint.url, token.reveal(), &network.faucet_seed)?;
-    let (control, orders) = ControlState::new(data.path(), &shutdown);
+    let listeners = Listeners::bind(&args, &network, last.as_ref()).await?;
+    let interfaces =
+        Interfaces::bind(&args, &interfaces.unwrap_or_default(), &control_endpoint).await?;
+    let (control, orders) = ControlState::new(data.path(), &shutdown, &network.memory.explorer);
     let stop = shutdown.child();
     let access = (token, args.allowed_origin.clone());
     let served = tokio::spawn(rest::run(control.clone(), access, listener, stop.clone()));
@@ -127,7 +137,8 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         nigiri_url,
         orders,
         last,
-        interfaces: interfaces.unwrap_or_default(),
+        listeners,
+        interfaces,
     };
     let ended = suite.run(started).await;
     stop.begin();

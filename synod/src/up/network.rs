@@ -13,15 +13,16 @@ use super::args::{DEFAULT_NODES, Mine, Preset, UpArgs};
 use super::clock::machine_time;
 use super::difficulty::start_bits;
 use super::members;
+use super::memory::ServiceMemory;
 use super::miners::{self, THREADS};
 use super::sealing::{self, Choices, Sealing};
-use super::secrets;
+use super::{ownership, secrets};
 use crate::control::time::{check_time, reason_for_running_clock};
 use crate::layout::{SPEC_FILE, count_folders};
 use crate::unix_time::UnixTime;
 
 /// The folder of the nodes' data directories.
-const NODES: &str = "nodes";
+pub(super) const NODES: &str = "nodes";
 /// The time that networks made with `--seed` start at: 2026-01-01.
 const SEEDED_TIME: u32 = 1_767_225_600;
 
@@ -46,6 +47,7 @@ pub(super) struct Network {
     pub(super) is_manual: bool,
     /// The keys of a network whose blocks are sealed; `None` under proof of work.
     pub(super) sealing: Option<Sealing>,
+    pub(super) memory: ServiceMemory,
 }
 
 impl Network {
@@ -91,6 +93,11 @@ impl Network {
         check(&spec, (preset, engine), args, data.path())?;
         check_mining(args, spec.consensus.engine.kind())?;
         if let Some(bytes) = args.max_data_bytes.filter(|it| *it != spec.max_data_bytes) {
+            ensure!(
+                !ownership::users_files(data.path())?.contains(Path::new(SPEC_FILE)),
+                "--max-data-bytes would overwrite {}, which you provided; set max_data_bytes in it instead",
+                spec_file.display()
+            );
             spec.max_data_bytes = bytes;
             secrets::write_private(&spec_file, &spec.format())?;
         }
@@ -120,6 +127,7 @@ impl Network {
             new_time,
             is_manual: args.mine == Some(Mine::Manual),
             sealing,
+            memory: ServiceMemory::default(),
         })
     }
 
