@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use k256::schnorr::SigningKey;
-use synod_chainspec::{ChainSpec, EngineKind};
+use synod_chainspec::{ChainSpec, EngineKind, StakeSettings};
 use synod_primitives::{hex, tagged_hash};
 use synod_seal::{SealKey, Signature};
 use synod_validator::keys::{DEFAULT_CHAIN_LENGTH, SealingKey};
@@ -109,8 +109,9 @@ pub(super) fn new_spec(
         ""
     };
     let mut text = format!(
-        "base = \"sealed\"\nengine = \"{name}\"\n[{name}]\n{jail}slot_s = {slot_s}\n{} = {epoch_slots}\nmin_bond_sat = {MIN_BOND_SAT}\n\
+        "base = \"sealed\"\nengine = \"{name}\"\n[{name}]\nrules_version = {}\n{jail}slot_s = {slot_s}\n{} = {epoch_slots}\nmin_bond_sat = {MIN_BOND_SAT}\n\
          [bootstrap]\ntime = {}\nblocks = {blocks}\nkey = \"{}\"\n",
+        StakeSettings::LATEST_RULES,
         engine.epoch_setting,
         choices.time - blocks,
         public(&bootstrap_key(seed)?),

@@ -11,6 +11,7 @@ use synod_engine::{Connected, FinalBlock, HeaderError, StoredBlock};
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{DelegateHash, Epoch, Mode, Seal, Slot, StakeChange, find_seal, is_next_reveal};
 
+use crate::electorate::Electorate;
 use crate::jail::Jail;
 use crate::round::{ElectedDelegate, Round, mix};
 use crate::settings::Settings;
@@ -28,6 +29,8 @@ pub(crate) struct RoundSchedule {
     /// For those who sit in it: from which height on they have sat without a break.
     since: BTreeMap<DelegateHash, Height>,
     rounds: BTreeMap<Epoch, Arc<Round>>,
+    /// Who votes on the heights of the current round; under rules version 1, `None` for its seats.
+    electorate: Option<Arc<Electorate>>,
 }
 
 /// The position in a delegate's hash chain.
@@ -298,12 +301,17 @@ impl ActiveChain {
         let quorum = self.quorum();
         let since = self.schedule.as_ref();
         let since = since.and_then(|it| it.since.get(&seat.delegate).copied());
-        let votes = self.votes.apply(&BlockVote {
+        let electorate = self
+            .schedule
+            .as_ref()
+            .and_then(|schedule| schedule.electorate.clone());
+        let vote = BlockVote {
             delegate: seat.delegate,
             previously_sealed: seal.previously_sealed,
             since,
             quorum,
-        });
+        };
+        let votes = self.votes.apply_with(&vote, electorate);
         let revealed = RevealState {
             anchor: seat.anchor,
             last: seal.reveal,

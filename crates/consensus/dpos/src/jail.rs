@@ -4,7 +4,7 @@
 //! A miss counts when its round is final. Security: misses above the last final block differ
 //! between the sides of a partition; were they counted, each side would jail the other, fill the
 //! seats with its own standbys, and make blocks final that contradict the other's. So while more
-//! than a third is offline no delegate is jailed: then only votes change the seats.
+//! than a third is offline no delegate is jailed.
 //!
 //! With [`JailRule::needs_quorum`] those rounds do not count afterwards either. Without it the minority that kept
 //! sealing gets all seats once its blocks are final, and the chain halts for good if it then fails.

@@ -11,6 +11,8 @@
 //!   registration; one that is proven guilty of a contradiction is never elected again.
 //! * **Final** is what the Lisk-BFT rule calls irreversible ([`Votes`]): every block is a vote,
 //!   no other message is needed.
+//!   From rules version 2 on, outgoing delegates keep sealing until they and their successors
+//!   have finalized a block together (ADR 7).
 //! * **Fork choice.** The greater height with a quorum of prevotes, then the greater height,
 //!   then the block that came in its slot, then the one seen first; never below what is final.
 //!
@@ -25,6 +27,7 @@
 mod chain;
 mod delegates;
 mod duty;
+mod electorate;
 mod engine;
 mod fields;
 mod jail;

@@ -94,7 +94,7 @@ impl Round {
     }
 
     /// Returns whose turn a slot of this round is; `None` where no delegate has a seat. Where there
-    /// are fewer delegates than slots, the order repeats.
+    /// are fewer delegates than slots, the order repeats; where there are more, the last ones have no turn.
     #[must_use]
     pub fn leader(&self, slot: Slot) -> Option<&ElectedDelegate> {
         let turns = u64::try_from(self.order.len()).ok()?;
@@ -148,7 +148,7 @@ pub(crate) fn mix(before: &[u8; 32], reveal: &[u8; 32]) -> [u8; 32] {
 /// 1 the elements i and j change places, where j is the first 8 bytes of `SHA256(seed || i)`,
 /// little-endian, modulo i + 1; i has 4 bytes, little-endian.
 ///
-/// Reducing 64 bits by at most 101 favours no index by more than 2^-57.
+/// Reducing 64 bits by at most 202 favours no index by more than 2^-56.
 pub(crate) fn shuffle(seed: &[u8; 32], count: usize) -> Vec<u8> {
     let last = u8::try_from(count).unwrap_or(u8::MAX);
     let mut order: Vec<u8> = (0..last).collect();

@@ -41,6 +41,8 @@ pub struct Settings {
     pub jail: JailRule,
     /// Blocks for which stake that leaves stays slashable.
     pub unbonding_blocks: u32,
+    /// Whether a change of delegates needs a handover: from rules version 2 on.
+    pub has_handover: bool,
 }
 
 impl Settings {
@@ -63,6 +65,7 @@ impl Settings {
                 needs_quorum: dpos.jail_needs_quorum,
             },
             unbonding_blocks: dpos.stake.unbonding_blocks,
+            has_handover: !dpos.stake.has_legacy_rules(),
         })
     }
 
@@ -105,8 +108,10 @@ impl Settings {
         (first..first.saturating_add(u64::from(self.seats.max(1)))).map(Slot)
     }
 
-    /// Returns how many heights a vote reaches back: three rounds.
+    /// Returns how many heights a vote reaches back: three turns of every delegate. A handover
+    /// can double their number.
     pub(crate) fn reach(&self) -> u32 {
-        self.seats.saturating_mul(3)
+        self.seats
+            .saturating_mul(if self.has_handover { 6 } else { 3 })
     }
 }

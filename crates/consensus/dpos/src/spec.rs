@@ -52,6 +52,10 @@ pub struct Dpos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct DposFile {
+    /// The version of the stake rules: 1 when absent, or 2, which `synod up` sets and every new network should have.
+    /// Under version 1, stake changes during a partition can finalize conflicting blocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rules_version: Option<u32>,
     /// The slot length in seconds, 1 to 86,400.
     slot_s: u32,
     /// The delegates of a round, and its slots, 1 to 101.
@@ -91,6 +95,7 @@ impl From<DposFile> for Dpos {
             jail_rounds: file.jail_rounds,
             jail_needs_quorum: file.jail_needs_quorum,
             stake: StakeSettings {
+                rules_version: file.rules_version.unwrap_or(1),
                 min_bond_sat: file.min_bond_sat,
                 unbonding_blocks: file.unbonding_blocks,
                 slash_percent: file.slash_percent,
@@ -104,6 +109,7 @@ impl From<DposFile> for Dpos {
 impl From<&Dpos> for DposFile {
     fn from(dpos: &Dpos) -> Self {
         Self {
+            rules_version: dpos.stake.explicit_rules_version(),
             slot_s: dpos.slot_s,
             seats: dpos.seats,
             min_bond_sat: dpos.stake.min_bond_sat,
@@ -172,6 +178,7 @@ impl EngineSettings for Dpos {
         ];
         // Only when set: the ids of existing chains are frozen.
         numbers.extend(self.jail_needs_quorum.then_some(1));
+        numbers.extend(stake.explicit_rules_version().map(u64::from));
         numbers
     }
 

@@ -7,12 +7,18 @@
 //! precommits is final, and all below it. As long as less than a third of the delegates are Byzantine,
 //! no two branches have final blocks that contradict each other, whatever messages are lost.
 
+mod height;
+
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use synod_primitives::{Height, Reader};
 use synod_seal::DelegateHash;
 
+use self::height::HeightVotes;
+use crate::electorate::Electorate;
 use crate::fields::{put_count, read_delegate};
+use crate::settings::Settings;
 
 /// A block, as far as votes are concerned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,13 +32,6 @@ pub struct BlockVote {
     pub since: Option<Height>,
     /// The quorum of the block's round.
     pub quorum: u32,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct HeightVotes {
-    prevotes: u32,
-    precommits: u32,
-    quorum: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -89,10 +88,10 @@ impl Votes {
             out.extend_from_slice(&number.to_le_bytes());
         }
         put_count(out, self.counts.len());
+        let mut previous = None;
         for count in &self.counts {
-            for number in [count.prevotes, count.precommits, count.quorum] {
-                out.extend_from_slice(&number.to_le_bytes());
-            }
+            count.encode(previous, out);
+            previous = Some(count);
         }
         put_count(out, self.voters.len());
         for (delegate, voter) in &self.voters {
@@ -104,16 +103,12 @@ impl Votes {
     }
 
     /// Reads what [`Votes::encode`] wrote.
-    pub(crate) fn decode(reach: u32, reader: &mut Reader<'_>) -> Option<Self> {
+    pub(crate) fn decode(settings: &Settings, reader: &mut Reader<'_>) -> Option<Self> {
         let [base, prevoted, last_final] = read_three(reader)?;
         let mut counts = VecDeque::new();
         for _ in 0..reader.read_u32().ok()? {
-            let [prevotes, precommits, quorum] = read_three(reader)?;
-            counts.push_back(HeightVotes {
-                prevotes,
-                precommits,
-                quorum,
-            });
+            let count = HeightVotes::decode(settings.has_handover, counts.back(), reader)?;
+            counts.push_back(count);
         }
         let mut voters = BTreeMap::new();
         for _ in 0..reader.read_u32().ok()? {
@@ -127,7 +122,7 @@ impl Votes {
             voters.insert(delegate, voter);
         }
         Some(Self {
-            reach,
+            reach: settings.reach(),
             base,
             counts,
             voters,
@@ -172,6 +167,15 @@ impl Votes {
     /// Correctness: no delegate counts twice for a height, because its blocks on one chain
     /// state ascending heights ([`Votes::last_sealed`] is checked before).
     pub fn apply(&mut self, vote: &BlockVote) -> VotesUndo {
+        self.apply_with(vote, None)
+    }
+
+    /// As [`Votes::apply`]. With an electorate, only its members vote on the new height, and its quorums apply.
+    pub(crate) fn apply_with(
+        &mut self,
+        vote: &BlockVote,
+        electorate: Option<Arc<Electorate>>,
+    ) -> VotesUndo {
         let height = self.tip().0.saturating_add(1);
         let before = self.voters.get(&vote.delegate).copied();
         let stated = vote.previously_sealed.0;
@@ -183,11 +187,8 @@ impl Votes {
             prevoted: self.prevoted,
             last_final: self.last_final,
         };
-        self.counts.push_back(HeightVotes {
-            prevotes: 0,
-            precommits: 0,
-            quorum: vote.quorum.max(1),
-        });
+        self.counts
+            .push_back(HeightVotes::new(vote.quorum, electorate));
         let mut voter = Voter {
             last: height,
             unbroken_above: stated.max(height),
@@ -202,29 +203,31 @@ impl Votes {
                 .max(self.base);
             undo.precommits_above = floor.max(voter.unbroken_above).max(voter.precommitted);
             undo.prevotes_above = floor.max(stated);
-            if let Some(highest) = self.precommit(undo.precommits_above) {
+            if let Some(highest) = self.precommit(&vote.delegate, undo.precommits_above) {
                 voter.precommitted = highest;
             }
-            self.counts_above(undo.prevotes_above, |count| count.prevotes += 1);
+            self.counts_above(undo.prevotes_above, |count| {
+                count.prevote(&vote.delegate, 1);
+            });
         }
         self.voters.insert(vote.delegate, voter);
         self.prevoted = self
-            .highest(self.prevoted, |it| it.prevotes >= it.quorum)
+            .highest(self.prevoted, HeightVotes::is_prevoted)
             .unwrap_or(self.prevoted);
         self.last_final = self
-            .highest(self.last_final, |it| it.precommits >= it.quorum)
+            .highest(self.last_final, HeightVotes::is_final)
             .unwrap_or(self.last_final);
         undo
     }
 
     /// Undoes the votes of the last block.
     pub fn undo(&mut self, undo: &VotesUndo) {
-        self.counts_above(undo.prevotes_above, |count| count.prevotes -= 1);
+        self.counts_above(undo.prevotes_above, |count| {
+            count.prevote(&undo.delegate, -1);
+        });
         // The prevotes are again what they were when the precommits were cast.
         self.counts_above(undo.precommits_above, |count| {
-            if count.prevotes >= count.quorum {
-                count.precommits -= 1;
-            }
+            count.precommit(&undo.delegate, -1);
         });
         self.counts.pop_back();
         self.prevoted = undo.prevoted;
@@ -253,13 +256,9 @@ impl Votes {
         }
     }
 
-    fn precommit(&mut self, above: u32) -> Option<u32> {
-        let highest = self.highest(above, |it| it.prevotes >= it.quorum);
-        self.counts_above(above, |count| {
-            if count.prevotes >= count.quorum {
-                count.precommits += 1;
-            }
-        });
+    fn precommit(&mut self, delegate: &DelegateHash, above: u32) -> Option<u32> {
+        let highest = self.highest(above, HeightVotes::is_prevoted);
+        self.counts_above(above, |count| count.precommit(delegate, 1));
         highest
     }
 
@@ -273,6 +272,8 @@ impl Votes {
         let heights = (self.base.saturating_add(1)..=self.tip().0).rev();
         heights
             .zip(self.counts.iter().rev())
+            // Counts beyond the reach of votes no longer change.
+            .take(self.reach as usize)
             .take_while(|(height, _)| *height > above)
             .find(|(_, count)| is_reached(count))
             .map(|(height, _)| height)

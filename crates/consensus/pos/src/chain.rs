@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use synod_engine::{Connected, FinalBlock, Output, Record, STATE_RECORD, StoredBlock};
-use synod_primitives::{BlockHash, Height};
+use synod_primitives::{BlockHash, Height, Reader};
 use synod_seal::{Epoch, Evidence, Seal, SealedHeader, Slot, Statement, find_seal};
 
 use crate::ProofOfStake;
-use crate::record::{DUTIES, FINAL, Finality, decode_duties};
+use crate::electorate::Electorate;
+use crate::record::{DUTIES, ELECTORATE, FINAL, Finality, decode_duties};
 use crate::state::Proposer;
 use crate::tree::Node;
 
@@ -25,7 +26,7 @@ impl ProofOfStake {
         }
         for record in records {
             match record.key {
-                FINAL => self.restore_final(Finality::decode(&record.value)),
+                FINAL => self.restore_final(Finality::decode(&record.value), records),
                 DUTIES => self.duties.restore(decode_duties(&record.value)),
                 _ => {}
             }
@@ -34,13 +35,20 @@ impl ProofOfStake {
     }
 
     /// The state may be older than what was final last, never newer.
-    fn restore_final(&mut self, finality: Option<Finality>) {
+    fn restore_final(&mut self, finality: Option<Finality>, records: &[Record]) {
         let is_newer = |it: &Finality| {
             let before = self.checkpoints.finality;
             before.is_none_or(|before| it.epoch >= before.epoch)
         };
         if let Some(finality) = finality.filter(is_newer) {
             self.checkpoints.finality = Some(finality);
+            if let Some(record) = records.iter().find(|record| record.key == ELECTORATE)
+                && let Some(electorate) = Electorate::decode(&mut Reader::new(&record.value))
+            {
+                self.checkpoints
+                    .electorates
+                    .insert(finality.checkpoint(), electorate);
+            }
         }
     }
 
@@ -53,9 +61,12 @@ impl ProofOfStake {
 
     pub(crate) fn store(&mut self, block: Arc<StoredBlock>) -> Vec<Output> {
         let slot = self.slot_of(&block);
-        let key = find_seal(&block.coinbase).ok().map(|it| it.key);
+        let seal = find_seal(&block.coinbase).ok();
+        let key = seal.as_ref().map(|seal| seal.key);
+        let tip = self.active.state.tip.hash;
+        let is_side_block = ![block.hash, block.header.previous_block_hash].contains(&tip);
         let hash = block.hash;
-        let node = Node { block, slot, key };
+        let node = Node::new(block, slot, key);
         let mut outputs = Vec::new();
         if slot > Slot(0)
             && let Some(other) = self.tree.find_double_seal(&node)
@@ -75,6 +86,9 @@ impl ProofOfStake {
         self.tree.insert(node);
         if self.votes.iter().any(|vote| vote.link.target.hash == hash) {
             outputs.extend(self.evaluate());
+        }
+        if let Some(seal) = seal.filter(|_| is_side_block) {
+            outputs.extend(self.add_side_votes(&seal));
         }
         outputs
     }
@@ -168,6 +182,12 @@ impl ProofOfStake {
         if self.checkpoints.finality.is_some() {
             return Vec::new();
         }
+        if self.has_handover() {
+            let electorate = Electorate::first(&self.take(Epoch(0)));
+            self.checkpoints
+                .electorates
+                .insert(finality.checkpoint(), electorate);
+        }
         self.set_final(finality, &[])
     }
 
@@ -200,6 +220,9 @@ impl ProofOfStake {
         self.snapshots.taken.retain(|(it, _), _| *it >= epoch);
         self.snapshots.rooted.retain(|it, _| *it >= epoch);
         self.checkpoints.justified.retain(|it| it.epoch >= epoch);
+        self.checkpoints
+            .electorates
+            .retain(|checkpoint, _| checkpoint.epoch >= epoch);
         let included = &mut self.active.state.included;
         self.votes
             .prune(epoch, |vote| included.contains(&(vote.link, vote.key)));

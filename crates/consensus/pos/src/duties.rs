@@ -188,10 +188,7 @@ impl ProofOfStake {
         let Some(link) = self.link_to(epoch, &last_signed) else {
             return Vec::new();
         };
-        let tip = self.active.state.tip.hash;
-        let snapshot = self.snapshot(&tip, epoch);
-        let is_validator = snapshot.is_some_and(|it| it.find(&key.delegate_hash()).is_some());
-        if !is_validator {
+        if !self.is_voter(&key.delegate_hash(), epoch) {
             return Vec::new();
         }
         let signed_link = Some(link);

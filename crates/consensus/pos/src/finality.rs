@@ -1,12 +1,15 @@
 //! Justifies and finalizes checkpoints from votes (Casper FFG).
 
 use bytes::Bytes;
-use synod_engine::Output;
+use synod_engine::{Output, Record};
 use synod_primitives::PeerId;
-use synod_seal::{Checkpoint, Epoch, Evidence, SealKey, Statement, Vote, VoteLink};
+use synod_seal::{
+    Checkpoint, DelegateHash, Epoch, Evidence, Seal, SealKey, Statement, Vote, VoteLink,
+};
 
 use crate::ProofOfStake;
-use crate::record::Finality;
+use crate::electorate::Electorate;
+use crate::record::{ELECTORATE, Finality};
 use crate::snapshot::Snapshot;
 use crate::votes::AddedVote;
 
@@ -63,11 +66,29 @@ impl ProofOfStake {
         let epoch = vote.link.target.epoch;
         let finalized = self.checkpoints.finality.map_or(Epoch(0), |it| it.epoch);
         let is_near = epoch > finalized && epoch.0 <= current.0.saturating_add(1);
-        is_near && {
-            let tip = self.active.state.tip.hash;
-            let snapshot = self.snapshot(&tip, epoch);
-            snapshot.is_some_and(|it| it.find(&vote.key.delegate_hash()).is_some())
+        is_near && self.is_voter(&vote.key.delegate_hash(), epoch)
+    }
+
+    /// Adds the votes of a side branch's block that can make that branch the preferred one. Without them a node would
+    /// stay on a longer branch after a partition in which the shorter one was justified.
+    pub(crate) fn add_side_votes(&mut self, seal: &Seal) -> Vec<Output> {
+        let justified = self.justified().map(|checkpoint| checkpoint.epoch);
+        let votes: Vec<Vote> = seal
+            .sections
+            .votes()
+            .filter(|vote| Some(vote.link.source.epoch) <= justified)
+            .filter(|vote| self.votes.is_new(vote) && self.could_count(vote))
+            .filter(|vote| vote.is_signed(&self.rules.chain_id))
+            .collect();
+        if votes.is_empty() {
+            return Vec::new();
         }
+        let mut outputs: Vec<Output> = votes
+            .into_iter()
+            .filter_map(|vote| self.add_vote(vote))
+            .collect();
+        outputs.extend(self.evaluate());
+        outputs
     }
 
     /// Adds a vote whose signature holds; one that contradicts another proves its key guilty.
@@ -105,7 +126,7 @@ impl ProofOfStake {
                 self.checkpoints.presumed.insert(link.target);
             }
             if quorum == Quorum::Certain && self.checkpoints.justified.contains(&link.source) {
-                self.checkpoints.justified.insert(link.target);
+                self.justify(&link);
                 outputs.extend(self.finalize(&link));
             }
         }
@@ -119,8 +140,47 @@ impl ProofOfStake {
         outputs
     }
 
+    /// Justifies a link's target. Its electorate is that of the source, handed over if the link finalizes the source.
+    fn justify(&mut self, link: &VoteLink) {
+        let VoteLink { source, target } = *link;
+        if self.checkpoints.justified.insert(target)
+            && let Some(electorate) = self.checkpoints.electorates.get(&source)
+            && let Some(validators) = self.snapshot(&target.hash, target.epoch)
+        {
+            let next = if is_adjacent(link) {
+                electorate.hand_over(&validators)
+            } else {
+                electorate.clone()
+            };
+            self.checkpoints.electorates.insert(target, next);
+        }
+    }
+
+    /// Returns whether the voters are a quorum of an electorate, without its slashed and excluded members.
+    fn is_approved(
+        &self,
+        electorate: &Electorate,
+        target: &Checkpoint,
+        voters: &[SealKey],
+    ) -> bool {
+        let height = self.height_of(target).unwrap_or_default();
+        let is_expelled = |delegate: &DelegateHash| {
+            let mut recoveries = self.rules.recoveries.iter();
+            self.active.state.table.is_guilty(delegate)
+                || recoveries.any(|recovery| recovery.excludes(&delegate.0, height))
+        };
+        electorate.has_quorum(
+            &voters.iter().map(SealKey::delegate_hash).collect(),
+            is_expelled,
+        )
+    }
+
     fn quorum(&self, link: &VoteLink, voters: &[SealKey]) -> Quorum {
         let (source, target) = (&link.source, &link.target);
+        let electorate = self.checkpoints.electorates.get(source);
+        if electorate.is_some_and(|electorate| !self.is_approved(electorate, target, voters)) {
+            return Quorum::None;
+        }
         let slot = self.tree.slot_of(&target.hash);
         let is_checkpoint =
             slot.is_some_and(|it| it <= self.rules.schedule.checkpoint_slot(target.epoch));
@@ -128,11 +188,16 @@ impl ProofOfStake {
             return Quorum::None;
         }
         if let Some(snapshot) = self.snapshot(&target.hash, target.epoch) {
-            return if has_two_thirds(&snapshot, voters) {
-                Quorum::Certain
-            } else {
+            return if !has_two_thirds(&snapshot, voters) {
                 Quorum::None
+            } else if self.has_handover() && electorate.is_none() {
+                Quorum::Presumed
+            } else {
+                Quorum::Certain
             };
+        }
+        if electorate.is_some() {
+            return Quorum::Presumed;
         }
         match self.nearest_snapshot(target) {
             Some(snapshot) if has_two_thirds(snapshot, voters) => Quorum::Presumed,
@@ -155,10 +220,9 @@ impl ProofOfStake {
     fn finalize(&mut self, link: &VoteLink) -> Vec<Output> {
         let source = link.source;
         let finality = self.checkpoints.finality;
-        let is_next = source.epoch.0.checked_add(1) == Some(link.target.epoch.0);
         let is_later = finality.is_none_or(|it| source.epoch > it.epoch);
         let tip = self.active.state.tip.hash;
-        if !is_next || !is_later || !self.tree.is_ancestor(&source.hash, &tip) {
+        if !is_adjacent(link) || !is_later || !self.tree.is_ancestor(&source.hash, &tip) {
             return Vec::new();
         }
         let slot = self.tree.slot_of(&source.hash);
@@ -188,8 +252,17 @@ impl ProofOfStake {
     /// The proof is the votes for the link that makes it final, one after the other.
     pub(crate) fn set_final(&mut self, finality: Finality, proof: &[Vote]) -> Vec<Output> {
         let before = self.checkpoints.finality.replace(finality);
+        let mut records = vec![finality.record()];
+        if let Some(electorate) = self.checkpoints.electorates.get(&finality.checkpoint()) {
+            let mut value = Vec::new();
+            electorate.encode(&mut value);
+            records.push(Record {
+                key: ELECTORATE,
+                value: value.into(),
+            });
+        }
         let persist = Output::Persist {
-            records: vec![finality.record()],
+            records,
             barrier: true,
         };
         if before.is_some_and(|it| it.block == finality.block) {
@@ -201,6 +274,10 @@ impl ProofOfStake {
         let proof = proof.into();
         vec![persist, Output::Final { block, proof }]
     }
+}
+
+fn is_adjacent(link: &VoteLink) -> bool {
+    link.source.epoch.0.checked_add(1) == Some(link.target.epoch.0)
 }
 
 fn has_two_thirds(snapshot: &Snapshot, voters: &[SealKey]) -> bool {

@@ -15,12 +15,14 @@
 //! before the link's source when the two epochs are neighbours. On a branch that this node
 //! has never connected they can be unknown; then the nearest known ones decide whether the
 //! branch is worth connecting, and nothing becomes final by them.
+//! From rules version 2 on, a link also needs two thirds of two sets from finalized state (ADR 6).
 //!
 //! Depends on primitives, chainspec, seal and engine. Must never know: coins, scripts,
 //! storage, secret keys.
 
 mod chain;
 mod duties;
+mod electorate;
 mod fields;
 mod finality;
 mod interface;
@@ -40,9 +42,10 @@ use std::sync::Arc;
 use synod_chainspec::{Bootstrap, ChainSpec, Recovery, genesis_block};
 use synod_engine::{FinalBlock, Millis, RecentTurns};
 use synod_primitives::{BlockHash, Height};
-use synod_seal::{Checkpoint, Epoch, SealKey};
+use synod_seal::{Checkpoint, DelegateHash, Epoch, SealKey};
 
 use duties::Duties;
+use electorate::Electorate;
 use record::Finality;
 use schedule::Schedule;
 use snapshot::Snapshot;
@@ -102,6 +105,8 @@ struct Checkpoints {
     /// As far as this node can determine without connecting the branch.
     presumed: BTreeSet<Checkpoint>,
     finality: Option<Finality>,
+    /// Who votes on the links from each justified checkpoint; empty under rules version 1.
+    electorates: BTreeMap<Checkpoint, Electorate>,
 }
 
 impl ProofOfStake {
@@ -175,6 +180,23 @@ impl ProofOfStake {
             &rules.chain_id,
             &rules.recoveries,
         ))
+    }
+
+    /// Returns whether a key's vote for an epoch can count on the active chain.
+    fn is_voter(&self, delegate: &DelegateHash, epoch: Epoch) -> bool {
+        self.is_in_electorate(delegate)
+            || self
+                .snapshot(&self.active.state.tip.hash, epoch)
+                .is_some_and(|validators| validators.find(delegate).is_some())
+    }
+
+    fn is_in_electorate(&self, delegate: &DelegateHash) -> bool {
+        let mut electorates = self.checkpoints.electorates.values();
+        electorates.any(|electorate| electorate.contains(delegate))
+    }
+
+    fn has_handover(&self) -> bool {
+        !self.rules.settings.stake.has_legacy_rules()
     }
 
     fn is_bootstrap(&self, height: Height) -> bool {

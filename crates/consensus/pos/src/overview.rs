@@ -11,6 +11,7 @@ use synod_primitives::Height;
 use synod_seal::{Checkpoint, DelegateHash, Epoch, Slot, StakeCoin};
 
 use crate::ProofOfStake;
+use crate::electorate::Electorate;
 use crate::snapshot::Snapshot;
 
 /// What is bonded for one delegate.
@@ -71,6 +72,12 @@ impl ProofOfStake {
         let seated = context.current.iter().flat_map(|it| it.validators());
         let mut listed: BTreeSet<DelegateHash> = seated.map(|it| it.delegate).collect();
         listed.extend(state.table.guilty());
+        listed.extend(
+            self.checkpoints
+                .electorates
+                .values()
+                .flat_map(Electorate::members),
+        );
         let registered = bonds.iter().filter(|(_, it)| it.registration.is_some());
         listed.extend(registered.map(|(delegate, _)| *delegate));
         let validators = listed.iter().map(|it| self.summary(it, &bonds, &context));
@@ -143,7 +150,7 @@ impl ProofOfStake {
         let seen_key = self.recent.seen_key(delegate);
         let state = if self.active.state.table.is_guilty(delegate) {
             ValidatorStatus::Slashed
-        } else if seat.is_some() && registration.is_none() {
+        } else if registration.is_none() && (seat.is_some() || self.is_in_electorate(delegate)) {
             ValidatorStatus::Unbonding
         } else if seat.is_some() {
             ValidatorStatus::Active
@@ -208,7 +215,7 @@ impl ProofOfStake {
         }
     }
 
-    fn height_of(&self, checkpoint: &Checkpoint) -> Option<Height> {
+    pub(crate) fn height_of(&self, checkpoint: &Checkpoint) -> Option<Height> {
         let root = &self.tree.root;
         if checkpoint.hash == root.hash {
             return Some(root.height);

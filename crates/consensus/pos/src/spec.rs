@@ -50,6 +50,10 @@ pub struct Pos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PosFile {
+    /// The version of the stake rules: 1 when absent, or 2, which `synod up` sets and every new network should have.
+    /// Under version 1, stake changes during a partition can finalize conflicting blocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rules_version: Option<u32>,
     /// The slot length in seconds, 1 to 86,400.
     slot_s: u32,
     /// The slots of an epoch, 2 to 65,536; a block is final after two epochs at best.
@@ -81,6 +85,7 @@ impl From<PosFile> for Pos {
             min_age_epochs: file.min_age_epochs,
             max_age_epochs: file.max_age_epochs,
             stake: StakeSettings {
+                rules_version: file.rules_version.unwrap_or(1),
                 min_bond_sat: file.min_bond_sat,
                 unbonding_blocks: file.unbonding_blocks,
                 slash_percent: file.slash_percent,
@@ -94,6 +99,7 @@ impl From<PosFile> for Pos {
 impl From<&Pos> for PosFile {
     fn from(pos: &Pos) -> Self {
         Self {
+            rules_version: pos.stake.explicit_rules_version(),
             slot_s: pos.slot_s,
             epoch_slots: pos.epoch_slots,
             max_validators: pos.max_validators,
@@ -149,7 +155,7 @@ impl EngineSettings for Pos {
 
     fn encode(&self) -> Vec<u64> {
         let stake = &self.stake;
-        vec![
+        let mut numbers = vec![
             self.slot_s.into(),
             self.epoch_slots.into(),
             self.max_validators.into(),
@@ -160,7 +166,9 @@ impl EngineSettings for Pos {
             stake.slash_percent.into(),
             stake.reporter_divisor.into(),
             stake.fee_cap_sat,
-        ]
+        ];
+        numbers.extend(stake.explicit_rules_version().map(u64::from));
+        numbers
     }
 
     fn slots(&self) -> Option<Slots> {

@@ -4,6 +4,7 @@
 //! stake table; births, wins, reveals and included votes, each after its count in 4 bytes; the
 //! validators of epochs that were taken at that block or before, after their count, and of each
 //! whether it was taken before, the block, the epoch, the seed, and the validators.
+//! From rules version 2 on, the electorate of the final checkpoint follows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use synod_engine::FinalBlock;
 use synod_primitives::{BlockHash, Reader};
 use synod_seal::{Checkpoint, DelegateHash, Epoch, SealKey, StakeTable, VoteLink};
 
+use crate::electorate::Electorate;
 use crate::fields::{put_count, put_outpoint, read_outpoint};
 use crate::record::Finality;
 use crate::snapshot::Snapshot;
@@ -29,6 +31,7 @@ struct Restored {
     finality: Finality,
     state: ChainState,
     snapshots: Snapshots,
+    electorate: Option<Electorate>,
 }
 
 impl ProofOfStake {
@@ -58,13 +61,19 @@ impl ProofOfStake {
             out.push(u8::from(is_rooted));
             snapshot.encode(&mut out);
         }
+        if self.has_handover() {
+            self.checkpoints
+                .electorates
+                .get(&finality.checkpoint())?
+                .encode(&mut out);
+        }
         Some((finality.block, out.into()))
     }
 
     /// Returns whether a state is that of the block connected last. The epoch that the block is the
-    /// checkpoint of and the votes that blocks carry already follow from what comes after it.
+    /// checkpoint of, its electorate and the votes that blocks carry already follow from what comes after it.
     pub(crate) fn confirms(&self, bytes: &Bytes) -> bool {
-        let Some(given) = decode(bytes) else {
+        let Some(given) = decode(bytes, self.has_handover()) else {
             return false;
         };
         let encoded = |state: &ChainState| {
@@ -92,14 +101,20 @@ impl ProofOfStake {
 
     /// Goes on from a state; one that cannot be read changes nothing.
     pub(crate) fn restore_state(&mut self, bytes: &Bytes) {
-        let Some(restored) = decode(bytes) else {
+        let Some(restored) = decode(bytes, self.has_handover()) else {
             return;
         };
         let Restored {
             finality,
             state,
             snapshots,
+            electorate,
         } = restored;
+        if let Some(electorate) = electorate {
+            self.checkpoints
+                .electorates
+                .insert(finality.checkpoint(), electorate);
+        }
         self.tree = Tree::new(finality.block);
         self.tree.root_slot = finality.slot;
         self.active = ActiveChain {
@@ -141,7 +156,7 @@ fn put_state(out: &mut Vec<u8>, state: &ChainState) {
     }
 }
 
-fn decode(bytes: &Bytes) -> Option<Restored> {
+fn decode(bytes: &Bytes, has_electorate: bool) -> Option<Restored> {
     let mut reader = Reader::new(bytes);
     if reader.read_u8().ok()? != VERSION {
         return None;
@@ -159,11 +174,17 @@ fn decode(bytes: &Bytes) -> Option<Restored> {
             snapshots.taken.insert((epoch, at), snapshot);
         }
     }
+    let electorate = if has_electorate {
+        Some(Electorate::decode(&mut reader)?)
+    } else {
+        None
+    };
     reader.finish().ok()?;
     Some(Restored {
         finality,
         state,
         snapshots,
+        electorate,
     })
 }
 

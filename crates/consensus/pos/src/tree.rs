@@ -13,6 +13,19 @@ pub(crate) struct Node {
     pub(crate) block: Arc<StoredBlock>,
     pub(crate) slot: Slot,
     pub(crate) key: Option<SealKey>,
+    /// The ancestor whose height is this one's without its lowest set bit, if that is above the root.
+    skip: Option<BlockHash>,
+}
+
+impl Node {
+    pub(crate) fn new(block: Arc<StoredBlock>, slot: Slot, key: Option<SealKey>) -> Self {
+        Self {
+            block,
+            slot,
+            key,
+            skip: None,
+        }
+    }
 }
 
 /// All stored blocks that descend from the root, which is the final block or, before there is
@@ -45,8 +58,11 @@ impl Tree {
     }
 
     /// Adds a block whose parent is here; any other leads away from the final block.
-    pub(crate) fn insert(&mut self, node: Node) {
-        if self.contains(&node.block.header.previous_block_hash) {
+    pub(crate) fn insert(&mut self, mut node: Node) {
+        let (parent, height) = (node.block.header.previous_block_hash, node.block.height.0);
+        if self.contains(&parent) {
+            let skip_height = height & height.saturating_sub(1);
+            node.skip = self.descend(&parent, |below| below.block.height.0 > skip_height);
             if let Some(key) = node.key {
                 let first = self.first_of_slot.entry((node.slot, key));
                 first.or_insert(node.block.hash);
@@ -63,14 +79,18 @@ impl Tree {
             .filter(|it| it.block.hash != node.block.hash)
     }
 
-    /// Goes from a block down to the root, the root left out.
-    pub(crate) fn branch(&self, end: &BlockHash) -> impl Iterator<Item = &Node> {
-        let mut at = self.nodes.get(end);
-        std::iter::from_fn(move || {
-            let node = at?;
-            at = self.nodes.get(&node.block.header.previous_block_hash);
-            Some(node)
-        })
+    /// Returns the highest block of a branch that is not too high; `None` if that is the root or below.
+    ///
+    /// The skip links keep this polylogarithmic while finality stalls and the branch grows.
+    fn descend(&self, end: &BlockHash, is_too_high: impl Fn(&Node) -> bool) -> Option<BlockHash> {
+        let mut node = self.nodes.get(end)?;
+        while is_too_high(node) {
+            node = match node.skip.and_then(|hash| self.nodes.get(&hash)) {
+                Some(skip) if is_too_high(skip) => skip,
+                _ => self.nodes.get(&node.block.header.previous_block_hash)?,
+            };
+        }
+        Some(node.block.hash)
     }
 
     /// Returns whether `ancestor` is `block` or one of its ancestors; the root is an ancestor of all.
@@ -81,16 +101,13 @@ impl Tree {
         let Some(lowest) = self.nodes.get(ancestor).map(|it| it.block.height) else {
             return false;
         };
-        self.branch(block)
-            .take_while(|it| it.block.height >= lowest)
-            .any(|it| it.block.hash == *ancestor)
+        self.descend(block, |node| node.block.height > lowest) == Some(*ancestor)
     }
 
     /// Returns the last block of a branch up to a slot; `None` when that is below the root.
     pub(crate) fn last_at(&self, end: &BlockHash, slot: Slot) -> Option<BlockHash> {
-        let node = self.branch(end).find(|it| it.slot <= slot);
         let root = (self.root_slot <= slot && self.contains(end)).then_some(self.root.hash);
-        node.map(|it| it.block.hash).or(root)
+        self.descend(end, |node| node.slot > slot).or(root)
     }
 
     /// Returns the slot of a block.

@@ -45,12 +45,14 @@ impl Votes {
         let other = self.contradicted(&vote);
         let epoch = vote.link.target.epoch;
         if !self.epochs.contains_key(&epoch) && self.epochs.len() >= MAX_VOTE_EPOCHS {
-            // Correctness: the oldest epoch goes, or finality could never resume after a long stall.
-            let oldest = self.epochs.first_entry().filter(|it| *it.key() < epoch);
-            let Some(oldest) = oldest else {
-                return AddedVote::Nothing;
-            };
-            oldest.remove();
+            // Correctness: finality resumes after a long stall with the newest votes, and a node that was cut off
+            // catches up with the oldest. So a recent epoch evicts the oldest one, and an old epoch the median.
+            let median = self.epochs.keys().nth(MAX_VOTE_EPOCHS / 2).copied();
+            if let Some(median) = median.filter(|median| epoch < *median) {
+                self.epochs.remove(&median);
+            } else {
+                self.epochs.pop_first();
+            }
         }
         let keys = self.epochs.entry(epoch).or_default();
         if !keys.contains_key(&vote.key) && keys.len() >= MAX_KEYS_PER_EPOCH {

@@ -110,11 +110,11 @@ fn every_setting_of_stake_is_in_the_chain_id() {
     for (table, settings) in [
         (
             "pos",
-            "slot_s = 3\nepoch_slots = 17\nmax_validators = 7\nmin_bond_sat = 20000\nmin_age_epochs = 5\nmax_age_epochs = 7\nunbonding_blocks = 3\nslash_percent = 7\nreporter_divisor = 7\nfee_cap_sat = 3",
+            "rules_version = 2\nslot_s = 3\nepoch_slots = 17\nmax_validators = 7\nmin_bond_sat = 20000\nmin_age_epochs = 5\nmax_age_epochs = 7\nunbonding_blocks = 3\nslash_percent = 7\nreporter_divisor = 7\nfee_cap_sat = 3",
         ),
         (
             "dpos",
-            "slot_s = 3\nseats = 4\nmin_vote_sat = 3\njail_window_slots = 25\njail_misses = 13\njail_rounds = 3\njail_needs_quorum = true\nmin_bond_sat = 4000000000\nunbonding_blocks = 3\nslash_percent = 7\nreporter_divisor = 7\nfee_cap_sat = 3",
+            "rules_version = 2\nslot_s = 3\nseats = 4\nmin_vote_sat = 3\njail_window_slots = 25\njail_misses = 13\njail_rounds = 3\njail_needs_quorum = true\nmin_bond_sat = 4000000000\nunbonding_blocks = 3\nslash_percent = 7\nreporter_divisor = 7\nfee_cap_sat = 3",
         ),
     ] {
         for setting in settings.lines() {

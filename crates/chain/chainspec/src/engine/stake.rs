@@ -13,6 +13,8 @@ const MAX_MONEY_SAT: u64 = 2_100_000_000_000_000;
 /// What holds for bonds under every engine with stake.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct StakeSettings {
+    /// The version of the stake rules, 1 to [`StakeSettings::LATEST_RULES`].
+    pub rules_version: u32,
     /// The least amount of a bond that registers a validator or candidate, in satoshis.
     pub min_bond_sat: u64,
     /// Blocks after which unbonding stake can be withdrawn.
@@ -27,11 +29,31 @@ pub struct StakeSettings {
 }
 
 impl StakeSettings {
+    /// The rules version for new networks.
+    pub const LATEST_RULES: u32 = 2;
+
+    /// Returns whether the chain has rules version 1, under which validator sets change without a handover and
+    /// evidence slashes stake of any age.
+    #[must_use]
+    pub fn has_legacy_rules(&self) -> bool {
+        self.rules_version == 1
+    }
+
+    /// Returns the rules version for spec files and the chain id. Both omit version 1, which predates the setting.
+    #[must_use]
+    pub fn explicit_rules_version(&self) -> Option<u32> {
+        (!self.has_legacy_rules()).then_some(self.rules_version)
+    }
+
     /// Checks the settings against their ranges and each other.
     ///
     /// # Errors
     /// The first value that is wrong.
     pub fn check(&self) -> Result<(), SpecError> {
+        refuse(
+            is_outside(self.rules_version, 1, Self::LATEST_RULES),
+            "rules_version must be 1 or 2; a later version needs a newer release",
+        )?;
         refuse(
             self.min_bond_sat == 0 || self.min_bond_sat > MAX_MONEY_SAT,
             "min_bond_sat must be at least 1 and at most 21 million coins",

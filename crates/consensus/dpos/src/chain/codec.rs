@@ -8,6 +8,7 @@ use synod_primitives::Reader;
 use synod_seal::{Epoch, Slot, StakeTable};
 
 use super::{ActiveChain, RevealState, RoundSchedule};
+use crate::electorate::Electorate;
 use crate::fields::{put_count, read_delegate, read_height};
 use crate::jail::Jail;
 use crate::round::Round;
@@ -74,7 +75,7 @@ impl ActiveChain {
         let slot = Slot(reader.read_u64().ok()?);
         let mix = reader.read_array().ok()?;
         let tally = Tally::of(StakeTable::decode(reader)?);
-        let votes = Votes::decode(settings.reach(), reader)?;
+        let votes = Votes::decode(&settings, reader)?;
         let mut revealed = BTreeMap::new();
         for _ in 0..reader.read_u32().ok()? {
             let delegate = read_delegate(reader)?;
@@ -122,6 +123,9 @@ impl RoundSchedule {
         for round in self.rounds.values() {
             round.encode(out);
         }
+        if let Some(electorate) = &self.electorate {
+            electorate.encode(out);
+        }
     }
 
     fn decode(settings: &Settings, reader: &mut Reader<'_>) -> Option<Self> {
@@ -136,10 +140,16 @@ impl RoundSchedule {
             let round = Round::decode(settings, reader)?;
             rounds.insert(round.number(), Arc::new(round));
         }
+        let electorate = if settings.has_handover {
+            Some(Arc::new(Electorate::decode(reader)?))
+        } else {
+            None
+        };
         Some(Self {
             current,
             since,
             rounds,
+            electorate,
         })
     }
 }

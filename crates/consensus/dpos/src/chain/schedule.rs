@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_primitives::Height;
-use synod_seal::Epoch;
+use synod_seal::{DelegateHash, Epoch};
 
 use super::{ActiveChain, MAX_KNOWN_ROUNDS, RoundSchedule};
+use crate::electorate::Electorate;
 use crate::jail::{EndedRound, Jail};
-use crate::round::{ElectedDelegate, Round, seed};
+use crate::round::{ElectedDelegate, Round, quorum, seed};
 
 impl ActiveChain {
     /// Seats the first two rounds by the state at the bootstrap's end.
@@ -27,6 +28,10 @@ impl ActiveChain {
             current: Epoch(0),
             since: seats.iter().map(|seat| (seat.delegate, first)).collect(),
             rounds,
+            electorate: self
+                .settings
+                .has_handover
+                .then(|| Arc::new(Electorate::new(&seats))),
         }
     }
 
@@ -45,11 +50,18 @@ impl ActiveChain {
             (ended, self.tip.height),
             |delegate| self.tally.registration(delegate).map(|it| it.height),
         );
+        let mut electorate = schedule.electorate.as_deref().cloned();
+        if let Some(electorate) = &mut electorate {
+            electorate.end_round(self.votes.last_final(), |key| self.is_expelled(key));
+        }
         let mut rounds = schedule.rounds.clone();
         for number in [next, Epoch(next.0.saturating_add(1))] {
             if !rounds.contains_key(&number) {
                 let before = rounds.last_key_value().map(|(_, round)| round.seats());
-                let seats = self.elect(number, &jail, before);
+                let mut seats = self.elect(number, &jail, before);
+                if let (Some(electorate), Some(before)) = (&mut electorate, before) {
+                    seats = self.hand_over(electorate, &seats, before);
+                }
                 let seed = seed(&self.settings, number, Some(&self.mix));
                 let round = Round::new(&self.settings, number, seats, &seed);
                 rounds.insert(number, Arc::new(round));
@@ -69,8 +81,42 @@ impl ActiveChain {
             current: next,
             since,
             rounds,
+            electorate: electorate.map(Arc::new),
         };
         Some((Arc::new(schedule), Arc::new(jail)))
+    }
+
+    /// Proposes the elected delegates as the next electorate, and returns who seals. Blocks are votes, so all of the
+    /// electorate keep their seats. Further newcomers wait during a handover, which limits the seats to two sets.
+    fn hand_over(
+        &self,
+        electorate: &mut Electorate,
+        elected: &[ElectedDelegate],
+        before: &[ElectedDelegate],
+    ) -> Arc<[ElectedDelegate]> {
+        let recent = Height(self.tip.height.0.saturating_sub(self.settings.reach()));
+        let is_online = |key: &DelegateHash| self.votes.last_sealed(key) > Some(recent);
+        let mut seats = elected.to_vec();
+        // Without any candidate, `elected` repeats the previous seats, which may be two sets.
+        seats.truncate(self.settings.seats as usize);
+        electorate.propose(&seats, self.tip.height.next(), is_online);
+        seats.retain(|seat| !electorate.is_handing_over() || electorate.contains(&seat.delegate));
+        for &ElectedDelegate { delegate, anchor } in before {
+            if electorate.contains(&delegate) && seats.iter().all(|seat| seat.delegate != delegate)
+            {
+                let registration = self.tally.registration(&delegate);
+                let anchor = registration.map_or(anchor, |latest| latest.anchor);
+                seats.push(ElectedDelegate { delegate, anchor });
+            }
+        }
+        seats.into()
+    }
+
+    /// Returns whether a delegate is slashed, or excluded by a recovery.
+    fn is_expelled(&self, delegate: &DelegateHash) -> bool {
+        let mut recoveries = self.recoveries.iter();
+        self.tally.is_guilty(delegate)
+            || recoveries.any(|recovery| recovery.excludes(&delegate.0, self.tip.height))
     }
 
     /// Returns the turns of a round; `None` when too few delegates sealed, which indicates a
@@ -84,7 +130,8 @@ impl ActiveChain {
         let turns: Vec<_> = turns.collect();
         let sealers: BTreeSet<_> = turns.iter().filter(|(_, sealed)| *sealed).collect();
         let needed = if self.settings.jail.needs_quorum {
-            round.quorum()
+            // A round can have more seats than slots.
+            round.quorum().min(quorum(self.settings.seats))
         } else {
             1
         };
@@ -106,9 +153,7 @@ impl ActiveChain {
         let candidates = self.tally.ranking().filter_map(|(delegate, _)| {
             let registration = self.tally.registration(&delegate)?;
             let is_jailed = jail.is_jailed(&delegate, round, registration.height);
-            let mut recoveries = self.recoveries.iter();
-            let is_excluded = recoveries.any(|it| it.excludes(&delegate.0, self.tip.height));
-            (!is_jailed && !is_excluded).then_some(ElectedDelegate {
+            (!is_jailed && !self.is_expelled(&delegate)).then_some(ElectedDelegate {
                 delegate,
                 anchor: registration.anchor,
             })

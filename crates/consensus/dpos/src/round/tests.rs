@@ -5,6 +5,7 @@ use synod_seal::SealKey;
 
 fn settings(seats: u32) -> Settings {
     Settings {
+        has_handover: false,
         chain_id: [1; 32],
         genesis: BlockHash::ZERO,
         bootstrap_time: 1_000,

@@ -213,7 +213,11 @@ fn a_vote_starts_where_its_maker_got_its_seat_and_reaches_back_no_further_than_t
             });
         }
         votes.apply(&vote(since));
-        votes.counts.iter().filter(|it| it.prevotes == 1).count()
+        votes
+            .counts
+            .iter()
+            .filter(|it| it.counts[0].prevotes == 1)
+            .count()
     };
     assert_eq!(counted(8), 3, "heights 8, 9 and 10");
     assert_eq!(counted(1), 6, "heights 5 to 10");
