@@ -15,7 +15,7 @@ use crate::error::{BlockError, ConnectError, TransactionError};
 use crate::lock_time::{MedianTimes, sequence_locks};
 use crate::rules::Rules;
 use crate::scripts::Job;
-use crate::stake::{check_stake_inputs, stake_sigop_cost};
+use crate::stake::{check_liability, check_stake_inputs, stake_sigop_cost};
 use crate::undo::BlockUndo;
 
 /// The coins of so many transactions are looked for at once: enough that none is waited for alone,
@@ -222,6 +222,10 @@ impl<'a, 'c> Connection<'a, 'c> {
         if let Some(stake) = &self.rules.stake {
             check_stake_inputs(transaction, spent, self.height, stake)
                 .map_err(|error| in_block(error.into()))?;
+            if !stake.is_legacy {
+                check_liability(transaction, spent, self.height, self.times, stake)
+                    .map_err(|error| in_block(error.into()))?;
+            }
             self.sigop_cost += stake_sigop_cost(transaction, spent);
         }
         Ok(())

@@ -7,9 +7,9 @@
 //!
 //! | tag | spends | witness before the tag | the transaction must |
 //! |---|---|---|---|
-//! | `00` unbond | bonded | signature, key | pay the same programs in version 3, less the fee cap |
+//! | `00` unbond | bonded; votes only under rules version 1 | signature, key | pay the same programs in version 3, less the fee cap |
 //! | `01` re-delegate | votes | signature, key | pay the same owner in version 2, less the fee cap |
-//! | `02` slash | any with a delegate | two statements | burn the penalty, keep the rest for the owner |
+//! | `02` slash | stake that backed the [`Offense`] | two statements | burn the penalty, keep the rest for the owner |
 //! | `03` withdraw | unbonding, when its time is over; votes | signature, key | nothing |
 //! | `04` renew | registrations, under delegated stake | signature, key | register the same program again, less the fee cap |
 //!
@@ -25,6 +25,7 @@ mod change;
 mod coinbase;
 mod create;
 mod error;
+mod offense;
 mod owner;
 mod report;
 mod rules;
@@ -35,6 +36,7 @@ pub use change::stake_change;
 pub(crate) use coinbase::check_sealed_coinbase;
 pub use create::check_stake_outputs;
 pub use error::{SealRuleError, StakeError};
+pub use offense::{Offense, check_liability};
 pub use report::{MAX_SLASHED_INPUTS, report_transaction};
 pub use rules::{REGISTRATION_INDEX, StakeRules};
 pub use spend::{

@@ -266,7 +266,7 @@ impl Rejected {
         match self {
             Self::Transaction(
                 TransactionError::PrematureSpendOfCoinbase { .. }
-                | TransactionError::Stake(StakeError::Locked { .. }),
+                | TransactionError::Stake(StakeError::Locked { .. } | StakeError::NotLiable),
             )
             | Self::NonFinal { .. }
             | Self::NonBip68Final => RejectionClass::Premature,

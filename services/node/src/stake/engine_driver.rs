@@ -9,7 +9,7 @@ use synod_api::{HashHex, HexBytes};
 use synod_engine::{Input, Millis, Output, Proposal, Timer, TimerId};
 use synod_ledger::StakeRules;
 use synod_node_core::{Durability, DutyOutcome, Event, MemberDuties, Node, StorageError};
-use synod_primitives::{Block, Height, Script, Transaction};
+use synod_primitives::{Block, Height};
 use synod_seal::{Checkpoint, SealKey, VoteLink};
 use synod_service::LogOnce;
 use tokio::sync::watch;
@@ -239,7 +239,7 @@ impl EngineDriver {
             }
             return;
         };
-        let slashings = self.slashings(node, &payout);
+        let slashings = self.stake.evidence.slashing_transactions(node, &payout);
         let Some(unsealed) = node.proposal(proposal, payout, slashings) else {
             tracing::debug!("no block is proposed: the tip has moved");
             return;
@@ -255,23 +255,6 @@ impl EngineDriver {
                 block: HexBytes(unsealed.block.raw().to_vec()),
             },
         );
-    }
-
-    /// Builds slashing transactions for open evidence; the proposer gets the reward.
-    fn slashings(&self, node: &Node, payout: &Script) -> Vec<Transaction> {
-        let Some(rules) = &self.rules else {
-            return Vec::new();
-        };
-        let engine = node.chain().engine();
-        self.stake
-            .evidence
-            .slashing_transactions(rules, payout, |delegate| {
-                let coins = engine.bonds_of(delegate).into_iter();
-                let slashable = coins.filter(|(outpoint, _)| rules.is_slashable(outpoint));
-                slashable
-                    .map(|(outpoint, coin)| (outpoint, coin.program, coin.amount))
-                    .collect()
-            })
     }
 
     fn request_vote(&self, key: SealKey, link: &VoteLink) {

@@ -5,10 +5,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use synod_api::node::evidence::MAX_EVIDENCE;
-use synod_ledger::{StakeRules, StakeTag, report_transaction};
+use synod_ledger::{Offense, StakeTag, report_transaction};
+use synod_node_core::Node;
 use synod_primitives::encode::write_var_bytes;
 use synod_primitives::{Amount, Block, Height, OutPoint, Reader, Script, Transaction, Txid};
-use synod_seal::{DelegateHash, Evidence, SealKey, StakeProgram};
+use synod_seal::{DelegateHash, Evidence, SealKey, StakeKind, StakeProgram};
 
 use super::unbonding::UnbondingStake;
 
@@ -93,22 +94,53 @@ impl EvidencePool {
         all
     }
 
-    /// Builds slashing transactions against the keys that still have stake, according to `stake_of`.
-    pub(super) fn slashing_transactions(
-        &self,
-        rules: &StakeRules,
-        reward: &Script,
-        stake_of: impl Fn(&DelegateHash) -> Vec<(OutPoint, StakeProgram, Amount)>,
-    ) -> Vec<Transaction> {
-        let mut open = self.newest_first();
-        open.reverse();
-        let reports = open.iter().filter_map(|piece| {
-            let delegate = piece.key.delegate_hash();
-            let mut stake = stake_of(&delegate);
-            stake.extend(self.lock().unbonding.of(&delegate));
-            report_transaction(&stake, &piece.evidence, reward.clone(), rules)
+    /// Replaces the evidence against a key if the new one slashes more outputs; returns whether it does.
+    ///
+    /// Security: otherwise an offender could shield its stake by first reporting a backdated offense.
+    pub(super) fn supersede(&self, node: &Node, known: &KnownEvidence, new: &Evidence) -> bool {
+        let count = |evidence| self.liable_stake(node, &known.key, evidence).len();
+        if known.evidence == *new || count(new) <= count(&known.evidence) {
+            return false;
+        }
+        let mut inner = self.lock();
+        inner.by_key.remove(&known.key);
+        inner.add(known.key, new, None)
+    }
+
+    /// Builds slashing transactions against the keys that still have liable stake, oldest evidence first.
+    pub(super) fn slashing_transactions(&self, node: &Node, reward: &Script) -> Vec<Transaction> {
+        let rules = node.chain().rules().stake.as_ref();
+        let reports = self.newest_first().into_iter().rev().filter_map(|piece| {
+            let stake = self.liable_stake(node, &piece.key, &piece.evidence);
+            report_transaction(&stake, &piece.evidence, reward.clone(), rules?)
         });
         reports.take(MAX_REPORTS_PER_BLOCK).collect()
+    }
+
+    /// Returns the outputs that backed an offense and that the next block can slash.
+    fn liable_stake(
+        &self,
+        node: &Node,
+        key: &SealKey,
+        evidence: &Evidence,
+    ) -> Vec<(OutPoint, StakeProgram, Amount)> {
+        let (chain, delegate) = (node.chain(), key.delegate_hash());
+        let Some(rules) = &chain.rules().stake else {
+            return Vec::new();
+        };
+        let offense = Offense::new(evidence, node.view().height.next(), chain, rules);
+        let unbonding = self.lock().unbonding.matching(&delegate, |created| {
+            offense.is_backed_by(StakeKind::Unbonding, created)
+        });
+        chain
+            .engine()
+            .bonds_of(&delegate)
+            .into_iter()
+            .filter(|(outpoint, _)| rules.is_slashable(outpoint))
+            .filter(|(_, coin)| offense.is_backed_by(StakeKind::Bonded, coin.height))
+            .map(|(outpoint, coin)| (outpoint, coin.program, coin.amount))
+            .chain(unbonding)
+            .collect()
     }
 
     /// Finds the evidence in a connected block.

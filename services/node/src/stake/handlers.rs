@@ -126,7 +126,10 @@ impl StakeState {
         key: SealKey,
         evidence: &Evidence,
     ) -> EvidenceOutcome {
-        if self.evidence.find(&key).is_some() {
+        if let Some(known) = self.evidence.find(&key) {
+            if self.evidence.supersede(node, &known, evidence) {
+                self.send(Outgoing::Broadcast(encode_evidence(evidence)));
+            }
             return EvidenceOutcome::Known;
         }
         let bonds = node.chain().engine().bonds_of(&key.delegate_hash());

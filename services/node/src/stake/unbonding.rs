@@ -69,10 +69,20 @@ impl UnbondingStake {
 
     /// Returns the unspent outputs of a delegate.
     pub(super) fn of(&self, delegate: &DelegateHash) -> Vec<(OutPoint, StakeProgram, Amount)> {
+        self.matching(delegate, |_| true)
+    }
+
+    /// Returns the unspent outputs of a delegate whose heights match.
+    pub(super) fn matching(
+        &self,
+        delegate: &DelegateHash,
+        is_match: impl Fn(Height) -> bool,
+    ) -> Vec<(OutPoint, StakeProgram, Amount)> {
         let theirs = self.outputs.iter();
         let theirs =
             theirs.filter(|(_, it)| it.program.delegate == *delegate && it.spent.is_none());
         theirs
+            .filter(|(_, output)| is_match(output.created))
             .map(|(outpoint, it)| (*outpoint, it.program, it.amount))
             .collect()
     }

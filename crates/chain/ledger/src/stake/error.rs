@@ -35,6 +35,9 @@ pub enum StakeError {
     /// The statements are evidence against another key.
     #[error("the evidence is against another key")]
     EvidenceKey,
+    /// The stake was bonded after the offense, or too recently to be dated.
+    #[error("the stake was bonded after the offense, or has fewer than 6 confirmations")]
+    NotLiable,
     /// Too little of the penalty is burned.
     #[error("the transaction burns less than the penalty minus the reporter's reward")]
     Burn,
@@ -66,6 +69,7 @@ impl StakeError {
             Self::Locked { .. } => "bad-stake-locked",
             Self::Evidence(error) => error.code(),
             Self::EvidenceKey => "bad-evidence-delegate",
+            Self::NotLiable => "bad-slash-not-liable",
             Self::Burn => "bad-slash-burn",
             Self::Rest => "bad-slash-rest",
             Self::Registration => "bad-stake-registration",

@@ -21,6 +21,10 @@ pub struct StakeRules {
     pub start_time: u32,
     /// Seconds of a slot.
     pub slot_s: u32,
+    /// Slots of an epoch or round.
+    pub epoch_slots: u32,
+    /// Rules version 1: blocks may slash stake of any age, and unbond votes.
+    pub is_legacy: bool,
     /// The least amount of a registration.
     pub min_bond: Amount,
     /// The least amount of another bonded output that counts.
@@ -59,6 +63,8 @@ impl StakeRules {
             bootstrap_height,
             start_time: time.saturating_add(bootstrap_height.0),
             slot_s: engine.slots()?.slot_s,
+            epoch_slots: engine.slots()?.per_epoch,
+            is_legacy: settings.has_legacy_rules(),
             min_bond: sat(settings.min_bond_sat),
             min_delegation: sat(engine.min_delegation_sat()?),
             has_liquid_votes: engine.kind().has_elections,

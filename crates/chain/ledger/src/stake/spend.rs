@@ -56,14 +56,14 @@ impl StakeTag {
 }
 
 /// A stake output that a transaction spends.
-struct StakeInput<'t> {
+pub(super) struct StakeInput<'t> {
     index: usize,
     outpoint: OutPoint,
-    program: StakeProgram,
+    pub(super) program: StakeProgram,
     amount: Amount,
-    height: Height,
-    items: [&'t [u8]; 2],
-    tag: StakeTag,
+    pub(super) height: Height,
+    pub(super) items: [&'t [u8]; 2],
+    pub(super) tag: StakeTag,
 }
 
 /// Checks the stake outputs that a transaction spends; returns whom it proves guilty.
@@ -146,7 +146,7 @@ pub(super) fn program_of(coin: &Coin) -> Option<StakeProgram> {
     StakeProgram::of_script(coin.script_pubkey.as_bytes())
 }
 
-fn stake_inputs<'t>(
+pub(super) fn stake_inputs<'t>(
     transaction: &'t Transaction,
     spent: &[Coin],
 ) -> Result<Vec<StakeInput<'t>>, StakeError> {
@@ -190,7 +190,8 @@ fn check_spend_path(
     let is_bonded = input.program.kind == StakeKind::Bonded;
     let is_vote = is_bonded && rules.has_liquid_votes && !is_registration(&input.outpoint);
     let is_allowed = match input.tag {
-        StakeTag::Unbond => is_bonded,
+        // An unbonding output can be slashed, so a vote is withdrawn instead.
+        StakeTag::Unbond => is_bonded && (!is_vote || rules.is_legacy),
         StakeTag::Redelegate => is_vote,
         StakeTag::Slash => !is_vote && input.program.delegate != DelegateHash::ZERO,
         StakeTag::Withdraw => is_vote || !is_bonded,

@@ -3,5 +3,6 @@
 mod blocks;
 mod create;
 mod kit;
+mod liability;
 mod slash;
 mod spend;

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use synod_ledger::{
-    Coin, StakeError, TransactionError, check_inputs, check_stake_inputs, check_stake_outputs,
-    check_transaction, is_final_transaction, sequence_locks, stake_lock, stake_sigop_cost,
+    Coin, StakeError, TransactionError, check_inputs, check_liability, check_stake_inputs,
+    check_stake_outputs, check_transaction, is_final_transaction, sequence_locks, stake_lock,
+    stake_sigop_cost,
 };
 use synod_primitives::{Amount, Height, OutPoint, Transaction, TxOut, Txid, Weight};
 use synod_script::{Flags, transaction_sigop_cost};
@@ -221,6 +222,13 @@ impl AdmissionContext<'_> {
             // reorganisation.
             let last = stake_lock(transaction, &coins, stake);
             facts.locks.height = facts.locks.height.max(last);
+            let (height, times) = (self.context.next_height, self.context.times);
+            if check_liability(transaction, &coins, height, times, stake)
+                .map_err(TransactionError::from)?
+            {
+                // An entry with a lock, even an open one, is checked again after every reorganization.
+                facts.locks.height.get_or_insert(0);
+            }
         }
         Ok(Spent { coins, facts })
     }
