@@ -3,7 +3,9 @@
 //! `GET /v1/chain`, the metrics, the health checks and the log all report [`warnings`].
 
 pub(crate) mod consensus;
+pub(crate) mod finality;
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +14,7 @@ use synod_api::p2p::Handshake;
 use synod_chainspec::{ChainId, ChainSpec};
 use synod_engine::Millis;
 use synod_gossip::PeerState;
-use synod_primitives::Height;
+use synod_primitives::{Height, PeerId};
 
 use crate::clock;
 use crate::config::Steering;
@@ -67,6 +69,8 @@ pub(crate) struct Monitor {
     former_ids: Vec<(ChainId, Height)>,
     /// When a peer with such an id last connected, and the warning about it.
     outdated_peer: Mutex<Option<(u64, String)>>,
+    /// The warnings about peers that have finalized another chain.
+    conflicts: Mutex<BTreeMap<PeerId, String>>,
 }
 
 impl Monitor {
@@ -80,6 +84,7 @@ impl Monitor {
                 .map(|(count, it)| (spec.network_id_after(count), it.height))
                 .collect(),
             outdated_peer: Mutex::default(),
+            conflicts: Mutex::default(),
         }
     }
 
@@ -135,6 +140,10 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
     let (monitor, view) = (&state.monitor, state.chain.view());
     let (now, peers) = (clock::now(), state.peers.registry().list());
     let mut all = vec![
+        (
+            Kind::Conflict,
+            lock(&monitor.conflicts).values().next().cloned(),
+        ),
         (Kind::MissingRecovery, missing_recovery(&peers)),
         (Kind::OutdatedPeer, monitor.outdated_peer(now)),
         (Kind::Isolated, monitor.isolation(&peers, now)),

@@ -134,7 +134,9 @@ impl Tasks {
         let missing_blocks = missing_blocks::run(state.clone(), blocks, shutdown.clone());
         let consensus = passing(health, "consensus");
         let warnings = report_warnings::run(state.clone(), consensus, shutdown.clone());
+        let finality = crate::monitor::finality::run(state.clone(), shutdown.clone());
         vec![
+            ("comparing finality", tokio::spawn(finality)),
             ("warnings", tokio::spawn(warnings)),
             ("disk space", tokio::spawn(disk_space)),
             ("missing blocks", tokio::spawn(missing_blocks)),

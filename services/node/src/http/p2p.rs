@@ -5,6 +5,7 @@ mod announce;
 mod block_transactions;
 mod blocks;
 mod compact;
+mod finality;
 mod handshake;
 mod headers;
 mod member;
@@ -31,6 +32,7 @@ pub(crate) fn routes(state: Option<&AppState>) -> OpenApiRouter<AppState> {
         .routes(routes!(blocks::send_blocks))
         .routes(routes!(block_transactions::send_block_transactions))
         .routes(routes!(transactions::send_transactions))
+        .routes(routes!(finality::compare_finality))
         .routes(routes!(addresses::swap_addresses))
         .routes(routes!(announce::handle_announcement));
     let queries = member_auth::require_member(queries, state).layer(body_limit(MAX_JSON_BYTES));

@@ -46,6 +46,16 @@ pub(super) fn finality_lag(spec: &ChainSpec, view: &ChainView) -> Option<String>
     })
 }
 
+/// Returns the risks that remain on a chain with stake rules version 1.
+pub(crate) fn legacy_rules(spec: &ChainSpec) -> Option<String> {
+    let stake = spec.consensus.engine.settings().stake()?;
+    stake.has_legacy_rules().then(|| {
+        "This chain has stake rules version 1: stake changes during a partition can finalize conflicting blocks, \
+         and a proposer can slash stake that did not back an offense. Do not change stake while finality lags; \
+         create new networks with rules_version = 2".to_owned()
+    })
+}
+
 pub(super) fn conflict(conflict: &FinalityConflict) -> String {
     let signers: Vec<String> = conflict.signers.iter().map(ToString::to_string).collect();
     format!(

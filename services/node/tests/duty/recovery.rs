@@ -3,7 +3,9 @@
 use synod_harness::until;
 use synod_testkit::{Author, Bond, SealedChain, SealedSpec};
 
-use crate::support::{BOND, BOOTSTRAP, DPOS, Network, POS, START, TestNode, begin_slot, run_slots};
+use crate::support::{
+    BOND, BOOTSTRAP, DPOS, Network, POS, START, TestNode, Validator, begin_slot, run_slots,
+};
 
 async fn final_height(node: &TestNode) -> u32 {
     let chain = node.client.chain().await.expect("the chain");
@@ -127,4 +129,34 @@ fn finality_resumes_after_a_stall_of_more_epochs_than_votes_are_kept_for() {
     chain.author = Author::new(spec.spec(), &[1, 2, 3]);
     chain.run(281..=296);
     assert!(chain.node.view().finalized.map(|it| it.height) > Some(stalled.height));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recovery_needs_no_handover_from_the_lost_validators() {
+    for (engine, settings) in [("pos", POS), ("dpos", DPOS)] {
+        recovers(engine, &format!("{settings}\nrules_version = 2")).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn conflicting_finality_makes_a_node_unready() {
+    let network = Network::new("dpos", &[1], DPOS).await;
+    let nodes = [network.node("one").await, network.node("two").await];
+    for (node, slots) in nodes.iter().zip([1..=4, 5..=10]) {
+        // The only key seals both chains, each with its own slashing protection.
+        let data = network.path(&format!("validator-{}", slots.start()));
+        let validator = Validator::start(&network.spec, data, 1, &[node]).await;
+        run_slots(slots, &[node], &[&validator]).await;
+        validator.stop().await;
+        assert!(has_warning(node, "stake rules version 1").await);
+    }
+    for (node, peer) in nodes.iter().zip(nodes.iter().rev()) {
+        node.client.add_peer(&peer.url).await.expect("added");
+    }
+    for node in &nodes {
+        assert!(!is_ready_with(node, "Conflicting finality").await);
+    }
+    for node in nodes {
+        node.stop().await;
+    }
 }

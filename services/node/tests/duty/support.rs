@@ -288,7 +288,12 @@ pub(crate) struct Validator {
 }
 
 impl Validator {
-    async fn start(spec: &ChainSpec, data: PathBuf, number: u8, nodes: &[&TestNode]) -> Self {
+    pub(crate) async fn start(
+        spec: &ChainSpec,
+        data: PathBuf,
+        number: u8,
+        nodes: &[&TestNode],
+    ) -> Self {
         let signer = Signer::Local(local_signer(spec, &data, number).await);
         Self::paying(signer, number, nodes, PAYOUT).await
     }

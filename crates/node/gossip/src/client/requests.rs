@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use reqwest::Method;
 use synod_api::HashHex;
+use synod_api::node::BlockRef;
 use synod_api::p2p::{
     Addresses, Announcement, BlockTransactionsRequest, BlocksRequest, CompactAnswer, Handshake,
     HeadersRequest, MAX_ADDRESSES, MAX_JSON_BYTES, MessagesTaken, Posted, TransactionsRequest,
@@ -48,6 +49,14 @@ impl PeerClient {
         let request = self.post_json("headers", &request)?;
         let body = self.send(request, OCTETS, wire::MAX_HEADERS_BYTES).await?;
         Ok(wire::read_headers(body)?)
+    }
+
+    /// Requests the peer's final block at the height of `own`, or its last one if that is lower.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn final_block(&self, own: &BlockRef) -> Result<BlockRef, ClientError> {
+        self.post_for_json("finality", own).await
     }
 
     /// Requests blocks, which arrive one by one.

@@ -129,6 +129,7 @@ fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<Strin
         let sentence = "This computer's date and time appear to be more than 10 minutes off those of its peers";
         all.push(sentence.to_owned());
     }
+    all.extend(monitor::consensus::legacy_rules(&state.spec));
     all
 }
 
