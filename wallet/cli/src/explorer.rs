@@ -14,6 +14,7 @@ pub(crate) mod stamp;
 pub(crate) mod taproot_coins;
 mod transactions;
 pub(crate) mod unspent;
+mod validators;
 
 use std::{
     sync::{Arc, OnceLock},

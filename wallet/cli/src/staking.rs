@@ -1,5 +1,6 @@
 //! Staking as the command line and the service share it: the stake of a wallet, and the transaction of a request.
 
+mod risk;
 mod status;
 
 use serde_json::json;
@@ -62,6 +63,8 @@ pub(crate) struct Staking<'a> {
     explorer: &'a Explorer,
     owner: StakeOwner,
     terms: StakeTerms,
+    /// Whether unknown and slashed keys are accepted.
+    pub(crate) is_forced: bool,
 }
 
 impl<'a> Staking<'a> {
@@ -81,16 +84,18 @@ impl<'a> Staking<'a> {
             explorer,
             owner,
             terms,
+            is_forced: false,
         })
     }
 
-    /// Looks up the outputs of a request, and returns the order that builds its transaction.
+    /// Looks up the outputs of a request, and returns the order that builds its transaction, with a description of
+    /// its validator and risk.
     pub(crate) async fn order(
         &self,
         request: &StakeRequest,
         fee_rate: FeeRate,
         overrides: Overrides,
-    ) -> Result<Order, Failure> {
+    ) -> Result<(Order, Option<String>), Failure> {
         let plan = StakePlan {
             action: self.action(request.clone()).await?,
             owner: self.owner.clone(),
@@ -98,7 +103,9 @@ impl<'a> Staking<'a> {
             fee_rate,
             reserved: Vec::new(),
         };
-        Ok(Order::of_stake(plan, overrides).with_request(request.canonical()))
+        let risk = self.assess(&plan.action).await?;
+        let order = Order::of_stake(plan, overrides).with_request(request.canonical());
+        Ok((order, risk))
     }
 
     async fn action(&self, request: StakeRequest) -> Result<StakeAction, Failure> {
@@ -108,11 +115,9 @@ impl<'a> Staking<'a> {
                 amount,
             },
             StakeRequest::Delegate(delegate, amount) => StakeAction::Delegate { delegate, amount },
-            StakeRequest::Unbond(outputs) => {
-                StakeAction::Unbond(named(&self.find().await?, &outputs)?)
-            }
+            StakeRequest::Unbond(outputs) => self.release(named(&self.find().await?, &outputs)?)?,
             StakeRequest::UnbondAll(delegate) => {
-                StakeAction::Unbond(bonded(&self.find().await?, delegate)?)
+                self.release(bonded(&self.find().await?, delegate)?)?
             }
             StakeRequest::Redelegate(outputs, delegate) => StakeAction::Redelegate {
                 coins: named(&self.find().await?, &outputs)?,

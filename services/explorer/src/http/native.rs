@@ -20,7 +20,6 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
         .routes(idempotent(routes!(faucet::pay)))
         .routes(routes!(reorgs::list))
-        .routes(routes!(stake::validators))
         .routes(routes!(stake::members))
         .routes(routes!(stake::finality))
         .routes(routes!(stake::evidence))
@@ -28,7 +27,12 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(webhooks::list, webhooks::create))
         .routes(routes!(webhooks::delete))
         .routes(routes!(webhook_deliveries::list))
-        .merge(records::routes())
+        .merge(wallet_routes())
+}
+
+/// The routes that wallets read beside the Esplora API.
+pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
+    records::routes().routes(routes!(stake::validators))
 }
 
 /// Routes that stream.

@@ -25,7 +25,7 @@ pub(crate) enum StakeCommand {
     Bond(BondArgs),
     /// Delegate coins to a registered key (a vote, under dpos)
     Delegate(DelegateArgs),
-    /// Start unbonding stake; it can be slashed until the unbonding period ends
+    /// Start unbonding stake; it can be slashed until the unbonding period ends. Votes are withdrawn at once
     Unbond(UnbondArgs),
     /// Move votes to another delegate
     Redelegate(RedelegateArgs),
@@ -54,6 +54,9 @@ pub(crate) struct TransactionArgs {
     /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
+    /// Proceed even if the key is unknown or slashed
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     submit: SubmitArgs,
 }
@@ -139,7 +142,7 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
     // Stake has one owner: a wallet with several signers is refused before any request or prompt.
     hot.session.public_wallet()?.descriptors.stake_owner()?;
     let wallet = hot.fresh_wallet().await?;
-    let staking = Staking::new(&wallet, &hot.explorer).await?;
+    let mut staking = Staking::new(&wallet, &hot.explorer).await?;
     let Some((request, args)) = request(command)? else {
         return Ok(status::output(&staking.status().await?));
     };
@@ -150,9 +153,13 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
             estimate.map_err(|e| explorer_failure(&e))?
         }
     };
-    let order = staking
+    staking.is_forced = args.force;
+    let (order, risk) = staking
         .order(&request, fee_rate, args.submit.allow.overrides())
         .await?;
+    if let Some(risk) = risk.filter(|_| args.submit.dry_run || !hot.session.yes) {
+        eprintln!("{risk}");
+    }
     let submission = Submission {
         hot,
         wallet: &wallet,

@@ -109,7 +109,7 @@ impl Http {
         self.send_url(&url, post).await
     }
 
-    async fn get_url(&self, url: &str) -> Result<Response, ExplorerError> {
+    pub(super) async fn get_url(&self, url: &str) -> Result<Response, ExplorerError> {
         for retry in 0..MAX_RETRIES {
             let response = self.send_url(url, None).await?;
             if !matches!(response.status, 429 | 500 | 503) {

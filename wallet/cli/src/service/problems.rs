@@ -82,6 +82,10 @@ synod_service::problems! {
         NothingFree = 409 => "nothing-free",
         /// The unbonding period of an output is not over
         Locked = 409 => "stake-locked",
+        /// No validator is registered with this key
+        UnknownValidator = 409 => "validator-unknown",
+        /// The key was slashed
+        SlashedValidator = 409 => "validator-slashed",
         /// Exactly one of `outputs` and `delegate` is required
         Unselected = 422 => "stake-selection",
     }

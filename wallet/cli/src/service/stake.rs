@@ -14,24 +14,35 @@ use super::{
 };
 use crate::staking::{StakeRequest, Staking};
 
+/// The query of the routes that check the validator.
+#[derive(Debug, Default, serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct StakeQuery {
+    /// Proceed even if the key is unknown or slashed.
+    #[serde(default)]
+    force: bool,
+}
+
 /// Builds, signs, stores and broadcasts the transaction of a request.
 pub(crate) async fn submit(
     state: &AppState,
     (name, headers): (&str, &HeaderMap),
     request: StakeRequest,
     fee_rate_sat_vb: Option<f64>,
+    query: StakeQuery,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
     let (deadline, key) = (broadcast_deadline(state), idempotency_key(headers)?);
     let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
     let hot = wallet.hot();
-    let staking = Staking::new(hot, explorer).await.map_err(refusal)?;
+    let mut staking = Staking::new(hot, explorer).await.map_err(refusal)?;
+    staking.is_forced = query.force;
     let fee_rate = fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?;
     wallet.refresh(explorer).await?;
     let paid = match staking
         .order(&request, fee_rate, Overrides::default())
         .await
     {
-        Ok(mut order) => {
+        Ok((mut order, _)) => {
             order.request_id = key;
             wallet.pay(explorer, &order, deadline).await?
         }
@@ -51,11 +62,19 @@ pub(crate) async fn submit(
 pub(crate) fn refusal(failure: Failure) -> ApiError {
     const STATUS: &str =
         "GET /v1/wallets/{name}/stake lists the stake, and when its unbonding ends.";
+    const FORCE: &str =
+        "The explorer's GET /v1/validators lists the keys; ?force=true skips this check.";
     let detail = failure.message();
     match failure.code() {
         "no-stake" => StakeProblem::NoStake
             .error(detail)
             .with_hint("Use a network with stake: `synod up --engine pos` or `--engine dpos`."),
+        "validator-unknown" => StakeProblem::UnknownValidator
+            .error(detail)
+            .with_hint(FORCE),
+        "validator-slashed" => StakeProblem::SlashedValidator
+            .error(detail)
+            .with_hint(FORCE),
         "nothing-free" => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
         "stake-locked" => StakeProblem::Locked.error(detail).with_hint(STATUS),
         "stake-unknown" | "stake-way" => of_failure(&failure).with_hint(STATUS),

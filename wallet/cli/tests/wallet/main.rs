@@ -39,6 +39,7 @@ mod service_records;
 mod service_stake;
 mod shared_wallet;
 mod signers;
+mod stake_risk;
 mod stamps;
 mod support;
 mod sweeps;

@@ -47,6 +47,10 @@ pub(crate) struct Chain {
     pub(crate) coinbase_maturity: Option<u32>,
     /// Whether it is a network of proof of stake.
     pub(crate) has_stake: bool,
+    /// Whether its stake is delegated, so that delegations are votes.
+    pub(crate) has_votes: bool,
+    /// The entries of `GET /v1/validators`.
+    pub(crate) validators: Vec<Value>,
     /// The height of the last final block, where there are any.
     pub(crate) final_height: Option<u32>,
     /// Answers every request with this status instead.
@@ -304,6 +308,7 @@ impl Chain {
                 let id = self.chain_id.map(|it| it.to_lower_hex_string());
                 (200, json!({"chain_id": id}).to_string())
             }
+            ["v1", "validators"] => (200, json!({"validators": self.validators}).to_string()),
             ["stake"] if get => {
                 let terms = self.has_stake.then(|| {
                     json!({"min_bond_sat": 1_000_000, "min_delegation_sat": 1_000_000,
@@ -311,6 +316,7 @@ impl Chain {
                         "fee_cap_sat": 10_000})
                 });
                 let engine = if self.has_stake { "pos" } else { "pow" };
+                let engine = if self.has_votes { "dpos" } else { engine };
                 let body =
                     json!({"engine": engine, "final_height": self.final_height, "terms": terms});
                 (200, body.to_string())

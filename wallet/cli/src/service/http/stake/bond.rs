@@ -5,13 +5,13 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use synod_api::wallet::{BondStake, PaymentBody};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::bitcoin::Amount;
 
 use crate::service::problems::{StakeProblem, WalletProblem};
 use crate::service::{
     AppState,
-    stake::{refusal, submit},
+    stake::{StakeQuery, refusal, submit},
 };
 use crate::staking::{StakeRequest, parse_registration};
 
@@ -28,6 +28,7 @@ use crate::staking::{StakeRequest, parse_registration};
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        StakeQuery,
     ),
     request_body = BondStake,
     responses(
@@ -40,11 +41,19 @@ use crate::staking::{StakeRequest, parse_registration};
 pub(crate) async fn bond(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
     headers: HeaderMap,
     Json(body): Json<BondStake>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
     let key = parse_registration(&body.delegate, &body.anchor, body.name.as_deref());
     let amount = Amount::from_sat(body.amount_sat.to_sat());
     let request = StakeRequest::Bond(key.map_err(refusal)?, amount);
-    submit(&state, (&name, &headers), request, body.fee_rate_sat_vb).await
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        query,
+    )
+    .await
 }

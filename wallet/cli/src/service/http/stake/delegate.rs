@@ -5,13 +5,13 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use synod_api::wallet::{DelegateStake, PaymentBody};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::bitcoin::Amount;
 
 use crate::service::problems::{StakeProblem, WalletProblem};
 use crate::service::{
     AppState,
-    stake::{refusal, submit},
+    stake::{StakeQuery, refusal, submit},
 };
 use crate::staking::{StakeRequest, parse_delegate};
 
@@ -28,6 +28,7 @@ use crate::staking::{StakeRequest, parse_delegate};
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        StakeQuery,
     ),
     request_body = DelegateStake,
     responses(
@@ -40,10 +41,18 @@ use crate::staking::{StakeRequest, parse_delegate};
 pub(crate) async fn delegate(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
     headers: HeaderMap,
     Json(body): Json<DelegateStake>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
     let delegate = parse_delegate(&body.delegate).map_err(refusal)?;
     let request = StakeRequest::Delegate(delegate, Amount::from_sat(body.amount_sat.to_sat()));
-    submit(&state, (&name, &headers), request, body.fee_rate_sat_vb).await
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        query,
+    )
+    .await
 }

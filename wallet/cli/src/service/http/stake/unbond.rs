@@ -5,20 +5,20 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use synod_api::wallet::{PaymentBody, UnbondStake};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
 
 use crate::service::problems::{StakeProblem, WalletProblem};
 use crate::service::{
     AppState,
     coins::outpoints,
-    stake::{refusal, submit},
+    stake::{StakeQuery, refusal, submit},
 };
 use crate::staking::{StakeRequest, parse_delegate};
 
 /// Start unbonding stake
 ///
 /// Either the listed `outputs`, or all stake with one `delegate`. It can be slashed until the unbonding period ends, and be
-/// withdrawn afterwards.
+/// withdrawn afterwards. Votes under `dpos` are withdrawn at once instead.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/stake/unbond",
@@ -28,6 +28,7 @@ use crate::staking::{StakeRequest, parse_delegate};
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        StakeQuery,
     ),
     request_body = UnbondStake,
     responses(
@@ -40,6 +41,7 @@ use crate::staking::{StakeRequest, parse_delegate};
 pub(crate) async fn unbond(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
     headers: HeaderMap,
     Json(body): Json<UnbondStake>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
@@ -48,5 +50,12 @@ pub(crate) async fn unbond(
         (None, false) => StakeRequest::Unbond(outpoints(&body.outputs)?),
         _ => return Err(StakeProblem::Unselected.error("Give either `outputs` or `delegate`.")),
     };
-    submit(&state, (&name, &headers), request, body.fee_rate_sat_vb).await
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        query,
+    )
+    .await
 }

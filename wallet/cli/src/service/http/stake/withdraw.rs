@@ -8,7 +8,11 @@ use synod_api::wallet::{PaymentBody, WithdrawStake};
 use synod_service::{ApiError, Json, Path};
 
 use crate::service::problems::{StakeProblem, WalletProblem};
-use crate::service::{AppState, coins::outpoints, stake::submit};
+use crate::service::{
+    AppState,
+    coins::outpoints,
+    stake::{StakeQuery, submit},
+};
 use crate::staking::StakeRequest;
 
 /// Withdraw stake
@@ -39,5 +43,12 @@ pub(crate) async fn withdraw(
     Json(body): Json<WithdrawStake>,
 ) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
     let request = StakeRequest::Withdraw(outpoints(&body.outputs)?);
-    submit(&state, (&name, &headers), request, body.fee_rate_sat_vb).await
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        StakeQuery::default(),
+    )
+    .await
 }

@@ -1,0 +1,67 @@
+//! The checks of a stake transaction's validator.
+
+use serde_json::json;
+
+use crate::hot_program::HotProgram;
+
+const KEY: &str = "0707070707070707070707070707070707070707";
+const DELEGATE: [&str; 6] = ["stake", "delegate", "2000000", "--delegate", KEY, "--yes"];
+
+fn staking_wallet() -> HotProgram {
+    let program = HotProgram::funded(&[9_000_000]);
+    program.mock.chain().has_stake = true;
+    program
+}
+
+fn list_key(program: &HotProgram, status: &str) {
+    program.mock.chain().validators =
+        vec![json!({"delegate": KEY, "name": "bob", "status": status})];
+}
+
+fn first_output(program: &HotProgram) -> String {
+    program.mock.mine();
+    let status = program.ok(&["stake", "status"]);
+    status["stake"][0]["outpoint"]
+        .as_str()
+        .expect("an outpoint")
+        .to_owned()
+}
+
+#[test]
+fn unknown_and_slashed_keys_are_refused_unless_forced() {
+    let program = staking_wallet();
+    assert_eq!(program.fails(&DELEGATE, 5), "validator-unknown");
+    list_key(&program, "slashed");
+    assert_eq!(program.fails(&DELEGATE, 5), "validator-slashed");
+    program.ok(&[&DELEGATE[..], &["--force"]].concat());
+    let unbond = ["stake", "unbond", &first_output(&program), "--yes"];
+    // The unbonding period is five blocks.
+    for _ in 0..5 {
+        assert_eq!(program.fails(&unbond, 5), "validator-slashed");
+        program.mock.mine();
+    }
+    program.ok(&unbond);
+}
+
+#[test]
+fn the_review_names_the_validator_its_state_and_the_risk() {
+    let program = staking_wallet();
+    list_key(&program, "benched");
+    let output = program
+        .command(&[&DELEGATE[..], &["--dry-run"]].concat())
+        .output();
+    let review = String::from_utf8(output.expect("runs").stderr).expect("text");
+    assert!(review.contains(&format!("{KEY} (bob), jailed")), "{review}");
+    assert!(review.contains("at risk      0.01"), "{review}");
+}
+
+#[test]
+fn unbonding_a_vote_withdraws_it() {
+    let program = staking_wallet();
+    program.mock.chain().has_votes = true;
+    list_key(&program, "active");
+    program.ok(&DELEGATE);
+    list_key(&program, "slashed");
+    program.ok(&["stake", "unbond", &first_output(&program), "--yes"]);
+    assert_eq!(program.ok(&["stake", "status"])["stake"], json!([]));
+}
