@@ -22,6 +22,8 @@ const POW_MATURITY: u32 = 100;
 pub(crate) const MAX_COINS: u32 = 3_000;
 /// Satoshis that bond each validator.
 const BOND_SAT: u64 = 5_000_000_000;
+/// The same in a run with stake changes, where one coin pays for many such bonds.
+pub(crate) const SMALL_BOND_SAT: u64 = 12_000;
 /// The fee of a payment or a renewal, in satoshis.
 pub(crate) const FEE_SAT: i64 = 1_000;
 /// The script that anyone can spend.
@@ -57,6 +59,29 @@ impl BaseChain {
         coins: u32,
     ) -> Self {
         Self::build(spec_of(engine, signers), coins, None)
+    }
+
+    /// As [`BaseChain::with_unsigned_payments`], with a version of the stake rules and bonds that the coins outweigh.
+    pub(crate) fn for_stake_changes(
+        engine: &'static EngineKind,
+        signers: u8,
+        coins: u32,
+        rules: u32,
+    ) -> Self {
+        let least = SMALL_BOND_SAT / 10;
+        let mut settings =
+            format!("rules_version = {rules}\nmin_bond_sat = {least}\nfee_cap_sat = {FEE_SAT}\n");
+        settings += &if engine.has_elections {
+            format!("seats = {signers}\njail_needs_quorum = true\nmin_vote_sat = {least}\n")
+        } else {
+            // Short epochs fit several handovers into a run.
+            "epoch_slots = 4\n".to_owned()
+        };
+        let bonds = (1..=signers).map(|seed| Bond {
+            seed,
+            amount_sat: SMALL_BOND_SAT,
+        });
+        Self::build(staked_spec(engine, settings, bonds.collect()), coins, None)
     }
 
     /// Prepares a network of any chain spec whose bootstrap is sealed by the test kit's key, or mined.
@@ -150,7 +175,7 @@ impl BaseChain {
 }
 
 /// Returns a P2WSH output that anyone can spend.
-fn unlocked(value: Amount) -> TxOut {
+pub(crate) fn unlocked(value: Amount) -> TxOut {
     let script = [&[0, 32][..], &sha256(&[OP_TRUE])].concat();
     TxOut {
         value,
@@ -236,13 +261,17 @@ pub(crate) fn spec_with(
         seed,
         amount_sat: unit_sat * options.shares.get(usize::from(seed) - 1).unwrap_or(&1),
     };
+    staked_spec(engine, settings, (1..=signers).map(bond).collect())
+}
+
+fn staked_spec(engine: &EngineKind, settings: String, bonds: Vec<Bond>) -> ChainSpec {
     let spec = SealedSpec {
         engine: engine.name,
         rules: "coinbase_maturity = 1".to_owned(),
         settings,
         time: START,
-        blocks: u32::from(signers) + 3,
-        bonds: (1..=signers).map(bond).collect(),
+        blocks: bonds.len() as u32 + 3,
+        bonds,
     };
     spec.spec()
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use synod_chainspec::EngineKind;
 
 use crate::base_chain::{BaseChain, MAX_COINS};
+use crate::fault_plans::has_stake;
 use crate::links::Profile;
 use crate::network::Network;
 use crate::plan::{Duration, Plan, Step};
@@ -29,6 +30,8 @@ pub struct Case {
     pub nodes: u8,
     /// How many of the last keys run on a second node too. Those nodes have the numbers after all others.
     pub byzantine: u8,
+    /// Under pos and dpos, the version of the stake rules. Without it a run has version 1 and fixed stake.
+    pub rules: Option<u32>,
     /// The random seed.
     pub seed: u64,
     /// The network latency: one of [`Profile::NAMED`].
@@ -71,7 +74,7 @@ impl Case {
 
     fn payments_of(&self, step: &Step) -> u32 {
         match self.resolve_ahead(step) {
-            Some(Step::Pay(nodes)) => nodes.len() as u32,
+            Some(Step::Pay(nodes) | Step::Stake(nodes, _)) => nodes.len() as u32,
             _ => 0,
         }
     }
@@ -136,6 +139,9 @@ impl Case {
         let engine = self.engine;
         let has_validators = engine.is_sealed() && !engine.has_members;
         let lack = match step {
+            Step::Stake(..) if self.rules.is_none() => {
+                "has no stake to change; use pos or dpos with `rules=2`"
+            }
             Step::Equivocate(_) if engine.has_members => {
                 "has no slots to seal twice; make a member Byzantine with `byzantine=1`"
             }
@@ -156,6 +162,14 @@ impl Case {
     }
 
     pub(crate) fn base(&self) -> Arc<BaseChain> {
+        if let Some(rules) = self.rules {
+            return Arc::new(BaseChain::for_stake_changes(
+                self.engine,
+                self.nodes,
+                self.coins(),
+                rules,
+            ));
+        }
         Arc::new(BaseChain::with_unsigned_payments(
             self.engine,
             self.nodes,
@@ -189,14 +203,16 @@ impl fmt::Display for Case {
             engine,
             nodes,
             byzantine,
+            rules,
             seed,
             profile,
             plan,
         } = self;
         let engine = engine.name;
+        let rules = rules.map_or_else(String::new, |version| format!(" rules={version}"));
         write!(
             f,
-            "{engine} nodes={nodes} liars={byzantine} seed={seed} profile={profile}: {plan}"
+            "{engine}{rules} nodes={nodes} liars={byzantine} seed={seed} profile={profile}: {plan}"
         )
     }
 }
@@ -215,6 +231,7 @@ impl FromStr for Case {
             engine,
             nodes: 4,
             byzantine: 0,
+            rules: None,
             seed: 1,
             profile: "lan",
             plan: plan
@@ -227,6 +244,9 @@ impl FromStr for Case {
             match name {
                 "nodes" => case.nodes = value.parse().map_err(|_| wrong())?,
                 "liars" | "byzantine" => case.byzantine = value.parse().map_err(|_| wrong())?,
+                "rules" if has_stake(engine) && ["1", "2"].contains(&value) => {
+                    case.rules = value.parse().ok();
+                }
                 "seed" => case.seed = value.parse().map_err(|_| wrong())?,
                 "profile" => {
                     let mut names = Profile::NAMED.into_iter().map(|(name, _)| name);
@@ -333,6 +353,7 @@ mod tests {
             let byzantine = [None, None, Some(1), Some(nodes - 1)][seed % 4];
             let run = format!("{} nodes={nodes} seed={seed}", engine.name);
             let mut case: Case = run.parse().expect("a run");
+            case.rules = super::has_stake(engine).then_some(2);
             let drawn = crate::fault_plans::draw(&case, byzantine);
             case.byzantine = drawn.byzantine;
             case.plan.0 = [drawn.faults, drawn.healing].concat();

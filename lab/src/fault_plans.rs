@@ -1,5 +1,7 @@
 //! Generates the random faults of a run, and the steps that heal them.
 
+mod stake;
+
 use synod_chainspec::EngineKind;
 
 use crate::case::Case;
@@ -64,6 +66,9 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
         steps: Vec::new(),
     };
     drawer.faults();
+    if case.rules.is_some() {
+        drawer.stake_changes(&live);
+    }
     let healing = drawer.healing();
     FaultPlan {
         byzantine,
@@ -72,7 +77,7 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
     }
 }
 
-fn has_stake(engine: &EngineKind) -> bool {
+pub(crate) fn has_stake(engine: &EngineKind) -> bool {
     engine.is_sealed() && !engine.has_members
 }
 

@@ -61,6 +61,7 @@ pub use double_spend::{DoubleSpend, DoubleSpends, double_spend};
 pub use links::Profile;
 pub use literature::{Finding, literature};
 pub use network::{Backup, History, Network};
+pub use plan::stake::StakeStep;
 pub use plan::{ParsePlanError, Plan, Step};
 pub use queue::Micros;
 pub use random::Random;

@@ -10,6 +10,7 @@ mod leader;
 mod operator;
 mod outputs;
 mod relay;
+mod stake;
 mod status;
 mod tracing;
 
@@ -73,6 +74,7 @@ pub struct Network {
     timeline: Vec<Arrival>,
     tapped: Vec<Bytes>,
     punished: u64,
+    stake: stake::StakeLog,
     evidence: Vec<(u32, Evidence)>,
     signatures: Arc<AtomicU64>,
     /// The block that was mined last, and its miner.
@@ -122,6 +124,7 @@ impl Network {
             timeline: Vec::new(),
             tapped: Vec::new(),
             punished: 0,
+            stake: stake::StakeLog::default(),
             evidence: Vec::new(),
             signatures,
             last_found: None,
@@ -327,6 +330,7 @@ impl Network {
             let waited_s = timeout / 1_000_000;
             self.record_violation(Violation::Stuck { open, waited_s });
         }
+        self.check_supply();
         self.report()
     }
 

@@ -3,9 +3,12 @@
 //! `2s split 0,1/2; 3500ms kill 1; 6s start 1; 8s heal` is a plan. Nodes count from 0; the words `leader`,
 //! `others` and `all` stand for nodes too.
 
+pub(crate) mod stake;
+
 use std::fmt;
 use std::str::FromStr;
 
+use self::stake::StakeStep;
 use crate::queue::Micros;
 
 /// A fault, a recovery or a payment.
@@ -13,6 +16,8 @@ use crate::queue::Micros;
 pub enum Step {
     /// Partitions the network; a node in no group belongs to the first.
     Split(Vec<Vec<u32>>),
+    /// Each of the nodes that is running submits a stake transaction.
+    Stake(Vec<u32>, StakeStep),
     /// Ends all faults of links and validators; the nodes reconnect.
     Heal,
     /// The processes end at once.
@@ -88,6 +93,7 @@ const NODE_NAMES: [(&str, u32); 3] = [
 ];
 
 const STEPS: &str = "`split 0,1/2,3`, `heal`, `kill 1`, `cut-power 1`, `start 1`, `slow 1 300ms`, \
+                     `bond 1 200%`, `delegate 1 200%`, `unbond 1`, `retire 1`, `report 1`, \
                      `silence 1`, `withhold 1`, `equivocate 1`, `lose 5%`, `clock 1 3600s`, \
                      `clock 1 -3600s`, `cut 0/1,2`, `wipe 1`, `lose-signatures 1`, `lose-duties 1`, \
                      `lose-blocks 1`, `remove 1`, `add 1`, `pay 0,1`; a node is a number, `leader`, \
@@ -122,6 +128,7 @@ impl Step {
             | Self::Withhold(nodes)
             | Self::Equivocate(nodes)
             | Self::Slow(nodes, _)
+            | Self::Stake(nodes, _)
             | Self::Wipe(nodes)
             | Self::LoseSignatures(nodes)
             | Self::LoseDuties(nodes)
@@ -184,6 +191,7 @@ impl fmt::Display for Step {
                 let groups: Vec<String> = groups.iter().map(|it| list(it)).collect();
                 write!(f, "split {}", groups.join("/"))
             }
+            Self::Stake(nodes, step) => f.write_str(&step.format(nodes)),
             Self::Heal => f.write_str("heal"),
             Self::Kill(nodes) => write!(f, "kill {}", list(nodes)),
             Self::CutPower(nodes) => write!(f, "cut-power {}", list(nodes)),
@@ -301,7 +309,7 @@ fn read_step(text: &str) -> Option<Step> {
         "remove" => (Step::Remove(member()?), 1),
         "add" => (Step::Add(member()?), 1),
         "pay" => (Step::Pay(nodes()?), 1),
-        _ => return None,
+        _ => return StakeStep::parse(&name, &rest),
     };
     (rest.len() == count).then_some(step)
 }

@@ -39,6 +39,18 @@ pub enum Violation {
         /// Its reason.
         why: String,
     },
+    /// A node accepted the slashing of a vote, or of stake that was bonded after the offense.
+    #[error("node {by} accepted the slashing of stake that did not back the offense")]
+    InnocentSlashed {
+        /// The accepting node.
+        by: u32,
+    },
+    /// A block did not add exactly its subsidy to the sum of all outputs, burned ones included.
+    #[error("the block at height {height} does not conserve the supply")]
+    SupplyChanged {
+        /// The height.
+        height: Height,
+    },
     /// Payments are not final long after the network has healed.
     #[error("{open} payments are not final {waited_s} s after the last fault")]
     Stuck {
@@ -58,6 +70,8 @@ impl Violation {
             Self::FinalBlockLeft { .. } => "final-block-left",
             Self::HonestAccused { .. } => "honest-accused",
             Self::GoodBlockRefused { .. } => "good-block-refused",
+            Self::InnocentSlashed { .. } => "innocent-slashed",
+            Self::SupplyChanged { .. } => "supply-changed",
             Self::Stuck { .. } => "stuck",
         }
     }

@@ -15,7 +15,7 @@ pub use replay::ReplayArgs;
 #[derive(Subcommand)]
 pub enum SimCommand {
     /// Inject random faults until an invariant is violated: conflicting final blocks, a reverted final block, an
-    /// honest node accused, or payments that never become final.
+    /// honest node accused, stake slashed unjustly, or payments that never become final.
     Search(SearchArgs),
     /// Replay a run and print its timeline, or trace its messages as text or as a diagram.
     Replay(ReplayArgs),
@@ -53,6 +53,9 @@ pub struct SearchArgs {
     /// Network latency: one building, one region, or six continents.
     #[arg(long, value_name = "PROFILE", default_value = "wan", value_parser = profiles())]
     profile: String,
+    /// The version of the stake rules, under pos and dpos.
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=2))]
+    rules: u32,
     /// The first seed.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
@@ -83,6 +86,7 @@ fn find(args: &SearchArgs) -> Result<Output, CommandError> {
         engine: engine(&args.engine),
         nodes: args.nodes,
         byzantine: 0,
+        rules: crate::fault_plans::has_stake(engine(&args.engine)).then_some(args.rules),
         seed: args.seed,
         profile: profile(&args.profile).0,
         plan: Plan::default(),

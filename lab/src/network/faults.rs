@@ -61,6 +61,7 @@ impl Network {
                     }
                 }
             }
+            Step::Stake(nodes, step) => self.change_stake(&self.existing(nodes), *step),
             Step::Heal => self.heal(),
             Step::Kill(nodes) => {
                 let nodes = self.existing(nodes);

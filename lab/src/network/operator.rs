@@ -1,4 +1,4 @@
-//! The two documented interventions without which a node under pos or dpos stays out after a fault.
+//! The documented interventions without which a node under pos or dpos stays out after a fault.
 
 use std::sync::Arc;
 
@@ -17,6 +17,7 @@ impl Network {
     /// Restarts the nodes that were started with a clock far ahead, once it is corrected, and renews the
     /// registrations of jailed delegates.
     pub(super) fn run_operators(&mut self) {
+        self.restore_quorum();
         for at in 0..self.count() {
             let needs_trust = self.node(at).and_then(|it| it.chain().needs_trust());
             if needs_trust.is_some() && self.machines[at as usize].clock_ahead == 0 {
@@ -26,10 +27,24 @@ impl Network {
             if self.is_jailed(at)
                 && let Some(renewal) = self.renewal(at, None).map(Arc::new)
             {
+                self.stake.jailed.insert(at);
                 self.admit(at, None, &renewal);
                 // The last attempt may have been lost.
                 self.broadcast(at, None, &Packet::Transaction(renewal));
             }
+        }
+    }
+
+    /// Jailing a healthy delegate can leave the nodes that stay down with a third of the seats, and a handover then
+    /// needs them. So they are started if the run has not ended long after its last step.
+    fn restore_quorum(&mut self) {
+        let stake = self.spec().consensus.engine.settings().stake();
+        let last_step = self.setup.plan.0.last().map_or(0, |(at, _)| *at);
+        if stake.is_some_and(|stake| !stake.has_legacy_rules())
+            && self.now > last_step + self.setup.timeout / 2
+            && self.stake.jailed.iter().any(|at| self.node(*at).is_some())
+        {
+            self.apply(&Step::Start(vec![Step::ALL]));
         }
     }
 

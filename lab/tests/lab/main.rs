@@ -7,3 +7,4 @@ mod finality;
 mod networks;
 mod recovery;
 mod replay;
+mod stake;

@@ -1,0 +1,71 @@
+//! Draws stake changes during faults.
+//!
+//! Large amounts go only to honest nodes that run in the end, and those keep their first bonds. So the faulty nodes
+//! have less than a third of every validator set, and any conflicting finality is a violation.
+
+use super::{Drawer, SECOND};
+use crate::plan::Step;
+use crate::plan::stake::{MAX_PERCENT, StakeStep};
+use crate::queue::Micros;
+
+impl Drawer {
+    /// Adds stake changes to the faults. `live` are the honest nodes that run in the end.
+    pub(super) fn stake_changes(&mut self, live: &[u32]) {
+        for _ in 0..self.random.below(3) {
+            let node = live[self.random.index(live.len())];
+            self.add_stake(node);
+        }
+        if let Some(spare) = self.down.first().copied() {
+            match self.random.below(3) {
+                0 => self.offense(spare, live[0]),
+                1 => {
+                    self.stake_step(0, spare, StakeStep::Retire);
+                }
+                _ => {}
+            }
+        }
+        self.steps.sort_by_key(|(at, _)| *at);
+    }
+
+    /// A node gains stake, often while it is cut off, and may unbond it again.
+    fn add_stake(&mut self, node: u32) {
+        let mut at = self.time(0, self.end / 2);
+        if self.random.below(2) == 0 {
+            self.steps
+                .push((at, Step::Split(vec![vec![node], vec![Step::OTHERS]])));
+        }
+        for _ in 0..=self.random.below(4) {
+            let percent = 50 + self.random.below((MAX_PERCENT - 50).into()) as u16;
+            let step = match self.random.below(3) {
+                0 => StakeStep::Delegate(percent),
+                _ => StakeStep::Bond(percent),
+            };
+            at = self.time(at, at + 2 * SECOND);
+            self.steps.push((at, Step::Stake(vec![node], step)));
+        }
+        if self.random.below(2) == 0 {
+            self.stake_step(at, node, StakeStep::Unbond);
+        }
+    }
+
+    /// A node equivocates while delegations to it come and go, and another one reports it.
+    fn offense(&mut self, offender: u32, reporter: u32) {
+        let mut at = self.time(0, self.end / 4);
+        self.steps.push((at, Step::Equivocate(vec![offender])));
+        for step in [
+            StakeStep::Delegate(10),
+            StakeStep::Unbond,
+            StakeStep::Delegate(10),
+        ] {
+            at = self.stake_step(at, offender, step);
+            self.stake_step(at, reporter, StakeStep::Report);
+        }
+    }
+
+    /// Adds a step in the first half of the time that remains after `from`; returns its time.
+    fn stake_step(&mut self, from: Micros, node: u32, step: StakeStep) -> Micros {
+        let at = self.time(from, from.midpoint(self.end));
+        self.steps.push((at, Step::Stake(vec![node], step)));
+        at
+    }
+}

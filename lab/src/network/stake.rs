@@ -1,0 +1,267 @@
+//! Builds the stake transactions of a plan, and checks the invariants of stake.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use synod_ledger::{Rules, StakeRules, StakeTag, report_transaction};
+use synod_primitives::{Amount, Height, OutPoint, Script, Transaction, TxOut};
+use synod_seal::{Anchor, Candidacy, DelegateHash, Evidence, StakeKind, StakeProgram, Statement};
+use synod_testkit::{Author, Owner, Signer};
+
+use super::Network;
+use crate::base_chain::{FEE_SAT, SMALL_BOND_SAT, unlocked};
+use crate::machine::Duties;
+use crate::plan::stake::StakeStep;
+use crate::signing::SimulatedKey;
+use crate::violation::Violation;
+
+/// The seeds of the keys that are bonded during a run.
+const NEW_KEYS: std::ops::Range<u8> = 101..160;
+
+/// An output that a step has created, on whichever branch.
+#[derive(Clone, Copy)]
+struct Created {
+    program: StakeProgram,
+    amount: Amount,
+    /// An offense before this Unix time must not slash it.
+    liable_from: u64,
+}
+
+/// What the stake steps of a run have done.
+#[derive(Default)]
+pub(super) struct StakeLog {
+    outputs: BTreeMap<OutPoint, Created>,
+    coins_used: u32,
+    keys_used: usize,
+    /// The nodes that were jailed while running.
+    pub(super) jailed: BTreeSet<u32>,
+}
+
+impl Network {
+    pub(super) fn change_stake(&mut self, nodes: &[u32], step: StakeStep) {
+        let Some(rules) = StakeRules::of_spec(self.spec()) else {
+            return;
+        };
+        for &at in nodes {
+            // Like a payment, a step is skipped if the node is down or rejects it.
+            let _ = match step {
+                StakeStep::Bond(percent) => self
+                    .add_key(at)
+                    .and_then(|key| self.lock_stake(at, Some(key), percent, &rules)),
+                StakeStep::Delegate(percent) => self.lock_stake(at, None, percent, &rules),
+                StakeStep::Unbond | StakeStep::Retire => self.unbond(at, step, &rules),
+                StakeStep::Report => self.report_offenses(at, &rules),
+            };
+        }
+    }
+
+    /// Gives a node's validator one more key; returns its seed.
+    fn add_key(&mut self, at: u32) -> Option<u8> {
+        let seed = NEW_KEYS.clone().nth(self.stake.keys_used)?;
+        self.stake.keys_used += 1;
+        let machine = &mut self.machines[at as usize];
+        machine.keys.push(seed);
+        machine.signers.push(SimulatedKey::new(seed));
+        let author = Author::new(self.base.spec.clone(), &machine.keys);
+        machine.duties = Duties::Validator(Box::new(author.paying(machine.keys[0])));
+        self.introduce(at);
+        Some(seed)
+    }
+
+    /// Registers a new key, or without one delegates to the node's first key.
+    fn lock_stake(
+        &mut self,
+        at: u32,
+        new_key: Option<u8>,
+        percent: u16,
+        rules: &StakeRules,
+    ) -> Option<()> {
+        let first = *self.machines[at as usize].keys.first()?;
+        let signer = Signer::new(new_key.unwrap_or(first));
+        let delegate = signer.public().delegate_hash();
+        let program = StakeProgram {
+            kind: StakeKind::Bonded,
+            owner: Owner::new(first).hash(),
+            delegate,
+        };
+        let mut outputs = Vec::new();
+        if new_key.is_some() {
+            let anchor = Anchor {
+                delegate,
+                anchor: signer.reveals.anchor(),
+            };
+            let candidacy = Candidacy::new(anchor, "newcomer").filter(|_| rules.has_liquid_votes);
+            outputs.push(output(
+                candidacy.map_or_else(|| anchor.script(), |named| named.script()),
+                0,
+            ));
+        }
+        let sat = SMALL_BOND_SAT.cast_signed() * i64::from(percent) / 100;
+        let (funding, vout) = (self.spare_payment()?, outputs.len() as u32);
+        let change = Amount::from_sat(funding.outputs()[0].value.sat() - sat);
+        outputs.extend([output(program.script(), sat), unlocked(change)]);
+        let transaction = Transaction::new(2, funding.inputs().to_vec(), outputs, 0);
+        let is_slashable = rules.is_slashable(&transaction.outpoint(vout));
+        let liable_from = if is_slashable {
+            self.time().seconds()
+        } else {
+            u64::MAX
+        };
+        self.send_stake(at, &transaction, vout, liable_from)
+    }
+
+    /// Returns an unused payment, whose coin funds a stake transaction. Ordinary payments count from the other end.
+    fn spare_payment(&mut self) -> Option<Transaction> {
+        self.stake.coins_used += 1;
+        self.base
+            .payment(self.base.payments().checked_sub(self.stake.coins_used)?)
+    }
+
+    fn send_stake(
+        &mut self,
+        at: u32,
+        transaction: &Transaction,
+        vout: u32,
+        liable_from: u64,
+    ) -> Option<()> {
+        let stake = &transaction.outputs()[vout as usize];
+        let program = StakeProgram::of_script(stake.script_pubkey.as_bytes())?;
+        let created = Created {
+            program,
+            amount: stake.value,
+            liable_from,
+        };
+        self.stake
+            .outputs
+            .insert(transaction.outpoint(vout), created);
+        self.send_transaction(at, transaction).then_some(())
+    }
+
+    fn unbond(&mut self, at: u32, step: StakeStep, rules: &StakeRules) -> Option<()> {
+        let machine = &self.machines[at as usize];
+        let (owner, engine) = (
+            Owner::new(*machine.keys.first()?),
+            self.node(at)?.chain().engine(),
+        );
+        let bonds: Vec<_> = machine
+            .signers
+            .iter()
+            .flat_map(|key| engine.bonds_of(&key.public.delegate_hash()))
+            .filter(|(outpoint, _)| {
+                self.stake.outputs.contains_key(outpoint) == (step == StakeStep::Unbond)
+            })
+            .collect();
+        for (outpoint, coin) in bonds {
+            let spent = [(outpoint, output(coin.program.script(), coin.amount.sat()))];
+            let rest = output(
+                coin.program.unbonding().script(),
+                coin.amount.sat() - FEE_SAT / 5,
+            );
+            let withdrawn = [unlocked(rest.value)];
+            // Unbonding stake has no age (ADR 5), but a vote must never be slashed.
+            let is_vote = !rules.is_slashable(&outpoint);
+            let liable_from = if is_vote { u64::MAX } else { 0 };
+            let unbond = owner.spend(&spent, &[rest], StakeTag::Unbond);
+            if self.send_stake(at, &unbond, 0, liable_from).is_none() && is_vote {
+                self.send_transaction(at, &owner.spend(&spent, &withdrawn, StakeTag::Withdraw));
+            }
+        }
+        Some(())
+    }
+
+    /// Slashes whatever a node accepts, with the first evidence against each key.
+    fn report_offenses(&mut self, at: u32, rules: &StakeRules) -> Option<()> {
+        let offenses: BTreeMap<DelegateHash, Evidence> = self
+            .evidence
+            .iter()
+            .rev()
+            .filter_map(|(_, evidence)| {
+                Some((
+                    evidence.check(&rules.chain_id).ok()?.delegate_hash(),
+                    evidence.clone(),
+                ))
+            })
+            .collect();
+        // The rewards are too small for the fees. Each report's change funds the next one.
+        let funding = self.spare_payment()?;
+        let (mut input, mut change) = (funding.inputs()[0].clone(), funding.outputs()[0].clone());
+        for (delegate, evidence) in offenses {
+            let mut targets = self.stake.outputs.clone();
+            targets.retain(|_, stake| stake.program.delegate == delegate);
+            for (outpoint, coin) in self.node(at)?.chain().engine().bonds_of(&delegate) {
+                targets.entry(outpoint).or_insert(Created {
+                    program: coin.program,
+                    amount: coin.amount,
+                    liable_from: 0,
+                });
+            }
+            for (outpoint, stake) in targets {
+                let slashed = [(outpoint, stake.program, stake.amount)];
+                let free = report_transaction(&slashed, &evidence, Script::default(), rules)?;
+                let (_reward, kept) = free.outputs().split_last()?;
+                change.value = Amount::from_sat(change.value.sat() - 3 * FEE_SAT);
+                let inputs = vec![free.inputs()[0].clone(), input.clone()];
+                let outputs = [std::slice::from_ref(&change), kept].concat();
+                let report = Transaction::new(2, inputs, outputs, 0);
+                if self.send_transaction(at, &report) {
+                    input.prevout = report.outpoint(0);
+                    if offense_time(&evidence, rules) < stake.liable_from {
+                        self.record_violation(Violation::InnocentSlashed { by: at });
+                    }
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// After stake changes, checks that each final block adds exactly its subsidy to the unspent and burned outputs.
+    pub(super) fn check_supply(&mut self) {
+        if self.stake.outputs.is_empty() {
+            return;
+        }
+        let rules = Rules::from(self.spec());
+        let finals = self
+            .finals
+            .values()
+            .filter_map(|(_, hash)| self.blocks.get(hash));
+        let blocks = self
+            .base
+            .blocks
+            .iter()
+            .chain(finals)
+            .filter_map(|sent| sent.prepared.block());
+        let mut coins = HashMap::new();
+        let wrong = (1..).map(Height).zip(blocks).find(|(height, block)| {
+            let mut added = 0;
+            for transaction in block.transactions() {
+                for input in transaction.inputs() {
+                    added -= coins.remove(&input.prevout).unwrap_or(0);
+                }
+                for (vout, output) in (0..).zip(transaction.outputs()) {
+                    coins.insert(transaction.outpoint(vout), output.value.sat());
+                    added += output.value.sat();
+                }
+            }
+            added != rules.subsidy(*height).sat()
+        });
+        if let Some((height, _)) = wrong {
+            self.record_violation(Violation::SupplyChanged { height });
+        }
+    }
+}
+
+/// Returns the Unix time of the later statement's slot or target epoch.
+fn offense_time(evidence: &Evidence, rules: &StakeRules) -> u64 {
+    let epoch_s = u64::from(rules.epoch_slots * rules.slot_s);
+    let time = |statement: &Statement| match statement {
+        Statement::Block(sealed) => u64::from(sealed.header.time),
+        Statement::Vote(vote) => u64::from(rules.start_time) + vote.link.target.epoch.0 * epoch_s,
+    };
+    time(&evidence.first).max(time(&evidence.second))
+}
+
+fn output(script_pubkey: Script, sat: i64) -> TxOut {
+    TxOut {
+        value: Amount::from_sat(sat),
+        script_pubkey,
+    }
+}

@@ -1,0 +1,111 @@
+//! Stake changes during faults, under both versions of the stake rules.
+
+use synod_engine::ValidatorStatus;
+use synod_lab::{Case, Network, Step, search};
+
+const SECOND: u64 = 1_000_000;
+/// Node 0 gains more than two thirds of the stake and of the seats.
+const TAKEOVER: &str = "21s bond 0 800%; 21s bond 0 800%; 21s bond 0 800%";
+
+fn start(run: &str) -> Network {
+    run.parse::<Case>().expect("a run").start()
+}
+
+fn violation(run: &str) -> Option<&'static str> {
+    start(run)
+        .finish()
+        .broken
+        .first()
+        .map(|(_, violation)| violation.name())
+}
+
+#[test]
+fn bonding_on_a_cut_off_node_forks_only_under_rules_version_1() {
+    for engine in ["pos", "dpos"] {
+        let plan = format!("20s split 0/others; {TAKEOVER}; 200s heal; 201s pay all");
+        assert_eq!(
+            violation(&format!("{engine} rules=1: {plan}")),
+            Some("two-final-blocks"),
+            "{engine}"
+        );
+        assert_eq!(
+            violation(&format!("{engine} rules=2: {plan}")),
+            None,
+            "{engine}"
+        );
+    }
+}
+
+#[test]
+fn a_node_leaves_its_longer_branch_after_a_long_partition() {
+    // More epochs pass than the pool keeps votes for.
+    for engine in ["pos", "dpos"] {
+        let run =
+            format!("{engine} rules=2: 20s split 0/others; {TAKEOVER}; 700s heal; 701s pay all");
+        assert_eq!(violation(&run), None, "{engine}");
+    }
+}
+
+#[test]
+fn a_partition_between_old_and_new_validators_never_forks_a_handover() {
+    for engine in ["pos", "dpos"] {
+        for at in (24..110).step_by(6) {
+            let run = format!(
+                "{engine} rules=2: {TAKEOVER}; {at}s split 0/others; 170s heal; 171s pay all"
+            );
+            assert_eq!(violation(&run), None, "{run}");
+        }
+    }
+}
+
+#[test]
+fn new_validators_finalize_alone_after_a_handover_with_restarts() {
+    for engine in ["pos", "dpos"] {
+        let mut network = start(&format!(
+            "{engine} rules=2: {TAKEOVER}; 200s kill 1,2,3; 201s pay 0"
+        ));
+        for turn in 0..16 {
+            network.run_until((25 + 6 * u64::from(turn)) * SECOND);
+            network.close(turn % 4);
+            network.apply(&Step::Start(vec![turn % 4]));
+        }
+        assert_eq!(network.finish().broken, [], "{engine}");
+    }
+}
+
+#[test]
+fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
+    let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
+    assert_eq!(
+        violation(&format!("dpos rules=1: {plan}")),
+        Some("innocent-slashed")
+    );
+    assert_eq!(violation(&format!("dpos rules=2: {plan}")), None);
+}
+
+#[test]
+fn evidence_slashes_the_earlier_stake_only_and_finality_continues_without_it() {
+    let mut network = start(
+        "pos rules=2: 1s delegate 3 800%; 60s equivocate 3; 80s heal; 81s delegate 3 20%; 110s kill 3; \
+         111s report 0; 112s pay 0",
+    );
+    assert_eq!(network.finish().broken, []);
+    let engine = network.node(0).expect("running").chain().engine();
+    let mut validators = engine.validators(network.time()).expect("stake").validators;
+    validators.retain(|validator| validator.state == ValidatorStatus::Slashed);
+    // A fifth of an initial bond of 12,000 satoshis.
+    assert_eq!(validators[0].amount_sat, 2_400);
+}
+
+#[test]
+fn random_faults_with_stake_changes_violate_no_invariant() {
+    let runs =
+        std::env::var("SYNOD_SEARCH_RUNS").map_or(10, |runs| runs.parse().expect("a number"));
+    let found = ["pos", "dpos"].map(|engine| {
+        let first = format!("{engine} rules=2 profile=wan")
+            .parse()
+            .expect("a run");
+        search(&first, None, runs, drop).map(|found| format!("{}: {}", found.violation, found.case))
+    });
+    assert_eq!(found, [None, None]);
+}
