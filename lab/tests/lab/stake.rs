@@ -74,6 +74,13 @@ fn new_validators_finalize_alone_after_a_handover_with_restarts() {
 }
 
 #[test]
+fn finality_continues_after_a_restarted_quorum_votes_for_its_stale_tip() {
+    let run = "pos rules=2 seed=169 profile=wan: 66737ms heal; 74947ms delegate 3 638%; 164992ms kill 3; \
+               249859ms clock all 0s; 249859ms start 3; 249859ms heal; 250859ms pay 1,2,3";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(

@@ -118,7 +118,11 @@ impl ProofOfStake {
         let mut outputs = Vec::new();
         // Earlier targets first, so that a source is evaluated before what builds on it.
         for ((_, link), voters) in self.votes.by_link() {
-            let quorum = self.quorum(&link, &voters);
+            let mut quorum = self.quorum(&link, &voters);
+            if quorum == Quorum::Presumed {
+                self.take_below_tip(&link.target);
+                quorum = self.quorum(&link, &voters);
+            }
             if quorum == Quorum::None {
                 continue;
             }

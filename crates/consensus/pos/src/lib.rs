@@ -170,7 +170,30 @@ impl ProofOfStake {
 
     /// Takes the validators of an epoch at the tip.
     fn take(&self, epoch: Epoch) -> Arc<Snapshot> {
-        let state = &self.active.state;
+        self.take_from(&self.active.state, epoch)
+    }
+
+    /// Takes the missing validators of a checkpoint whose deciding block is below the tip of the active chain.
+    ///
+    /// Correctness: validators that lag behind vote for a block that is not this chain's checkpoint. If they are a
+    /// quorum, all later links build on it.
+    fn take_below_tip(&mut self, target: &Checkpoint) {
+        let slot = self.rules.schedule.snapshot_slot(target.epoch);
+        if let Some(at) = self.tree.last_at(&target.hash, slot)
+            && self.tree.is_ancestor(&at, &self.active.state.tip.hash)
+            && !self.snapshots.taken.contains_key(&(target.epoch, at))
+        {
+            let mut state = self.active.state.clone();
+            let undos = self.active.undos.iter().rev();
+            for undo in undos.take_while(|undo| undo.block.hash != at) {
+                state.disconnect(undo.clone());
+            }
+            let snapshot = self.take_from(&state, target.epoch);
+            self.snapshots.taken.insert((target.epoch, at), snapshot);
+        }
+    }
+
+    fn take_from(&self, state: &ChainState, epoch: Epoch) -> Arc<Snapshot> {
         let rules = &self.rules;
         Arc::new(Snapshot::take(
             state,
