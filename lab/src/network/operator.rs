@@ -18,6 +18,7 @@ impl Network {
     /// registrations of jailed delegates.
     pub(super) fn run_operators(&mut self) {
         self.restore_quorum();
+        self.rebroadcast_payments();
         for at in 0..self.count() {
             let needs_trust = self.node(at).and_then(|it| it.chain().needs_trust());
             if needs_trust.is_some() && self.machines[at as usize].clock_ahead == 0 {

@@ -109,7 +109,7 @@ impl Network {
     }
 
     /// Returns the payments that wait in a node's mempool, oldest first.
-    fn waiting(&self, at: u32) -> Vec<Arc<Transaction>> {
+    pub(super) fn waiting(&self, at: u32) -> Vec<Arc<Transaction>> {
         let Some(node) = &self.machines[at as usize].node else {
             return Vec::new();
         };

@@ -10,6 +10,7 @@ use synod_testkit::{Author, Owner, Signer};
 use super::Network;
 use crate::base_chain::{FEE_SAT, SMALL_BOND_SAT, unlocked};
 use crate::machine::Duties;
+use crate::packet::Packet;
 use crate::plan::stake::StakeStep;
 use crate::signing::SimulatedKey;
 use crate::violation::Violation;
@@ -211,6 +212,19 @@ impl Network {
             }
         }
         Some(())
+    }
+
+    /// Broadcasts unconfirmed payments again. A node that has lost its seat cannot itself confirm those that a
+    /// reorganization returned to its mempool.
+    pub(super) fn rebroadcast_payments(&mut self) {
+        if self.stake.outputs.is_empty() {
+            return;
+        }
+        for at in 0..self.count() {
+            for transaction in self.waiting(at) {
+                self.broadcast(at, None, &Packet::Transaction(transaction));
+            }
+        }
     }
 
     /// After stake changes, checks that each final block adds exactly its subsidy to the unspent and burned outputs.
