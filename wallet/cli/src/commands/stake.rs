@@ -56,7 +56,7 @@ pub(crate) struct TransactionArgs {
     fee_rate: Option<String>,
     /// Proceed even if the key is unknown or slashed
     #[arg(long)]
-    force: bool,
+    allow_any_validator: bool,
     #[command(flatten)]
     submit: SubmitArgs,
 }
@@ -153,7 +153,7 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
             estimate.map_err(|e| explorer_failure(&e))?
         }
     };
-    staking.is_forced = args.force;
+    staking.is_forced = args.allow_any_validator;
     let (order, risk) = staking
         .order(&request, fee_rate, args.submit.allow.overrides())
         .await?;

@@ -148,6 +148,7 @@ impl Staking<'_> {
 }
 
 fn refusal(code: &'static str, message: String) -> Failure {
-    Failure::new(Exit::Refused, code, message)
-        .hint("the explorer's page /validators lists the keys; --force skips this check")
+    Failure::new(Exit::Refused, code, message).hint(
+        "the explorer's page /validators lists the keys; --allow-any-validator skips this check",
+    )
 }

@@ -33,7 +33,7 @@ fn unknown_and_slashed_keys_are_refused_unless_forced() {
     assert_eq!(program.fails(&DELEGATE, 5), "validator-unknown");
     list_key(&program, "slashed");
     assert_eq!(program.fails(&DELEGATE, 5), "validator-slashed");
-    program.ok(&[&DELEGATE[..], &["--force"]].concat());
+    program.ok(&[&DELEGATE[..], &["--allow-any-validator"]].concat());
     let unbond = ["stake", "unbond", &first_output(&program), "--yes"];
     // The unbonding period is five blocks.
     for _ in 0..5 {
