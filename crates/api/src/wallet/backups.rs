@@ -57,7 +57,7 @@ pub struct SweepKeys {
     /// The fee rate in sat/vB; the network's estimate, when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fee_rate_sat_vb: Option<f64>,
-    /// Unused addresses after which the scan of a descriptor stops; 100, when absent.
+    /// Unused addresses after which the scan of a descriptor stops; 500, when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 10_000)]
     pub gap_limit: Option<u32>,
