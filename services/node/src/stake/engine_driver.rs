@@ -129,9 +129,15 @@ impl EngineDriver {
             if outputs.is_empty() {
                 break;
             }
+            // Correctness: a full disk must not drop the remaining outputs. The engine sets each timer only once.
+            let mut result = Ok(());
             for output in outputs {
-                self.process_output(node, now, output)?;
+                match self.process_output(node, now, output) {
+                    full @ Err(StorageError::Full(_)) => result = full,
+                    other => other?,
+                }
             }
+            result?;
         }
         let mut next = self.timers.values().copied().reduce(|a, b| Timer {
             set: a.set.max(b.set),

@@ -41,11 +41,8 @@ impl Chain {
         // one batch ever waits.
         self.storage.retry()?;
         let change = self.change_since_commit();
-        let durability = self.consensus.required_durability(durability);
         let mut batch = self.take_batch()?;
         batch.durability = durability;
-        batch.engine_records = self.consensus.take_records();
-        batch.engine_state = self.consensus.take_due_state();
         if !change.is_empty() {
             let fork = self.tree.active_hash(change.fork_height);
             batch.chain = Some(ChainChange {
@@ -56,10 +53,7 @@ impl Chain {
         if self.coins.is_over_limit() {
             batch.coins = Some(self.take_coins());
         }
-        // Without content a synced batch still brings deferred ones before it to the disk.
-        if !batch.is_empty() || durability == Durability::Synced {
-            self.storage.commit(batch)?;
-        }
+        self.consensus.commit(&mut self.storage, batch)?;
         let tip = self.verified_tip();
         self.storage.set_tip(tip);
         self.signals.update(&self.tree, tip);

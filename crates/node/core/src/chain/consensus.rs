@@ -1,8 +1,8 @@
 //! The chain's consensus engine, with its records and pending outputs.
 //!
 //! Correctness: the engine's records are written in the same transaction as the blocks that it was
-//! notified of, and its outputs leave the node only when that transaction is on disk
-//! ([`Consensus::take_outputs`]). So no vote is sent before it is durable.
+//! notified of. Its outputs are held until [`Consensus::commit`] has written that transaction, and
+//! nothing else releases them. So no vote is sent before it is durable.
 
 mod notify;
 mod records;
@@ -12,10 +12,11 @@ mod state;
 use bytes::Bytes;
 use synod_engine::{Engine, FinalBlock, Input, Millis, Output};
 use synod_primitives::Height;
-use synod_storage::Durability;
+use synod_storage::{Batch, Durability, StorageError};
 
 use self::records::EngineRecords;
 pub use self::state::{EngineStart, STATE_INTERVAL};
+use super::buffered_storage::BufferedStorage;
 
 /// The maximum number of pending engine outputs.
 pub const MAX_WAITING_OUTPUTS: usize = 4096;
@@ -27,6 +28,8 @@ pub(super) struct Consensus {
     now: Millis,
     /// The engine's pending outputs, oldest first.
     outputs: Vec<Output>,
+    /// How many of them precede the last successful commit.
+    released: usize,
     records: EngineRecords,
     /// The block whose state storage has, or is about to have.
     state_height: Height,
@@ -46,6 +49,7 @@ impl Consensus {
             engine,
             now: Millis::default(),
             outputs: Vec::new(),
+            released: 0,
             records: EngineRecords::default(),
             state_height: Height::default(),
             has_unwritten_records: false,
@@ -88,6 +92,7 @@ impl Consensus {
         // The oldest go: what is sent may get lost, and what is late is of no use to a signer.
         let surplus = self.outputs.len().saturating_sub(MAX_WAITING_OUTPUTS);
         self.outputs.drain(..surplus);
+        self.released = self.released.saturating_sub(surplus);
     }
 
     /// Returns, once, whether the engine has requested a new fork choice.
@@ -95,31 +100,34 @@ impl Consensus {
         std::mem::take(&mut self.wants_tip_update)
     }
 
-    /// Takes the records for a commit, if they changed.
-    pub(super) fn take_records(&mut self) -> Option<Bytes> {
-        std::mem::take(&mut self.has_unwritten_records).then(|| self.records.encode())
-    }
-
-    /// Returns how durable the next commit has to be at the least.
-    pub(super) fn required_durability(&mut self, asked: Durability) -> Durability {
-        if std::mem::take(&mut self.must_sync) {
-            Durability::Synced
-        } else {
-            asked
+    /// Writes a batch together with the engine's records, and then releases the pending outputs.
+    pub(super) fn commit(
+        &mut self,
+        storage: &mut BufferedStorage,
+        mut batch: Batch,
+    ) -> Result<(), StorageError> {
+        batch.engine_records = self.has_unwritten_records.then(|| self.records.encode());
+        batch.engine_state = self.take_due_state();
+        if self.must_sync {
+            batch.durability = Durability::Synced;
         }
+        // Without content a synced batch still brings deferred ones before it to the disk.
+        if !batch.is_empty() || batch.durability == Durability::Synced {
+            storage.commit(batch)?;
+        }
+        (self.has_unwritten_records, self.must_sync) = (false, false);
+        self.released = self.outputs.len();
+        Ok(())
     }
 
-    /// Takes the engine's outputs, oldest first; returns none while a record that it must persist
-    /// is still unwritten.
+    /// Takes the outputs that a commit has released, oldest first.
     fn take_outputs(&mut self) -> Vec<Output> {
-        if self.has_unwritten_records {
-            return Vec::new();
-        }
-        std::mem::take(&mut self.outputs)
+        let released = std::mem::take(&mut self.released);
+        self.outputs.drain(..released).collect()
     }
 
     fn has_outputs(&self) -> bool {
-        !self.outputs.is_empty()
+        self.released > 0
     }
 
     /// Returns the last final block, and what convinces others of it.

@@ -39,13 +39,12 @@ impl Chain {
         self.commit(Durability::Deferred)
     }
 
-    /// Takes the engine's outputs, oldest first; returns none while a record that it must persist
-    /// is still unwritten.
+    /// Takes the engine's outputs that precede the last successful commit, oldest first.
     pub fn take_outputs(&mut self) -> Vec<Output> {
         self.consensus.take_outputs()
     }
 
-    /// Returns whether the engine has pending outputs.
+    /// Returns whether [`Chain::take_outputs`] would return any.
     #[must_use]
     pub fn has_outputs(&self) -> bool {
         self.consensus.has_outputs()

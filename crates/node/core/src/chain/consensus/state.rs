@@ -56,7 +56,7 @@ fn decode(bytes: &Bytes) -> Option<(FinalBlock, Bytes)> {
 
 impl Consensus {
     /// Takes the state for a commit when enough has become final since the last.
-    pub(in crate::chain) fn take_due_state(&mut self) -> Option<Bytes> {
+    pub(super) fn take_due_state(&mut self) -> Option<Bytes> {
         let last = self.finality()?.0.height;
         let is_due = last.0 >= self.state_height.0.saturating_add(STATE_INTERVAL);
         if is_due { self.take_state() } else { None }
