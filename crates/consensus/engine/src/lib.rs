@@ -103,6 +103,12 @@ pub trait Engine: Send + Sync {
         Bytes::new()
     }
 
+    /// Returns whether a record holds voting state, which cannot be derived from the blocks and has to survive
+    /// a rebuild of the database.
+    fn is_voting_record(&self, _key: RecordKey) -> bool {
+        false
+    }
+
     /// Returns whether headers of this engine travel with a proof, without which they show nothing.
     fn has_proofs(&self) -> bool {
         false

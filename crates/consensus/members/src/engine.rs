@@ -130,6 +130,9 @@ impl<P: Protocol> PermissionedEngine<P> {
         if let Some(Ok(certificate)) = record.map(|it| Certificate::decode(&it.value)) {
             let greeting = Message::of_certificate(&certificate);
             self.link.outputs.push(Output::Greeting(greeting));
+            // A rebuilt database may lack the block.
+            self.chain
+                .mark_decided(certificate.height, certificate.hash);
             self.chain
                 .certificates
                 .insert(certificate.height, certificate);
@@ -284,6 +287,10 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
     fn proof_of(&self, block: &Block) -> Bytes {
         let sealed = SealedHeader::of_block(block);
         sealed.map_or_else(Bytes::new, |it| Bytes::from(it.encode_proof()))
+    }
+
+    fn is_voting_record(&self, key: RecordKey) -> bool {
+        key != FINAL_RECORD
     }
 
     fn has_proofs(&self) -> bool {

@@ -195,6 +195,14 @@ impl<L: ReplicatedLog> LeaderLog<L> {
         let Some(own) = context.signer().map(synod_engine::MemberSigner::key) else {
             return;
         };
+        // Correctness: a rebuilt chain may lack the last membership change. An older log must not replace the saved one.
+        if self
+            .saved
+            .as_ref()
+            .is_some_and(|(number, _)| *number > changes)
+        {
+            return;
+        }
         let saved = self.saved.as_ref().filter(|(number, _)| *number == changes);
         if saved.is_none() {
             // Who has lost its disk sees that from the blocks, once it has them.

@@ -29,6 +29,10 @@ impl Engine for ProofOfStake {
         sealed.map_or_else(Bytes::new, |it| it.encode_proof().into())
     }
 
+    fn is_voting_record(&self, key: synod_engine::RecordKey) -> bool {
+        key == crate::record::DUTIES
+    }
+
     fn has_proofs(&self) -> bool {
         true
     }

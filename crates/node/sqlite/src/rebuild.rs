@@ -14,7 +14,9 @@ use crate::directory::{DATABASE_FILE, DataDirectory, create_private, is_database
 use crate::error::{OpenError, StoreError};
 use crate::identity::{Identity, load_identity, other_network};
 use crate::mark::{self, MarkFile};
+use crate::meta;
 use crate::state::ChainState;
+use crate::writer::ENGINE_RECORD;
 
 /// Where `--reindex` builds, inside of the data directory.
 pub const REINDEX_DIRECTORY: &str = "reindex";
@@ -101,6 +103,15 @@ impl Salvage {
         limit: u32,
     ) -> Result<Vec<(u64, Result<Bytes, StoreError>)>, StoreError> {
         blocks::load_after(&mut self.connection, after, limit).await
+    }
+
+    /// Reads the records of the consensus engine.
+    ///
+    /// # Errors
+    /// They are damaged, or the database failed.
+    pub async fn engine_records(&mut self) -> Result<Option<Bytes>, StoreError> {
+        let state = ChainState::load(&mut self.connection).await?;
+        meta::load(&mut self.connection, &state, ENGINE_RECORD).await
     }
 
     /// Releases the directory.

@@ -165,9 +165,22 @@ impl Rebuild {
                 tracing::info!(height = self.node.view().height.0, "rebuilding");
             }
         }
+        self.copy_voting_state(old)?;
         self.node.flush()?;
         self.runtime.block_on(self.maintenance.checkpoint())?;
         self.report.height = self.node.view().height.0;
+        Ok(())
+    }
+
+    /// Correctness: this comes last, because the node may have voted again since an interrupted rebuild.
+    fn copy_voting_state(&mut self, old: &mut Salvage) -> Result<()> {
+        match self.runtime.block_on(old.engine_records()) {
+            Ok(Some(records)) => self.node.chain_mut().import_voting_state(&records)?,
+            Err(error) if self.node.chain().engine().has_finality() => {
+                tracing::error!(%error, "the voting state cannot be read; a member has to be treated as if it had lost its disk");
+            }
+            Ok(None) | Err(_) => {}
+        }
         Ok(())
     }
 

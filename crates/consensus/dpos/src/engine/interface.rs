@@ -20,6 +20,10 @@ impl Engine for DelegatedStake {
         sealed.map_or_else(Bytes::new, |it| Bytes::from(it.encode_proof()))
     }
 
+    fn is_voting_record(&self, key: synod_engine::RecordKey) -> bool {
+        key == crate::duty::RECORD_KEY
+    }
+
     fn has_proofs(&self) -> bool {
         true
     }

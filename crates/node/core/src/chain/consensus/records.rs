@@ -32,6 +32,14 @@ impl EngineRecords {
         }
     }
 
+    /// Replaces the selected records with those of `other`.
+    pub(super) fn replace(&mut self, other: Self, is_selected: impl Fn(RecordKey) -> bool) {
+        self.records.retain(|key, _| !is_selected(*key));
+        let records = other.records.into_iter();
+        self.records
+            .extend(records.filter(|(key, _)| is_selected(*key)));
+    }
+
     pub(super) fn to_vec(&self) -> Vec<Record> {
         let records = self.records.iter();
         let record = |(key, value): (&RecordKey, &Bytes)| Record {

@@ -4,12 +4,32 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use synod_engine::Input;
-use synod_storage::StorageError;
+use synod_storage::{Durability, StorageError};
 
 use super::records::EngineRecords;
 use crate::chain::Chain;
 
+fn decode_records(bytes: &Bytes) -> Result<EngineRecords, StorageError> {
+    EngineRecords::decode(bytes)
+        .ok_or_else(|| StorageError::Corrupt("the engine's records".to_owned()))
+}
+
 impl Chain {
+    /// Stores the voting state from the engine records of the database that this one replaces. The engine reads
+    /// it when the chain is opened again.
+    ///
+    /// # Errors
+    /// The records are malformed, or storage failed.
+    pub fn import_voting_state(&mut self, records: &Bytes) -> Result<(), StorageError> {
+        let consensus = &mut self.consensus;
+        let is_voting = |key| consensus.engine.is_voting_record(key);
+        consensus
+            .records
+            .replace(decode_records(records)?, is_voting);
+        consensus.has_unwritten_records = true;
+        self.commit(Durability::Synced).map(drop)
+    }
+
     /// Starts the engine with its records and its state at a final block.
     pub(in crate::chain) fn start_engine(
         &mut self,
@@ -17,8 +37,7 @@ impl Chain {
         state: Option<&Bytes>,
     ) -> Result<(), StorageError> {
         if let Some(bytes) = records {
-            let damaged = || StorageError::Corrupt("the engine's records".to_owned());
-            self.consensus.records = EngineRecords::decode(bytes).ok_or_else(damaged)?;
+            self.consensus.records = decode_records(bytes)?;
         }
         let mut records = self.consensus.records.to_vec();
         records.extend(self.stored_engine_state(state));
