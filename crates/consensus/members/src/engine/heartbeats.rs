@@ -55,6 +55,25 @@ impl<P: Protocol> PermissionedEngine<P> {
             }
             self.ping(None);
         }
+        self.repeat_own_removal();
+    }
+
+    /// Repeats that the tip is decided, if that block removed this member.
+    ///
+    /// Correctness: this member may be the only one that knows, and the others may be too few to decide it again.
+    fn repeat_own_removal(&mut self) {
+        let is_removed =
+            |key| self.chain.before.contains(&key) && !self.chain.members().contains(&key);
+        if !self.link.own_key().is_some_and(is_removed) {
+            return;
+        }
+        let height = self.chain.tip().height;
+        match P::FAULTS {
+            FaultModel::Crash => self.ping(None),
+            FaultModel::Byzantine => {
+                self.with_protocol(|_, context| context.broadcast_certificate(height))
+            }
+        }
     }
 
     pub(super) fn probe(&mut self, candidate: Option<SealKey>) {
