@@ -90,6 +90,10 @@ use synod_seal::{Certificate, DelegateHash, StakeCoin, Vote};
 /// The record of [`Engine::state_at_final`]; no engine writes it by itself.
 pub const STATE_RECORD: RecordKey = RecordKey(u64::MAX);
 
+/// The longest message between engines, in bytes: two full blocks and their envelope. Paxos sends a member that
+/// is behind the last decided block together with the undecided one.
+pub const MAX_ENGINE_MESSAGE_BYTES: usize = 8_100_000;
+
 /// A consensus engine.
 ///
 /// All queries are pure: the same state and arguments give the same result on every node.

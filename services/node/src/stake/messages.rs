@@ -5,6 +5,7 @@
 //! of a message of the engine that is too long for one, see [`super::parts`].
 
 use bytes::Bytes;
+use synod_engine::MAX_ENGINE_MESSAGE_BYTES;
 use synod_gossip::wire::MAX_MESSAGE_BYTES;
 use synod_primitives::PeerId;
 use synod_seal::Evidence;
@@ -57,6 +58,14 @@ pub enum Incoming {
 pub(crate) fn encode_engine(bytes: &[u8]) -> Vec<Bytes> {
     if bytes.len() < MAX_MESSAGE_BYTES {
         return vec![[&[KIND_ENGINE], bytes].concat().into()];
+    }
+    if bytes.len() > MAX_ENGINE_MESSAGE_BYTES {
+        tracing::error!(
+            bytes = bytes.len(),
+            limit = MAX_ENGINE_MESSAGE_BYTES,
+            "a consensus message exceeds the size limit and is not sent"
+        );
+        return Vec::new();
     }
     let parts = parts::split(bytes).into_iter();
     parts

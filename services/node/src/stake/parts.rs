@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
+use synod_engine::MAX_ENGINE_MESSAGE_BYTES;
 use synod_primitives::{PeerId, sha256};
 
 /// The bytes of a message in one part.
 const PART_BYTES: usize = 60 << 10;
-/// The most parts of a message: a block with the longest message around it.
-const MAX_PARTS: u16 = 80;
+/// The most parts of a message.
+const MAX_PARTS: usize = MAX_ENGINE_MESSAGE_BYTES.div_ceil(PART_BYTES);
 /// The most messages that are incomplete at a time, one for each peer.
 const MAX_INCOMPLETE: usize = 16;
 
@@ -55,7 +56,7 @@ impl Reassembly {
         let (number, rest) = rest.split_first_chunk::<2>()?;
         let (count, chunk) = rest.split_first_chunk::<2>()?;
         let (number, count) = (u16::from_le_bytes(*number), u16::from_le_bytes(*count));
-        if count > MAX_PARTS || number >= count || chunk.len() > PART_BYTES {
+        if usize::from(count) > MAX_PARTS || number >= count || chunk.len() > PART_BYTES {
             return None;
         }
         let mut inner = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -115,6 +116,16 @@ mod tests {
         }
         assert_eq!(complete, vec![Bytes::from(message); 3]);
         assert!(messages.0.lock().expect("no panic").0.is_empty());
+    }
+
+    #[test]
+    fn two_full_blocks_fit_in_a_message_and_three_do_not() {
+        for (blocks, arrives) in [(2, true), (3, false)] {
+            let messages = Reassembly::default();
+            let parts = parts_of(&vec![7; blocks * 4_000_000 + 1_000]);
+            let complete = parts.iter().find_map(|part| messages.add(PeerId(1), part));
+            assert_eq!(complete.is_some(), arrives, "{blocks} blocks");
+        }
     }
 
     #[test]

@@ -15,8 +15,8 @@ pub const MAX_MESSAGES: usize = 64;
 pub const MAX_QUEUED_MESSAGES: usize = 512;
 /// The most bytes of messages in the queue; the oldest are dropped first.
 ///
-/// A whole block fits, of which known members send the parts one after the other.
-pub const MAX_QUEUED_MESSAGE_BYTES: usize = 8 << 20;
+/// The parts of the longest message between members fit twice, so a retransmission does not evict them.
+pub const MAX_QUEUED_MESSAGE_BYTES: usize = 16 << 20;
 /// How many messages that the peer has are remembered, in each of two generations.
 const MAX_KNOWN_MESSAGES: usize = 1024;
 
@@ -101,14 +101,14 @@ mod tests {
         }
         assert_eq!(messages.len(), MAX_QUEUED_MESSAGES);
         assert_eq!(messages.take().len(), MAX_MESSAGES);
-        for number in 0..200 {
+        for number in 0..328 {
             messages.push(&message(number, MAX_MESSAGE_BYTES));
         }
         assert!(messages.bytes <= MAX_QUEUED_MESSAGE_BYTES);
-        assert_eq!(messages.len(), 128);
+        assert_eq!(messages.len(), 256);
         assert_eq!(messages.pop(), Some(message(72, MAX_MESSAGE_BYTES)));
         messages.push(&message(1, MAX_MESSAGE_BYTES + 1));
-        assert_eq!(messages.len(), 127, "one byte too long");
+        assert_eq!(messages.len(), 255, "one byte too long");
     }
 
     #[test]
