@@ -72,6 +72,7 @@ pub async fn run() -> Result<ExitCode> {
         Command::Recover {
             node,
             remove,
+            keep_members: _,
             add,
             file,
         } => recover(node, &Changes { remove, add }, &file).await?,

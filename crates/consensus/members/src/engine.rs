@@ -138,10 +138,14 @@ impl<P: Protocol> PermissionedEngine<P> {
                 .insert(certificate.height, certificate);
         }
         match self.chain.settings().reset_votes(records) {
-            Some(records) => self.link.outputs.push(Output::Persist {
-                records,
-                barrier: true,
-            }),
+            Some(mut records) => {
+                self.link.writes.reset();
+                records.push(self.link.writes.record());
+                self.link.outputs.push(Output::Persist {
+                    records,
+                    barrier: true,
+                });
+            }
             None => self.protocol.restore(records),
         }
     }

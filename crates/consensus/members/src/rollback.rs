@@ -103,6 +103,13 @@ impl WriteCounts {
         is_lost
     }
 
+    /// Forgets all evidence of lost votes, which a recovery makes void. The own count continues, because members of
+    /// earlier releases still remember it.
+    pub(crate) fn reset(&mut self) {
+        self.lost_in = None;
+        self.others.clear();
+    }
+
     pub(crate) fn retain(&mut self, is_member: impl Fn(&SealKey) -> bool) {
         self.others.retain(|key, _| is_member(key));
     }

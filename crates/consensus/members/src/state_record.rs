@@ -71,7 +71,7 @@ pub(crate) fn decode(settings: &Settings, bytes: &Bytes) -> Option<MemberChain> 
     chain.before = Arc::new(read_members(&mut reader, faults)?);
     chain.unrecovered = (Arc::new(read_members(&mut reader, faults)?), changes);
     (chain.members, chain.changes) = settings.recover(chain.tip.height, chain.unrecovered.clone());
-    if chain.before != chain.members {
+    if chain.before != chain.members || chain.changes != changes {
         chain.changed_at = chain.tip.height;
     }
     let rest = reader.read_bytes(reader.remaining()).ok()?;

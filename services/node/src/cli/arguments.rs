@@ -94,8 +94,12 @@ pub(super) enum Command {
         #[command(flatten)]
         node: NodeArgs,
         /// The key of a lost member, or the delegate hash of a lost validator.
-        #[arg(long, value_name = "KEY", required = true)]
+        #[arg(long, value_name = "KEY", required_unless_present = "keep_members")]
         remove: Vec<String>,
+        /// Remove no member, and only discard the votes: after all members were restored from backups (bft, raft
+        /// and paxos).
+        #[arg(long, conflicts_with = "remove")]
+        keep_members: bool,
         /// The key of a new member (bft, raft and paxos).
         #[arg(long, value_name = "KEY")]
         add: Vec<String>,

@@ -134,6 +134,10 @@ fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Res
         changes.add.is_empty(),
         "--add is for bft, raft and paxos; a new validator bonds stake after the recovery"
     );
+    ensure!(
+        !changes.remove.is_empty(),
+        "--keep-members is for bft, raft and paxos; name the lost validators with --remove"
+    );
     let current: Vec<String> = validators.iter().map(hex::encode).collect();
     let take = |text: &String| {
         let delegate = hex::decode_array(text).ok();
