@@ -119,6 +119,8 @@ pub enum Input {
     TrustBlocks,
     /// The operator of this node approves a change of the members.
     Approve(MemberChange),
+    /// The operator of this node withdraws its approval.
+    WithdrawApproval,
     /// Ping all members now, and the key that is about to join, if any. Their responses show in
     /// [`Engine::members`](crate::Engine::members).
     Probe(Option<SealKey>),

@@ -6,6 +6,10 @@ use synod_seal::{ApprovedChange, MemberChange, SealKey, Signature};
 
 use crate::chain::MemberChain;
 
+/// The payload by which a member withdraws its approval. It begins like a heartbeat, so that members of earlier
+/// releases ignore it.
+pub(crate) const WITHDRAWAL: &[u8] = &[0xff, 0xff, 0xff, 0xff, 5];
+
 /// The change that each member approves at present: one each, so that memory is bounded.
 #[derive(Clone, Debug, Default)]
 pub struct Approvals {
@@ -35,6 +39,10 @@ impl Approvals {
             self.by_member.insert(*key, (change, *signature));
         }
         true
+    }
+
+    pub(crate) fn remove(&mut self, member: &SealKey) {
+        self.by_member.remove(member);
     }
 
     /// Returns a change that enough members approve.

@@ -1,5 +1,6 @@
 //! The implementation of `Engine` around a protocol.
 
+mod changes;
 mod heartbeats;
 mod read_barrier;
 
@@ -11,8 +12,9 @@ use synod_engine::{
     TimerId,
 };
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, PeerId, Target, Work};
-use synod_seal::{ApprovedChange, Certificate, MemberChange, SEALED_BITS, SealedHeader};
+use synod_seal::{Certificate, SEALED_BITS, SealedHeader};
 
+use crate::approvals::WITHDRAWAL;
 use crate::barrier::{Barrier, BarrierMessage};
 use crate::chain::MemberChain;
 use crate::clock::SteadyClock;
@@ -50,6 +52,8 @@ pub struct PermissionedEngine<P> {
     wake_at: Option<Millis>,
     /// The peers that the node announces no blocks to.
     skipped: Vec<PeerId>,
+    /// The number of the membership change for which the operator has withdrawn an approval.
+    withdrawn: Option<u32>,
 }
 
 impl<P: Protocol> PermissionedEngine<P> {
@@ -75,6 +79,7 @@ impl<P: Protocol> PermissionedEngine<P> {
             heartbeat_at: Millis::default(),
             wake_at: None,
             skipped: Vec::new(),
+            withdrawn: None,
         }
     }
 
@@ -158,7 +163,7 @@ impl<P: Protocol> PermissionedEngine<P> {
                 let is_collector = P::FAULTS == FaultModel::Crash && self.is_leader();
                 self.with_protocol(|_, context| context.certify(&certificate, is_collector));
             }
-            Some(Message::Change(approved)) => self.add_approvals(&approved),
+            Some(Message::Change(approved)) => self.receive_approvals(approved),
             None => self.link.outputs.push(Output::Punish(from)),
         }
     }
@@ -198,6 +203,7 @@ impl<P: Protocol> PermissionedEngine<P> {
         }
         match heartbeat {
             Some(heartbeat) => self.receive_heartbeat(message.from, bytes, heartbeat),
+            None if message.payload == WITHDRAWAL => self.link.approvals.remove(&message.from),
             None if is_early => {}
             None => match BarrierMessage::decode(&message.payload) {
                 Some(barrier) => self.receive_barrier(message.from, barrier),
@@ -205,32 +211,6 @@ impl<P: Protocol> PermissionedEngine<P> {
                     protocol.receive(context, &message.from, &message.payload);
                 }),
             },
-        }
-    }
-
-    fn add_approvals(&mut self, approved: &ApprovedChange) {
-        if self.link.approvals.add(approved, &self.chain) {
-            // Relayed for members that are not connected to the sender.
-            let message = Message::of_change(approved);
-            self.link.outputs.push(Output::Broadcast(message));
-        }
-    }
-
-    fn approve(&mut self, change: MemberChange) {
-        let Some(signer) = &self.link.signer else {
-            return;
-        };
-        let digest = change.digest(&self.chain.settings().chain_id);
-        let approvals = vec![(signer.key(), signer.sign(digest))];
-        self.add_approvals(&ApprovedChange { change, approvals });
-    }
-
-    /// Retransmits this member's approval, since messages may get lost.
-    fn repeat_approval(&mut self) {
-        let own = self.link.own_key();
-        if let Some(approved) = own.and_then(|key| self.link.approvals.of(&key)) {
-            let message = Message::of_change(&approved);
-            self.link.outputs.push(Output::Broadcast(message));
         }
     }
 
@@ -474,6 +454,7 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
             Input::NoIdleBlocks => self.link.skips_idle_blocks = true,
             Input::TrustBlocks => self.chain.trust_blocks(),
             Input::Approve(change) => self.approve(change),
+            Input::WithdrawApproval => self.withdraw_approval(),
             // What is connected is final: no block is ever taken off again.
             Input::Disconnected(_)
             | Input::Template { .. }

@@ -172,8 +172,9 @@ impl<L: ReplicatedLog> LeaderLog<L> {
     /// Opens the log of the members that decide now, if this node is one of them.
     fn open_log(&mut self, context: &mut Context<'_>) {
         let changes = context.chain().changes();
-        if context.link.writes.has_lost(changes) {
-            (self.log, self.open_at, self.has_lost_memory) = (None, None, true);
+        self.has_lost_memory = context.signer().is_some() && context.link.writes.has_lost(changes);
+        if self.has_lost_memory {
+            (self.log, self.open_at) = (None, None);
             return;
         }
         if self

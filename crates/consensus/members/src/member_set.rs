@@ -109,10 +109,11 @@ impl MemberSet {
             && approved.is_signed(chain_id)
     }
 
-    /// Returns the members after a change; `None` when it is invalid: a member joins twice, a
-    /// non-member leaves, or too few or too many are left.
+    /// Returns the members after a change; `None` when it is invalid: it is empty, a member joins
+    /// twice, a non-member leaves, or too few or too many are left.
     #[must_use]
     pub fn after(&self, change: &MemberChange) -> Option<Self> {
+        change.joins.or(change.leaves)?;
         let mut keys = self.keys.clone();
         if let Some(key) = change.leaves {
             keys.remove(self.index(&key)?);
@@ -178,6 +179,7 @@ mod tests {
             leaves,
             number: 0,
         };
+        assert!(set.after(&change(None, None)).is_none(), "it is empty");
         let replaced = set.after(&change(Some(new), Some(set.keys()[0])));
         assert_eq!(replaced.expect("possible").keys().len(), 3);
         assert!(

@@ -213,6 +213,7 @@ impl Engine for ProofOfStake {
             | Input::ReadBarrier(_)
             | Input::MinRoundTrip(_)
             | Input::NoIdleBlocks
+            | Input::WithdrawApproval
             | Input::Approve(_) => Vec::new(),
         }
     }

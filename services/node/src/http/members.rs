@@ -3,6 +3,7 @@
 mod change;
 mod list;
 mod votes;
+mod withdraw;
 
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
@@ -19,5 +20,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
 
 /// Returns the routes that need the operator's token.
 pub(crate) fn operator_routes() -> OpenApiRouter<AppState> {
-    OpenApiRouter::new().routes(routes!(change::change_members))
+    OpenApiRouter::new()
+        .routes(routes!(change::change_members))
+        .routes(routes!(withdraw::withdraw_approval))
 }

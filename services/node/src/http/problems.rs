@@ -157,7 +157,7 @@ synod_service::problems! {
         NotMember = 409 => "not-a-member",
         /// Too few members respond to form a quorum after the change
         NoLiveQuorum = 409 => "no-live-quorum",
-        /// The change is invalid: the joining key is a member, the leaving key is not, or too few or too many members remain
+        /// The change is invalid: it is empty, the joining key is a member, the leaving key is not, or too few or too many members remain
         Impossible = 422 => "impossible-change",
     }
 

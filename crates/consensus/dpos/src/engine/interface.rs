@@ -186,6 +186,7 @@ impl Engine for DelegatedStake {
             | Input::ReadBarrier(_)
             | Input::MinRoundTrip(_)
             | Input::NoIdleBlocks
+            | Input::WithdrawApproval
             | Input::Approve(_) => {}
             Input::Keys(keys) => self.duties.set_keys(keys),
             Input::Template { request, block } => {

@@ -81,7 +81,8 @@ pub(crate) async fn change_members(
         Ok(is_proposed)
     });
     if !approved.await.map_err(error::unavailable)? {
-        let detail = "The joining key must be valid and not yet a member, the leaving key \
+        let detail = "A change needs `joins` or `leaves`. \
+                      The joining key must be valid and not yet a member, the leaving key \
                       must be a member, and 2 to 128 members must remain.";
         return Err(ChangeProblem::Impossible.error(detail));
     }

@@ -1,0 +1,61 @@
+//! Sends and receives approvals of membership changes, and their withdrawal.
+
+use synod_engine::Output;
+use synod_seal::{ApprovedChange, MemberChange};
+
+use super::PermissionedEngine;
+use crate::approvals::WITHDRAWAL;
+use crate::message::Message;
+use crate::protocol::Protocol;
+
+impl<P: Protocol> PermissionedEngine<P> {
+    pub(super) fn receive_approvals(&mut self, mut approved: ApprovedChange) {
+        // A peer may still relay the approval that this member has withdrawn.
+        if self.has_withdrawn() {
+            approved
+                .approvals
+                .retain(|(key, _)| Some(*key) != self.link.own_key());
+        }
+        self.add_approvals(&approved);
+    }
+
+    fn add_approvals(&mut self, approved: &ApprovedChange) {
+        if self.link.approvals.add(approved, &self.chain) {
+            // Relayed for members that are not connected to the sender.
+            let message = Message::of_change(approved);
+            self.link.outputs.push(Output::Broadcast(message));
+        }
+    }
+
+    pub(super) fn approve(&mut self, change: MemberChange) {
+        let Some(signer) = &self.link.signer else {
+            return;
+        };
+        let digest = change.digest(&self.chain.settings().chain_id);
+        let approvals = vec![(signer.key(), signer.sign(digest))];
+        self.add_approvals(&ApprovedChange { change, approvals });
+    }
+
+    pub(super) fn withdraw_approval(&mut self) {
+        if let Some(own) = self.link.own_key() {
+            self.link.approvals.remove(&own);
+            self.withdrawn = Some(self.chain.changes());
+            self.repeat_approval();
+        }
+    }
+
+    fn has_withdrawn(&self) -> bool {
+        self.withdrawn == Some(self.chain.changes())
+    }
+
+    /// Retransmits this member's approval or its withdrawal, since messages may get lost.
+    pub(super) fn repeat_approval(&mut self) {
+        let own = self.link.own_key();
+        if let Some(approved) = own.and_then(|key| self.link.approvals.of(&key)) {
+            let message = Message::of_change(&approved);
+            self.link.outputs.push(Output::Broadcast(message));
+        } else if self.has_withdrawn() {
+            self.with_protocol(|_, context| context.broadcast(WITHDRAWAL));
+        }
+    }
+}
