@@ -3,6 +3,7 @@
 //! `GET /v1/chain`, the metrics, the health checks and the log all report [`warnings`].
 
 pub(crate) mod consensus;
+mod stability;
 
 use std::net::IpAddr;
 use std::sync::Mutex;
@@ -14,6 +15,7 @@ use synod_engine::Millis;
 use synod_gossip::PeerState;
 use synod_primitives::Height;
 
+use self::stability::Stability;
 use crate::clock;
 use crate::config::Steering;
 use crate::http::chain::is_syncing;
@@ -67,6 +69,7 @@ pub(crate) struct Monitor {
     former_ids: Vec<(ChainId, Height)>,
     /// When a peer with such an id last connected, and the warning about it.
     outdated_peer: Mutex<Option<(u64, String)>>,
+    pub(crate) stability: Mutex<Stability>,
 }
 
 impl Monitor {
@@ -80,6 +83,7 @@ impl Monitor {
                 .map(|(count, it)| (spec.network_id_after(count), it.height))
                 .collect(),
             outdated_peer: Mutex::default(),
+            stability: Mutex::default(),
         }
     }
 

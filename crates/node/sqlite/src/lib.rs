@@ -41,6 +41,7 @@ mod row;
 mod state;
 mod statement;
 mod storage;
+mod sync_stats;
 mod tally;
 mod undo;
 mod unfinished;
@@ -65,5 +66,6 @@ pub use rebuild::{
     REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY, Salvage, backup, has_database, install_rebuilt,
 };
 pub use storage::SqliteStorage;
+pub use sync_stats::SyncStats;
 pub use verify_report::{MAX_LISTED_FAULTS, VerifyLevel, VerifyReport};
 pub use writer::Writer;

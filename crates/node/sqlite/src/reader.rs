@@ -20,6 +20,7 @@ use crate::keyed::COINS;
 use crate::options::Options;
 use crate::recent_transactions::RecentTransactions;
 use crate::state::ChainState;
+use crate::sync_stats::SyncStats;
 use crate::{chain, headers, meta, undo};
 
 /// The state of the database after its last commit.
@@ -60,6 +61,7 @@ pub struct Reader {
     directory: Arc<DataDirectory>,
     options: Options,
     pub(crate) recent: Arc<RecentTransactions>,
+    syncs: Arc<SyncStats>,
 }
 
 impl Reader {
@@ -69,7 +71,14 @@ impl Reader {
             directory,
             options,
             recent: Arc::default(),
+            syncs: Arc::default(),
         }
+    }
+
+    /// Returns the statistics of synced commits.
+    #[must_use]
+    pub fn syncs(&self) -> &SyncStats {
+        &self.syncs
     }
 
     /// Opens a connection that reads coins on the calling thread.

@@ -4,6 +4,7 @@ mod transaction_index;
 mod write_behind;
 
 use std::collections::VecDeque;
+use std::time::Instant;
 
 use bytes::Bytes;
 use synod_primitives::{BlockHash, Height, OutPoint};
@@ -198,8 +199,13 @@ impl Storage for SqliteStorage {
     }
 
     fn commit(&mut self, batch: Batch) -> Result<(), StorageError> {
+        let (started, durability) = (Instant::now(), batch.durability);
         self.unwritten.push_back(Box::new(batch));
-        self.write()
+        self.write()?;
+        if durability == Durability::Synced {
+            self.reader.syncs().record(started.elapsed());
+        }
+        Ok(())
     }
 
     fn prune(&mut self, below: Height) -> Result<Height, StorageError> {

@@ -12,7 +12,7 @@ use synod_gossip::PeerState;
 use synod_service::Metrics;
 
 use crate::clock;
-use crate::locks::read;
+use crate::locks::{lock, read};
 use crate::monitor::{self, Kind, consensus};
 use crate::state::AppState;
 
@@ -42,6 +42,7 @@ impl Collector for NodeCollector {
             let metric = encoder.encode_descriptor(name, help, None, gauge.metric_type())?;
             gauge.encode(metric)?;
         }
+        self.encode_counters(&mut encoder)?;
         self.encode_warnings(&mut encoder)?;
         let Some(members) = self.0.peers.members() else {
             return Ok(());
@@ -64,6 +65,37 @@ impl Collector for NodeCollector {
 type Gauge = (&'static str, &'static str, i64);
 
 impl NodeCollector {
+    fn encode_counters(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
+        let syncs = self.0.reader.syncs();
+        let mut counters = vec![
+            (
+                "synod_storage_syncs",
+                "Commits that waited for the disk",
+                syncs.count(),
+            ),
+            (
+                "synod_storage_slow_syncs",
+                "Commits that waited for the disk for a second or more",
+                syncs.slow_count(),
+            ),
+        ];
+        if self.0.chain.members().is_some() {
+            let help = "Leader elections that this member has seen (raft and paxos)";
+            let elections = lock(&self.0.monitor.stability).elections;
+            counters.push(("synod_deciding_elections", help, elections));
+        }
+        for (name, help, value) in counters {
+            let metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+            ConstCounter::new(value).encode(metric)?;
+        }
+        let (name, help) = (
+            "synod_storage_sync_seconds",
+            "Time that commits waited for the disk",
+        );
+        let metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+        ConstCounter::new(syncs.total().as_secs_f64()).encode(metric)
+    }
+
     fn encode_warnings(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let warnings = monitor::warnings(&self.0);
         let help = "1 while the node has a warning of this kind; /v1/chain has its cause";

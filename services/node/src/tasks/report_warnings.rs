@@ -6,6 +6,7 @@ use synod_primitives::hex;
 use synod_service::{Check, Shutdown};
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::locks::lock;
 use crate::monitor::{self, Kind};
 use crate::state::AppState;
 
@@ -23,6 +24,9 @@ pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
         tokio::select! {
             () = shutdown.stopping() => return,
             _ = ticks.tick() => {}
+        }
+        if let Some(members) = state.chain.members() {
+            lock(&state.monitor.stability).observe(&members, state.reader.syncs());
         }
         let warnings = monitor::warnings(&state);
         log_changes(&state, &before, &warnings);
