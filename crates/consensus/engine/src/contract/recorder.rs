@@ -58,6 +58,10 @@ impl Engine for Recorder {
         self.engine.proof_of(block)
     }
 
+    fn is_voting_record(&self, key: crate::RecordKey) -> bool {
+        self.engine.is_voting_record(key)
+    }
+
     fn has_proofs(&self) -> bool {
         self.engine.has_proofs()
     }
