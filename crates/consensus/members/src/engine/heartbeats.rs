@@ -71,7 +71,7 @@ impl<P: Protocol> PermissionedEngine<P> {
         match P::FAULTS {
             FaultModel::Crash => self.ping(None),
             FaultModel::Byzantine => {
-                self.with_protocol(|_, context| context.broadcast_certificate(height))
+                self.with_protocol(|_, context| context.broadcast_certificate(height));
             }
         }
     }
