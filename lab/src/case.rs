@@ -9,6 +9,7 @@ use std::sync::Arc;
 use synod_chainspec::EngineKind;
 
 use crate::base_chain::{BaseChain, MAX_COINS};
+use crate::full_block;
 use crate::links::Profile;
 use crate::network::Network;
 use crate::plan::{Duration, Plan, Step};
@@ -72,6 +73,7 @@ impl Case {
     fn payments_of(&self, step: &Step) -> u32 {
         match self.resolve_ahead(step) {
             Some(Step::Pay(nodes)) => nodes.len() as u32,
+            Some(Step::FillBlock) => full_block::COINS,
             _ => 0,
         }
     }
@@ -146,6 +148,9 @@ impl Case {
             }
             Step::Remove(_) | Step::Add(_) if !engine.has_members => {
                 "has no members; use bft, raft or paxos"
+            }
+            Step::FillDisk(_) | Step::SlowDisk(..) | Step::FillBlock if !engine.has_members => {
+                "is simulated without this fault; use bft, raft or paxos"
             }
             _ if !engine.is_sealed() && step.nodes().contains(&Step::LEADER) => {
                 "has no leader; name a node by its number"

@@ -1,4 +1,4 @@
-//! A simulated disk that survives restarts, and loses unsynced writes in a power cut.
+//! A simulated disk that survives restarts, loses unsynced writes in a power cut, and can be full or slow.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -6,6 +6,8 @@ use bytes::Bytes;
 use synod_node_core::{Batch, Durability, MemoryStorage, Storage, StorageError, StoredChain};
 use synod_primitives::{BlockHash, Height, OutPoint};
 use synod_storage::Coin;
+
+use crate::queue::Micros;
 
 /// What is written, and what of it is on the platter.
 #[derive(Default)]
@@ -18,6 +20,13 @@ struct Contents {
     waiting: Vec<Batch>,
     /// Whether the power may go: else there is no second copy.
     can_lose_power: bool,
+    is_full: bool,
+    /// The batch that did not fit, and what the running node reads until it is written.
+    failed: Option<(Batch, MemoryStorage)>,
+    /// How long a synced commit takes.
+    sync_time: Micros,
+    /// The time of the commits that the node has not waited for yet.
+    delay: Micros,
 }
 
 /// A disk; clones are the same one.
@@ -42,8 +51,8 @@ impl Disk {
         Self(Arc::new(Mutex::new(Contents {
             written: contents.written.clone(),
             synced: contents.written.clone(),
-            waiting: Vec::new(),
             can_lose_power: contents.can_lose_power,
+            ..Contents::default()
         })))
     }
 
@@ -60,6 +69,29 @@ impl Disk {
         contents.written = contents.synced.clone();
     }
 
+    pub(crate) fn set_full(&self, is_full: bool) {
+        self.lock().is_full = is_full;
+    }
+
+    /// Returns whether a batch waits for disk space.
+    pub(crate) fn has_failed_write(&self) -> bool {
+        self.lock().failed.is_some()
+    }
+
+    /// Drops what only the memory of the process held.
+    pub(crate) fn end_process(&self) {
+        self.lock().failed = None;
+    }
+
+    pub(crate) fn set_sync_time(&self, sync_time: Micros) {
+        self.lock().sync_time = sync_time;
+    }
+
+    /// Returns the time that the commits since the last call took.
+    pub(crate) fn take_delay(&self) -> Micros {
+        std::mem::take(&mut self.lock().delay)
+    }
+
     /// Returns how many commits a power cut may take.
     pub(crate) fn waiting(&self) -> usize {
         self.lock().waiting.len()
@@ -67,8 +99,22 @@ impl Disk {
 }
 
 impl Contents {
+    fn readable(&mut self) -> &mut MemoryStorage {
+        self.failed
+            .as_mut()
+            .map_or(&mut self.written, |(_, view)| view)
+    }
+
     fn sync(&mut self, batch: Batch) {
         self.synced.commit(batch).expect("memory does not fail");
+    }
+}
+
+/// Returns the result of an operation that writes; `None` if the disk is full.
+pub(crate) fn unless_full<T>(result: Result<T, StorageError>) -> Option<T> {
+    match result {
+        Err(StorageError::Full(_)) => None,
+        other => Some(other.expect("a simulated disk fails only when it is full")),
     }
 }
 
@@ -78,19 +124,29 @@ impl Storage for Disk {
     }
 
     fn load_block(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {
-        self.lock().written.load_block(hash)
+        self.lock().readable().load_block(hash)
     }
 
     fn load_undo(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {
-        self.lock().written.load_undo(hash)
+        self.lock().readable().load_undo(hash)
     }
 
     fn load_coins(&mut self, wanted: &[OutPoint]) -> Result<Vec<(OutPoint, Coin)>, StorageError> {
-        self.lock().written.load_coins(wanted)
+        self.lock().readable().load_coins(wanted)
     }
 
     fn commit(&mut self, batch: Batch) -> Result<(), StorageError> {
         let mut contents = self.lock();
+        assert!(contents.failed.is_none(), "a failed batch is retried first");
+        if contents.is_full {
+            let mut view = contents.written.clone();
+            view.commit(batch.clone())?;
+            contents.failed = Some((batch, view));
+            return Err(StorageError::Full("the simulated disk".to_owned()));
+        }
+        if batch.durability == Durability::Synced {
+            contents.delay += contents.sync_time;
+        }
         if !contents.can_lose_power {
             return contents.written.commit(batch);
         }
@@ -103,6 +159,11 @@ impl Storage for Disk {
             contents.waiting.push(batch.clone());
         }
         contents.written.commit(batch)
+    }
+
+    fn retry(&mut self) -> Result<(), StorageError> {
+        let failed = self.lock().failed.take();
+        failed.map_or(Ok(()), |(batch, _)| self.commit(batch))
     }
 
     fn prune(&mut self, below: Height) -> Result<Height, StorageError> {

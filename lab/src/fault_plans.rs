@@ -1,5 +1,7 @@
 //! Generates the random faults of a run, and the steps that heal them.
 
+mod members;
+
 use synod_chainspec::EngineKind;
 
 use crate::case::Case;
@@ -40,7 +42,9 @@ pub(crate) struct FaultPlan {
 /// Draws the steps of a run from its seed, and the number of Byzantine members unless it is given.
 pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
     let mut random = Random::new(case.seed);
-    let (engine, tolerated) = (case.engine, tolerated(case));
+    let member_fault = members::Fault::draw(case).filter(|_| byzantine.unwrap_or(0) == 0);
+    let remaining = case.nodes - u8::from(member_fault == Some(members::Fault::Removal));
+    let (engine, tolerated) = (case.engine, tolerated(case.engine, remaining));
     let byzantine = byzantine.unwrap_or_else(|| {
         let may_have = engine.is_sealed() && engine.tolerates_lies && tolerated > 0;
         if may_have && random.below(BYZANTINE_RUNS) == 0 {
@@ -64,6 +68,9 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
         steps: Vec::new(),
     };
     drawer.faults();
+    if let Some(fault) = member_fault {
+        drawer.member_fault(fault);
+    }
     let healing = drawer.healing();
     FaultPlan {
         byzantine,
@@ -81,9 +88,9 @@ fn tolerates_only_crashes(engine: &EngineKind) -> bool {
 }
 
 /// Returns how many faulty nodes the engine tolerates.
-fn tolerated(case: &Case) -> u8 {
-    let only_crashes = tolerates_only_crashes(case.engine);
-    (case.nodes - 1) / if only_crashes { 2 } else { 3 }
+fn tolerated(engine: &EngineKind, nodes: u8) -> u8 {
+    let only_crashes = tolerates_only_crashes(engine);
+    (nodes - 1) / if only_crashes { 2 } else { 3 }
 }
 
 struct Drawer {

@@ -7,7 +7,7 @@
 //! | module | what it does |
 //! |---|---|
 //! | `network` | the nodes and the event loop |
-//! | `links`, `disk` | latency, message loss and power cuts |
+//! | `links`, `disk` | latency, message loss, power cuts, full and slow disks |
 //! | `plan`, `case` | faults and whole runs, as text |
 //! | `fault_plans`, `search` | random faults, and shrinking of a failing run |
 //! | `trace` | the messages and states of a run, as text and as a page |
@@ -28,6 +28,7 @@ mod digest;
 mod disk;
 mod double_spend;
 mod fault_plans;
+mod full_block;
 mod links;
 mod literature;
 mod machine;

@@ -45,6 +45,8 @@ pub(crate) struct Machine {
     pub(crate) keys: Vec<u8>,
     pub(crate) signers: Vec<SimulatedKey>,
     pub(crate) disk: Disk,
+    /// Until when it waits for a slow disk.
+    pub(crate) blocked_until: Micros,
     /// `None` while it is down.
     pub(crate) node: Option<Node>,
     /// What went into its engine since it was started, if anybody wants to know.
@@ -106,6 +108,7 @@ impl Machine {
             keys: keys.to_vec(),
             signers,
             disk,
+            blocked_until: 0,
             node: None,
             recording: None,
             duties,
@@ -134,6 +137,7 @@ impl Machine {
             *recording = Recording::default();
             engine = Box::new(Recorder::new(engine, recording.clone()));
         }
+        self.disk.set_full(false);
         let disk = Box::new(self.disk.clone());
         let node = Node::open_with_engine(spec, engine, disk, settings(), now.seconds());
         self.node = Some(node.expect("memory does not fail"));
@@ -178,9 +182,16 @@ impl Machine {
         Some(unsealed.seal_block(&template, signature).expect("a nonce"))
     }
 
+    /// Returns the node if it accepts input. Like the node service, it refuses all while a write waits for disk space.
+    pub(crate) fn writable_node(&mut self) -> Option<&mut Node> {
+        self.node.as_mut().filter(|_| !self.disk.has_failed_write())
+    }
+
     /// Ends the process at once.
     pub(crate) fn kill(&mut self) {
         self.node = None;
+        self.disk.end_process();
+        self.blocked_until = 0;
         self.timers.clear();
         self.greeting = None;
         self.skipped.clear();

@@ -3,6 +3,7 @@
 mod adversary;
 mod block_limit;
 mod byzantine;
+mod disks;
 mod faults;
 mod inspect;
 mod invariants;
@@ -28,7 +29,7 @@ use synod_testkit::anyone_can_spend;
 
 use crate::base_chain::{BaseChain, mine};
 use crate::digest::Digest;
-use crate::disk::Disk;
+use crate::disk::{Disk, unless_full};
 use crate::links::{Links, Profile};
 use crate::machine::Machine;
 use crate::packet::SentBlock;
@@ -69,6 +70,8 @@ pub struct Network {
     traffic: Traffic,
     timers_set: u64,
     reverted: u64,
+    /// How many coins, from the last one down, have filled blocks.
+    filler_coins: u32,
     followed: Option<Height>,
     timeline: Vec<Arrival>,
     tapped: Vec<Bytes>,
@@ -118,6 +121,7 @@ impl Network {
             traffic: Traffic::default(),
             timers_set: 0,
             reverted: 0,
+            filler_coins: 0,
             followed: followed.map(Height),
             timeline: Vec::new(),
             tapped: Vec::new(),
@@ -224,11 +228,10 @@ impl Network {
     /// Gives a node's engine an input from outside.
     pub fn input(&mut self, at: u32, input: Input) {
         let now = self.clock(at);
-        let Some(node) = &mut self.machines[at as usize].node else {
+        let Some(node) = self.machines[at as usize].writable_node() else {
             return;
         };
-        let told = node.notify_engine(now, input);
-        told.expect("memory does not fail");
+        unless_full(node.notify_engine(now, input));
         self.settle(at, None);
     }
 
@@ -241,6 +244,13 @@ impl Network {
         self.trace_time();
         self.digest.add(at);
         match event {
+            Event::Arrival { to: node, .. } | Event::Timer { node, .. }
+                if self.is_blocked(node) =>
+            {
+                self.queue
+                    .add(self.machines[node as usize].blocked_until, event);
+            }
+            Event::Synced(node) => self.settle(node, None),
             Event::Arrival { to, from, packet } => {
                 self.digest.add(packet.mark() ^ (u64::from(to) << 32));
                 self.receive(to, from, packet);

@@ -19,6 +19,12 @@ pub enum Step {
     Kill(Vec<u32>),
     /// The power goes: what was not synced may be lost.
     CutPower(Vec<u32>),
+    /// Writes to the disks of running nodes fail, until they restart or everything is healed.
+    FillDisk(Vec<u32>),
+    /// Each synced write blocks the nodes for so many microseconds, until everything is healed.
+    SlowDisk(Vec<u32>, Micros),
+    /// All running nodes receive transactions that fill a block of almost 4 MB.
+    FillBlock,
     /// The nodes start again with what their disks have.
     Start(Vec<u32>),
     /// So many microseconds are added to all that the nodes send and receive.
@@ -88,6 +94,7 @@ const NODE_NAMES: [(&str, u32); 3] = [
 ];
 
 const STEPS: &str = "`split 0,1/2,3`, `heal`, `kill 1`, `cut-power 1`, `start 1`, `slow 1 300ms`, \
+                     `fill-disk 1`, `slow-disk 1 300ms`, `fill-block`, \
                      `silence 1`, `withhold 1`, `equivocate 1`, `lose 5%`, `clock 1 3600s`, \
                      `clock 1 -3600s`, `cut 0/1,2`, `wipe 1`, `lose-signatures 1`, `lose-duties 1`, \
                      `lose-blocks 1`, `remove 1`, `add 1`, `pay 0,1`; a node is a number, `leader`, \
@@ -117,6 +124,8 @@ impl Step {
             Self::Split(groups) => groups.iter_mut().collect(),
             Self::Kill(nodes)
             | Self::CutPower(nodes)
+            | Self::FillDisk(nodes)
+            | Self::SlowDisk(nodes, _)
             | Self::Start(nodes)
             | Self::Silence(nodes)
             | Self::Withhold(nodes)
@@ -130,7 +139,9 @@ impl Step {
             | Self::ClockBehind(nodes, _)
             | Self::Clock(nodes, _) => vec![nodes],
             Self::Cut(from, to) => vec![from, to],
-            Self::Heal | Self::Lose(_) | Self::Remove(_) | Self::Add(_) => Vec::new(),
+            Self::Heal | Self::FillBlock | Self::Lose(_) | Self::Remove(_) | Self::Add(_) => {
+                Vec::new()
+            }
         }
     }
 
@@ -160,7 +171,7 @@ impl Step {
 
     fn is_within_limits(&self) -> bool {
         match self {
-            Self::Slow(_, by) => *by <= MAX_TIME_DAYS * DAY,
+            Self::Slow(_, by) | Self::SlowDisk(_, by) => *by <= MAX_TIME_DAYS * DAY,
             Self::Clock(_, by) | Self::ClockBehind(_, by) => *by <= MAX_OFFSET_DAYS * DAY,
             _ => true,
         }
@@ -187,6 +198,9 @@ impl fmt::Display for Step {
             Self::Heal => f.write_str("heal"),
             Self::Kill(nodes) => write!(f, "kill {}", list(nodes)),
             Self::CutPower(nodes) => write!(f, "cut-power {}", list(nodes)),
+            Self::FillDisk(nodes) => write!(f, "fill-disk {}", list(nodes)),
+            Self::SlowDisk(nodes, by) => write!(f, "slow-disk {} {}", list(nodes), Duration(*by)),
+            Self::FillBlock => f.write_str("fill-block"),
             Self::Start(nodes) => write!(f, "start {}", list(nodes)),
             Self::Slow(nodes, by) => write!(f, "slow {} {}", list(nodes), Duration(*by)),
             Self::Silence(nodes) => write!(f, "silence {}", list(nodes)),
@@ -280,6 +294,9 @@ fn read_step(text: &str) -> Option<Step> {
         "heal" => (Step::Heal, 0),
         "kill" => (Step::Kill(nodes()?), 1),
         "cut-power" => (Step::CutPower(nodes()?), 1),
+        "fill-disk" => (Step::FillDisk(nodes()?), 1),
+        "slow-disk" => (Step::SlowDisk(nodes()?, duration()?), 2),
+        "fill-block" => (Step::FillBlock, 0),
         "start" => (Step::Start(nodes()?), 1),
         "slow" => (Step::Slow(nodes()?, duration()?), 2),
         "silence" => (Step::Silence(nodes()?), 1),
@@ -339,6 +356,7 @@ mod tests {
     #[test]
     fn a_plan_is_written_as_it_is_read() {
         let text = "2s split 0,1/2; 3500ms kill 1; 4s cut-power 0; 6s start 0,1; 7s slow 2 300ms; \
+                    7s fill-disk 1; 7s slow-disk 0,2 300ms; 7s fill-block; \
                     7s silence 1; 7s withhold 2; 7s equivocate 1; 7s lose 5%; 8s clock 1 3600s; 9s heal; \
                     9s clock 1 -5s; 9s cut 0/1,2; 9s wipe 1; 9s lose-signatures 2; 9s lose-duties 0; \
                     9s lose-blocks 1; 9s remove 1; 9s add 1; 9s pay 0,2; 9s split leader,1/others; \

@@ -17,6 +17,8 @@ pub(crate) enum Event {
     Arrival { to: u32, from: u32, packet: Packet },
     /// A timer that an engine has set is due; only the last setting counts.
     Timer { node: u32, id: TimerId, set: u64 },
+    /// A node's slow disk has finished its writes.
+    Synced(u32),
     /// Somebody finds a block.
     BlockFound,
     /// The next payment is made.

@@ -1,8 +1,41 @@
-//! Limits the payments in a block.
+//! Limits the payments in a block, or fills one.
+
+use synod_mempool::Options;
+use synod_node_core::SubmittedTransaction;
+use synod_primitives::PeerId;
 
 use super::Network;
+use crate::full_block;
 
 impl Network {
+    /// Gives all running nodes the transactions of a full block at once, so that they share one block.
+    pub(super) fn fill_block(&mut self) {
+        let Some(coins) = self.base.coins() else {
+            return;
+        };
+        let unused = (0..self.base.payments())
+            .rev()
+            .skip(self.filler_coins as usize);
+        let offers: Vec<_> = unused
+            .take(full_block::COINS as usize)
+            .flat_map(|coin| full_block::transactions(coins.outpoint(coin)))
+            .map(|transaction| SubmittedTransaction {
+                transaction,
+                options: Options::default(),
+                from: PeerId::LOCAL,
+            })
+            .collect();
+        self.filler_coins += full_block::COINS;
+        for at in 0..self.count() {
+            let now = self.clock(at).seconds();
+            if let Some(node) = self.machines[at as usize].writable_node() {
+                node.submit_transactions(&offers, now)
+                    .expect("admission writes nothing");
+                self.settle(at, None);
+            }
+        }
+    }
+
     /// Keeps all but the oldest payments out of the next block of a node, as `prioritisetransaction` does in
     /// Bitcoin Core: the others count as paying no fee.
     pub(super) fn limit_block(&self, at: u32) {

@@ -76,6 +76,17 @@ impl Network {
                     machine.disk.cut_power(kept);
                 }
             }
+            Step::FillDisk(nodes) => {
+                for at in self.existing(nodes) {
+                    self.machines[at as usize].disk.set_full(true);
+                }
+            }
+            Step::SlowDisk(nodes, by) => {
+                for at in self.existing(nodes) {
+                    self.machines[at as usize].disk.set_sync_time(*by);
+                }
+            }
+            Step::FillBlock => self.fill_block(),
             Step::Start(nodes) => {
                 let nodes = self.existing(nodes);
                 nodes.into_iter().for_each(|at| self.start(at));
@@ -188,6 +199,7 @@ impl Network {
             }
         }
         for at in 0..self.count() {
+            self.heal_disk(at);
             self.resend_block(at);
             for place in 0..self.machines[at as usize].neighbours.len() {
                 let to = self.machines[at as usize].neighbours[place];

@@ -10,6 +10,7 @@ use synod_seal::Vote;
 use synod_testkit::Author;
 
 use super::Network;
+use crate::disk::unless_full;
 use crate::machine::Duties;
 use crate::packet::Packet;
 use crate::queue::Event;
@@ -22,6 +23,10 @@ impl Network {
         loop {
             self.look_at_mempool(at);
             self.trace_node(at);
+            self.wait_for_disk(at);
+            if self.is_blocked(at) {
+                break;
+            }
             let Some(node) = &mut self.machines[at as usize].node else {
                 return;
             };
@@ -49,8 +54,7 @@ impl Network {
         let now = self.clock(at);
         let machine = &mut self.machines[at as usize];
         if let (Duties::Member(duties), Some(node)) = (&mut machine.duties, &mut machine.node) {
-            let looked = duties.look_at_mempool(node, now);
-            looked.expect("memory does not fail");
+            unless_full(duties.look_at_mempool(node, now));
         }
     }
 
@@ -68,8 +72,7 @@ impl Network {
         let machine = &mut self.machines[at as usize];
         let output = match (&machine.duties, &mut machine.node) {
             (Duties::Member(duties), Some(node)) => {
-                let outcome = duties.process(node, now, output);
-                match outcome.expect("memory does not fail") {
+                match unless_full(duties.process(node, now, output)).unwrap_or(DutyOutcome::Done) {
                     DutyOutcome::ForOthers(output) => output,
                     DutyOutcome::Done => return,
                     // The tip has moved meanwhile, or a clock is wrong.
@@ -248,7 +251,8 @@ impl Network {
 
     pub(super) fn fire(&mut self, at: u32, id: TimerId, set: u64) {
         let machine = &mut self.machines[at as usize];
-        if machine.timers.get(&id).is_some_and(|it| it.0 == set) {
+        if machine.timers.get(&id).is_some_and(|it| it.0 == set) && !machine.disk.has_failed_write()
+        {
             machine.timers.remove(&id);
             self.digest.add(u64::from(at) << 32 | u64::from(id.0));
             self.input(at, Input::Timer(id));

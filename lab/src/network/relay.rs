@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use synod_engine::Input;
+use synod_engine::{Input, MAX_ENGINE_MESSAGE_BYTES};
 use synod_mempool::Options;
 use synod_node_core::{Admission, Blame, Durability, SubmittedTransaction};
 use synod_primitives::{BlockHash, Height, PeerId, Transaction};
 
 use super::Network;
+use crate::disk::unless_full;
 use crate::packet::{Packet, SentBlock};
 use crate::queue::{Event, Micros};
 use crate::report::Payment;
@@ -138,6 +139,9 @@ impl Network {
             Some("the link is cut")
         } else if has_blocks && self.links.without_blocks.contains(&at) {
             Some("the receiver loses blocks")
+        } else if matches!(&packet, Packet::Engine(bytes) if bytes.len() > MAX_ENGINE_MESSAGE_BYTES)
+        {
+            Some("it exceeds the size limit")
         } else {
             None
         };
@@ -233,12 +237,12 @@ impl Network {
 
     fn submit(&mut self, at: u32, from: u32, blocks: &[Arc<SentBlock>], durability: Durability) {
         let now = self.clock(at).seconds();
-        let Some(node) = &mut self.machines[at as usize].node else {
+        let Some(node) = self.machines[at as usize].writable_node() else {
             return;
         };
         let mut prepared = blocks.iter().map(|it| it.prepared.clone());
         let verdicts = node.submit_prepared(&mut prepared, now, durability);
-        let verdicts = verdicts.expect("memory does not fail");
+        let verdicts = unless_full(verdicts).unwrap_or_default();
         for refusal in verdicts.into_iter().filter_map(Result::err) {
             if matches!(refusal.blame, Blame::Invalid | Blame::Malformed) {
                 self.note_refused(at, refusal.to_string());
@@ -289,7 +293,7 @@ impl Network {
 
     pub(super) fn admit(&mut self, at: u32, from: Option<u32>, transaction: &Arc<Transaction>) {
         let now = self.clock(at).seconds();
-        let Some(node) = &mut self.machines[at as usize].node else {
+        let Some(node) = self.machines[at as usize].writable_node() else {
             return;
         };
         let txid = transaction.txid();

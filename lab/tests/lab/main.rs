@@ -4,6 +4,7 @@ mod attacks;
 mod compare;
 mod exercises;
 mod finality;
+mod members;
 mod networks;
 mod recovery;
 mod replay;

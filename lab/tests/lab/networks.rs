@@ -98,6 +98,12 @@ mod random_faults {
     fn under_paxos() {
         check("paxos nodes=3");
     }
+
+    /// Four members can lose one and remove another.
+    #[test]
+    fn under_raft_with_four_members() {
+        check("raft nodes=4");
+    }
 }
 
 /// What is kept back and shown late has only lost its turns.

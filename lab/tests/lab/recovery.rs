@@ -9,7 +9,7 @@ const SECOND: u64 = 1_000_000;
 
 /// Plays a run as `synod sim replay` does; it must violate no invariant.
 #[track_caller]
-fn replay(run: &str) -> Network {
+pub(crate) fn replay(run: &str) -> Network {
     let mut network = run.parse::<Case>().expect("a run").start();
     assert_eq!(network.finish().broken, [], "{run}");
     network
