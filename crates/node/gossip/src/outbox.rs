@@ -20,8 +20,11 @@ pub const MAX_QUEUED_BLOCKS: usize = 4;
 pub const MAX_QUEUED_TRANSACTIONS: usize = 50_000;
 /// The most transactions of one announcement.
 pub const MAX_ANNOUNCED: usize = 1000;
-/// The milliseconds between two announcements of transactions.
+/// The milliseconds between two announcements of transactions, on average.
 pub const ANNOUNCEMENT_INTERVAL_MS: u64 = 100;
+/// The most idle milliseconds that count towards later announcements. Those then go out at once, so that
+/// consecutive payments reach a leader without delay.
+const MAX_ANNOUNCEMENT_CREDIT_MS: u64 = 7 * ANNOUNCEMENT_INTERVAL_MS;
 /// The milliseconds until a transaction is announced again that the peer has requested from another
 /// one: a little more than that request may take.
 pub const RETRY_DELAY_MS: u64 = 2_100;
@@ -174,7 +177,8 @@ impl Outbox {
         if self.transactions.is_empty() || now < self.next_announcement {
             return Vec::new();
         }
-        self.next_announcement = now + ANNOUNCEMENT_INTERVAL_MS;
+        let earliest = now.saturating_sub(MAX_ANNOUNCEMENT_CREDIT_MS);
+        self.next_announcement = self.next_announcement.max(earliest) + ANNOUNCEMENT_INTERVAL_MS;
         let count = self.transactions.len().min(MAX_ANNOUNCED);
         let batch: Vec<Wtxid> = self.transactions.drain(..count).collect();
         for wtxid in &batch {
@@ -265,6 +269,16 @@ mod tests {
             outbox.take_transactions(ANNOUNCEMENT_INTERVAL_MS)[0],
             id(1000)
         );
+    }
+
+    #[test]
+    fn after_a_pause_eight_announcements_go_out_at_once() {
+        let mut outbox = Outbox::default();
+        for n in 1..=9 {
+            outbox.push_transaction(id(n));
+            assert_eq!(outbox.take_transactions(60_000).is_empty(), n == 9);
+        }
+        assert_eq!(outbox.next_due(), Some(60_000 + ANNOUNCEMENT_INTERVAL_MS));
     }
 
     #[test]
