@@ -8,6 +8,7 @@ mod dashboard;
 mod disk;
 mod import;
 mod limits;
+mod members;
 mod operate;
 mod pruning;
 mod reasons;

@@ -1,5 +1,6 @@
 //! A permissioned network that loses its quorum for good: the halt is reported, and the survivors recover.
 
+use std::process::Command;
 use std::time::Duration;
 
 use reqwest::StatusCode;
@@ -12,15 +13,15 @@ const BOOTSTRAP: u32 = 143;
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Data directories and chain specs, by name.
-struct Deployment(Data);
+pub(super) struct Deployment(pub(super) Data);
 
 impl Deployment {
-    fn path(&self, name: &str) -> String {
+    pub(super) fn path(&self, name: &str) -> String {
         self.0.beside(name).to_str().expect("UTF-8").to_owned()
     }
 
     /// Runs a command on a data directory; returns what it printed, or its error.
-    fn tool(&self, node: &str, arguments: &[&str]) -> Result<String, String> {
+    pub(super) fn tool(&self, node: &str, arguments: &[&str]) -> Result<String, String> {
         let output = program(arguments)
             .args(["--data", &self.path(node)])
             .output();
@@ -33,7 +34,7 @@ impl Deployment {
             .ok_or_else(|| stderr(&output))
     }
 
-    fn key(&self, node: &str) -> String {
+    pub(super) fn key(&self, node: &str) -> String {
         self.tool(node, &["member"]).expect("a key")
     }
 
@@ -47,14 +48,28 @@ impl Deployment {
         self.tool(node, &arguments)
     }
 
-    fn try_start(&self, node: &str, spec: &str, peers: &[Process]) -> Result<Process, String> {
+    /// Writes the chain spec `old.toml`.
+    pub(super) fn create(&self, engine: &str, members: &[&str]) {
+        let keys: Vec<String> = members.iter().map(|name| self.key(name)).collect();
+        let spec = self.path("old.toml");
+        let mut create = vec!["create-network", "--engine", engine, "--block-time", "1"];
+        create.extend(["--payout", PAYOUT, &spec]);
+        create.extend(keys.iter().flat_map(|key| ["--member", key]));
+        self.tool(members[0], &create).expect("a network");
+    }
+
+    pub(super) fn command(&self, node: &str, spec: &str, peers: &[Process]) -> Command {
         let mut command = program(&["run", "--listen", "127.0.0.1:0", "--threads", "1"]);
         command.args(["--data", &self.path(node), "--network", &self.path(spec)]);
         command.args(peers.iter().flat_map(|it| ["--peer", &it.url]));
-        Process::try_spawn(&mut command)
+        command
     }
 
-    fn start(&self, nodes: &[&str], spec: &str) -> Vec<Process> {
+    fn try_start(&self, node: &str, spec: &str, peers: &[Process]) -> Result<Process, String> {
+        Process::try_spawn(&mut self.command(node, spec, peers))
+    }
+
+    pub(super) fn start(&self, nodes: &[&str], spec: &str) -> Vec<Process> {
         let mut running = Vec::new();
         for node in nodes {
             running.push(self.try_start(node, spec, &running).expect("it starts"));
@@ -70,7 +85,7 @@ impl Deployment {
 }
 
 /// Waits for two more blocks on all nodes, and compares the last.
-async fn grow(nodes: &[Process]) {
+pub(super) async fn grow(nodes: &[Process]) {
     let mut goal = BOOTSTRAP;
     for node in nodes {
         goal = goal.max(node.height().await);
@@ -110,12 +125,7 @@ async fn lose<'a>(
     lost: &[&str],
 ) -> (&'a str, u32, String) {
     let members = [survivors, lost].concat();
-    let keys: Vec<String> = members.iter().map(|it| deployment.key(it)).collect();
-    let spec = deployment.path("old.toml");
-    let mut create = vec!["create-network", "--engine", engine, "--block-time", "1"];
-    create.extend(["--payout", PAYOUT, &spec]);
-    create.extend(keys.iter().flat_map(|it| ["--member", it]));
-    deployment.tool(members[0], &create).expect("a network");
+    deployment.create(engine, &members);
     let mut nodes = deployment.start(&[&members[..], &["behind"]].concat(), "old.toml");
     grow(&nodes).await;
     nodes.pop().expect("the follower").stop();

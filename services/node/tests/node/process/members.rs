@@ -1,0 +1,168 @@
+//! Maintenance of a permissioned network: full disks, reindexing, restores and membership changes.
+
+use std::path::Path;
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use synod_faults::{FaultyDisk, NO_SPACE};
+
+use crate::process::recovery::{Deployment, grow};
+use crate::process::support::{Data, Process, token};
+
+const SPEC: &str = "old.toml";
+
+async fn network(engine: &str, members: &[&str]) -> (Deployment, Vec<Process>) {
+    let deployment = Deployment(Data::new());
+    deployment.create(engine, members);
+    let nodes = deployment.start(members, SPEC);
+    grow(&nodes).await;
+    (deployment, nodes)
+}
+
+async fn request_change(node: &Process, data: &str, method: Method, body: &Value) -> StatusCode {
+    let url = format!("{}/v1/members/changes?force=true", node.url);
+    let request = node
+        .http
+        .request(method, url)
+        .bearer_auth(token(Path::new(data)));
+    request
+        .json(body)
+        .send()
+        .await
+        .expect("a response")
+        .status()
+}
+
+/// Of two members both are needed for every block.
+#[tokio::test]
+async fn a_member_votes_again_after_a_reindex_and_after_a_full_disk() {
+    let Some(shim) = FaultyDisk::build() else {
+        return;
+    };
+    for engine in ["raft", "paxos", "bft"] {
+        let (deployment, mut nodes) = network(engine, &["a", "b"]).await;
+        nodes.pop().expect("b").stop();
+        let mut command = deployment.command("b", SPEC, &nodes);
+        command.arg("--reindex");
+        let (node, disk) = Process::with_disk(&shim, &deployment.0.beside("b"), command);
+        nodes.push(node);
+        grow(&nodes).await;
+
+        disk.fail(NO_SPACE).expect("the disk is full");
+        nodes[1].until_logged("the disk is full").await;
+        disk.mend().expect("the disk has space");
+        grow(&nodes).await;
+    }
+}
+
+#[tokio::test]
+async fn a_network_is_restored_from_backups_of_different_ages() {
+    for engine in ["bft", "raft", "paxos"] {
+        let (members, copies) = (["a", "b"], ["a-copy", "b-copy"]);
+        let (deployment, nodes) = network(engine, &members).await;
+        let height = nodes[1].height().await;
+        let hash = nodes[1].hash_at(height).await;
+        for (member, copy) in members.into_iter().zip(copies) {
+            grow(&nodes).await;
+            deployment
+                .tool(member, &["backup", &deployment.path(copy)])
+                .expect("a backup");
+            let key = |name| deployment.0.beside(name).join("member.key");
+            std::fs::copy(key(member), key(copy)).expect("the key");
+            grow(&nodes).await;
+        }
+        drop(nodes);
+
+        let (old, new) = (deployment.path(SPEC), deployment.path("new.toml"));
+        let recover = ["recover", "--keep-members", "--network", &old, &new];
+        deployment.tool("b-copy", &recover).expect("a spec");
+        let nodes = deployment.start(&copies, "new.toml");
+        grow(&nodes).await;
+        assert_eq!(nodes[0].hash_at(height).await, hash, "{engine}");
+    }
+}
+
+#[tokio::test]
+async fn an_empty_change_is_refused_and_an_approval_can_be_withdrawn() {
+    let (deployment, nodes) = network("raft", &["a", "b"]).await;
+    let (data, empty) = (deployment.path("a"), json!({}));
+    let status = request_change(&nodes[0], &data, Method::POST, &empty).await;
+    assert_eq!(status, StatusCode::UNPROCESSABLE_ENTITY);
+
+    let change = json!({"joins": deployment.key("c")});
+    for (method, body, proposed) in [
+        (Method::POST, &change, 1),
+        (Method::DELETE, &empty, 0),
+        (Method::POST, &change, 1),
+    ] {
+        assert!(
+            request_change(&nodes[0], &data, method, body)
+                .await
+                .is_success()
+        );
+        for node in &nodes {
+            node.wait_for("/v1/members", |status| {
+                status["proposed"].as_array().map_or(0, Vec::len) == proposed
+            })
+            .await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_member_with_a_new_key_does_not_ask_for_another_after_a_restart() {
+    let (deployment, mut nodes) = network("raft", &["a", "b", "c"]).await;
+    deployment
+        .tool("c", &["backup", &deployment.path("copy")])
+        .expect("a backup");
+    grow(&nodes).await;
+    grow(&nodes).await;
+    nodes.pop().expect("c").kill();
+    let key = |name| deployment.0.beside(name).join("member.key");
+    std::fs::copy(key("c"), key("copy")).expect("the key");
+    let start = |peers: &[Process]| Process::spawn(&mut deployment.command("copy", SPEC, peers));
+    start(&nodes)
+        .wait_for("/v1/members", |status| status["needs_new_key"] == true)
+        .await;
+
+    std::fs::remove_file(key("copy")).expect("the key");
+    let change = json!({"joins": deployment.key("copy"), "leaves": deployment.key("c")});
+    let rekeyed = start(&nodes);
+    for (node, name) in nodes.iter().zip(["a", "b"]) {
+        let status = request_change(node, &deployment.path(name), Method::POST, &change).await;
+        assert_eq!(status, StatusCode::OK);
+    }
+    rekeyed
+        .wait_for("/v1/members", |status| {
+            status["changes"] == 1 && status["leader"].is_string()
+        })
+        .await;
+    rekeyed.kill();
+    assert_ne!(
+        start(&nodes).json("/v1/members").await["needs_new_key"],
+        true
+    );
+}
+
+#[tokio::test]
+async fn elections_and_disk_syncs_are_reported() {
+    let (_deployment, nodes) = network("raft", &["a", "b"]).await;
+    nodes[0].until_logged("a leader was elected").await;
+    let response = nodes[0]
+        .http
+        .get(format!("{}/metrics", nodes[0].url))
+        .send()
+        .await;
+    let metrics = response.expect("a response").text().await.expect("text");
+    for name in [
+        "synod_deciding_elections_total ",
+        "synod_storage_syncs_total ",
+        "synod_storage_sync_seconds_total ",
+    ] {
+        let value = metrics.lines().find_map(|line| line.strip_prefix(name));
+        assert!(
+            value.expect(name).parse::<f64>().expect("a number") > 0.0,
+            "{name}"
+        );
+    }
+}
