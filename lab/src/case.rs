@@ -10,6 +10,7 @@ use synod_chainspec::EngineKind;
 
 use crate::base_chain::{BaseChain, MAX_COINS};
 use crate::fault_plans::has_stake;
+use crate::full_block;
 use crate::links::Profile;
 use crate::network::Network;
 use crate::plan::{Duration, Plan, Step};
@@ -75,6 +76,7 @@ impl Case {
     fn payments_of(&self, step: &Step) -> u32 {
         match self.resolve_ahead(step) {
             Some(Step::Pay(nodes) | Step::Stake(nodes, _)) => nodes.len() as u32,
+            Some(Step::FillBlock) => full_block::COINS,
             _ => 0,
         }
     }
@@ -152,6 +154,9 @@ impl Case {
             }
             Step::Remove(_) | Step::Add(_) if !engine.has_members => {
                 "has no members; use bft, raft or paxos"
+            }
+            Step::FillDisk(_) | Step::SlowDisk(..) | Step::FillBlock if !engine.has_members => {
+                "is simulated without this fault; use bft, raft or paxos"
             }
             _ if !engine.is_sealed() && step.nodes().contains(&Step::LEADER) => {
                 "has no leader; name a node by its number"

@@ -4,6 +4,7 @@
 
 pub(crate) mod consensus;
 pub(crate) mod finality;
+mod stability;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,6 +17,7 @@ use synod_engine::Millis;
 use synod_gossip::PeerState;
 use synod_primitives::{Height, PeerId};
 
+use self::stability::Stability;
 use crate::clock;
 use crate::config::Steering;
 use crate::http::chain::is_syncing;
@@ -71,6 +73,7 @@ pub(crate) struct Monitor {
     outdated_peer: Mutex<Option<(u64, String)>>,
     /// The warnings about peers that have finalized another chain.
     conflicts: Mutex<BTreeMap<PeerId, String>>,
+    pub(crate) stability: Mutex<Stability>,
 }
 
 impl Monitor {
@@ -85,6 +88,7 @@ impl Monitor {
                 .collect(),
             outdated_peer: Mutex::default(),
             conflicts: Mutex::default(),
+            stability: Mutex::default(),
         }
     }
 

@@ -172,8 +172,9 @@ impl<L: ReplicatedLog> LeaderLog<L> {
     /// Opens the log of the members that decide now, if this node is one of them.
     fn open_log(&mut self, context: &mut Context<'_>) {
         let changes = context.chain().changes();
-        if context.link.writes.has_lost(changes) {
-            (self.log, self.open_at, self.has_lost_memory) = (None, None, true);
+        self.has_lost_memory = context.signer().is_some() && context.link.writes.has_lost(changes);
+        if self.has_lost_memory {
+            (self.log, self.open_at) = (None, None);
             return;
         }
         if self
@@ -195,6 +196,14 @@ impl<L: ReplicatedLog> LeaderLog<L> {
         let Some(own) = context.signer().map(synod_engine::MemberSigner::key) else {
             return;
         };
+        // Correctness: a rebuilt chain may lack the last membership change. An older log must not replace the saved one.
+        if self
+            .saved
+            .as_ref()
+            .is_some_and(|(number, _)| *number > changes)
+        {
+            return;
+        }
         let saved = self.saved.as_ref().filter(|(number, _)| *number == changes);
         if saved.is_none() {
             // Who has lost its disk sees that from the blocks, once it has them.

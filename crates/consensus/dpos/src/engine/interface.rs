@@ -20,6 +20,10 @@ impl Engine for DelegatedStake {
         sealed.map_or_else(Bytes::new, |it| Bytes::from(it.encode_proof()))
     }
 
+    fn is_voting_record(&self, key: synod_engine::RecordKey) -> bool {
+        key == crate::duty::RECORD_KEY
+    }
+
     fn has_proofs(&self) -> bool {
         true
     }
@@ -182,6 +186,7 @@ impl Engine for DelegatedStake {
             | Input::ReadBarrier(_)
             | Input::MinRoundTrip(_)
             | Input::NoIdleBlocks
+            | Input::WithdrawApproval
             | Input::Approve(_) => {}
             Input::Keys(keys) => self.duties.set_keys(keys),
             Input::Template { request, block } => {
