@@ -59,7 +59,7 @@ export class Explorer extends Service {
      * @param {{ address?: string, confirmations?: number }} [options]
      * @returns {Promise<schemas.Webhook>}
      */
-    addWebhook(url: string, { address, confirmations }?: {
+    addWebhook(url: string, options?: {
         address?: string;
         confirmations?: number;
     }): Promise<schemas.Webhook>;
@@ -92,7 +92,7 @@ export class Explorer extends Service {
      * @param {ReadOptions & { proof?: boolean }} [options]
      * @returns {Promise<schemas.RecordVersion | null>}
      */
-    record(store: string, key: string, { consistency, proof }?: ReadOptions & {
+    record(store: string, key: string, options?: ReadOptions & {
         proof?: boolean;
     }): Promise<schemas.RecordVersion | null>;
     /**
@@ -102,7 +102,7 @@ export class Explorer extends Service {
      * @param {ReadOptions} [options]
      * @returns {Promise<schemas.RecordVersion[]>}
      */
-    records(store: string, prefix?: string, { consistency }?: ReadOptions): Promise<schemas.RecordVersion[]>;
+    records(store: string, prefix?: string, options?: ReadOptions): Promise<schemas.RecordVersion[]>;
     /**
      * All versions of a key, newest first.
      * @param {string} store
@@ -110,7 +110,7 @@ export class Explorer extends Service {
      * @param {ReadOptions} [options]
      * @returns {Promise<schemas.RecordVersion[]>}
      */
-    recordHistory(store: string, key: string, { consistency }?: ReadOptions): Promise<schemas.RecordVersion[]>;
+    recordHistory(store: string, key: string, options?: ReadOptions): Promise<schemas.RecordVersion[]>;
     /**
      * Waits for changes after the `position` of an earlier response; `'0'` is the beginning. Without `after` it returns the position.
      * @param {string} store
@@ -118,7 +118,7 @@ export class Explorer extends Service {
      * @param {{ after?: string, waitMs?: number }} [options]
      * @returns {Promise<schemas.RecordChanges>}
      */
-    watchRecords(store: string, prefix?: string, { after, waitMs }?: {
+    watchRecords(store: string, prefix?: string, options?: {
         after?: string;
         waitMs?: number;
     }): Promise<schemas.RecordChanges>;

@@ -13,9 +13,10 @@ export class Service {
      * @param {string} path
      * @param {unknown} [body]
      * @param {string} [idempotencyKey]
+     * @param {string} [lastEventId]
      * @returns {Promise<import('node:http').IncomingMessage>}
      */
-    send(method: string, path: string, body?: unknown, idempotencyKey?: string): Promise<import("node:http").IncomingMessage>;
+    send(method: string, path: string, body?: unknown, idempotencyKey?: string, lastEventId?: string): Promise<import("node:http").IncomingMessage>;
     /**
      * Calls any route, and returns its JSON or text. Throws a `ControlError` if the service refuses.
      * @param {string} method

@@ -134,7 +134,7 @@ export class Wallet extends Service {
      * @param {WriteOptions} [options]
      * @returns {Promise<schemas.RecordWrite>}
      */
-    createStore(store: string, writers?: string[], { wait, idempotencyKey }?: WriteOptions): Promise<schemas.RecordWrite>;
+    createStore(store: string, writers?: string[], options?: WriteOptions): Promise<schemas.RecordWrite>;
     /**
      * Replaces the writers of a store that it owns.
      * @param {string} store
@@ -142,7 +142,7 @@ export class Wallet extends Service {
      * @param {WriteOptions} [options]
      * @returns {Promise<schemas.RecordWrite>}
      */
-    setWriters(store: string, writers: string[], { wait, idempotencyKey }?: WriteOptions): Promise<schemas.RecordWrite>;
+    setWriters(store: string, writers: string[], options?: WriteOptions): Promise<schemas.RecordWrite>;
     /**
      * Sets keys atomically, and deletes those whose value is null. `expect` has the versions that keys must have, or null for absent
      * ones. The default of `wait` is `pending`, and with `expect` `confirmed`.
@@ -151,7 +151,7 @@ export class Wallet extends Service {
      * @param {WriteOptions & { expect?: Record<string, string | null> }} [options]
      * @returns {Promise<schemas.RecordWrite>}
      */
-    writeRecords(store: string, changes: Record<string, string | null>, { expect, wait, idempotencyKey }?: WriteOptions & {
+    writeRecords(store: string, changes: Record<string, string | null>, options?: WriteOptions & {
         expect?: Record<string, string | null>;
     }): Promise<schemas.RecordWrite>;
     /**
