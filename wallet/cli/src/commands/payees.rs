@@ -2,6 +2,8 @@
 
 mod amount;
 mod columns;
+#[cfg(test)]
+mod properties;
 mod vocabulary;
 
 use synod_wallet_core::{
@@ -15,9 +17,9 @@ use synod_wallet_offline::{
 };
 
 use self::{
-    amount::Notation,
+    amount::{Notation, is_number},
     columns::Columns,
-    vocabulary::{is_address_title, is_other_unit, tokens, words},
+    vocabulary::{is_address_title, unit_in_text, words},
 };
 
 /// The largest file, in bytes.
@@ -33,6 +35,8 @@ type LineError = (u64, String);
 struct Row {
     line: u64,
     cells: Vec<String>,
+    /// The number of cells, including the empty ones at the end.
+    width: usize,
 }
 
 /// Reads the payees of a file, or of standard input for `-`.
@@ -93,9 +97,6 @@ fn parse(text: &str) -> Result<Vec<PaymentText>, LineError> {
 fn table<'r>(rows: &'r [Row], comments: &[Row]) -> Result<(Columns, &'r [Row]), LineError> {
     let first = rows.iter().position(Row::has_address);
     let (before, data) = rows.split_at(first.unwrap_or(rows.len()));
-    let comments = comments
-        .iter()
-        .filter(|comment| data.first().is_some_and(|row| comment.line < row.line));
     let header = before
         .iter()
         .rposition(|row| row.cells.len() > 1 && row.column(is_address_title).is_some());
@@ -111,8 +112,9 @@ fn table<'r>(rows: &'r [Row], comments: &[Row]) -> Result<(Columns, &'r [Row]), 
                 .ok_or((1, "the file has no payees".to_owned()))?;
             // A header may begin with `#`.
             let commented = comments
-                .clone()
+                .iter()
                 .rev()
+                .filter(|comment| comment.line < first.line)
                 .find_map(|row| Columns::of_header(row).ok());
             (
                 commented.unwrap_or_else(|| Columns::of_row(first)),
@@ -121,12 +123,11 @@ fn table<'r>(rows: &'r [Row], comments: &[Row]) -> Result<(Columns, &'r [Row]), 
             )
         }
     };
-    columns.unit_above = above
+    columns.unit_in_notes = above
         .iter()
         .chain(comments)
         .flat_map(|row| &row.cells)
-        .flat_map(|cell| tokens(cell))
-        .find(|token| is_other_unit(token))
+        .find_map(|cell| unit_in_text(cell))
         .map(str::to_owned);
     Ok((columns, data))
 }
@@ -161,6 +162,7 @@ fn rows(text: &str, delimiter: u8) -> Vec<Row> {
         Some(Row {
             line: position.line() + blank_lines as u64,
             cells,
+            width: record.len(),
         })
     });
     rows.collect()
@@ -169,7 +171,11 @@ fn rows(text: &str, delimiter: u8) -> Vec<Row> {
 /// Returns whether a cell contains something like an address, valid or not.
 fn has_address(cell: &str) -> bool {
     let mut words = cell.split(|c: char| !c.is_ascii_alphanumeric());
-    words.any(|word| word.len() >= 26 || word.to_ascii_lowercase().starts_with("bcrt1"))
+    // A hexadecimal word is a txid or another reference.
+    words.any(|word| {
+        (word.len() >= 26 && !word.bytes().all(|byte| byte.is_ascii_hexdigit()))
+            || word.to_ascii_lowercase().starts_with("bcrt1")
+    })
 }
 
 impl Row {
@@ -177,14 +183,27 @@ impl Row {
         self.cells.iter().any(|cell| has_address(cell))
     }
 
+    /// Returns the mark with which a payee may have been commented out.
     fn comment_mark(&self) -> Option<&'static str> {
-        ["#", "//", "sep="]
+        let first = self.cells.iter().find(|cell| !cell.is_empty())?;
+        ["#", "//", "-- ", ";"]
             .into_iter()
-            .find(|mark| self.cell(0).starts_with(mark))
+            .find(|mark| first.starts_with(mark) && self.has_address())
     }
 
     fn is_comment(&self) -> bool {
-        self.comment_mark().is_some() && !self.has_address()
+        let first = self.cell(0);
+        // A failed formula leaves #N/A or #REF!, or a translation, in place of an address or a name.
+        let is_error_value = first.contains(char::is_alphanumeric)
+            && !first.contains(|c: char| c.is_lowercase() || c.is_whitespace())
+            && self.cells[1..]
+                .iter()
+                .any(|cell| is_number(cell) || cell.starts_with('#'));
+        ["#", "//", "sep="]
+            .into_iter()
+            .any(|mark| first.starts_with(mark))
+            && !is_error_value
+            && !self.has_address()
     }
 
     /// Refuses a row that contains other rows, or that may be commented out: `#12` can also be an invoice number.
@@ -263,6 +282,8 @@ mod tests {
             "address,amount,Invoice,Business unit\n@,50000,101,OPS\n@,1250000,102,Sales",
             "address,amount,Currency code\n@,50000,sat\n@,0.0125,BTC",
             "address,amount_sat,Payment due\n@,\"50,000\",May\n@,1250000,June",
+            "Bitcoin payroll\n# batch 0123456789abcdef0123456789abcdef\n@,50000,ALL staff\n@,1250000,BTC meetup",
+            "address,amount_sat,asset\n@,50000,BTC,\n@,1250000,BTC,\n# total,1300000",
             "@,50000,Bob\n@,1250000,IBM",
             "@,50000sat,USD\n@,0.0125btc,EUR",
         ] {
@@ -319,6 +340,24 @@ mod tests {
             ("address,amount,unit\n@,1,BTC\n@,500,", 3, "is missing"),
             ("Ann,@,50000\n# Bob (paid),@,70000", 2, "commented out"),
             ("@,5000,\"Jo\n@,6000,Bo\n", 1, "not closed"),
+            ("@,5000\n#N/A,6000", 2, "#N/A"),
+            ("#REF!,6000\n@,5000", 1, "no address"),
+            ("address;sat\n#NV;#NV\n@;5000", 2, "#NV"),
+            (
+                "address,name,id,sat,note\n@,Smith, Jo,1001,5000,",
+                2,
+                "more cells",
+            ),
+            ("address,sat,label\n@,1500,000", 2, "two cells"),
+            ("address,sat,label\n@,750,000 rent", 2, "two cells"),
+            ("Amounts in BTC\naddress,amount\n@,500", 3, "'BTC'"),
+            ("@,4500\n# all amounts in USD", 1, "'USD'"),
+            ("@,4500,US Dollars", 1, "may be the unit"),
+            ("@,4500,(SEK)", 1, "may be the unit"),
+            ("address,amount_btc,coin\n@,1,LTC", 2, "neither"),
+            ("Payment,Address,Salary\n20260117,@,$500", 2, "'Salary'"),
+            ("Ann,@,5000\n-- Bob,@,7000", 2, "commented out"),
+            (",Ann,@,5000\n,# Bob,@,7000", 2, "commented out"),
             ("address,amount\n", 1, "no payee"),
         ] {
             let (at, message) = amounts(text).expect_err(text);

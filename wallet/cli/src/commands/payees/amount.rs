@@ -111,7 +111,8 @@ impl Notation {
         let (b',', Some([amount, next])) = (self.delimiter, cells.get(at..at + 2)) else {
             return Ok(());
         };
-        if has_unit(amount) || !is_number(next) {
+        let is_thousands = next.split(|c: char| !c.is_ascii_digit()).next() == Some("000");
+        if has_unit(amount) || !(is_thousands || is_number(next)) {
             return Ok(());
         }
         let with_previous = cells[..at]
@@ -123,7 +124,10 @@ impl Notation {
         {
             let (number, own) = split(&joined);
             let may_have_decimals = own.or(unit) == Some(Unit::Btc);
-            if normalize(number, '.', ',').is_some() || (may_have_decimals && is_number(number)) {
+            if is_thousands
+                || normalize(number, '.', ',').is_some()
+                || (may_have_decimals && is_number(number))
+            {
                 return Err(format!(
                     "'{joined}' may be one number or two cells: write the number without a comma, or put sat or btc after '{amount}'"
                 ));

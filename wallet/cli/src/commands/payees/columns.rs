@@ -21,10 +21,14 @@ pub(super) struct Columns {
     unit: Option<Unit>,
     /// A column with the unit of each row.
     currency: Option<usize>,
+    /// A column with the asset of each row.
+    asset: Option<usize>,
+    /// The number of cells of the header or first row, including empty ones.
+    width: usize,
     /// The cells of the header, where there is one.
     titles: Option<Vec<String>>,
-    /// An unsupported unit that the text above the table names.
-    pub(super) unit_above: Option<String>,
+    /// A unit other than sat that a title or comment names.
+    pub(super) unit_in_notes: Option<String>,
 }
 
 impl Columns {
@@ -56,8 +60,10 @@ impl Columns {
             currency: (!units.is_empty())
                 .then(|| only(units, "unit"))
                 .transpose()?,
+            asset: header.named(&vocabulary::ASSET_TITLES),
+            width: header.width,
             titles: Some(header.cells.clone()),
-            unit_above: None,
+            unit_in_notes: None,
         })
     }
 
@@ -74,8 +80,10 @@ impl Columns {
             label: (0..).find(|at| *at != address && *at != amount && Some(*at) != currency),
             unit: None,
             currency,
+            asset: None,
+            width: row.width,
             titles: None,
-            unit_above: None,
+            unit_in_notes: None,
         }
     }
 
@@ -114,7 +122,8 @@ impl Columns {
 
     /// Returns the unit that the header or the unit column gives a row.
     fn unit(&self, row: &Row) -> Result<Option<Unit>, String> {
-        let cell = self.currency.map_or("", |at| row.cell(at));
+        let other_asset = self.asset.filter(|at| is_other_unit(row.cell(*at)));
+        let cell = other_asset.or(self.currency).map_or("", |at| row.cell(at));
         match Unit::parse(cell) {
             _ if cell.is_empty() => Ok(self.unit),
             None => Err(format!(
@@ -135,8 +144,8 @@ impl Columns {
                 "the unit of '{number}' is missing; fill in sat or BTC"
             ));
         }
-        let mut texts = row.cells.iter().chain(&self.unit_above);
-        match texts.find(|text| is_other_unit(text) || Unit::parse(text) == Some(Unit::Btc)) {
+        let mut texts = row.cells.iter().chain(&self.unit_in_notes);
+        match texts.find(|text| vocabulary::is_unit_cell(text)) {
             Some(unit) => Err(format!(
                 "'{unit}' may be the unit of '{number}'; write the amount with sat or btc after it, converted if necessary"
             )),
@@ -152,7 +161,7 @@ impl Columns {
         let chosen = &titles[self.amount];
         for (at, (title, cell)) in titles.iter().zip(&row.cells).enumerate() {
             if at != self.amount
-                && is_number(cell)
+                && is_number(cell.trim_matches(['$', '€', '£', '¥', ' ']))
                 && ((!has_unit && amount::has_unit(cell))
                     || vocabulary::competes(&words(title), &words(chosen), has_unit))
             {
@@ -167,8 +176,11 @@ impl Columns {
     /// Refuses a row in which an unquoted comma may have split the amount, or another cell may be the amount.
     fn check_shape(&self, row: &Row) -> Result<(), String> {
         let numbers = row.cells.iter().filter(|cell| is_number(cell)).count();
+        // An unquoted delimiter moves the amount to the right, also if the row ends with empty cells.
+        let surplus = row.width.saturating_sub(self.width);
+        let is_shifted = (1..=surplus).any(|shift| is_number(row.cell(self.amount + shift)));
         match self.titles.as_ref().map(Vec::len) {
-            Some(width) if row.cells.len() > width => {
+            Some(width) if row.cells.len() > width || is_shifted => {
                 Err("the row has more cells than the header; put values that contain the delimiter in quotes".to_owned())
             }
             None if numbers > 1 => Err(format!("several cells could hold the amount; quote it, or {NAME_COLUMNS}")),

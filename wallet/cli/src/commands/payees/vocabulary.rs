@@ -15,9 +15,12 @@ const IDENTIFIERS: &str = "# № id no nr number ref reference date";
 /// Words in the titles of numbers that often accompany an amount.
 const DETAILS: &str = "fee fees price rate balance";
 const UNIT_TITLES: &str = "unit currency ccy denomination";
+/// Titles of a column that says what is paid, but not in which unit.
+pub(super) const ASSET_TITLES: [&str; 5] = ["asset", "coin", "token", "ticker", "symbol"];
 /// Units in any letter case.
 const OTHER_UNITS: &str = "mbtc ubtc µbtc μbtc bits msat msats ksat ksats usd eur gbp jpy cny rmb chf cad aud inr brl mxn \
-    dollar dollars euro euros pounds cents usdt usdc eth ltc bch xmr 元 円";
+    dollar dollars euro euros pounds cents usdt usdc eth ltc bch xmr doge xrp \
+    sek nok dkk pln czk huf nzd hkd sgd zar krw kr zł rupees francs pesos 元 円";
 /// Further currency codes (ISO 4217), in capitals only: many are also names or words.
 const CURRENCY_CODES: &str = "AED AFN ALL AMD ANG AOA ARS AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF \
     CLP COP CRC CUP CVE CZK DJF DKK DOP DZD EGP ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS IQD IRR \
@@ -34,7 +37,7 @@ fn has_any(title: &[String], list: &str) -> bool {
 }
 
 /// Splits a text at spaces and punctuation. Symbols, such as `#`, `%` and currency signs, are kept.
-pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
+fn tokens(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| {
         c.is_whitespace()
             || (c.is_ascii_punctuation() && !"#%$".contains(c))
@@ -56,6 +59,25 @@ pub(super) fn is_other_unit(text: &str) -> bool {
     // A sign may follow a country, as in US$.
     let is_symbol = text.ends_with(is_sign) && text.chars().count() <= 3;
     is_symbol || is_in(CURRENCY_CODES, text) || is_in(OTHER_UNITS, &text.to_lowercase())
+}
+
+/// Returns whether a cell beside a number may give it a unit other than sat.
+pub(super) fn is_unit_cell(cell: &str) -> bool {
+    match Vec::from_iter(tokens(cell))[..] {
+        [only] => is_other_unit(only) || Unit::parse(only) == Some(Unit::Btc),
+        // "US dollars" and "USD net", but not "45 USD", which has its own number.
+        [_, _] => !cell.contains(char::is_numeric) && has_any(&words(cell), OTHER_UNITS),
+        _ => false,
+    }
+}
+
+/// Returns a unit other than sat that a title or comment names. "Bitcoin payroll" names none.
+pub(super) fn unit_in_text(text: &str) -> Option<&str> {
+    let introduces_unit = has_any(&words(text), "in amount amounts unit units");
+    let names_sat = tokens(text).any(|token| Unit::parse(token) == Some(Unit::Sat));
+    tokens(text).find(|token| {
+        is_other_unit(token) || (introduces_unit && !names_sat && Unit::parse(token).is_some())
+    })
 }
 
 pub(super) fn is_address_title(title: &[String]) -> bool {
