@@ -18,6 +18,16 @@ pub struct Output {
     text: String,
     warnings: Vec<String>,
     is_payment: bool,
+    undo: Option<Undo>,
+}
+
+/// Reverts a command whose result could not be written.
+struct Undo(Box<dyn FnOnce() + Send + Sync>);
+
+impl std::fmt::Debug for Undo {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Undo")
+    }
 }
 
 impl Output {
@@ -32,6 +42,7 @@ impl Output {
             text: text.into(),
             warnings: Vec::new(),
             is_payment: false,
+            undo: None,
         }
     }
 
@@ -39,6 +50,13 @@ impl Output {
     #[must_use]
     pub fn of_payment(mut self) -> Self {
         self.is_payment = true;
+        self
+    }
+
+    /// Sets what reverts the command if it fails because this output cannot be written.
+    #[must_use]
+    pub fn on_write_failure(mut self, undo: impl FnOnce() + Send + Sync + 'static) -> Self {
+        self.undo = Some(Undo(Box::new(undo)));
         self
     }
 
@@ -89,7 +107,8 @@ pub fn table(rows: impl IntoIterator<Item = impl Into<Row>>) -> String {
 }
 
 /// Prints a command's outcome and returns its exit code. Standard output gets the result only.
-pub fn print(outcome: Result<Output, Failure>, as_json: bool) -> ExitCode {
+pub fn print(mut outcome: Result<Output, Failure>, as_json: bool) -> ExitCode {
+    let undo = outcome.as_mut().ok().and_then(|output| output.undo.take());
     let exit = match &outcome {
         Ok(_) => Exit::Ok,
         Err(failure) => failure.exit(),
@@ -114,12 +133,16 @@ pub fn print(outcome: Result<Output, Failure>, as_json: bool) -> ExitCode {
         return ExitCode::from(exit.number());
     }
     // A reader that went away (as `head` does) is no failure of the command.
-    let broken = written.is_err_and(|e| e.kind() != std::io::ErrorKind::BrokenPipe);
-    ExitCode::from(if broken {
-        Exit::Internal.number()
-    } else {
-        exit.number()
-    })
+    if let Err(error) = written
+        && error.kind() != std::io::ErrorKind::BrokenPipe
+    {
+        if let Some(Undo(undo)) = undo {
+            undo();
+        }
+        let _ = writeln!(std::io::stderr(), "error: cannot write the result: {error}");
+        return ExitCode::from(Exit::Internal.number());
+    }
+    ExitCode::from(exit.number())
 }
 
 fn print_json(outcome: Result<Output, Failure>) -> std::io::Result<()> {

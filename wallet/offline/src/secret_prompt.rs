@@ -22,6 +22,12 @@ use crate::{
 const PASTE_TIMEOUT: u8 = 5;
 /// Ctrl-D, which ends a paste like Enter.
 const END_OF_INPUT: u8 = 4;
+const CTRL_C: u8 = 3;
+const BACKSPACE: u8 = 8;
+const CTRL_U: u8 = 21;
+const CTRL_W: u8 = 23;
+const ESCAPE: u8 = 27;
+const DELETE: u8 = 127;
 
 /// Reads a line and all lines that are pasted with it, up to `limit` bytes. If `is_partial` holds for that text, it reads on
 /// until an empty line.
@@ -37,7 +43,10 @@ pub(crate) fn read(
         }
         Ok(Zeroizing::new(terminal.text()?.to_owned()))
     };
-    read().map_err(|error| Failure::new(Exit::Usage, "terminal", error))
+    read().map_err(|error| match error.kind() {
+        io::ErrorKind::Interrupted => Failure::new(Exit::Interrupted, "interrupted", "interrupted"),
+        _ => Failure::new(Exit::Usage, "terminal", error),
+    })
 }
 
 /// The terminal without echo, and what was read from it.
@@ -54,7 +63,8 @@ impl HiddenInput {
         let terminal = File::options().read(true).write(true).open(TERMINAL)?;
         let original = tcgetattr(&terminal)?;
         let mut hidden = original.clone();
-        hidden.local_modes -= LocalModes::ECHO | LocalModes::ECHONL | LocalModes::ICANON;
+        hidden.local_modes -=
+            LocalModes::ECHO | LocalModes::ECHONL | LocalModes::ICANON | LocalModes::ISIG;
         hidden.special_codes[SpecialCodeIndex::VMIN] = 0;
         hidden.special_codes[SpecialCodeIndex::VTIME] = PASTE_TIMEOUT;
         tcsetattr(&terminal, OptionalActions::Now, &hidden)?;
@@ -71,36 +81,73 @@ impl HiddenInput {
     fn read_lines(&mut self, prompt: &str) -> io::Result<bool> {
         self.terminal.write_all(prompt.as_bytes())?;
         let start = self.bytes.len();
+        let (mut is_line_complete, mut abort) = (false, None);
         loop {
-            let line = rpassword::read_password().map(Zeroizing::new);
-            if let Ok(line) = &line {
-                self.push(line.as_bytes());
-                self.push(b"\n");
+            match self.next_byte()? {
+                None if is_line_complete || abort.is_some() => break,
+                None => {}
+                Some(CTRL_C) => abort = Some(io::ErrorKind::Interrupted),
+                Some(END_OF_INPUT) if self.bytes.is_empty() => {
+                    abort = Some(io::ErrorKind::UnexpectedEof)
+                }
+                Some(ESCAPE) => self.skip_escape_sequence()?,
+                Some(byte) => {
+                    is_line_complete = matches!(byte, b'\n' | b'\r' | END_OF_INPUT);
+                    self.edit(if is_line_complete { b'\n' } else { byte });
+                }
             }
-            let is_line_complete = self.read_paste()?;
-            line?;
-            if is_line_complete {
-                return Ok(!self.bytes[start..].trim_ascii().is_empty());
-            }
+        }
+        self.terminal.write_all(b"\n")?;
+        match abort {
+            Some(kind) => Err(io::Error::from(kind)),
+            None => Ok(!self.bytes[start..].trim_ascii().is_empty()),
         }
     }
 
-    /// Reads until the input pauses; returns whether it paused at the end of a line.
-    fn read_paste(&mut self) -> io::Result<bool> {
-        let (mut chunk, mut last) = (Zeroizing::new([0; 1024]), b'\n');
-        while let count @ 1.. = self.terminal.read(&mut chunk[..])? {
-            if chunk[count - 1] == END_OF_INPUT {
-                chunk[count - 1] = b'\n';
-            }
-            self.push(&chunk[..count]);
-            last = chunk[count - 1];
+    /// Returns `None` when the input pauses.
+    fn next_byte(&mut self) -> io::Result<Option<u8>> {
+        let mut byte = [0];
+        if self.terminal.read(&mut byte)? == 1 {
+            return Ok(Some(byte[0]));
         }
-        Ok(matches!(last, b'\n' | b'\r'))
+        // A terminal that was closed reads like a pause, but fails here.
+        tcgetattr(&self.terminal)?;
+        Ok(None)
     }
 
-    fn push(&mut self, bytes: &[u8]) {
-        let capacity = self.limit + 1 - self.bytes.len();
-        self.bytes.extend(bytes.iter().take(capacity));
+    /// Skips an arrow key, or a bracket around a paste.
+    fn skip_escape_sequence(&mut self) -> io::Result<()> {
+        if matches!(self.next_byte()?, Some(b'[' | b'O')) {
+            while matches!(self.next_byte()?, Some(b' '..=b'?')) {}
+        }
+        Ok(())
+    }
+
+    /// Applies a key to the last line.
+    fn edit(&mut self, key: u8) {
+        match key {
+            _ if self.bytes.len() > self.limit => {}
+            BACKSPACE | DELETE => {
+                // The continuation bytes of a UTF-8 character, then its first byte.
+                self.erase_while(|byte| matches!(byte, 0x80..=0xbf));
+                let _ = self.bytes.pop_if(|byte| *byte != b'\n');
+            }
+            CTRL_W => {
+                self.erase_while(|byte| byte.is_ascii_whitespace());
+                self.erase_while(|byte| !byte.is_ascii_whitespace());
+            }
+            CTRL_U => self.erase_while(|_| true),
+            b'\t' | b'\n' => self.bytes.push(key),
+            _ => self.bytes.extend((!key.is_ascii_control()).then_some(key)),
+        }
+    }
+
+    fn erase_while(&mut self, is_erased: impl Fn(u8) -> bool) {
+        while self
+            .bytes
+            .pop_if(|byte| *byte != b'\n' && is_erased(*byte))
+            .is_some()
+        {}
     }
 
     fn text(&self) -> io::Result<&str> {

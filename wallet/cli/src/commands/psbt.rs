@@ -1,5 +1,7 @@
 //! `psbt create`, and the offline PSBT commands with data from the wallet database and the explorer.
 
+use std::io::Write as _;
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
@@ -68,7 +70,7 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
     let order = args.payment.order(hot, &wallet).await?;
     let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
     let output = draft_output(&preview.review, &payment, &args.output);
-    release_on_failure(&wallet, payment.id, output).await
+    release_on_failure(hot, payment.id, output).await
 }
 
 /// Reads a PSBT and puts in the previous transactions that prove its amounts: many programs leave them out. Taproot
@@ -111,7 +113,8 @@ pub(crate) fn draft_output(
     payment: &PaymentRow,
     output: &OutputArgs,
 ) -> Result<Output, Failure> {
-    eprintln!("{}", render(review));
+    // The reader of a long review may quit early; the signer shows it again.
+    let _ = writeln!(std::io::stderr(), "{}", render(review));
     let data =
         json!({"payment": payment.id, "fee_sat": review.fee_sat, "held_until": payment.expires_at});
     let warnings = review.warnings();

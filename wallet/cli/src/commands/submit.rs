@@ -77,7 +77,7 @@ impl Submission<'_> {
         let (preview, payment) = drafted.map_err(failure)?;
         let output = prepare(&preview.review)
             .and_then(|()| draft_output(&preview.review, &payment, &args.output));
-        let output = release_on_failure(self.wallet, payment.id, output).await?;
+        let output = release_on_failure(self.hot, payment.id, output).await?;
         Ok(output.warn_all(cancellations(&preview)))
     }
 
@@ -170,15 +170,23 @@ impl Submission<'_> {
 
 /// Releases the coins of a draft whose PSBT could not be written.
 pub(super) async fn release_on_failure(
-    wallet: &HotWallet,
+    hot: &HotSession,
     draft: i64,
     output: Result<Output, Failure>,
 ) -> Result<Output, Failure> {
     if output.is_err() {
-        // If this fails too, the hold on the coins expires.
+        release(hot, draft).await;
+    }
+    // The output is printed outside the runtime.
+    let (hot, runtime) = (hot.clone(), tokio::runtime::Handle::current());
+    Ok(output?.on_write_failure(move || runtime.block_on(release(&hot, draft))))
+}
+
+/// Releases a draft. If that fails, its hold on the coins expires.
+async fn release(hot: &HotSession, draft: i64) {
+    if let Ok(wallet) = hot.wallet().await {
         let _ = wallet.release(draft).await;
     }
-    output
 }
 
 /// Replaces the general hint for missing keys, which would create a new payment instead of this transaction.

@@ -189,3 +189,57 @@ fn seed_words_can_be_typed_line_by_line() {
     assert_eq!(terminal.exit_code(), Some(0));
     assert_eq!(program.ok(&["seed"])["seed_words"], lines.join(" "));
 }
+
+#[test]
+fn a_long_seed_can_be_entered_in_halves_with_tabs_and_corrections() {
+    let program = HotProgram::new();
+    let mut terminal = Terminal::start(
+        &program,
+        "$WALLET create old --recover --offline --password-file password",
+    );
+    terminal.read_until("words: ");
+    let corrected = format!(
+        "all wrong\x15{}typo \x17aré\x7f\x1b[Dt",
+        "abandon ".repeat(11)
+    );
+    for line in ["abandon\t".repeat(12), corrected] {
+        terminal.reply(&line);
+        terminal.read_until("finish): ");
+    }
+    terminal.reply("");
+    terminal.read_until("bcrt1");
+    assert_eq!(terminal.exit_code(), Some(0));
+    assert_eq!(
+        program.ok(&["seed"])["seed_words"],
+        "abandon ".repeat(23) + "art"
+    );
+}
+
+#[test]
+fn ctrl_c_at_a_secret_prompt_restores_the_terminal() {
+    let program = HotProgram::new();
+    let mut terminal = Terminal::start(
+        &program,
+        "$WALLET create old --recover --offline --password-file password; echo \"exit $?\"; stty -a; echo finished",
+    );
+    terminal.read_until("words: ");
+    terminal.reply("legal\x03");
+    let shown = terminal.read_until("finished");
+    assert!(
+        shown.contains("exit 130") && !shown.contains("-icanon"),
+        "{shown}"
+    );
+}
+
+#[test]
+fn a_psbt_holds_coins_only_if_it_was_written() {
+    let program = HotProgram::funded(&[900_000]);
+    for (redirection, exit, held) in [
+        (">/dev/full 2>log", 1, 0),
+        (">psbt 2>/dev/full", 0, 900_000),
+    ] {
+        let line = format!("$WALLET psbt create --to {ELSEWHERE}:100000 {redirection}");
+        assert_eq!(Terminal::start(&program, &line).exit_code(), Some(exit));
+        assert_eq!(program.ok(&["balance"])["held_sat"], held);
+    }
+}

@@ -9,7 +9,7 @@ use serde_json::json;
 use synod_wallet_core::{
     keys::ScriptKind,
     keystore::{KdfParams, Keystore, NewKeystore},
-    mnemonic::{MnemonicError, SeedWords, WordCount},
+    mnemonic::{SeedWords, WordCount},
 };
 use zeroize::Zeroizing;
 
@@ -296,8 +296,13 @@ fn seed_words(session: &Session, args: &CreateArgs) -> Result<SeedWords, Failure
         }
         Some(file) => Zeroizing::new(read_text(file, MAX_SEED_BYTES)?),
         None if is_interactive() => {
-            let is_partial =
-                |text: &str| matches!(SeedWords::parse(text), Err(MnemonicError::WordCount(..12)));
+            // The first 12 of 24 words fail the checksum, not the count.
+            let is_partial = |text: &str| {
+                let words = text
+                    .split_whitespace()
+                    .filter(|word| word.contains(char::is_alphabetic));
+                words.count() < 24 && SeedWords::parse(text).is_err()
+            };
             secret_prompt::read("Seed words: ", MAX_SEED_BYTES, is_partial)?
         }
         None => {
