@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use synod_api::wallet::SweepBody;
 use synod_wallet_core::{
     bdk_wallet::{KeychainKind, miniscript::psbt::PsbtExt as _},
-    bitcoin::{FeeRate, Psbt, ScriptBuf, Transaction, Txid},
+    bitcoin::{Amount, FeeRate, Psbt, ScriptBuf, Transaction, Txid},
     keystore::Revealed,
     psbt::{self, Context, Review},
     sweep::{KeyPlace, MAX_SWEEP_ADDRESSES, Sweep, SweepCoin, SweepError, SweepKeys},
@@ -45,20 +45,53 @@ impl PreparedSweep {
         is_dry_run: bool,
     ) -> Result<Self, Failure> {
         let keys = SweepKeys::parse(keys).map_err(|error| of_sweep(&error))?;
-        let (coins, immature) = find_coins(explorer, &keys, gap).await?;
+        let FoundCoins {
+            mut coins,
+            immature,
+            unconfirmed,
+        } = find_coins(explorer, &keys, gap).await?;
         let found = coins.len() + immature;
+        let parents: Vec<Txid> = unconfirmed.keys().copied().collect();
+        wallet
+            .fetch_ancestors(Some(explorer), parents, false)
+            .await
+            .map_err(failure)?;
+        // Anyone can send a small coin in a large transaction that pays little.
+        let costly: Vec<Txid> = wallet
+            .read(|wallet| {
+                let is_costly =
+                    |txid: &Txid| unconfirmed[txid] <= wallet.ancestor_fee([*txid], fee_rate);
+                unconfirmed.keys().copied().filter(is_costly).collect()
+            })
+            .await
+            .map_err(failure)?;
+        coins.retain(|coin| !costly.contains(&coin.previous.compute_txid()));
         let descriptors = wallet.descriptors();
-        let build = |index| -> Result<Sweep, Failure> {
+        let build = |index, ancestor_fee| -> Result<Sweep, Failure> {
             let script = descriptors.script_at(KeychainKind::External, index)?;
-            Sweep::build(&keys, coins.clone(), script, fee_rate).map_err(|error| of_sweep(&error))
+            Sweep::build(&keys, coins.clone(), script, fee_rate, ancestor_fee)
+                .map_err(|error| of_sweep(&error))
         };
         let revealed = wallet.addresses().await.map_err(failure)?;
         let mut index = revealed.last().map_or(0, |last| last.index + 1);
-        let mut sweep = build(index)?;
+        let mut sweep = build(index, Amount::ZERO)?;
+        let mut parents: Vec<Txid> = sweep
+            .psbt()
+            .unsigned_tx
+            .input
+            .iter()
+            .map(|input| input.previous_output.txid)
+            .collect();
+        parents.retain(|txid| unconfirmed.contains_key(txid));
+        let ancestor_fee = wallet
+            .read(|wallet| wallet.ancestor_fee(parents, fee_rate))
+            .await
+            .map_err(failure)?;
+        sweep = build(index, ancestor_fee)?;
         if !is_dry_run {
             // Another operation may have revealed that address meanwhile.
             index = wallet.new_address().await.map_err(failure)?.index;
-            sweep = build(index)?;
+            sweep = build(index, ancestor_fee)?;
         }
         let address = descriptors.address_at(KeychainKind::External, index)?;
         let mut psbt = sweep.psbt().clone();
@@ -77,6 +110,8 @@ impl PreparedSweep {
         // The review guesses the size of other wallets' signatures from their output scripts.
         review.size_vb = sweep.size_vb;
         review.fee_rate_sat_per_kvb = Some(sweep.fee.to_sat().saturating_mul(1000) / sweep.size_vb);
+        review.effective_fee_rate_sat_per_kvb =
+            (ancestor_fee > Amount::ZERO).then_some(fee_rate.to_sat_per_kwu().saturating_mul(4));
         let body = SweepBody {
             txid: None,
             address: address.to_string(),
@@ -141,12 +176,20 @@ pub(crate) fn public_identity(keys: &str) -> Result<String, Failure> {
     Ok(serde_json::json!({"sweep": scripts}).to_string())
 }
 
-/// Returns the mature unspent coins of the keys, confirmed or not, and the number of immature ones.
+/// The unspent coins of the swept keys.
+struct FoundCoins {
+    /// The mature coins, confirmed or not.
+    coins: Vec<SweepCoin>,
+    immature: usize,
+    /// The value of the coins of each unconfirmed transaction.
+    unconfirmed: HashMap<Txid, Amount>,
+}
+
 async fn find_coins(
     explorer: &Explorer,
     keys: &SweepKeys,
     gap: u32,
-) -> Result<(Vec<SweepCoin>, usize), Failure> {
+) -> Result<FoundCoins, Failure> {
     let unreachable = |error| explorer_failure(&error);
     let next_height = explorer
         .height()
@@ -155,6 +198,7 @@ async fn find_coins(
         .saturating_add(1);
     let maturity = explorer.coinbase_maturity().await.map_err(unreachable)?;
     let (mut coins, mut immature) = (BTreeMap::new(), 0);
+    let mut unconfirmed: HashMap<Txid, Amount> = HashMap::new();
     for (branch, is_ranged) in keys.ranged().into_iter().enumerate() {
         let mut start = 0;
         let mut end = if is_ranged {
@@ -184,6 +228,10 @@ async fn find_coins(
                 }
                 let (place, previous, vout) = (*place, previous.clone(), outpoint.vout);
                 // Two entries may derive the same script.
+                if height.is_none() && !coins.contains_key(&outpoint) {
+                    let sum = unconfirmed.entry(outpoint.txid).or_default();
+                    *sum = sum.checked_add(output.value).unwrap_or(Amount::MAX);
+                }
                 coins.insert(
                     outpoint,
                     SweepCoin {
@@ -201,7 +249,11 @@ async fn find_coins(
             end = last.map_or(end, |last| (last + 1 + gap).clamp(end, MAX_SWEEP_ADDRESSES));
         }
     }
-    Ok((coins.into_values().collect(), immature))
+    Ok(FoundCoins {
+        coins: coins.into_values().collect(),
+        immature,
+        unconfirmed,
+    })
 }
 
 fn of_sweep(error: &SweepError) -> Failure {

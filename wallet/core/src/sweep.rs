@@ -89,6 +89,7 @@ impl Sweep {
         mut coins: Vec<SweepCoin>,
         to: ScriptBuf,
         fee_rate: FeeRate,
+        ancestor_fee: Amount,
     ) -> Result<Self, SweepError> {
         let dust = to.minimal_non_dust();
         let mut transaction = Transaction {
@@ -124,7 +125,9 @@ impl Sweep {
             });
             chosen.push(coin);
         }
-        let fee = fee_of(weight);
+        let fee = fee_of(weight)
+            .checked_add(ancestor_fee)
+            .ok_or(SweepError::NoCoins)?;
         let left = total.checked_sub(fee).filter(|left| *left >= dust);
         transaction.output[0].value = left.ok_or(SweepError::NoCoins)?;
         let mut psbt = Psbt::from_unsigned_tx(transaction).expect("no input is signed");

@@ -92,3 +92,28 @@ fn ancestors_from_others_are_fetched_and_the_review_shows_the_effective_rate() {
     let bumped = submit(&program, &format!("bump {child} --fee-rate 50"));
     assert_rate(&program, &[grandparent, parent, bumped], 50);
 }
+
+#[test]
+fn the_fee_for_own_ancestors_does_not_block_a_small_payment() {
+    let program = HotProgram::funded(&[900_000]);
+    let mut chain =
+        Vec::from_iter((0..4).map(|_| submit(&program, "send --to @:100000 --fee-rate 1")));
+    let payee = format!("{ELSEWHERE}:20000");
+    // At 100 sat/vB the fee for its own size is too high.
+    program.fails(&["send", "--to", &payee, "--fee-rate", "100", "--yes"], 5);
+    let paid = program.ok(&["send", "--to", &payee, "--fee-rate", "20"]);
+    chain.push(text(&paid["txid"]).parse().expect("a txid"));
+    assert_rate(&program, &chain, 20);
+}
+
+#[test]
+fn the_fee_for_ancestors_from_others_counts_toward_the_limit() {
+    let program = HotProgram::new();
+    program.ok(&["create", "shop"]);
+    let grandparent = program.mock.pay(&address(ELSEWHERE), &[900_000]);
+    program
+        .mock
+        .pay_on(grandparent, &program.new_address("shop"), 899_900);
+    let send = format!("send --to {ELSEWHERE}:20000 --unconfirmed --fee-rate 65 --yes");
+    program.fails(&Vec::from_iter(send.split(' ')), 5);
+}

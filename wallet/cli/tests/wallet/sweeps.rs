@@ -226,3 +226,20 @@ async fn the_service_sweeps_after_the_same_review_and_once_per_key() {
     assert_eq!(balance.total_sat.to_sat(), 101_000 - swept.fee_sat.to_sat());
     running.stop().await;
 }
+
+#[test]
+fn a_sweep_pays_for_unconfirmed_parents_whose_coins_are_worth_it() {
+    let program = with_wallet();
+    let parent = program.mock.pay(&segwit_address(), &[900_000]);
+    // This pays for its input of 68 vB, but not for its transaction.
+    program.mock.pay(&segwit_address(), &[7_100]);
+    program.write("keys", key().to_wif());
+    let swept = program.ok(&["sweep", "--key-file", "keys", "--fee-rate", "100"]);
+    assert_eq!(swept["coins_left"], 1);
+    let child: Txid = text(&swept["txid"]).parse().expect("a txid");
+    let (fee, size) = program.mock.package(&[parent, child]);
+    assert!(
+        (100 * size..100 * (size + 5)).contains(&fee),
+        "{fee} sat for {size} vB"
+    );
+}

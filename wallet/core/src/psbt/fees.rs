@@ -3,7 +3,7 @@
 use bdk_wallet::bitcoin::{Amount, Psbt, TxOut};
 
 use super::{
-    Finding,
+    Finding, Review,
     amounts::Coin,
     context::KeychainPosition,
     limits::{
@@ -102,11 +102,34 @@ pub(super) fn check_fee(
     if rate > MAX_FEE_RATE_SAT_PER_KVB {
         findings.push(Finding::FeeRateTooHigh(rate));
     }
-    let sum = sums.weighed();
-    if exceeds_share(fee, sum, MAX_FEE_SHARE_PERCENT) {
-        findings.push(Finding::FeeShareTooHigh(fee, sum));
-    } else if exceeds_share(fee, sum, WARN_FEE_SHARE_PERCENT) {
-        findings.push(Finding::FeeShareNotable(fee, sum));
+    findings.extend(share_finding(fee, fee, sums.weighed()));
+}
+
+/// Returns the finding about a fee, of which the part `counted` is compared with the sum.
+fn share_finding(fee: u64, counted: u64, sum: u64) -> Option<Finding> {
+    if exceeds_share(counted, sum, MAX_FEE_SHARE_PERCENT) {
+        return Some(Finding::FeeShareTooHigh(fee, sum));
+    }
+    exceeds_share(counted, sum, WARN_FEE_SHARE_PERCENT)
+        .then_some(Finding::FeeShareNotable(fee, sum))
+}
+
+impl Review {
+    /// Compares the amount only with the fee for the transaction's own size. The absolute limits apply to the whole fee.
+    pub(crate) fn exempt_ancestor_fee(&mut self) {
+        let (Some(fee), Some(rate)) = (self.fee_sat, self.effective_fee_rate_sat_per_kvb) else {
+            return;
+        };
+        let sum = self.weighed_sat();
+        if let Some(finding) = share_finding(fee, fee, sum) {
+            let own = rate.saturating_mul(self.size_vb) / 1000;
+            self.findings.retain(|other| other.code() != finding.code());
+            self.findings.extend(share_finding(fee, own, sum));
+            self.notes.push(format!(
+                "{} sat of the fee raise this wallet's earlier unconfirmed payments to the same rate",
+                fee.saturating_sub(own)
+            ));
+        }
     }
 }
 

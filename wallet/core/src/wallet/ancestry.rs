@@ -232,6 +232,11 @@ impl Wallet {
         Ancestry(package)
     }
 
+    /// Returns what a child of these transactions must add to its own fee to reach an effective fee rate.
+    pub fn ancestor_fee(&self, parents: impl IntoIterator<Item = Txid>, rate: FeeRate) -> Amount {
+        self.ancestry().fee(parents, rate)
+    }
+
     /// Adds to a review what the unconfirmed ancestors of its transaction do to the fee rate.
     pub fn review_ancestors(&self, review: &mut Review) {
         let Some(fee_sat) = review.fee_sat else {
@@ -252,6 +257,15 @@ impl Wallet {
             .chain(&cost.parents);
         review.has_unknown_ancestors =
             all.any(|txid| self.is_unconfirmed(*txid) && !known.contains(txid));
+        // Security: others can make their transactions arbitrarily expensive, so only the wallet's own are exempt.
+        let is_own = |txid: &Txid| {
+            self.view()
+                .get(*txid)
+                .is_some_and(|ancestor| self.spends_own_coins(&ancestor.transaction))
+        };
+        if (review.sent_sat > 0 || review.locked_sat > 0) && known.iter().all(is_own) {
+            review.exempt_ancestor_fee();
+        }
     }
 }
 
