@@ -30,7 +30,7 @@ mod tracking;
 use std::{
     collections::HashMap,
     path::{Path, PathBuf},
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use synod_wallet_core::{
@@ -61,6 +61,9 @@ use crate::{
 
 /// The default gap limit: unused addresses after which a full scan stops.
 pub const STOP_GAP: u32 = 25;
+
+/// How long a balance waits for the broadcasts in flight.
+const BROADCAST_WAIT: Duration = Duration::from_secs(2);
 
 /// Why a wallet operation failed.
 #[derive(Debug, thiserror::Error)]
@@ -169,7 +172,7 @@ impl HotWallet {
         descriptors: &Descriptors,
         birthday: u32,
     ) -> Result<Self, HotError> {
-        let path = directory.join(format!("{name}.sqlite"));
+        let path = Store::path(directory, name);
         let lock_path = directory.join(format!(".{name}.sqlite.lock"));
         let _lock = lock_file(&lock_path).await?;
         let store = Store::open(&path, descriptors, birthday).await?;
@@ -242,6 +245,16 @@ impl HotWallet {
     /// When the database fails.
     pub async fn balance(&self) -> Result<Balance, HotError> {
         Ok(self.lock().await?.state.wallet.balance())
+    }
+
+    /// Returns the balance that the next spend would find. During a broadcast the change is held, which may be all funds.
+    pub(crate) async fn balance_between_spends(&self) -> Result<Balance, HotError> {
+        let balance = self.balance().await?;
+        if balance.held_sat == 0 {
+            return Ok(balance);
+        }
+        let _turn = tokio::time::timeout(BROADCAST_WAIT, self.turn()).await;
+        self.balance().await
     }
 
     /// Returns the transactions, newest first.

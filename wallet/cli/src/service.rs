@@ -198,6 +198,7 @@ async fn sync_and_serve(
         device: Arc::default(),
     };
     let app = router(config.clone(), state, token, (health, metrics));
+    wallets.open_for_delivery().await;
     let follow = tokio::spawn(follow::follow(
         Arc::clone(&wallets),
         config.sync_interval,

@@ -16,7 +16,10 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use sqlx::{
     Connection, Row, SqliteConnection, SqlitePool,
@@ -156,6 +159,11 @@ pub struct Store {
 }
 
 impl Store {
+    /// Returns the file of a wallet's database.
+    pub(crate) fn path(directory: &Path, name: &str) -> PathBuf {
+        directory.join(format!("{name}.sqlite"))
+    }
+
     /// Opens the database, makes it where there is none, and checks that it is this wallet's.
     ///
     /// # Errors
@@ -357,6 +365,10 @@ async fn save_changes(
 /// Makes the file with mode 0600 before SQLite does with the system's default.
 fn make_private(path: &Path) -> Result<(), StoreError> {
     use std::os::unix::fs::OpenOptionsExt;
+    // Closing any descriptor of the file would release the POSIX locks of this process's other connections.
+    if path.exists() {
+        return Ok(());
+    }
     let file = std::fs::File::options()
         .append(true)
         .create(true)

@@ -373,14 +373,8 @@ impl Wallet {
     }
 
     fn view(&self) -> &CanonicalView {
-        self.view.get_or_init(|| {
-            let mut unsent = self.unsent.clone();
-            unsent.retain(|txid| {
-                let transaction = self.graph.graph().get_tx(*txid);
-                transaction.is_some_and(|transaction| self.obstacle(&transaction).is_none())
-            });
-            CanonicalView::new(&self.graph, &self.blocks, &unsent)
-        })
+        self.view
+            .get_or_init(|| CanonicalView::new(&self.graph, &self.blocks, &self.counted_unsent()))
     }
 
     /// Stages a change; what was worked out from the transactions before is forgotten when they changed.

@@ -242,7 +242,9 @@ impl From<BuildError> for Failure {
             BuildError::InsufficientFunds { .. }
             | BuildError::NothingToSpend
             | BuildError::Unconfirmed { .. } => Exit::InsufficientFunds,
-            BuildError::UnknownTransaction(_) | BuildError::UnknownCoin(_) => Exit::NotFound,
+            BuildError::UnknownTransaction(_)
+            | BuildError::Replaced(..)
+            | BuildError::UnknownCoin(_) => Exit::NotFound,
             BuildError::Recipients | BuildError::NamedCoins => Exit::Usage,
             BuildError::Other(_) => Exit::InvalidData,
             _ => Exit::Refused,

@@ -16,7 +16,7 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, explorer_failure, failure};
-use crate::store::MAX_PAYMENTS_LISTED;
+use crate::store::{MAX_PAYMENTS_LISTED, Store};
 
 /// Pause between two looks at the explorer.
 const POLL: Duration = Duration::from_millis(250);
@@ -136,6 +136,14 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
         .broadcast(&transaction)
         .await
         .map_err(|e| explorer_failure(&e))?;
+    let home = &hot.session.home;
+    let has_database = hot
+        .session
+        .public_wallet()
+        .is_ok_and(|public| Store::path(home.dir(), public.name.as_str()).exists());
+    if has_database && let Ok(wallet) = hot.wallet().await {
+        wallet.record_broadcast(&transaction).await;
+    }
     let txid = transaction.compute_txid();
     Ok(Output::new(json!({"txid": txid}), txid.to_string()).of_payment())
 }

@@ -233,8 +233,24 @@ fn build(
                 raises += 1;
                 wanted.fee_rate = FeeRate::from_sat_per_kwu(sat_per_kvb.div_ceil(4));
             }
+            Err(BuildError::UnknownTransaction(txid)) => return Err(explain_absence(wallet, txid)),
             built => return built,
         }
+    }
+}
+
+/// Returns why a transaction is not in the wallet's history.
+fn explain_absence(wallet: &Wallet, txid: Txid) -> BuildError {
+    let conflicts = wallet
+        .transaction(txid)
+        .map_or_else(Vec::new, |transaction| wallet.conflicts(&transaction));
+    match conflicts
+        .into_iter()
+        .find(|other| wallet.is_canonical(*other))
+    {
+        Some(winner) => BuildError::Replaced(txid, winner),
+        None if wallet.is_unsent(txid) => BuildError::NotSent(txid),
+        None => BuildError::UnknownTransaction(txid),
     }
 }
 

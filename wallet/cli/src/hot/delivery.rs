@@ -61,6 +61,29 @@ impl HotWallet {
         Ok(paid)
     }
 
+    /// Stores a transaction that was signed elsewhere and has just been accepted, if it spends the wallet's coins. It is then
+    /// sent again even if the mempool loses it before the next sync. An error is only logged, because the payment is made.
+    pub(crate) async fn record_broadcast(&self, transaction: &Transaction) {
+        let txid = transaction.compute_txid();
+        let stored = async {
+            let mut locked = self.lock().await?;
+            let wallet = &locked.state.wallet;
+            if wallet.transaction(txid).is_some()
+                || !wallet.spends_own_coins(transaction)
+                || wallet.obstacle(transaction).is_some()
+            {
+                return Ok::<(), HotError>(());
+            }
+            locked
+                .edit()
+                .apply_unconfirmed(transaction.clone(), now_unix());
+            self.save(&mut locked).await
+        };
+        if let Err(error) = stored.await {
+            tracing::warn!(wallet = self.name, %txid, %error, "the result of a broadcast was not stored");
+        }
+    }
+
     /// Takes the turn and delivers earlier payments, so that their change can be spent.
     pub(super) async fn begin_spend(
         &self,

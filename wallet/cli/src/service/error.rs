@@ -127,6 +127,9 @@ fn remedy(code: &str) -> Option<&'static str> {
     Some(match code {
         "wallet-not-found" => LIST_WALLETS,
         "coin-unknown" => "GET /v1/wallets/{name}/coins lists the wallet's coins.",
+        "coin-held" => {
+            "A PSBT or an unsent payment, such as the previous record write, holds it; GET /v1/wallets/{name}/payments lists them. Retry once that is sent or abandoned."
+        }
         "address-not-found" => "GET /v1/wallets/{name}/addresses lists the wallet's addresses.",
         "tx-unknown" => "GET /v1/wallets/{name}/history lists the wallet's transactions.",
         "not-found" => "GET /v1/wallets/{name}/payments lists the wallet's payments.",

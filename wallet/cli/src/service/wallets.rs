@@ -41,7 +41,12 @@ pub use self::{
     unlocked::MAX_UNLOCKED,
 };
 
-use crate::{explorer::Explorer, holdings::Holdings, hot::HotWallet};
+use crate::{
+    explorer::Explorer,
+    holdings::Holdings,
+    hot::{HotError, HotWallet},
+    store::Store,
+};
 
 /// Most wallets that are open at a time.
 pub const MAX_OPEN: usize = 256;
@@ -102,6 +107,32 @@ impl Wallets {
         Ok(names)
     }
 
+    /// Opens the wallets that have payments to deliver, without their keys. Half of [`MAX_OPEN`] is left for requests.
+    pub(super) async fn open_for_delivery(&self) {
+        let names = self.names().await.unwrap_or_default();
+        for name in names {
+            if let Err(error) = self.open_if_unconfirmed(&name).await {
+                tracing::warn!(wallet = name, %error, "stored payments are not sent until the wallet is used");
+            }
+        }
+    }
+
+    async fn open_if_unconfirmed(&self, name: &str) -> Result<(), WalletsError> {
+        let path = Store::path(self.home.dir(), name);
+        let is_open = self.open.lock().await.contains_key(name);
+        if is_open
+            || !Store::has_unconfirmed_payments(&path)
+                .await
+                .map_err(HotError::from)?
+        {
+            return Ok(());
+        }
+        if self.open.lock().await.len() >= MAX_OPEN / 2 {
+            return Err(WalletsError::TooMany);
+        }
+        self.find(name).await.map(drop)
+    }
+
     /// Finds a wallet's files.
     fn locate(&self, name: &str) -> Result<(WalletName, WalletKind), WalletsError> {
         let found = self.home.find(Some(name));
@@ -120,7 +151,7 @@ impl Wallets {
         let mut before = self.holdings(wallet).await?;
         for _ in 0..MAX_BALANCE_READS {
             wallet.refresh(&self.explorer).await?;
-            let balance = wallet.hot.balance().await?;
+            let balance = wallet.hot.balance_between_spends().await?;
             let after = self.holdings(wallet).await?;
             if after == before {
                 return Ok((balance, after));

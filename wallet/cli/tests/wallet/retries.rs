@@ -1,5 +1,7 @@
 //! What REST and the command line return for repeated and failed requests, and for pages of changing lists.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use synod_wallet_core::{
     NETWORK,
@@ -205,5 +207,100 @@ async fn the_pages_of_outputs_add_up_to_one_balance() {
             .sum::<u64>(),
         903_000
     );
+    running.stop().await;
+}
+
+#[test]
+fn a_sweep_whose_source_has_left_the_network_is_not_in_the_balance() {
+    for has_child in [false, true] {
+        let program = HotProgram::funded(&[1_000]);
+        let key = PrivateKey::from_slice(&[7; 32], NETWORK).expect("a key");
+        program.write("keys", key.to_wif());
+        let source = program.mock.fund(
+            &Address::p2pkh(key.public_key(&Secp256k1::new()), NETWORK),
+            &[900_000],
+        );
+        let source = program.mock.transaction(source);
+        let mut last = program.ok(&["sweep", "--key-file", "keys"]);
+        program.mock.mine();
+        if has_child {
+            let (coin, to) = (format!("{}:0", txid(&last)), format!("{ELSEWHERE}:50000"));
+            last = program.ok(&["send", "--from", &coin, "--to", &to]);
+        }
+        program.mock.reorganise(2);
+        program.mock.lose_mempool();
+        assert_eq!(program.ok(&["balance"])["total_sat"], 1_000);
+        program.mock.chain().accept(source).expect("accepted");
+        program.ok(&["sync"]);
+        assert!(program.mock.chain().has(txid(&last)));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_started_service_delivers_payments_without_a_request_for_their_wallet() {
+    let program = HotProgram::funded(&[900_000]);
+    let paid = txid(&program.ok(&["send", "--to", &format!("{ELSEWHERE}:50000")]));
+    program.mock.lose_mempool();
+    let _service = Served::start(&program, &[]);
+    let delivered = async {
+        while !program.mock.chain().has(paid) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(50), delivered)
+        .await
+        .expect("delivered");
+}
+
+#[test]
+fn a_psbt_that_the_mempool_loses_before_any_sync_is_sent_again() {
+    let program = HotProgram::funded(&[900_000]);
+    program.ok(&[
+        "psbt",
+        "create",
+        "--to",
+        &format!("{ELSEWHERE}:50000"),
+        "-o",
+        "unsigned",
+    ]);
+    program.ok(&["psbt", "sign", "unsigned", "-o", "signed"]);
+    let paid = txid(&program.ok(&["tx", "broadcast", "signed"]));
+    program.mock.lose_mempool();
+    program.ok(&["sync"]);
+    assert!(program.mock.chain().has(paid));
+}
+
+#[test]
+fn amending_a_replaced_payment_names_its_replacement() {
+    let program = HotProgram::funded(&[900_000]);
+    let first = text(&program.ok(&["send", "--to", &format!("{ELSEWHERE}:50000")])["txid"]);
+    let second = text(&program.ok(&["bump", &first, "--fee-rate", "5"])["txid"]);
+    for command in ["bump", "cancel"] {
+        let (exit, refused) = program.run(program.command(&[command, &first]));
+        assert_eq!(exit, 3);
+        assert!(text(&refused["error"]["message"]).contains(&second));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_change_of_a_payment_in_flight_is_not_reported_as_held() {
+    let running = Running::start().await;
+    running.faucet(&[900_000]).await;
+    let client = running.client();
+    let pay = async {
+        for _ in 0..10 {
+            client
+                .pay("faucet", &payment(50_000), None)
+                .await
+                .expect("paid");
+        }
+    };
+    let find_held = async {
+        while json!(client.balance("faucet").await.expect("a balance"))["spendable_sat"] != 0 {}
+    };
+    tokio::select! {
+        () = pay => {}
+        () = find_held => panic!("nothing is spendable"),
+    }
     running.stop().await;
 }

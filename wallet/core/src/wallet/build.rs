@@ -66,6 +66,9 @@ pub enum BuildError {
     /// The transaction is not the wallet's, or unknown.
     #[error("transaction {0} is not known to this wallet")]
     UnknownTransaction(Txid),
+    /// The second transaction has taken the place of the first.
+    #[error("transaction {0} was replaced by {1}")]
+    Replaced(Txid, Txid),
     /// The transaction is confirmed already.
     #[error("transaction {0} is already confirmed")]
     Confirmed(Txid),
@@ -192,7 +195,7 @@ impl BuildError {
             Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",
             Self::Dust(_) => "dust",
             Self::Recipients => "recipients",
-            Self::UnknownTransaction(_) => "tx-unknown",
+            Self::UnknownTransaction(_) | Self::Replaced(..) => "tx-unknown",
             Self::Confirmed(_) => "tx-confirmed",
             Self::NotReplaceable(_) => "tx-not-replaceable",
             Self::FeeTooLow(_) => "fee-too-low",

@@ -57,6 +57,37 @@ impl Wallet {
 
     /// Returns what keeps a transaction from confirming; a missing ancestor only if nothing else does.
     pub fn obstacle(&self, transaction: &Transaction) -> Option<Obstacle> {
+        self.find_obstacle(transaction, &HashSet::new())
+    }
+
+    /// Returns the unsent transactions that count in the balance. One without any of the wallet's coins, such as a sweep,
+    /// does not: only the network can tell that its inputs exist.
+    pub(super) fn counted_unsent(&self) -> Vec<Txid> {
+        // Each result is reused for the children, so that a long chain is walked once.
+        let (mut clear, mut blocked) = (HashSet::<Txid>::new(), HashSet::<Txid>::new());
+        let mut unsent = self.unsent.clone();
+        unsent.retain(|txid| {
+            let counts = self.graph.graph().get_tx(*txid).is_some_and(|transaction| {
+                let has_blocked_parent = transaction
+                    .input
+                    .iter()
+                    .any(|input| blocked.contains(&input.previous_output.txid));
+                !has_blocked_parent
+                    && self.spends_own_coins(&transaction)
+                    && self.find_obstacle(&transaction, &clear).is_none()
+            });
+            if counts {
+                clear.insert(*txid);
+            } else {
+                blocked.insert(*txid);
+            }
+            counts
+        });
+        unsent
+    }
+
+    /// As [`Self::obstacle`]; the ancestors in `clear` are known to have none.
+    fn find_obstacle(&self, transaction: &Transaction, clear: &HashSet<Txid>) -> Option<Obstacle> {
         let graph = self.graph.graph();
         let mut waiting = vec![Arc::new(transaction.clone())];
         let (mut visited, mut missing) = (HashSet::new(), None);
@@ -75,11 +106,18 @@ impl Wallet {
                 let parent = input.previous_output.txid;
                 // Syncs report the state of a parent only if it pays the wallet.
                 let is_followed = self.graph.index.txout(input.previous_output).is_some();
-                if is_followed && !self.is_anchored(parent) && visited.insert(parent) {
-                    if self.is_evicted(parent) && !self.is_unsent(parent) {
-                        missing = graph.get_tx(parent);
+                if is_followed
+                    && !clear.contains(&parent)
+                    && !self.is_anchored(parent)
+                    && visited.insert(parent)
+                    && let Some(ancestor) = graph.get_tx(parent)
+                {
+                    if self.is_evicted(parent)
+                        && !(self.is_unsent(parent) && self.spends_own_coins(&ancestor))
+                    {
+                        missing = Some(Arc::clone(&ancestor));
                     }
-                    waiting.extend(graph.get_tx(parent));
+                    waiting.push(ancestor);
                 }
             }
         }

@@ -102,16 +102,22 @@ impl SpendRequest {
         let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
         let (mut kept, is_new) = match kept {
             Some(kept) => (kept, false),
-            None => {
-                let (branch, unsigned) = self.build(party, (wallet, explorer)).await?;
-                let spend = StoredSpend {
-                    request,
-                    branch: branch.name().to_owned(),
-                    psbt: unsigned.psbt,
-                    coins_left: u32::try_from(unsigned.rest).map_err(ApiError::internal)?,
-                };
-                hot.store_spend(id, spend).await.map_err(of_hot)?
-            }
+            None => match self.build(party, (wallet, explorer)).await {
+                Ok((branch, unsigned)) => {
+                    let spend = StoredSpend {
+                        request,
+                        branch: branch.name().to_owned(),
+                        psbt: unsigned.psbt,
+                        coins_left: u32::try_from(unsigned.rest).map_err(ApiError::internal)?,
+                    };
+                    hot.store_spend(id, spend).await.map_err(of_hot)?
+                }
+                // A concurrent copy of the request may have taken the coins. It was stored before that.
+                Err(error) => {
+                    let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
+                    (kept.ok_or(error)?, false)
+                }
+            },
         };
         let branch = self.contract.branch(&kept.branch);
         let branch = branch.map_err(|error| refusal(&error.into()))?;

@@ -40,6 +40,9 @@ pub(crate) async fn finalize(
         let explorer = state.wallets.explorer();
         let sent = explorer.deliver(&transaction, std::future::pending()).await;
         sent.map_err(|error| of_hot(error.into()))?;
+        for wallet in state.wallets.open_ones().await {
+            wallet.hot().record_broadcast(&transaction).await;
+        }
     }
     Ok(Json(FinalizedPsbt {
         txid: txid_hex(transaction.compute_txid()),
