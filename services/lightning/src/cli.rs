@@ -11,7 +11,7 @@ use crate::answer::{self, Answer, Failure};
 use crate::commands::{self, Service, channels, money, payments};
 use crate::config::{DEFAULT_DATA, RunArgs};
 use crate::keys::Seed;
-use crate::{app, http, panic};
+use crate::{app, http, panic, proxy};
 
 /// A Lightning node: payment channels, invoices and payments.
 #[derive(Parser)]
@@ -65,6 +65,11 @@ enum Command {
 pub(crate) fn run() -> ExitCode {
     let cli = Cli::parse();
     let as_json = cli.json;
+    if matches!(cli.command, Command::Run(_))
+        && let Err(error) = proxy::exempt_loopback()
+    {
+        return answer::print(&Err(anyhow::Error::from(error).into()), as_json);
+    }
     let runtime = tokio::runtime::Runtime::new().map_err(anyhow::Error::from);
     let outcome = match runtime {
         Ok(runtime) => runtime.block_on(execute(cli)),

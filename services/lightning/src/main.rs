@@ -23,6 +23,7 @@ mod log;
 mod metrics;
 mod panic;
 mod penalty;
+mod proxy;
 mod publish;
 mod reconnect;
 mod relay;
