@@ -57,6 +57,11 @@ export class Inbox extends EventStream {
   /** Removes the webhook and stops listening. */
   async close() {
     super.close();
-    await this.#remove();
+    await this.#remove().catch((error) => {
+      // A revert removes the webhooks that are newer than its snapshot.
+      if (error.code !== 'not-found') {
+        throw error;
+      }
+    });
   }
 }

@@ -55,7 +55,13 @@ export class Service {
    * @returns {Promise<any>}
    */
   async call(method, path, body, idempotencyKey) {
-    const response = await this.send(method, path, body, idempotencyKey);
+    const response = await this.send(method, path, body, idempotencyKey).catch((error) => {
+      // A snapshot closes a connection that was accepted just before it.
+      if (method !== 'GET' || error.code !== 'ECONNRESET') {
+        throw error;
+      }
+      return this.send(method, path);
+    });
     const content = await text(response);
     return content && response.headers['content-type']?.includes('json') ? JSON.parse(content) : content || undefined;
   }

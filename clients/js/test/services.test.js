@@ -80,7 +80,9 @@ test('event streams resume after a save, report a revert, and end with the netwo
   const [discarded] = await network.mine();
   const first = await events.next();
   assert.equal(first.hash, discarded);
+  const inbox = await network.explorer.inbox();
   await network.revert('start');
+  await inbox.close();
   const [kept] = await network.mine();
   await events.next('resync');
   const second = await events.next(first.type);

@@ -11,6 +11,8 @@ from http.server import BaseHTTPRequestHandler
 from socketserver import TCPServer
 from typing import TYPE_CHECKING, Any
 
+from .control import ControlError
+
 if TYPE_CHECKING:
     from .explorer import Explorer
 
@@ -75,6 +77,10 @@ class Inbox:
         """Removes the webhook and stops listening."""
         try:
             self._explorer.remove_webhook(self._id)
+        except ControlError as error:
+            # A revert removes the webhooks that are newer than its snapshot.
+            if error.code != "not-found":
+                raise
         finally:
             self._stop()
 

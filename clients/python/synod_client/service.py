@@ -58,7 +58,14 @@ class Service:
         Raises ControlError if the service refuses, and OSError if it is unreachable.
         """
         with contextlib.closing(self.connect()) as connection:
-            response = self.send(connection, method, path, body, idempotency_key)
+            try:
+                response = self.send(connection, method, path, body, idempotency_key)
+            except ConnectionResetError:
+                # A snapshot closes a connection that was accepted just before it.
+                if method != "GET":
+                    raise
+                connection.close()
+                response = self.send(connection, method, path)
             text = response.read().decode()
         if not text:
             return None
