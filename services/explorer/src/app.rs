@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicI64;
 
 use axum::Router;
 use axum::routing::any;
+use futures_util::future::join_all;
 use prometheus_client::metrics::gauge::Gauge;
 use synod_api::NodeClient;
 use synod_explorer_index::clock::Clock;
@@ -139,7 +140,7 @@ async fn follow_and_serve(
         health,
         metrics,
     });
-    let main = tokio::spawn(kit.serve(listeners.main, Kit::main, &explorer));
+    let main = kit.spawn_main(listeners.main, explorer.clone());
     let root = listeners.esplora_root.map(|listener| {
         let server = kit.serve(listener, Kit::root, &explorer);
         tokio::spawn(async move {
@@ -149,12 +150,23 @@ async fn follow_and_serve(
             server.await
         })
     });
-    let followed = follower.run(stop.clone()).await;
-    // The follower ends at shutdown, or if the node is the wrong one.
-    stop.begin();
-    main.await??;
-    if let Some(root) = root {
-        root.await??;
+    // The follower closes the index, which open requests still need.
+    let stop_follower = Shutdown::new();
+    let following = async {
+        let followed = follower.run(stop_follower.clone()).await;
+        // It ends by itself if the node is the wrong one.
+        stop.begin();
+        followed
+    };
+    let serving = async {
+        stop.stopping().await;
+        let served = join_all([main].into_iter().chain(root)).await;
+        stop_follower.begin();
+        served
+    };
+    let (followed, served) = tokio::join!(following, serving);
+    for server in served {
+        server??;
     }
     for task in tasks {
         task.await?;
@@ -226,6 +238,24 @@ impl Kit {
         let (kit, explorer) = (Arc::clone(self), explorer.clone());
         let router = tokio::task::spawn_blocking(move || build(kit, explorer));
         async move { serve(listener, ignore_trailing_slash(router.await?), stop, limits).await }
+    }
+
+    /// Serves the main listener, which the handle can stop before all else.
+    fn spawn_main(
+        self: &Arc<Self>,
+        listener: TcpListener,
+        mut explorer: Explorer,
+    ) -> JoinHandle<std::io::Result<()>> {
+        explorer.shutdown = explorer.shutdown.child();
+        let stop = &self.config.handle.main_listener;
+        stop.send_replace(explorer.shutdown.clone());
+        let serving = stop.subscribe();
+        let server = self.serve(listener, Self::main, &explorer);
+        tokio::spawn(async move {
+            let served = server.await;
+            drop(serving);
+            served
+        })
     }
 
     fn access(&self) -> AccessPolicy {

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use synod_explorer_index::follow::Live;
 use synod_explorer_index::store::Webhook;
-use synod_service::IdempotencyKeys;
+use synod_service::{IdempotencyKeys, Shutdown};
 use tokio::sync::watch;
 
 /// The most webhooks whose sequence numbers are remembered; beyond it the oldest is forgotten.
@@ -18,6 +18,8 @@ pub struct ExplorerHandle {
     pub(crate) live: Live,
     pub(crate) idempotency_keys: IdempotencyKeys,
     pub(crate) webhooks: Arc<WebhookControl>,
+    /// Stops the main listener, which holds a receiver while it serves.
+    pub(crate) main_listener: watch::Sender<Shutdown>,
 }
 
 /// What the handle shares with the webhook scanner.
@@ -56,6 +58,12 @@ impl WebhookControl {
 }
 
 impl ExplorerHandle {
+    /// Stops the main listener and waits for its open requests, while the index and the other listeners go on.
+    pub async fn stop_main_listener(&self) {
+        self.main_listener.borrow().begin();
+        self.main_listener.closed().await;
+    }
+
     /// Waits until the webhook messages for the node's current state are queued. It waits as long as no explorer runs.
     pub async fn queue_webhooks(&self) {
         let mut wanted = 0;

@@ -11,7 +11,7 @@ use synod_service::DataDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use super::group::Group;
+use super::group::{FirstEnded, Group};
 use super::network::Network;
 use super::{members, node_control, sealing};
 use crate::layout::FAUCET_WALLET;
@@ -65,6 +65,19 @@ pub(super) fn start(
     let (stop, lightning) = (group.stop.clone(), Arc::clone(&config.lightning));
     group.spawn(async move { Ok(synod_explorer::run(config, listeners, stop).await?) });
     Ok(lightning)
+}
+
+/// Returns a group that stops the explorer's main listener. It stops before the wallet service, which its faucet needs;
+/// the wallets in turn need the Esplora listener.
+pub(super) fn main_listener(network: &Network, ended: &FirstEnded) -> Group {
+    let mut group = Group::new("explorer's main listener", ended);
+    let (stop, explorer) = (group.stop.clone(), network.memory.explorer.clone());
+    group.spawn(async move {
+        stop.stopping().await;
+        explorer.stop_main_listener().await;
+        Ok(())
+    });
+    group
 }
 
 /// Reads the label file, and adds the names that the commands use for member nodes, validators and miners.

@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 /// Tasks of one kind.
 pub(crate) struct Group {
-    name: &'static str,
+    pub(super) name: &'static str,
     pub(crate) stop: Shutdown,
     tasks: Vec<JoinHandle<Result<()>>>,
     ended: FirstEnded,
@@ -63,7 +63,7 @@ impl Group {
         }));
     }
 
-    /// Signals all tasks to stop and waits for them.
+    /// Signals all tasks to stop and waits for them. If it is cancelled, they finish in the background.
     ///
     /// # Errors
     /// The first failure, once all have ended.

@@ -28,6 +28,11 @@ use super::wallets::WalletService;
 use super::{explorer, payout, seeded_wallets};
 use crate::layout::FAUCET_WALLET;
 
+/// The name of the JSON-RPC service's group.
+const RPC: &str = "JSON-RPC service";
+/// How long a snapshot waits for open JSON-RPC calls.
+const RPC_GRACE: Duration = Duration::from_millis(250);
+
 /// Running services; later ones depend on earlier ones.
 pub(super) struct Services {
     /// URL and token of each node.
@@ -99,7 +104,8 @@ impl Services {
             explorer_listeners,
             &mut explorer_group,
         )?;
-        let mut rpc_group = Group::new("JSON-RPC service", &ended);
+        let pages_group = explorer::main_listener(network, &ended);
+        let mut rpc_group = Group::new(RPC, &ended);
         let (place, served) = ((data, shutdown), [&nodes[0], &wallet]);
         interfaces.rpc.start(place, served, &mut rpc_group)?;
         let context = ProducersContext {
@@ -127,6 +133,7 @@ impl Services {
             groups: vec![
                 producers.group,
                 rpc_group,
+                pages_group,
                 wallet_group,
                 explorer_group,
                 node_group,
@@ -278,6 +285,18 @@ impl Services {
     pub(super) async fn stop_producers(&mut self) -> Result<()> {
         match self.groups.first_mut() {
             Some(producers) => producers.end().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Stops the JSON-RPC service for a snapshot. It has no files, so a call that takes longer is left to finish after
+    /// the restart: `generatetoaddress` is a step, which waits for the snapshot.
+    ///
+    /// # Errors
+    /// The service failed.
+    pub(super) async fn stop_rpc(&mut self) -> Result<()> {
+        match self.groups.iter_mut().find(|group| group.name == RPC) {
+            Some(rpc) => timeout(RPC_GRACE, rpc.end()).await.unwrap_or(Ok(())),
             None => Ok(()),
         }
     }

@@ -14,6 +14,11 @@ pub(super) async fn resume(explorer: &Explorer, control: &WebhookControl) -> Res
     if !control.is_reverted.swap(false, Ordering::Relaxed) {
         return Ok(());
     }
+    // Receivers tell messages apart by webhook id and sequence number.
+    let last_id = control.sequences().keys().next_back().copied();
+    if let Some(id) = last_id {
+        explorer.records.skip_webhook_ids(id).await?;
+    }
     let mut reader = explorer.store.begin().await?;
     for mut webhook in reader.webhooks().await? {
         let count = u32::try_from(webhook.pending())?;

@@ -64,6 +64,12 @@ impl Records {
             .await
     }
 
+    /// Gives later webhooks ids above `last`. Only for SQLite.
+    pub async fn skip_webhook_ids(&self, last: i64) -> Result<(), StoreError> {
+        self.write(move |writer| writer.skip_webhook_ids(last))
+            .await
+    }
+
     /// Replaces a webhook's pending messages by those of a scan, numbered after `webhook.queued`.
     pub async fn restart_outbox(
         &self,

@@ -169,6 +169,16 @@ impl Writer {
         })
     }
 
+    /// Gives later webhooks ids above `last`. Only for SQLite.
+    pub(crate) fn skip_webhook_ids(&mut self, last: i64) -> Result<(), StoreError> {
+        let tx = self.begin()?.tx;
+        tx.run(
+            "UPDATE sqlite_sequence SET seq = max(seq, $1) WHERE name = 'webhooks'",
+            &[last.into()],
+        )?;
+        tx.commit()
+    }
+
     /// Removes a webhook with its messages; false when there is none.
     pub(crate) fn remove_webhook(&mut self, id: i64) -> Result<bool, StoreError> {
         self.durably(|writer| {
