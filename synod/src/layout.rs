@@ -39,7 +39,13 @@ pub(crate) fn is_service_number(name: &str) -> bool {
 
 /// Returns whether a folder has the token, a key or a database of a service.
 pub(crate) fn holds_service_data(folder: &Path) -> bool {
-    const FILES: [&str; 4] = ["token", "member.key", "node.sqlite", "protection.sqlite"];
+    const FILES: [&str; 5] = [
+        "token",
+        "seed",
+        "member.key",
+        "node.sqlite",
+        "protection.sqlite",
+    ];
     let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries.any(|entry| {
         let name = entry.file_name();

@@ -39,6 +39,7 @@ mod screen;
 mod sealing;
 mod secrets;
 mod seeded_wallets;
+mod service_files;
 mod services;
 pub(crate) mod snapshots;
 mod suite;

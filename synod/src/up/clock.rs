@@ -22,6 +22,8 @@ const AHEAD: &str = "ahead ";
 /// # Errors
 /// The file cannot be written.
 pub(crate) fn save_clock(data: &Path, clock: DevClock) -> Result<()> {
+    // A file of the user is not replaced.
+    read_clock(data)?;
     let path = data.join(CLOCK_FILE);
     match clock.unix.saturating_sub(machine_time()?) {
         _ if clock.is_fixed => write_private(&path, &clock.unix.to_string()),
@@ -63,25 +65,40 @@ pub(super) fn fix_clock(data: &Path, unix: u32, median_time: u32) -> Result<()> 
 /// # Errors
 /// The file cannot be read.
 pub(super) fn restore_clock(data: &Path) -> Result<()> {
-    let path = data.join(CLOCK_FILE);
-    let text = match fs::read_to_string(&path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
+    match read_clock(data)? {
+        None => clock::set(None),
+        Some(SavedClock::Fixed(unix)) => clock::set(Some(unix)),
+        Some(SavedClock::Ahead(seconds)) => {
             clock::set(None);
-            return Ok(());
+            clock::forward_to(clock::now() + u64::from(seconds));
         }
-        text => text.with_context(|| path.display().to_string())?,
-    };
-    let ahead = text.strip_prefix(AHEAD);
-    let unix = ahead.unwrap_or(&text).trim().parse();
-    let unix =
-        unix.map_err(|_| anyhow!("{} does not hold a time in Unix seconds", path.display()))?;
-    if ahead.is_some() {
-        clock::set(None);
-        clock::forward_to(clock::now() + u64::from(unix));
-    } else {
-        clock::set(Some(unix));
     }
     Ok(())
+}
+
+/// The contents of [`CLOCK_FILE`].
+pub(super) enum SavedClock {
+    Fixed(u32),
+    Ahead(u32),
+}
+
+/// Reads the saved setting, if there is one.
+///
+/// # Errors
+/// The file cannot be read, or holds something else, as one of the user would.
+pub(super) fn read_clock(data: &Path) -> Result<Option<SavedClock>> {
+    let path = data.join(CLOCK_FILE);
+    let text = match fs::read_to_string(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        text => text.with_context(|| path.display().to_string())?,
+    };
+    let saved = match text.strip_prefix(AHEAD) {
+        Some(seconds) => seconds.trim().parse().map(SavedClock::Ahead),
+        None => text.trim().parse().map(SavedClock::Fixed),
+    };
+    saved
+        .map(Some)
+        .map_err(|_| anyhow!("{} does not hold a time in Unix seconds", path.display()))
 }
 
 /// Returns the time of this machine in Unix seconds.

@@ -5,8 +5,10 @@ use std::{fs, io};
 
 use anyhow::Result;
 
+use super::clock::{CLOCK_FILE, read_clock};
 use super::interfaces::{CONF_FILE, has_users_conf};
 use super::ownership::{self, INPUTS, LOGS, USERS_FILES, WRITTEN, remove};
+use super::service_files::{directories, remove_empty_directories, service_entries};
 use super::snapshots::{self, FOLDERS, SNAPSHOTS};
 use crate::layout::SEED_FILE;
 use crate::process::SOCKET_FILE;
@@ -27,7 +29,12 @@ pub(crate) fn delete_files(data: &Path) -> Result<()> {
         .into_iter()
         .filter(|name| !data.join(name).is_symlink())
     {
-        created.extend(ownership::service_entries(data, folder)?);
+        created.extend(service_entries(data, folder)?);
+        for directory in directories(data, folder)? {
+            if kept.contains(&directory) || data.join(&directory).is_symlink() {
+                created.retain(|path| !path.starts_with(&directory));
+            }
+        }
     }
     let logs = LOGS
         .into_iter()
@@ -39,12 +46,16 @@ pub(crate) fn delete_files(data: &Path) -> Result<()> {
     created.extend(
         files
             .filter(|name| !data.join(name).is_dir())
+            .filter(|name| *name != CLOCK_FILE || read_clock(data).is_ok())
             .map(PathBuf::from),
     );
     for path in created.iter().filter(|path| !kept.contains(*path)) {
         remove(&data.join(path))?;
     }
     remove_lock(data)?;
+    for folder in FOLDERS {
+        remove_empty_directories(data, folder)?;
+    }
     // A folder that still has files stays.
     for folder in FOLDERS.into_iter().chain([SNAPSHOTS]) {
         if !kept.contains(Path::new(folder)) {

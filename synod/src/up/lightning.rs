@@ -19,6 +19,7 @@ use self::process::Settings;
 use super::args::{Ports, UpArgs};
 use super::group::Group;
 use super::listeners::{PORT_STEP, bind_port, port_of};
+use crate::layout::holds_service_data;
 
 /// The folder of the nodes in the data directory.
 pub(super) const FOLDER: &str = "lightning";
@@ -112,7 +113,7 @@ fn client(node: &LightningEndpoint) -> Result<LightningClient> {
 
 /// Counts the nodes of earlier starts.
 fn existing(folder: &Path) -> u16 {
-    let is_there = |number: &u16| folder.join(number.to_string()).is_dir();
+    let is_there = |number: &u16| holds_service_data(&folder.join(number.to_string()));
     let last = (1..=super::args::MAX_LIGHTNING).take_while(is_there).last();
     last.unwrap_or(0)
 }

@@ -1,5 +1,7 @@
 //! The nodes of a network: opened side by side, given the first blocks, and served.
 
+use std::path::Path;
+
 use anyhow::Result;
 use synod_api::{NodeClient, Payout};
 use synod_node::app::TOKEN_FILE;
@@ -87,7 +89,8 @@ pub(super) async fn start_another(
     payout: &Payout,
     group: &mut Group,
 ) -> Result<((String, String), ControlledNode)> {
-    ownership::check_free(&data.join(NODES).join((network.nodes + 1).to_string()))?;
+    let directory = Path::new(NODES).join((network.nodes + 1).to_string());
+    ownership::check_directory(data.path(), &directory)?;
     let config = config(data, network, network.nodes, payout)?;
     let node = synod_node::open(&config).await?;
     serve(config, node, port, group)

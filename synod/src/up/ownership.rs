@@ -11,16 +11,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use clap::ValueEnum as _;
-use synod_miner::config::SAVED_SETTINGS_FILE;
 use synod_service::atomic_file::{self, Mode};
 
 use super::clock::CLOCK_FILE;
+use super::network::NODES;
 use super::remembered::OPTIONS_FILE;
+use super::service_files::{directories, entries, reserved_entries};
 use super::snapshots::{COMPLETE, FOLDERS, INCOMPLETE, SNAPSHOTS};
-use super::validators::{PASSPHRASE_FILE, VALIDATORS};
-use super::{lightning, miners};
+use super::validators::PASSPHRASE_FILE;
 use crate::layout::{
-    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, SEED_FILE, SPEC_FILE, holds_service_data, is_service_number,
+    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, SEED_FILE, SPEC_FILE, count_folders, holds_service_data,
 };
 use crate::log_file::{LOG_FILE, LoggedService, OLD_LOG_FILE};
 use crate::process::SOCKET_FILE;
@@ -33,15 +33,17 @@ pub(super) const WRITTEN: [&str; 3] = [OPTIONS_FILE, ENDPOINTS_FILE, CLOCK_FILE]
 pub(super) const INPUTS: [&str; 2] = [SPEC_FILE, CONTROL_TOKEN_FILE];
 /// The logs of a detached network.
 pub(super) const LOGS: [&str; 2] = [LOG_FILE, OLD_LOG_FILE];
-/// What services append to the name of a file for its companions.
-const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];
 
 /// Refuses to create a network where it would overwrite a file of the user.
 ///
 /// # Errors
 /// A name is taken, or a folder cannot be read.
 pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
-    if data.join(SEED_FILE).exists() {
+    // A seed alone may have been provided for a new network.
+    let has = |name: &str| data.join(name).exists();
+    if has(SEED_FILE)
+        && (has(SPEC_FILE) || has(USERS_FILES) || count_folders(&data.join(NODES))? > 0)
+    {
         return Ok(());
     }
     let mut needed = Vec::from(WRITTEN.map(PathBuf::from));
@@ -55,7 +57,10 @@ pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
         needed.push(SOCKET_FILE.into());
     }
     for folder in FOLDERS {
-        needed.extend(reserved_entries(data, folder)?);
+        needed.extend(reserved_entries(data, Path::new(folder))?);
+        for directory in directories(data, folder)? {
+            check_directory(data, &directory)?;
+        }
     }
     // Secrets that the user provides are only read.
     let secrets = ["token", synod_wallet::service::TOKEN_FILE, PASSPHRASE_FILE];
@@ -65,13 +70,27 @@ pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
         .try_for_each(|path| check_free(&data.join(path)))
 }
 
-/// Refuses a path that exists, unless it is a folder that is empty or was prepared for a service.
+/// Refuses a directory such as `nodes/2` where a service's name is taken, unless it was prepared for that service.
+///
+/// # Errors
+/// A name is taken, or the directory cannot be read.
+pub(super) fn check_directory(data: &Path, directory: &Path) -> Result<()> {
+    if holds_service_data(&data.join(directory)) {
+        return Ok(());
+    }
+    let taken = reserved_entries(data, directory)?;
+    taken
+        .iter()
+        .try_for_each(|path| check_free(&data.join(path)))
+}
+
+/// Refuses a path that exists, unless it is an empty folder.
 ///
 /// # Errors
 /// The name is taken.
 pub(super) fn check_free(path: &Path) -> Result<()> {
     let is_empty = || fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
-    if fs::symlink_metadata(path).is_err() || is_empty() || holds_service_data(path) {
+    if fs::symlink_metadata(path).is_err() || is_empty() {
         return Ok(());
     }
     bail!(
@@ -89,6 +108,11 @@ pub(super) fn record_users_files(data: &Path) -> Result<()> {
     let mut paths: Vec<PathBuf> = names.map(PathBuf::from).collect();
     for folder in FOLDERS.into_iter().chain([SNAPSHOTS]) {
         paths.extend(entries(data, folder, |_| true)?);
+    }
+    // A recorded directory is kept whole, which only one that was prepared for a service needs.
+    for folder in FOLDERS {
+        let shared = directories(data, folder)?;
+        paths.retain(|path| !shared.contains(path) || holds_service_data(&data.join(path)));
     }
     let mut record = Vec::new();
     for path in paths.iter().filter(|path| data.join(path).exists()) {
@@ -114,60 +138,6 @@ pub(super) fn users_files(data: &Path) -> Result<HashSet<PathBuf>> {
     };
     let paths = record.split(|byte| *byte == 0);
     Ok(paths.map(|path| OsStr::from_bytes(path).into()).collect())
-}
-
-/// Lists what the services keep in one of [`FOLDERS`], relative to the data directory or snapshot.
-///
-/// # Errors
-/// The folder cannot be read.
-pub(super) fn service_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
-    let mut found = reserved_entries(root, folder)?;
-    found.retain(|path| {
-        let name = path.file_name().and_then(OsStr::to_str);
-        !name.is_some_and(is_service_number) || holds_service_data(&root.join(path))
-    });
-    Ok(found)
-}
-
-fn reserved_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
-    entries(root, folder, |name| {
-        let stem = COMPANIONS
-            .iter()
-            .find_map(|suffix| name.strip_suffix(suffix));
-        let name = stem.unwrap_or(name);
-        let is_numbered =
-            |suffix: &str| is_service_number(name.strip_suffix(suffix).unwrap_or(name));
-        match folder {
-            "explorer" => ["lock", "explorer.sqlite"].contains(&name),
-            "wallet" => ["wallets", "seeded", synod_wallet::service::TOKEN_FILE].contains(&name),
-            miners::FIRST_FOLDER => ["lock", "token", SAVED_SETTINGS_FILE].contains(&name),
-            VALIDATORS => name == PASSPHRASE_FILE || is_numbered(".high-water"),
-            lightning::FOLDER => is_numbered(".log"),
-            _ => is_service_number(name),
-        }
-    })
-}
-
-/// Lists the entries of a folder whose names are wanted, relative to `root`. The folder may be missing, or be a file.
-///
-/// # Errors
-/// The folder cannot be read.
-pub(super) fn entries(
-    root: &Path,
-    folder: &str,
-    is_wanted: impl Fn(&str) -> bool,
-) -> Result<Vec<PathBuf>> {
-    let (path, mut found) = (root.join(folder), Vec::new());
-    if !path.is_dir() {
-        return Ok(found);
-    }
-    for entry in fs::read_dir(&path).with_context(|| format!("reading {}", path.display()))? {
-        let name = entry?.file_name();
-        if name.to_str().is_some_and(&is_wanted) {
-            found.push(Path::new(folder).join(name));
-        }
-    }
-    Ok(found)
 }
 
 /// Returns whether a file is empty or begins as the log of a network does, with a service and a timestamp.

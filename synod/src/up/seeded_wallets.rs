@@ -16,6 +16,7 @@ use synod_wallet_core::keys::ScriptKind;
 use tokio::time::{sleep, timeout};
 
 use super::args::{Mine, UpArgs};
+use super::service_files::is_seeded_marker;
 use super::services::Services;
 use crate::control::produce;
 use crate::layout::FAUCET_WALLET;
@@ -53,7 +54,10 @@ pub(super) async fn open(
     let folder = data.join(NAMES);
     let mut names: Vec<String> = args.wallet.iter().map(|(name, _)| name.clone()).collect();
     for entry in fs::read_dir(&folder).into_iter().flatten() {
-        names.push(entry?.file_name().to_string_lossy().into_owned());
+        let entry = entry?;
+        if is_seeded_marker(&entry.path()) {
+            names.push(entry.file_name().to_string_lossy().into_owned());
+        }
     }
     names.sort();
     names.dedup();

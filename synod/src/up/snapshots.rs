@@ -12,8 +12,9 @@ use anyhow::{Context as _, Result};
 use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
 use super::clock::CLOCK_FILE;
-use super::ownership::{entries, remove, service_entries};
+use super::ownership::remove;
 use super::secrets::write_private;
+use super::service_files::{entries, remove_empty_directories, service_entries};
 use super::validators::VALIDATORS;
 use super::{lightning, miners};
 use crate::failure::{Exit, Failure};
@@ -176,6 +177,7 @@ pub(super) fn finish_revert(data: &Path) -> Result<()> {
             }
             // Correctness: links leave the copy whole, so this can be repeated after a crash.
             copy_entries((&copy, data), folder, link_file)?;
+            remove_empty_directories(data, folder)?;
         }
     }
     // It stays in the copy, so that its absence there always means that the clock ran.
@@ -228,12 +230,14 @@ type CopyFile = fn(&Path, &Path) -> io::Result<()>;
 /// Copies what the services keep in one of [`FOLDERS`].
 fn copy_entries((from, to): (&Path, &Path), folder: &str, copy: CopyFile) -> Result<()> {
     for entry in service_entries(from, folder)? {
-        if !to.join(folder).exists() {
-            fs::create_dir(to.join(folder))?;
-            fs::set_permissions(
-                to.join(folder),
-                fs::metadata(from.join(folder))?.permissions(),
-            )?;
+        for parent in [Path::new(folder)].into_iter().chain(entry.parent()) {
+            if !to.join(parent).exists() {
+                fs::create_dir(to.join(parent))?;
+                fs::set_permissions(
+                    to.join(parent),
+                    fs::metadata(from.join(parent))?.permissions(),
+                )?;
+            }
         }
         copy_tree(&from.join(&entry), &to.join(&entry), copy)
             .with_context(|| format!("copying {}", entry.display()))?;
@@ -298,13 +302,13 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path();
         write(data, "nodes/1/node.sqlite", "old");
-        write(data, "wallet/wallets/a", "old");
+        write(data, "wallet/wallets/a.sqlite", "old");
         save(data, &snapshot("one")).expect("saved");
         assert!(check_new(data, "one").is_err());
         for moved in 0..=FOLDERS.len() {
             write(data, "nodes/1/node.sqlite", "new");
             write(data, "nodes/2/node.sqlite", "new");
-            write(data, "wallet/wallets/a", "new");
+            write(data, "wallet/wallets/a.sqlite", "new");
             write(data, CLOCK_FILE, "1");
             copy_parts(&data.join("snapshots/one"), &data.join(COMPLETE)).expect("copied");
             for name in &FOLDERS[..moved] {
@@ -318,7 +322,7 @@ mod tests {
                 "{moved}"
             );
             assert_eq!(
-                read(data, "wallet/wallets/a").as_deref(),
+                read(data, "wallet/wallets/a.sqlite").as_deref(),
                 Some("old"),
                 "{moved}"
             );
@@ -347,6 +351,27 @@ mod tests {
         for (rewinds_keys, wanted) in [(false, "new"), (true, "old")] {
             revert(data, "one", rewinds_keys).expect("reverted");
             assert_eq!(read(data, history).as_deref(), Some(wanted));
+        }
+    }
+
+    #[test]
+    fn a_lightning_node_goes_back_together_with_its_witness() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let data = folder.path();
+        let files = [
+            "lightning/1/seed",
+            "lightning/1/channels/node.sqlite",
+            "lightning/1.shown",
+        ];
+        for snapshot_name in ["old", "new"] {
+            for file in files {
+                write(data, file, snapshot_name);
+            }
+            save(data, &snapshot(snapshot_name)).expect("saved");
+        }
+        revert(data, "old", false).expect("reverted");
+        for file in files {
+            assert_eq!(read(data, file).as_deref(), Some("old"), "{file}");
         }
     }
 

@@ -14,7 +14,7 @@ use synod_wallet::service::SuspendedWallets;
 use tokio::sync::mpsc;
 
 use super::args::{MAX_NODES, UpArgs};
-use super::clock::restore_clock;
+use super::clock::{read_clock, restore_clock};
 use super::endpoints::{endpoints, save_endpoints, show_endpoints};
 use super::interfaces::Interfaces;
 use super::listeners::{Listeners, bind_node};
@@ -210,6 +210,10 @@ impl Suite<'_> {
 
     /// Checks that a command can be executed; returns whether a revert rewinds the signing history.
     async fn check(&self, order: &SnapshotOrder, services: &Services) -> Result<bool, Failure> {
+        read_clock(self.data.path()).map_err(|error| {
+            Failure::new(Exit::Refused, "name-taken", format!("{error:#}"))
+                .hint("move it: the network keeps its clock under that name")
+        })?;
         let nodes = services.node_control.list().nodes;
         match order {
             SnapshotOrder::Save(name) => snapshots::check_new(self.data.path(), name)?,
@@ -257,6 +261,7 @@ impl Suite<'_> {
         }
         tracing::debug!("stopping the services for a snapshot");
         services.stop_producers().await?;
+        services.stop_rpc().await?;
         let is_revert = matches!(order, SnapshotOrder::Revert(_));
         if !is_revert {
             services.sync_wallets().await;

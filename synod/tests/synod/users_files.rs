@@ -21,8 +21,8 @@ fn a_taken_name_is_reported_and_nothing_is_written() {
         ("synod.log", "synod.log"),
         ("control.sock", "control.sock"),
         ("revert.incomplete/notes", "revert.incomplete"),
-        ("nodes/1/index.js", "nodes/1"),
-        ("wallet/wallets/models.py", "wallet/wallets"),
+        ("nodes/1/peers.json", "nodes/1/peers.json"),
+        ("wallet/wallets/faucet.sqlite", "wallets/faucet.sqlite"),
     ] {
         let folder = tempfile::tempdir().expect("a folder");
         let here = folder.path();

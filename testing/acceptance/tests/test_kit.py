@@ -1,5 +1,6 @@
 """Snapshots are invisible to a test, control steps compose, and mistakes are reported."""
 
+import base64
 import concurrent.futures
 import contextlib
 import json
@@ -116,6 +117,63 @@ def test_webhook_events_are_queued_when_a_step_returns_and_numbered_on_after_a_r
         kit.faucet(PAYEE, 7_000)
         assert [(event["sequence"], event["type"]) for event in queued(kit)] == [(5, "network.reverted"), (6, "payment.seen")]
         inbox.next("network.reverted")
+
+
+def test_an_inbox_that_a_revert_removed_closes_without_taking_a_later_one_along(kit):
+    kit.save_snapshot("start")
+    with kit.explorer.inbox():
+        kit.revert("start")
+        later = kit.explorer.add_webhook(kit.explorer.url)
+    assert [webhook["id"] for webhook in kit.explorer.webhooks()] == [later["id"]]
+
+
+def test_open_faucet_requests_are_answered_during_a_save(kit):
+    with kit.events() as events, contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(contextlib.closing(kit.explorer.connect())) for _ in range(12)]
+        for caller in callers:
+            caller.request("POST", "/faucet", json.dumps({"address": PAYEE, "amount": 5_000}), {"Content-Type": "application/json"})
+        events.next()
+        kit.save_snapshot("busy")
+        assert len({json.load(caller.getresponse())["txid"] for caller in callers}) == 12
+
+
+def test_rpc_calls_that_mine_wait_for_a_save(kit):
+    rpc, height = kit.endpoints["rpc"], kit.explorer.height()
+    login = base64.b64encode(f"{rpc['user']}:{rpc['password']}".encode()).decode()
+    batch = [{"id": number, "method": "generatetoaddress", "params": [1, PAYEE]} for number in range(6)]
+    with kit.events() as events, contextlib.closing(Service(rpc["url"]).connect()) as caller:
+        caller.request("POST", "/", json.dumps(batch), {"Authorization": f"Basic {login}"})
+        events.next("block_connected")
+        kit.save_snapshot("busy")
+        assert [reply["error"] for reply in json.load(caller.getresponse())] == [None] * 6
+    assert kit.explorer.height() == height + 6
+
+
+@pytest.mark.parametrize("engine", ["pow", "pos", "raft"])
+def test_only_the_users_files_outlast_a_revert_and_a_deletion(tmp_path, engine):
+    data = tmp_path / "data"
+    own = ["nodes/1/node.sqlite.bak", "nodes/4/a.md", "validators/1/a.md", "lightning/1/a.md", "wallet/wallets/a.py", "wallet/seeded/a.py"]
+
+    def write(text):
+        for name in own:
+            (data / name).parent.mkdir(parents=True, exist_ok=True)
+            (data / name).write_text(text)
+
+    write("first")
+    with Network.up(tmp_path, "--test", "--no-ephemeral", "--engine", engine, "--wallet", "shop=1btc") as network:
+        network.save_snapshot("start")
+        network.add_node()
+        write("edited")
+        network.revert("start")
+        assert len(network.nodes()) == 3
+        network.create_wallet("hot", 10_000).pay(PAYEE, 5_000)
+        own.append("clock")
+        (data / "clock").write_text("edited")
+        with pytest.raises(ControlError, match="name-taken"):
+            network.revert("start")
+        network.down(delete=True)
+    left = {str(path.relative_to(data)): path.read_bytes() for path in data.rglob("*") if path.is_file()}
+    assert left == dict.fromkeys(own, b"edited")
 
 
 @pytest.mark.parametrize("engine", ["pow", "pos", "dpos", "bft", "raft", "paxos"])

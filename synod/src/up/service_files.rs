@@ -1,0 +1,145 @@
+//! The names of the files that services keep. Snapshots and `down --delete` handle only these, so a service's new file
+//! must be listed here.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+use synod_miner::config::SAVED_SETTINGS_FILE;
+use synod_wallet::service::TOKEN_FILE;
+
+use super::network::NODES;
+use super::validators::{PASSPHRASE_FILE, VALIDATORS};
+use super::{lightning, miners};
+use crate::layout::{holds_service_data, is_service_number};
+
+/// What services append to the name of a file for its companions.
+const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];
+/// What any numbered data directory may have.
+const COMMON: [&str; 4] = ["lock", "token", "events.log", "events.log.old"];
+const NODE: [&str; 10] = [
+    "node.sqlite",
+    "tip.mark",
+    "mempool.dat",
+    "mempool.log",
+    "peers.json",
+    "coins.digest",
+    "member.key",
+    "reindex",
+    "snapshot",
+    "background",
+];
+const WALLET_ENDINGS: [&str; 6] = [
+    ".wallet",
+    ".watch.json",
+    ".contracts",
+    ".sqlite",
+    ".test.json",
+    "test-wallets.json",
+];
+const HIDDEN_WALLET_ENDINGS: [&str; 4] = [".lock", ".rename", ".delete", ".copy"];
+
+/// Lists what the services keep under a top-level folder, relative to the data directory or snapshot.
+///
+/// # Errors
+/// A folder cannot be read.
+pub(super) fn service_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
+    let mut found = reserved_entries(root, Path::new(folder))?;
+    for directory in directories(root, folder)? {
+        if folder == "wallet" || holds_service_data(&root.join(&directory)) {
+            found.extend(reserved_entries(root, &directory)?);
+        }
+    }
+    // Correctness: the token marks a directory as a service's, so it must outlast an interrupted deletion.
+    found.sort_by_key(|path| path.ends_with("token"));
+    Ok(found)
+}
+
+/// Lists the directories in a top-level folder that services would use, such as `nodes/2`.
+///
+/// # Errors
+/// The folder cannot be read.
+pub(super) fn directories(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
+    entries(root, folder, |name| match folder {
+        "wallet" => ["wallets", "seeded"].contains(&name),
+        "explorer" | miners::FIRST_FOLDER => false,
+        _ => is_service_number(name),
+    })
+}
+
+/// Deletes those of the [`directories`] that are empty.
+///
+/// # Errors
+/// The folder cannot be read.
+pub(super) fn remove_empty_directories(root: &Path, folder: &str) -> Result<()> {
+    for directory in directories(root, folder)? {
+        // One with files of the user stays.
+        let _ = fs::remove_dir(root.join(directory));
+    }
+    Ok(())
+}
+
+/// Lists the entries of a top-level folder, or of one of its [`directories`], whose names a service uses.
+///
+/// # Errors
+/// It cannot be read.
+pub(super) fn reserved_entries(root: &Path, directory: &Path) -> Result<Vec<PathBuf>> {
+    let directory = directory.to_string_lossy();
+    let parts: Vec<&str> = directory.split('/').collect();
+    entries(root, &directory, |full_name| {
+        let stem = COMPANIONS
+            .iter()
+            .find_map(|suffix| full_name.strip_suffix(suffix));
+        let name = stem.unwrap_or(full_name);
+        let is_numbered = |suffix: &str| name.strip_suffix(suffix).is_some_and(is_service_number);
+        let has_ending = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
+        match parts[..] {
+            ["explorer"] => ["lock", "explorer.sqlite"].contains(&name),
+            ["wallet"] => name == TOKEN_FILE,
+            ["wallet", "seeded"] => is_seeded_marker(&root.join(&*directory).join(full_name)),
+            ["wallet", _] => {
+                has_ending(&WALLET_ENDINGS)
+                    || (name.starts_with('.') && has_ending(&HIDDEN_WALLET_ENDINGS))
+            }
+            [miners::FIRST_FOLDER] | [miners::OTHERS_FOLDER, _] => {
+                ["lock", "token", SAVED_SETTINGS_FILE].contains(&name)
+            }
+            [VALIDATORS] => name == PASSPHRASE_FILE || is_numbered(".high-water"),
+            [lightning::FOLDER] => is_numbered(".log") || is_numbered(".shown"),
+            [_, _] if COMMON.contains(&name) => true,
+            [NODES, _] => NODE.contains(&name),
+            [VALIDATORS, _] => ["keys", "protection.sqlite"].contains(&name),
+            [lightning::FOLDER, _] => ["seed", "url", "channels"].contains(&name),
+            _ => false,
+        }
+    })
+}
+
+/// Returns whether a file stands for a wallet of `--wallet`: it has the wallet's name, and holds at most an amount.
+pub(super) fn is_seeded_marker(path: &Path) -> bool {
+    path.file_name()
+        .is_some_and(|name| !name.to_string_lossy().contains('.'))
+        && fs::read(path).is_ok_and(|amount| amount.iter().all(u8::is_ascii_digit))
+}
+
+/// Lists the entries of a folder whose names are wanted, relative to `root`. The folder may be missing, or be a file.
+///
+/// # Errors
+/// The folder cannot be read.
+pub(super) fn entries(
+    root: &Path,
+    folder: &str,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<PathBuf>> {
+    let (path, mut found) = (root.join(folder), Vec::new());
+    if !path.is_dir() {
+        return Ok(found);
+    }
+    for entry in fs::read_dir(&path).with_context(|| format!("reading {}", path.display()))? {
+        let name = entry?.file_name();
+        if name.to_str().is_some_and(&is_wanted) {
+            found.push(Path::new(folder).join(name));
+        }
+    }
+    Ok(found)
+}
