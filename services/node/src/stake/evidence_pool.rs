@@ -94,12 +94,18 @@ impl EvidencePool {
         all
     }
 
-    /// Replaces the evidence against a key if the new one slashes more outputs; returns whether it does.
+    /// Replaces the evidence against a key if the new one is much later or slashes more outputs; returns whether it does.
     ///
     /// Security: otherwise an offender could shield its stake by first reporting a backdated offense.
     pub(super) fn supersede(&self, node: &Node, known: &KnownEvidence, new: &Evidence) -> bool {
         let count = |evidence| self.liable_stake(node, &known.key, evidence).len();
-        if known.evidence == *new || count(new) <= count(&known.evidence) {
+        let (chain, height) = (node.chain(), node.view().height.next());
+        let is_later = chain.rules().stake.as_ref().is_some_and(|rules| {
+            let earlier = Offense::new(&known.evidence, height, chain, rules);
+            Offense::new(new, height, chain, rules)
+                .is_much_later_than(&earlier, crate::clock::now())
+        });
+        if known.evidence == *new || (!is_later && count(new) <= count(&known.evidence)) {
             return false;
         }
         let mut inner = self.lock();
@@ -129,9 +135,14 @@ impl EvidencePool {
             return Vec::new();
         };
         let offense = Offense::new(evidence, node.view().height.next(), chain, rules);
-        let unbonding = self.lock().unbonding.matching(&delegate, |created| {
-            offense.is_backed_by(StakeKind::Unbonding, created)
-        });
+        let unbonding = self
+            .lock()
+            .unbonding
+            .matching(&delegate, |created, origin| {
+                offense.is_backed_by(StakeKind::Unbonding, created)
+                    && (origin.has_registration || !rules.has_liquid_votes)
+                    && offense.is_backed_by(StakeKind::Bonded, origin.bonded)
+            });
         chain
             .engine()
             .bonds_of(&delegate)

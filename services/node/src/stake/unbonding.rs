@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use synod_primitives::{Amount, Block, Height, OutPoint};
+use synod_ledger::{REGISTRATION_INDEX, StakeTag};
+use synod_primitives::{Amount, Block, Height, OutPoint, Transaction};
 use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
 /// The most outputs that are tracked. Further ones are not slashed by this node; anyone with the
@@ -13,6 +14,16 @@ const MAX_UNBONDING_OUTPUTS: usize = 50_000;
 #[derive(Debug, Default)]
 pub(super) struct UnbondingStake {
     outputs: BTreeMap<OutPoint, UnbondingOutput>,
+    /// The heights of the bonded outputs in the blocks seen since the start, and of their spends.
+    bonded: BTreeMap<OutPoint, (Height, Option<Height>)>,
+}
+
+/// The stake that an unbonding output came from. The ledger does not know it, but this node's blocks respect it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Origin {
+    /// The height of its oldest output; 0 if that is unknown.
+    pub(super) bonded: Height,
+    pub(super) has_registration: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -20,6 +31,7 @@ struct UnbondingOutput {
     program: StakeProgram,
     amount: Amount,
     created: Height,
+    origin: Origin,
     spent: Option<Height>,
 }
 
@@ -27,13 +39,23 @@ impl UnbondingStake {
     /// Adds a connected block.
     pub(super) fn connect(&mut self, block: &Block, height: Height) {
         for transaction in block.transactions() {
+            let origin = self.origin(transaction);
             for input in transaction.inputs() {
+                if let Some((_, spent)) = self.bonded.get_mut(&input.prevout) {
+                    *spent = Some(height);
+                }
                 if let Some(unbonding) = self.outputs.get_mut(&input.prevout) {
                     unbonding.spent = Some(height);
                 }
             }
             for (vout, output) in (0..).zip(transaction.outputs()) {
                 let program = StakeProgram::of_script(output.script_pubkey.as_bytes());
+                if program.is_some_and(|stake| stake.kind == StakeKind::Bonded)
+                    && self.bonded.len() < MAX_UNBONDING_OUTPUTS
+                {
+                    self.bonded
+                        .insert(transaction.outpoint(vout), (height, None));
+                }
                 let program = program.filter(|it| {
                     it.kind == StakeKind::Unbonding && it.delegate != DelegateHash::ZERO
                 });
@@ -44,6 +66,7 @@ impl UnbondingStake {
                         program,
                         amount: output.value,
                         created: height,
+                        origin,
                         spent: None,
                     };
                     self.outputs.insert(transaction.outpoint(vout), unbonding);
@@ -52,8 +75,27 @@ impl UnbondingStake {
         }
     }
 
+    fn origin(&self, transaction: &Transaction) -> Origin {
+        let mut unbonded = transaction
+            .inputs()
+            .iter()
+            .filter(|input| input.witness.last() == Some(&[StakeTag::Unbond.byte()]))
+            .map(|input| input.prevout);
+        let heights = unbonded
+            .clone()
+            .map(|outpoint| self.bonded.get(&outpoint).map(|(created, _)| *created));
+        Origin {
+            bonded: heights.min().flatten().unwrap_or(Height::GENESIS),
+            has_registration: unbonded.any(|outpoint| outpoint.vout == REGISTRATION_INDEX),
+        }
+    }
+
     /// Undoes the blocks from a height on.
     pub(super) fn disconnect(&mut self, height: Height) {
+        self.bonded.retain(|_, (created, spent)| {
+            *spent = spent.filter(|at| *at < height);
+            *created < height
+        });
         self.outputs
             .retain(|_, unbonding| unbonding.created < height);
         for unbonding in self.outputs.values_mut() {
@@ -63,26 +105,28 @@ impl UnbondingStake {
 
     /// Forgets outputs that were spent in final blocks.
     pub(super) fn prune(&mut self, finalized: Height) {
+        self.bonded
+            .retain(|_, (_, spent)| spent.is_none_or(|at| at > finalized));
         self.outputs
             .retain(|_, unbonding| unbonding.spent.is_none_or(|at| at > finalized));
     }
 
     /// Returns the unspent outputs of a delegate.
     pub(super) fn of(&self, delegate: &DelegateHash) -> Vec<(OutPoint, StakeProgram, Amount)> {
-        self.matching(delegate, |_| true)
+        self.matching(delegate, |_, _| true)
     }
 
-    /// Returns the unspent outputs of a delegate whose heights match.
+    /// Returns the unspent outputs of a delegate whose heights and origins match.
     pub(super) fn matching(
         &self,
         delegate: &DelegateHash,
-        is_match: impl Fn(Height) -> bool,
+        is_match: impl Fn(Height, Origin) -> bool,
     ) -> Vec<(OutPoint, StakeProgram, Amount)> {
         let theirs = self.outputs.iter();
         let theirs =
             theirs.filter(|(_, it)| it.program.delegate == *delegate && it.spent.is_none());
         theirs
-            .filter(|(_, output)| is_match(output.created))
+            .filter(|(_, output)| is_match(output.created, output.origin))
             .map(|(outpoint, it)| (*outpoint, it.program, it.amount))
             .collect()
     }
@@ -110,7 +154,7 @@ mod tests {
             prevout,
             script_sig: Script::default(),
             sequence: 0,
-            witness: Witness::default(),
+            witness: Witness::from_items(&[vec![StakeTag::Unbond.byte()]]),
         };
         let output = TxOut {
             value: Amount::from_sat(5),
@@ -126,6 +170,27 @@ mod tests {
         };
         let transaction = Transaction::new(2, vec![input], vec![output], 0);
         Block::new(header, vec![transaction])
+    }
+
+    #[test]
+    fn unbonding_stake_keeps_the_height_and_kind_of_its_origin() {
+        let mut stake = UnbondingStake::default();
+        let bonded = StakeProgram {
+            kind: StakeKind::Bonded,
+            ..program(2)
+        };
+        let delegation = block(OutPoint::NULL, bonded.script());
+        stake.connect(&delegation, Height(5));
+        // Output 1 stands for a registration that this node has not seen.
+        for (vout, expected) in [(0, (Height(5), false)), (1, (Height::GENESIS, true))] {
+            let outpoint = delegation.transactions()[0].outpoint(vout);
+            stake.connect(&block(outpoint, program(2).script()), Height(9));
+            let found = stake.matching(&bonded.delegate, |_, origin| {
+                (origin.bonded, origin.has_registration) == expected
+            });
+            assert_eq!(found.len(), 1);
+            stake.disconnect(Height(9));
+        }
     }
 
     #[test]

@@ -67,9 +67,7 @@ pub(crate) fn refusal(failure: Failure) -> ApiError {
         "validator-unknown" => StakeProblem::UnknownValidator
             .error(detail)
             .with_hint(FORCE),
-        "validator-slashed" => StakeProblem::SlashedValidator
-            .error(detail)
-            .with_hint(FORCE),
+        "validator-slashed" => StakeProblem::SlashedValidator.error(detail),
         "nothing-free" => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
         "stake-locked" => StakeProblem::Locked.error(detail).with_hint(STATUS),
         "stake-unknown" | "stake-way" => of_failure(&failure).with_hint(STATUS),

@@ -115,9 +115,10 @@ impl Staking<'_> {
             let safe = bonded.saturating_add(self.terms.unbonding_blocks);
             if stake.height < safe {
                 let message = format!(
-                    "the key of {outpoint} was slashed; unbonding before block {safe} exposes it to the same evidence"
+                    "the key of {outpoint} was slashed; unbonding before block {safe} lets anyone slash it with the same evidence"
                 );
-                return Err(refusal("validator-slashed", message));
+                let failure = Failure::new(Exit::Refused, "validator-slashed", message);
+                return Err(failure.hint(format!("wait until block {safe}")));
             }
         }
         Ok(())

@@ -47,6 +47,15 @@ impl<'a> Offense<'a> {
         }
     }
 
+    /// Returns whether this offense is at least a quarter of the unbonding period after another, and not after the Unix
+    /// time `now`. The margin limits how often an offender can make nodes replace their evidence.
+    #[must_use]
+    pub fn is_much_later_than(&self, other: &Offense<'_>, now: u64) -> bool {
+        let period_s = u64::from(self.rules.unbonding_blocks) * u64::from(self.rules.slot_s);
+        let earliest = u64::from(other.cutoff) + period_s.div_ceil(4);
+        (earliest..=now).contains(&u64::from(self.cutoff))
+    }
+
     /// Returns whether a stake output that the block at `created` made is liable for the offense.
     ///
     /// Security: unbonding and renewal create new outputs, and must not clear the liability. Such outputs count as

@@ -1,10 +1,10 @@
 //! Only stake that backed an offense is slashed.
 
 use synod_ledger::{
-    MedianTimes, StakeError, StakeRules, StakeTag, check_liability, median_time_past,
+    MedianTimes, Offense, StakeError, StakeRules, StakeTag, check_liability, median_time_past,
 };
 use synod_primitives::Height;
-use synod_seal::StakeKind;
+use synod_seal::{Epoch, Evidence, StakeKind, Statement};
 
 use crate::stake::kit::{BOND, Delegate, Owner, Spend, coin, program, rules, stake};
 
@@ -75,4 +75,20 @@ fn a_vote_becomes_slashable_unbonding_stake_only_under_rules_version_1() {
     assert_eq!(spend.check(&unbond, 100, &rules), Ok(Vec::new()));
     rules.is_legacy = false;
     assert_eq!(spend.check(&unbond, 100, &rules), Err(StakeError::Tag));
+}
+
+#[test]
+fn a_past_offense_outdates_one_a_quarter_of_the_unbonding_period_before() {
+    let rules = rules("pos");
+    let times = HalfEmpty(&rules);
+    let offense = |epoch| {
+        let mut vote = Delegate::new(2).vote(&rules.chain_id, 1);
+        vote.link.target.epoch = Epoch(epoch);
+        let [first, second] = [vote; 2].map(|vote| Statement::Vote(Box::new(vote)));
+        Offense::new(&Evidence { first, second }, Height(999), &times, &rules)
+    };
+    // The unbonding period is 16 epochs.
+    assert!(offense(6).is_much_later_than(&offense(2), u64::MAX));
+    assert!(!offense(5).is_much_later_than(&offense(2), u64::MAX));
+    assert!(!offense(6).is_much_later_than(&offense(2), rules.start_time.into()));
 }
