@@ -7,6 +7,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
+use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis};
 use synod_node_core::{Durability, Node};
 use synod_primitives::Header;
@@ -17,6 +18,7 @@ use super::{network, recover};
 use crate::app::{identity_of, open_node};
 use crate::clock;
 use crate::config::NodeConfig;
+use crate::peers::find_member_key;
 
 /// Blocks that are read and submitted together.
 const BATCH_BLOCKS: u32 = 128;
@@ -40,7 +42,8 @@ pub struct ReindexReport {
 ///
 /// # Errors
 /// There is no database, or it is in use or of another network; its old blocks were pruned; no
-/// block connects; the disk is full or broken. The old database stays unchanged.
+/// block connects; a member's votes cannot be read; the disk is full or broken.
+/// The old database stays unchanged.
 pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
     let spec = config.spec()?;
     let stored = network::of_directory(&config.data).await.ok().flatten();
@@ -56,6 +59,7 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
             config.data.display()
         );
     }
+    let engine_records = load_engine_records(&mut old, &config.data, &spec).await?;
     let before = old.height();
     let built = config.data.join(REINDEX_DIRECTORY);
     let inner = NodeConfig {
@@ -78,7 +82,7 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
             runtime,
             report: ReindexReport::default(),
         };
-        let done = rebuild.submit_all(&mut old);
+        let done = rebuild.submit_all(&mut old, engine_records.as_ref());
         (done, rebuild, old)
     });
     let (done, rebuild, old) = work.await.context("rebuilding")?;
@@ -96,6 +100,27 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
     old.close().await?;
     done?;
     finish(&config.data, &built, report, before.map(|it| it.0)).await
+}
+
+/// Reads the records with the voting state. Only a node that does not vote as a member may continue without them.
+async fn load_engine_records(
+    old: &mut Salvage,
+    data: &Path,
+    spec: &ChainSpec,
+) -> Result<Option<Bytes>> {
+    let error = match old.engine_records().await {
+        Ok(records) => return Ok(records),
+        Err(error) => error,
+    };
+    if spec.consensus.engine.kind().has_members && find_member_key(data)?.is_some() {
+        bail!(
+            "this member's votes cannot be read ({error}); move member.key out of {}, reindex again, \
+             and replace the key by a membership change",
+            data.display()
+        );
+    }
+    tracing::warn!(%error, "the consensus engine's records cannot be read; rebuilding without them");
+    Ok(None)
 }
 
 async fn finish(
@@ -139,7 +164,7 @@ struct Rebuild {
 impl Rebuild {
     /// Submits all blocks in the order in which their headers arrived, so that parents come before
     /// children.
-    fn submit_all(&mut self, old: &mut Salvage) -> Result<()> {
+    fn submit_all(&mut self, old: &mut Salvage, engine_records: Option<&Bytes>) -> Result<()> {
         let mut after = 0;
         for batch in 1.. {
             let blocks = self
@@ -165,22 +190,13 @@ impl Rebuild {
                 tracing::info!(height = self.node.view().height.0, "rebuilding");
             }
         }
-        self.copy_voting_state(old)?;
+        // Correctness: a resumed rebuild copies them again, because the node may have voted in between.
+        if let Some(records) = engine_records {
+            self.node.chain_mut().import_voting_state(records)?;
+        }
         self.node.flush()?;
         self.runtime.block_on(self.maintenance.checkpoint())?;
         self.report.height = self.node.view().height.0;
-        Ok(())
-    }
-
-    /// Correctness: this comes last, because the node may have voted again since an interrupted rebuild.
-    fn copy_voting_state(&mut self, old: &mut Salvage) -> Result<()> {
-        match self.runtime.block_on(old.engine_records()) {
-            Ok(Some(records)) => self.node.chain_mut().import_voting_state(&records)?,
-            Err(error) if self.node.chain().engine().has_finality() => {
-                tracing::error!(%error, "the voting state cannot be read; a member has to be treated as if it had lost its disk");
-            }
-            Ok(None) | Err(_) => {}
-        }
         Ok(())
     }
 

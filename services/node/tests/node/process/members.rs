@@ -6,6 +6,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use synod_faults::{FaultyDisk, NO_SPACE};
 
+use crate::process::operate::damage;
 use crate::process::recovery::{Deployment, grow};
 use crate::process::support::{Data, Process, token};
 
@@ -53,6 +54,20 @@ async fn a_member_votes_again_after_a_reindex_and_after_a_full_disk() {
         disk.mend().expect("the disk has space");
         grow(&nodes).await;
     }
+}
+
+#[tokio::test]
+async fn a_member_with_damaged_votes_is_reindexed_only_without_its_key() {
+    let (deployment, mut nodes) = network("raft", &["a"]).await;
+    nodes.pop().expect("a").stop();
+    let data = deployment.0.beside("a");
+    // The name of the engine's record.
+    damage(&data, b"engine");
+    let reindex = || Process::try_spawn(deployment.command("a", SPEC, &[]).arg("--reindex"));
+    let error = reindex().err().expect("it is refused");
+    assert!(error.contains("votes cannot be read"), "{error}");
+    std::fs::remove_file(data.join("member.key")).expect("the key");
+    reindex().expect("it starts").stop();
 }
 
 #[tokio::test]

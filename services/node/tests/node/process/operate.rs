@@ -10,7 +10,7 @@ use crate::process::support::{
 };
 
 /// Flips a bit wherever bytes occur in the database: a page that was split has old copies.
-fn damage(data: &Path, needle: &[u8]) {
+pub(super) fn damage(data: &Path, needle: &[u8]) {
     let path = data.join("node.sqlite");
     let mut bytes = std::fs::read(&path).expect("a database");
     let windows = bytes.windows(needle.len()).enumerate();
