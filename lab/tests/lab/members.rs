@@ -68,7 +68,7 @@ fn a_member_catches_up_across_two_full_blocks() {
     for engine in ["paxos", "raft"] {
         for (stays, leaves) in [(0, 1), (1, 0)] {
             let network = replay(&format!(
-                "{engine} nodes=3: 16s kill 2; 19s fill-block; 21s kill {leaves}; 21s fill-block; 23s start 2; \
+                "{engine} nodes=3: 16s kill 2; 19s fill-block; 21s kill {leaves}; 21s start 2; 21s fill-block; \
                  30s pay {stays}"
             ));
             let blocks = network.blocks(stays);
