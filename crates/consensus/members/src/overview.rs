@@ -48,7 +48,8 @@ pub(crate) fn members<P: Protocol>(
     let heard_at = |key: SealKey| Some((key, clock.to_wall(link.peers.find(&key)?.at)));
     let due = [link.transactions_since, link.idle_until(chain)];
     let due = due.into_iter().flatten().min();
-    let started = started.filter(|_| chain.is_started());
+    // Blocks are also due below a recovery, which a node on a conflicting chain never reaches.
+    let started = started.filter(|_| chain.tip().height >= chain.settings().bootstrap_height);
     MemberOverview {
         at: chain.tip(),
         term: leadership.term,

@@ -91,6 +91,11 @@ async fn a_network_is_restored_from_backups_of_different_ages() {
         let (old, new) = (deployment.path(SPEC), deployment.path("new.toml"));
         let recover = ["recover", "--keep-members", "--network", &old, &new];
         deployment.tool("b-copy", &recover).expect("a spec");
+        if engine == "raft" {
+            // A node that cannot reach the block of the recovery reports it.
+            let alone = deployment.start(&["a-copy"], "new.toml");
+            alone[0].until_logged("is overdue").await;
+        }
         let nodes = deployment.start(&copies, "new.toml");
         grow(&nodes).await;
         assert_eq!(nodes[0].hash_at(height).await, hash, "{engine}");
