@@ -320,6 +320,7 @@ async fn run_under(engine: &str) {
     shop.double_spends_take_payments_back().await;
     shop.revert(&start).await;
     shop.a_dropped_payment_misses_the_next_block().await;
+    shop.revert(&start).await;
     shop.a_cheap_payment_waits_behind_a_full_block().await;
     shop.network.stop();
 }
