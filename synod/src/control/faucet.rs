@@ -172,14 +172,18 @@ pub(crate) async fn execute(
     if !has_faulty_links
         && !others.is_empty()
         && let Ok(raw) = first.transaction_raw(paid.txid).await
+        && let Ok(peers) = first.peers().await
     {
+        // A test may have split the network by removing peers.
+        let neighbors = others.iter().filter(|node| {
+            let mut urls = peers.iter().filter_map(|peer| peer.url.as_deref());
+            urls.any(|url| node.client.root() == url.trim_end_matches('/'))
+        });
         // A node may have it already, by relay or in a block.
-        join_all(
-            others
-                .iter()
-                .map(|node| node.client.submit_transaction(raw.clone())),
-        )
-        .await;
+        let submissions: Vec<_> = neighbors
+            .map(|node| node.client.submit_transaction(raw.clone()))
+            .collect();
+        join_all(submissions).await;
     }
     Ok(paid)
 }
