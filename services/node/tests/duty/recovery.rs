@@ -2,9 +2,11 @@
 
 use synod_harness::until;
 use synod_testkit::{Author, Bond, SealedChain, SealedSpec};
+use synod_validator::signer::Signer;
 
 use crate::support::{
-    BOND, BOOTSTRAP, DPOS, Network, POS, START, TestNode, Validator, begin_slot, run_slots,
+    BOND, BOOTSTRAP, DPOS, Network, POS, START, TestNode, Validator, begin_slot, local_signer,
+    run_slots,
 };
 
 async fn final_height(node: &TestNode) -> u32 {
@@ -142,13 +144,17 @@ async fn a_recovery_needs_no_handover_from_the_lost_validators() {
 async fn conflicting_finality_makes_a_node_unready() {
     let network = Network::new("dpos", &[1], DPOS).await;
     let nodes = [network.node("one").await, network.node("two").await];
-    for (node, slots) in nodes.iter().zip([1..=4, 5..=10]) {
-        // The only key seals both chains, each with its own slashing protection.
-        let data = network.path(&format!("validator-{}", slots.start()));
-        let validator = Validator::start(&network.spec, data, 1, &[node]).await;
-        run_slots(slots, &[node], &[&validator]).await;
-        validator.stop().await;
+    // The only key seals both chains, each with its own slashing protection and payout address.
+    let mut validators = Vec::new();
+    for (node, payout) in nodes.iter().zip([7, 8]) {
+        let data = network.path(&format!("validator-{payout}"));
+        let signer = Signer::Local(local_signer(&network.spec, &data, 1).await);
+        validators.push(Validator::paying(signer, 1, &[node], payout).await);
         assert!(has_warning(node, "stake rules version 1").await);
+    }
+    run_slots(1..=4, &nodes.each_ref(), &[&validators[0]]).await;
+    for validator in validators {
+        validator.stop().await;
     }
     for (node, peer) in nodes.iter().zip(nodes.iter().rev()) {
         node.client.add_peer(&peer.url).await.expect("added");

@@ -288,12 +288,7 @@ pub(crate) struct Validator {
 }
 
 impl Validator {
-    pub(crate) async fn start(
-        spec: &ChainSpec,
-        data: PathBuf,
-        number: u8,
-        nodes: &[&TestNode],
-    ) -> Self {
+    async fn start(spec: &ChainSpec, data: PathBuf, number: u8, nodes: &[&TestNode]) -> Self {
         let signer = Signer::Local(local_signer(spec, &data, number).await);
         Self::paying(signer, number, nodes, PAYOUT).await
     }
