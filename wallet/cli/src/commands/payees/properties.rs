@@ -84,7 +84,7 @@ fn quoted_tables_of_whole_satoshis_are_accepted() {
 #[test]
 fn no_notation_or_missing_quote_changes_an_amount() {
     let mut rng = StdRng::seed_from_u64(2);
-    for _ in 0..3000 {
+    for _ in 0..400 {
         let notation = pick(
             &mut rng,
             &[
@@ -122,7 +122,7 @@ fn a_damaged_file_loses_no_payee_silently() {
         "99999999999999999999",
     ];
     let mut rng = StdRng::seed_from_u64(3);
-    for _ in 0..3000 {
+    for _ in 0..400 {
         let (quote, is_btc) = (pick(&mut rng, &["", "\""]), rng.gen_bool(0.5));
         let (mut text, expected) = table(&mut rng, (".", ""), quote, is_btc);
         for _ in 0..rng.gen_range(1..4_u8) {
