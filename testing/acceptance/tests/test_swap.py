@@ -1,5 +1,6 @@
 """Neither party loses coins by following the swap in docs/contracts.md."""
 
+import contextlib
 import json
 
 import pytest
@@ -35,7 +36,8 @@ def funded(tmp_path):
             run(reader, command.machine, command.text.replace(" --wait", " && synod mine"))
         yield reader
     finally:
-        reader.close()
+        with contextlib.closing(reader):
+            run(reader, None, "synod down")
 
 
 def test_bob_has_time_to_claim_even_if_alice_claims_late(funded):
