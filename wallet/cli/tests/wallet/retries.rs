@@ -276,7 +276,7 @@ fn amending_a_replaced_payment_names_its_replacement() {
     let first = text(&program.ok(&["send", "--to", &format!("{ELSEWHERE}:50000")])["txid"]);
     let second = text(&program.ok(&["bump", &first, "--fee-rate", "5"])["txid"]);
     for command in ["bump", "cancel"] {
-        let (exit, refused) = program.run(program.command(&[command, &first]));
+        let (exit, refused) = program.run(program.command(&[command, &first, "--fee-rate", "9"]));
         assert_eq!(exit, 3);
         assert!(text(&refused["error"]["message"]).contains(&second));
     }
