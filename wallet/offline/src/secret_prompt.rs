@@ -88,7 +88,7 @@ impl HiddenInput {
                 None => {}
                 Some(CTRL_C) => abort = Some(io::ErrorKind::Interrupted),
                 Some(END_OF_INPUT) if self.bytes.is_empty() => {
-                    abort = Some(io::ErrorKind::UnexpectedEof)
+                    abort = Some(io::ErrorKind::UnexpectedEof);
                 }
                 Some(ESCAPE) => self.skip_escape_sequence()?,
                 Some(byte) => {
