@@ -275,3 +275,20 @@ async fn an_equal_payment_under_another_key_does_not_pay_a_rejected_one() {
     pay(&test, &first).await.expect("paid");
     assert_eq!(test.mock.chain().posted.len(), 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deposit_that_a_reorganization_moves_to_a_lower_block_stays_confirmed() {
+    let test = TestWallet::new(&[1_000]).await;
+    let address = test.wallet.new_address().await.expect("an address").address;
+    test.mock.mine();
+    test.mock.fund(&address, &[50_000]);
+    test.sync().await;
+    test.mock.shorten(2);
+    // The wallet keeps 32 recent blocks, and older ones only if they have its transactions.
+    for _ in 0..40 {
+        test.mock.mine();
+        test.sync().await;
+    }
+    let stored = open(test.directory.path()).await.balance().await;
+    assert_eq!(stored.expect("a balance").confirmed_sat, 51_000);
+}

@@ -385,11 +385,11 @@ impl Wallet {
     fn finish(&mut self, run: &mut SyncRun, now: u64) {
         self.reconcile_mempool(&run.pending, now);
         self.position.height = run.synced;
-        let occupied = self.graph.graph().txids_by_descending_anchor_height();
-        self.blocks.thin(
-            occupied.map(|(height, _)| height),
-            &mut self.staged.local_chain,
-        );
+        // Every anchor counts: a reorganization can move a transaction to a block below its highest one.
+        let anchors = self.graph.graph().all_anchors().values().flatten();
+        let occupied: BTreeSet<u32> = anchors.map(|anchor| anchor.block_id.height).collect();
+        self.blocks
+            .thin(occupied.into_iter().rev(), &mut self.staged.local_chain);
         // Payments may have revealed further addresses, whose past is not known yet.
         let more = self.derive_up_to(run.gap);
         let is_done = more
