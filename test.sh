@@ -63,11 +63,14 @@ case "$*" in
     ;;
 --lint-separate)
     source testing/compat/sources.sh
+    # In one directory, the dependencies that they share are checked once.
+    target=${CARGO_TARGET_DIR:-$PWD/target}/separate
     for other in "${separate[@]}"; do
-        check "formatting of $other" cargo fmt --check --manifest-path "$other/Cargo.toml"
-        # In one directory, the dependencies that they share are checked once.
-        check "lints of $other" cargo clippy --locked --manifest-path "$other/Cargo.toml" \
-            --target-dir "${CARGO_TARGET_DIR:-target}/separate" --all-targets -- -D warnings
+        # Cargo reads a workspace's own .cargo/config.toml only from inside it.
+        pushd "$other" >/dev/null
+        check "formatting of $other" cargo fmt --check
+        check "lints of $other" cargo clippy --locked --target-dir "$target" --all-targets -- -D warnings
+        popd >/dev/null
     done
     ;;
 --extended)
