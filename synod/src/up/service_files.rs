@@ -115,7 +115,7 @@ pub(super) fn reserved_entries(root: &Path, directory: &Path) -> Result<Vec<Path
     })
 }
 
-/// Returns whether a file stands for a wallet of `--wallet`: it has the wallet's name, and holds at most an amount.
+/// Returns whether a file represents a wallet of `--wallet`: it has the wallet's name, and holds at most an amount.
 pub(super) fn is_seeded_marker(path: &Path) -> bool {
     path.file_name()
         .is_some_and(|name| !name.to_string_lossy().contains('.'))

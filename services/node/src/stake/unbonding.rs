@@ -181,7 +181,7 @@ mod tests {
         };
         let delegation = block(OutPoint::NULL, bonded.script());
         stake.connect(&delegation, Height(5));
-        // Output 1 stands for a registration that this node has not seen.
+        // Output 1 represents a registration that this node has not seen.
         for (vout, expected) in [(0, (Height(5), false)), (1, (Height::GENESIS, true))] {
             let outpoint = delegation.transactions()[0].outpoint(vout);
             stake.connect(&block(outpoint, program(2).script()), Height(9));

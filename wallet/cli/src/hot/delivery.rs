@@ -20,7 +20,7 @@ use crate::{
 /// The result of one submission.
 enum Delivery {
     Accepted,
-    /// Refused for now, for this reason.
+    /// Temporarily refused, for this reason.
     Deferred(String),
     /// Not submitted, because this parent is not delivered.
     Waiting(Txid),
