@@ -48,17 +48,21 @@ impl BaseChain {
     /// An engine does not take so many signers.
     #[must_use]
     pub fn new(engine: &'static EngineKind, signers: u8, coins: u32) -> Self {
-        Self::of_spec(spec_of(engine, signers), coins)
+        Self::of_spec(spec_with(engine, signers, &SpecOptions::default()), coins)
     }
 
     /// As [`BaseChain::new`], with coins that need no signature. Signing and verifying payments would take a quarter
-    /// of a short run, and consensus does not depend on it.
+    /// of a short run, and consensus does not depend on it. Members have no limit on the block rate, as in a new network.
     pub(crate) fn with_unsigned_payments(
         engine: &'static EngineKind,
         signers: u8,
         coins: u32,
     ) -> Self {
-        Self::build(spec_of(engine, signers), coins, None)
+        let options = SpecOptions {
+            allow_time_at_median: true,
+            ..SpecOptions::default()
+        };
+        Self::build(spec_with(engine, signers, &options), coins, None)
     }
 
     /// As [`BaseChain::with_unsigned_payments`], with a version of the stake rules and bonds that the coins outweigh.
@@ -225,10 +229,8 @@ pub(crate) struct SpecOptions {
     pub(crate) epoch_slots: Option<u32>,
     /// The relative size of each bond; empty for equal bonds.
     pub(crate) shares: Vec<u64>,
-}
-
-fn spec_of(engine: &'static EngineKind, signers: u8) -> ChainSpec {
-    spec_with(engine, signers, &SpecOptions::default())
+    /// Lifts the limit of six blocks a second in a permissioned network.
+    pub(crate) allow_time_at_median: bool,
 }
 
 pub(crate) fn spec_with(
@@ -240,7 +242,7 @@ pub(crate) fn spec_with(
         return synod_registry::preset_with("regtest", engine).expect("a preset");
     }
     if engine.has_members {
-        return members_spec(engine, signers, options.block_time_s.unwrap_or(60));
+        return members_spec(engine, signers, options);
     }
     let unit_sat = BOND_SAT / options.shares.iter().max().unwrap_or(&1);
     let mut settings = String::new();
@@ -277,13 +279,15 @@ fn staked_spec(engine: &EngineKind, settings: String, bonds: Vec<Bond>) -> Chain
 }
 
 /// Known members decide on a block when there is something to put into it, else after the block time.
-fn members_spec(engine: &EngineKind, signers: u8, block_time_s: u64) -> ChainSpec {
+fn members_spec(engine: &EngineKind, signers: u8, options: &SpecOptions) -> ChainSpec {
     let keys = (1..=signers).map(|seed| format!("\"{}\"", hex::encode(member_key(seed).0)));
     let keys: Vec<String> = keys.collect();
     let text = format!(
         "base = \"sealed\"\nname = \"sim\"\nengine = \"{engine}\"\ncoinbase_maturity = 1\n[{engine}]\n\
-         members = [{}]\nblock_time_s = {block_time_s}\n[bootstrap]\ntime = {START}\nblocks = 3\nkey = \"{}\"\n",
+         members = [{}]\nblock_time_s = {}\nallow_time_at_median = {}\n[bootstrap]\ntime = {START}\nblocks = 3\nkey = \"{}\"\n",
         keys.join(", "),
+        options.block_time_s.unwrap_or(60),
+        options.allow_time_at_median,
         hex::encode(bootstrap_signer().public().0),
         engine = engine.name,
     );

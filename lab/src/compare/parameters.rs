@@ -102,6 +102,7 @@ impl Comparison {
 
     pub(crate) fn base(&self, engine: &'static EngineKind, coins: u32) -> Arc<BaseChain> {
         let options = SpecOptions {
+            allow_time_at_median: false,
             block_time_s: Some(self.block_time_of(engine).as_secs()),
             epoch_slots: Some(Self::EPOCH_SLOTS),
             shares: self.weights(engine),

@@ -77,3 +77,18 @@ fn a_member_catches_up_across_two_full_blocks() {
         }
     }
 }
+
+#[test]
+fn a_new_network_makes_more_than_six_blocks_a_second() {
+    let payments: Vec<String> = (0..40)
+        .map(|index| format!("{}ms pay 0", 17_000 + 25 * index))
+        .collect();
+    for engine in ["bft", "raft", "paxos"] {
+        let network = replay(&format!("{engine}: {}", payments.join("; ")));
+        let (_, payment) = network.payments().last().expect("a payment");
+        let blocks = network.blocks(0);
+        let seconds = blocks.chunk_by(|a, b| a.header().time == b.header().time);
+        assert!(seconds.map(<[_]>::len).max() > Some(20), "{engine}");
+        assert!(payment.final_at.is_some(), "{engine}");
+    }
+}

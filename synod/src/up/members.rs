@@ -43,7 +43,7 @@ pub(super) fn new_spec(
     let name = engine.name;
     let text = format!(
         "base = \"sealed\"\nengine = \"{name}\"\n[{name}]\nmembers = [{}]\nblock_time_s = {}\n\
-         [bootstrap]\ntime = {}\nblocks = {blocks}\nkey = \"{}\"\n",
+         allow_time_at_median = true\n[bootstrap]\ntime = {}\nblocks = {blocks}\nkey = \"{}\"\n",
         members.join(", "),
         block_time.unwrap_or(DEFAULT_BLOCK_TIME_S),
         time - blocks,

@@ -34,7 +34,8 @@ pub fn check_header(
     context: &HeaderContext,
     rules: &Rules,
 ) -> Result<(), HeaderError> {
-    if header.time <= context.parent_median_time {
+    let median = context.parent_median_time;
+    if header.time < median || (header.time == median && !rules.allow_time_at_median) {
         return Err(HeaderError::TimeTooOld);
     }
     let opens_period = rules
@@ -94,6 +95,17 @@ mod tests {
         assert_eq!(code(&header(4, 27_201), &CONTEXT), Some("time-too-new"));
         assert_eq!(code(&header(4, 0), &CONTEXT), Some("time-too-old"));
         assert_eq!(code(&header(4, u32::MAX), &CONTEXT), Some("time-too-new"));
+    }
+
+    #[test]
+    fn a_chain_may_allow_a_time_at_the_median_but_never_before_it() {
+        let rules = Rules {
+            allow_time_at_median: true,
+            ..Rules::regtest()
+        };
+        let check = |time| check_header(&header(4, time), &CONTEXT, &rules);
+        assert_eq!(check(5_000), Ok(()));
+        assert_eq!(check(4_999), Err(HeaderError::TimeTooOld));
     }
 
     #[test]

@@ -27,6 +27,9 @@ pub struct Rules {
     pub chain_id_output: Option<[u8; 32]>,
     /// How far a block's time may be ahead of the clock, in seconds.
     pub max_future_block_time_s: u64,
+    /// Whether a block's time may equal the median time past. The median still never decreases, so an expired
+    /// time lock stays expired.
+    pub allow_time_at_median: bool,
     /// The rules of stake, where the engine lives on it.
     pub stake: Option<StakeRules>,
 }
@@ -55,6 +58,7 @@ impl Rules {
             bip94_interval: Some(REGTEST_TIMEWARP_INTERVAL),
             chain_id_output: None,
             max_future_block_time_s: MAX_FUTURE_BLOCK_TIME_S,
+            allow_time_at_median: false,
             stake: None,
         }
     }
@@ -138,6 +142,7 @@ impl From<&ChainSpec> for Rules {
             bip94_interval: consensus.engine.settings().timewarp_interval(),
             chain_id_output: spec.chain_id_output().map(|id| id.0),
             max_future_block_time_s: max_future.unwrap_or(MAX_FUTURE_BLOCK_TIME_S),
+            allow_time_at_median: consensus.engine.settings().allow_time_at_median(),
             stake: StakeRules::of_spec(spec),
         }
     }

@@ -179,11 +179,12 @@ impl MemberChain {
 
     /// Returns the earliest time that the header of the next block can have, in seconds since 1970.
     ///
-    /// Consensus: a time is greater than the median of the eleven before, so there are six blocks a
-    /// second at most in the long run.
+    /// Consensus: where a time must exceed the median of the eleven before, there are at most six blocks a
+    /// second in the long run.
     #[must_use]
     pub fn min_time(&self) -> u64 {
-        u64::from(self.median_time()).saturating_add(1)
+        let step = u64::from(!self.settings.allow_time_at_median);
+        u64::from(self.median_time()).saturating_add(step)
     }
 
     /// Returns whether a node with this wall clock refuses every next block as too far in the future.
@@ -201,9 +202,9 @@ impl MemberChain {
                 return Err(in_time.min(now.plus(SLOW_BLOCK_MS)));
             }
             // A proposer whose clock was ahead has taken the times of blocks with it. The others do not wait until
-            // theirs are there too: by a block a second, true time catches up.
+            // theirs are there too: by a block a second, true time catches up. Blocks at the median need no pause.
             let slowly = self.since().plus(SLOW_BLOCK_MS);
-            if now < slowly {
+            if now < slowly && !self.settings.allow_time_at_median {
                 return Err(in_time.min(slowly));
             }
         }

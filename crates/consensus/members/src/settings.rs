@@ -29,6 +29,7 @@ pub struct Settings {
     pub members: MemberSet,
     /// Milliseconds after which an idle network makes an empty block.
     pub block_time_ms: u64,
+    pub(crate) allow_time_at_median: bool,
     pub(crate) recoveries: Vec<Recovery>,
 }
 
@@ -50,6 +51,7 @@ impl Settings {
             bootstrap_key: SealKey(spec.consensus.bootstrap_seal.as_ref()?.key),
             members: MemberSet::new(keys, faults),
             block_time_ms: u64::from(settings.block_time_s).saturating_mul(1000),
+            allow_time_at_median: settings.allow_time_at_median,
             recoveries: Recovery::all_of(spec, faults),
         })
     }

@@ -40,6 +40,8 @@ pub struct MembersSpec {
     pub members: Vec<[u8; 32]>,
     /// Seconds after which an idle network makes an empty block.
     pub block_time_s: u32,
+    /// Whether a block's time may equal the median time past.
+    pub allow_time_at_median: bool,
 }
 
 /// The engine's table.
@@ -50,6 +52,9 @@ struct MembersFile {
     members: Vec<String>,
     /// The seconds after which an idle network makes an empty block, 1 to 86,400.
     block_time_s: u32,
+    /// Lets a block's time equal the median time past, which lifts Bitcoin's limit of six blocks a second; false if absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    allow_time_at_median: bool,
 }
 
 impl MembersSpec {
@@ -69,6 +74,7 @@ impl MembersSpec {
             kind,
             members,
             block_time_s: file.block_time_s,
+            allow_time_at_median: file.allow_time_at_median,
         })
     }
 }
@@ -78,6 +84,7 @@ impl From<&MembersSpec> for MembersFile {
         Self {
             members: settings.members.iter().map(hex::encode).collect(),
             block_time_s: settings.block_time_s,
+            allow_time_at_median: settings.allow_time_at_median,
         }
     }
 }
@@ -114,6 +121,12 @@ impl EngineSettings for MembersSpec {
         [self.members.len() as u64, self.block_time_s.into()]
             .into_iter()
             .chain(keys)
+            // Omitted when off, which keeps the ids of chains from before the setting.
+            .chain(self.allow_time_at_median.then_some(1))
             .collect()
+    }
+
+    fn allow_time_at_median(&self) -> bool {
+        self.allow_time_at_median
     }
 }

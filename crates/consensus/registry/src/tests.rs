@@ -100,6 +100,20 @@ fn every_engine_that_is_listed_is_found_by_its_name_and_reads_back() {
 }
 
 #[test]
+fn a_time_at_the_median_changes_the_chain_id_only_when_allowed() {
+    let spec = |setting: &str| {
+        let text = format!("base = \"sealed\"\nengine = \"raft\"\n[raft]\n{setting}");
+        parse_spec(&text).expect("a spec")
+    };
+    let off = spec("allow_time_at_median = false");
+    assert_eq!(off.chain_id(), spec("").chain_id());
+    assert!(!off.format().contains("median"), "older releases read it");
+    let on = spec("allow_time_at_median = true");
+    assert_ne!(on.chain_id(), off.chain_id());
+    assert_eq!(parse_spec(&on.format()), Ok(on));
+}
+
+#[test]
 fn every_setting_of_stake_is_in_the_chain_id() {
     let spec = |text: &str| {
         parse_spec(&format!("base = \"sealed\"\n{text}"))

@@ -87,7 +87,7 @@ fn new_spec(config: &NodeConfig, network: &NewNetwork, key: &MemberKey) -> Resul
     } = network;
     let text = format!(
         "base = \"sealed\"\nname = {name:?}\nengine = {engine:?}\n[{engine}]\nmembers = [{}]\n\
-         block_time_s = {block_time_s}\n[bootstrap]\ntime = {time}\nkey = \"{}\"\n",
+         block_time_s = {block_time_s}\nallow_time_at_median = true\n[bootstrap]\ntime = {time}\nkey = \"{}\"\n",
         members.join(", "),
         key.id(),
     );

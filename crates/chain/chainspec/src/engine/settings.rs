@@ -76,6 +76,11 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
     fn timewarp_interval(&self) -> Option<u32> {
         Some(REGTEST_TIMEWARP_INTERVAL)
     }
+
+    /// Returns whether a block's time may equal the median time past, which in Bitcoin it must exceed.
+    fn allow_time_at_median(&self) -> bool {
+        false
+    }
 }
 
 /// The engine of a chain, and its settings.
