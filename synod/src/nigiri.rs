@@ -60,7 +60,7 @@ struct FaucetRequest {
 pub(crate) async fn run(data: Arc<Path>, listener: TcpListener, shutdown: Shutdown) -> Result<()> {
     let network = Network {
         args: NetworkArgs::of(&data),
-        client: reqwest::Client::builder().no_proxy().build()?,
+        client: synod_api::client::http_builder().no_proxy().build()?,
     };
     let router = Router::new()
         .route("/faucet", post(pay).options(preflight))

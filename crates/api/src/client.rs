@@ -14,6 +14,8 @@ mod lightning;
 mod miner;
 mod node;
 mod sse;
+#[cfg(feature = "tls")]
+mod tls;
 mod validator;
 mod wallet;
 
@@ -27,7 +29,7 @@ pub use control::ControlClient;
 pub use error::ClientError;
 pub use events::EventStream;
 pub use explorer::ExplorerClient;
-pub use http::ClientOptions;
+pub use http::{ClientOptions, http_builder};
 pub use lightning::LightningClient;
 pub use miner::MinerClient;
 pub use node::NodeClient;

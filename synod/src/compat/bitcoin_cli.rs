@@ -141,7 +141,7 @@ impl<'a> Server<'a> {
         if let (Some(wallet), Ok(mut path)) = (options.text("rpcwallet"), url.path_segments_mut()) {
             path.pop_if_empty().extend(["wallet", wallet]);
         }
-        let mut http = reqwest::Client::builder()
+        let mut http = synod_api::client::http_builder()
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none());
         let timeout = options.parsed("rpcclienttimeout")?.unwrap_or(TIMEOUT_S);

@@ -128,7 +128,9 @@ async fn find_node(arguments: &Arguments) -> Result<String> {
     let credentials = credentials(arguments)?;
     let parts = credentials.trim_end().split_once(':');
     let (user, password) = parts.context("invalid cookie (expected USER:PASSWORD)")?;
-    let client = reqwest::Client::builder().no_proxy().timeout(RPC_TIMEOUT);
+    let client = synod_api::client::http_builder()
+        .no_proxy()
+        .timeout(RPC_TIMEOUT);
     let request = client.build()?.post(format!("http://{address}/"));
     let call = json!({ "jsonrpc": "2.0", "id": 0, "method": "getsynodinfo" });
     let sent = request.basic_auth(user, Some(password)).json(&call).send();

@@ -1,6 +1,6 @@
 //! Has the network's process execute a step. There it waits for its turn, and Ctrl-C cannot leave it half done.
 
-use reqwest::{Client, Method};
+use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use synod_api::Problem;
@@ -21,7 +21,7 @@ pub(super) async fn request<T: DeserializeOwned>(
 ) -> Result<T, Failure> {
     let mut network = RunningNetwork::find(args).await?;
     let control = network.services.control_endpoint()?;
-    let client = Client::builder()
+    let client = synod_api::client::http_builder()
         .no_proxy()
         .build()
         .map_err(anyhow::Error::from)?;

@@ -68,7 +68,7 @@ async fn finish(
 }
 
 async fn rpc(endpoint: &RpcEndpoint) -> Result<String> {
-    let request = reqwest::Client::builder()
+    let request = synod_api::client::http_builder()
         .no_proxy()
         .build()?
         .post(&endpoint.url);

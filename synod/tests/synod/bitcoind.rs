@@ -87,7 +87,7 @@ struct Rpc {
 impl Rpc {
     fn new(url: &str, user: &str, password: &str) -> Self {
         Self {
-            http: reqwest::Client::new(),
+            http: synod_service_testing::http_client(),
             url: url.to_owned(),
             login: (user.to_owned(), password.to_owned()),
         }
@@ -146,7 +146,9 @@ impl Rpc {
 }
 
 async fn get(url: &str) -> Value {
-    let response = reqwest::get(url).await.expect("a response");
+    let response = synod_service_testing::http_get(url)
+        .await
+        .expect("a response");
     response
         .error_for_status()
         .expect(url)

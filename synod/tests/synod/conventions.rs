@@ -41,7 +41,7 @@ impl Shell {
             variables: pairs
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))
                 .collect(),
-            client: Client::new(),
+            client: synod_service_testing::http_client(),
         }
     }
 

@@ -97,7 +97,11 @@ impl Shop {
         }
         assert!(seen.iter().all(|it| *it == seen[0]), "{seen:?}");
         let url = format!("{}/api/tx/{txid}", self.network.endpoints.explorer.url);
-        let shown = reqwest::get(url).await.expect("a response").bytes().await;
+        let shown = synod_service_testing::http_get(url)
+            .await
+            .expect("a response")
+            .bytes()
+            .await;
         let shown: Option<Value> = serde_json::from_slice(&shown.expect("a body")).ok();
         let is_confirmed = shown.and_then(|it| it["status"]["confirmed"].as_bool());
         assert_eq!(is_confirmed, seen[0].map(|it| it > 0));
@@ -218,7 +222,9 @@ impl Shop {
             script_pubkey: ScriptBuf::new_op_return(data),
         }];
         let url = format!("{}/api/tx", self.network.endpoints.explorer.url);
-        let request = reqwest::Client::new().post(url).body(serialize_hex(&large));
+        let request = synod_service_testing::http_client()
+            .post(url)
+            .body(serialize_hex(&large));
         let response = request.send().await.expect("a response");
         let text = response.text().await.expect("a body");
         let txid = HashHex::parse(&text).expect(&text);

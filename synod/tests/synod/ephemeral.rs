@@ -139,7 +139,8 @@ async fn many_blocks_at_once_are_those_that_the_miner_makes_one_by_one() {
     let status = network.miner().status().await.expect("it runs");
     assert_eq!(status.blocks_found, 0, "the node has mined them");
     // The explorer reads them together, and ZMQ has no subscriber to read them for.
-    let metrics = reqwest::get(format!("{}/metrics", network.nodes()[0].root())).await;
+    let metrics =
+        synod_service_testing::http_get(format!("{}/metrics", network.nodes()[0].root())).await;
     let metrics = metrics.expect("it runs").text().await.expect("metrics");
     let is_read = |route: &str| metrics.contains(&format!("route=\"{route}\""));
     assert!(

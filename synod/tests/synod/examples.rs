@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use reqwest::{Client, Method, Url};
+use reqwest::{Method, Url};
 use serde_json::{Value, json};
 use synod_api::endpoints::EndpointsFile;
 
@@ -111,7 +111,7 @@ fn is_absent(operation: &Operation<'_>, status: u16, text: &str) -> bool {
 /// Sends the examples of a service in the order of a reader who creates things, looks at them and removes
 /// them. Returns those that failed.
 async fn try_out(root: &str, token: &str, receiver: &str) -> Vec<String> {
-    let client = Client::builder()
+    let client = synod_api::client::http_builder()
         .timeout(TIMEOUT * 3)
         .build()
         .expect("a client");

@@ -136,7 +136,8 @@ async fn wait_names_the_nodes_that_it_left_out() {
          node-2 and the explorer are at height 102\n"
     );
     let control = network.endpoints.control.as_ref().expect("a control plane");
-    let request = reqwest::Client::new().post(format!("{}/control/v1/wait", control.url));
+    let request =
+        synod_service_testing::http_client().post(format!("{}/control/v1/wait", control.url));
     let response = request.bearer_auth(&control.token).json(&json!({})).send();
     let body: Value = response
         .await

@@ -30,7 +30,9 @@ fn last(mined: &Value) -> String {
 /// What the explorer shows of each node.
 async fn standings(network: &Network) -> Vec<String> {
     let page = format!("{}/reorgs?lang=en", network.endpoints.explorer.url);
-    let page = reqwest::get(page).await.expect("an answer");
+    let page = synod_service_testing::http_get(page)
+        .await
+        .expect("an answer");
     let page = page.text().await.expect("a page");
     let (_, rows) = page.split_once("<tbody>").expect("the nodes");
     let (rows, _) = rows.split_once("</tbody>").expect("their end");

@@ -24,7 +24,7 @@ struct Browser {
 impl Browser {
     fn new(endpoints: EndpointsFile, code: &str) -> Self {
         // A snapshot closes open connections.
-        let client = reqwest::Client::builder()
+        let client = synod_api::client::http_builder()
             .no_proxy()
             .pool_max_idle_per_host(0);
         Self {

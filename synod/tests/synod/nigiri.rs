@@ -47,7 +47,7 @@ async fn the_faucet_pays_and_each_payment_gets_a_block() -> Result<(), NetworkEr
     let network = network.start().await?;
     let script = Script {
         root: network.endpoints().nigiri.clone().expect("its root"),
-        client: Client::new(),
+        client: synod_service_testing::http_client(),
     };
     assert_eq!(network.endpoints().network, "regtest");
     let height = script.height().await;
@@ -98,7 +98,7 @@ async fn only_scripts_and_local_pages_get_addresses_and_coins() -> Result<(), Ne
     let network = network.options(options.split(' ')).start().await?;
     let script = Script {
         root: network.endpoints().nigiri.clone().expect("its root"),
-        client: Client::new(),
+        client: synod_service_testing::http_client(),
     };
     let address: Value = serde_json::from_str(&script.get("/getnewaddress").await).expect("JSON");
     let send = async |path: &str, origin: &str| {

@@ -87,10 +87,10 @@ def test_a_payment_of_the_faucet_is_one_trace_and_one_id_through_all_services(tm
 
 
 def test_a_collector_that_cannot_be_used_is_told_and_stops_nothing(tmp_path, monkeypatch):
-    monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "https://127.0.0.1:1")
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "grpc://127.0.0.1:1")
     with synod_client.Network.up(tmp_path, "--preset", "regtest", "--nodes", "1") as network:
         network.mine()
-    assert "needs an http:// address" in (tmp_path / "up.log").read_text()
+    assert "needs an http:// or https:// address" in (tmp_path / "up.log").read_text()
 
 
 def test_spans_reach_a_local_collector_without_the_proxy(tmp_path, spans, monkeypatch):

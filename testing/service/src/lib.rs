@@ -19,6 +19,21 @@ use tokio::task::JoinHandle;
 /// How long a service may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Returns an HTTP client with default settings.
+pub fn http_client() -> reqwest::Client {
+    synod_api::client::http_builder()
+        .build()
+        .expect("building a client loads nothing")
+}
+
+/// Sends a GET request with a new client.
+///
+/// # Errors
+/// There is no response.
+pub async fn http_get(url: impl reqwest::IntoUrl) -> reqwest::Result<reqwest::Response> {
+    http_client().get(url).send().await
+}
+
 /// Binds a free port on loopback.
 pub async fn listen() -> TcpListener {
     TcpListener::bind("127.0.0.1:0").await.expect("a free port")

@@ -14,8 +14,8 @@ pub enum ClientError {
         /// The HTTP status.
         status: u16,
     },
-    /// The service's root is not an `http://host:port` URL.
-    #[error("invalid service URL {url} (expected http://HOST:PORT)")]
+    /// The service's root is not an `http://` or `https://` URL.
+    #[error("invalid service URL {url} (expected http://HOST:PORT or https://HOST:PORT)")]
     Url {
         /// The text that was given.
         url: String,

@@ -43,6 +43,18 @@ impl Default for ClientOptions {
     }
 }
 
+/// Starts an HTTP client.
+///
+/// With the feature `tls` it accepts `https://`, and trusts the system's root certificates and those in the PEM file that
+/// `SYNOD_CA_FILE` names. They are read at the first TLS connection of the process.
+#[expect(clippy::disallowed_methods, reason = "this is the replacement")]
+pub fn http_builder() -> reqwest::ClientBuilder {
+    let builder = reqwest::Client::builder();
+    #[cfg(feature = "tls")]
+    let builder = builder.tls_backend_preconfigured(super::tls::config());
+    builder
+}
+
 /// A pending response. Speed: boxed, so that it is compiled once and not in every caller.
 type Reading = Pin<Box<dyn Future<Output = Result<Bytes, ClientError>> + Send>>;
 
@@ -61,7 +73,7 @@ impl Http {
             url: root.to_owned(),
         };
         let url = Url::parse(root).map_err(|_| bad())?;
-        let is_root = url.scheme() == "http"
+        let is_root = matches!(url.scheme(), "http" | "https")
             && url.has_host()
             && url.username().is_empty()
             && url.password().is_none()
@@ -70,7 +82,7 @@ impl Http {
         if !is_root {
             return Err(bad());
         }
-        let client = reqwest::Client::builder()
+        let client = http_builder()
             .redirect(reqwest::redirect::Policy::none())
             .no_proxy()
             .http1_only()

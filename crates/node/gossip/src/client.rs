@@ -70,7 +70,7 @@ impl PeerClient {
     /// When the system's resolver cannot be set up.
     #[must_use]
     pub fn http(resolved: Option<(String, SocketAddr)>) -> Client {
-        let mut builder = Client::builder();
+        let mut builder = synod_api::client::http_builder();
         if let Some((host, address)) = resolved {
             builder = builder.resolve(&host, address);
         }
@@ -83,7 +83,7 @@ impl PeerClient {
     /// As [`PeerClient::http`].
     #[must_use]
     pub fn http_over(socket: &Path) -> Client {
-        Self::finish(Client::builder().unix_socket(socket))
+        Self::finish(synod_api::client::http_builder().unix_socket(socket))
     }
 
     fn finish(builder: ClientBuilder) -> Client {
@@ -95,7 +95,7 @@ impl PeerClient {
             .timeout(RESPONSE_TIMEOUT)
             .tcp_nodelay(true)
             .build()
-            .expect("a client without TLS has nothing to load")
+            .expect("building a client loads nothing")
     }
 
     /// Makes the client of the peer at `url`.

@@ -33,17 +33,23 @@ impl Telemetry {
         }
         let protocol = variable("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL")
             .or_else(|| variable("OTEL_EXPORTER_OTLP_PROTOCOL"));
-        if !endpoint.starts_with("http://") || protocol.is_some_and(|it| it != "http/protobuf") {
+        let is_http = endpoint.starts_with("http://") || endpoint.starts_with("https://");
+        if !is_http || protocol.is_some_and(|it| it != "http/protobuf") {
             tracing::error!(
-                "tracing is disabled: the collector needs an http:// address and the protocol http/protobuf"
+                "tracing is disabled: the collector needs an http:// or https:// address and the protocol http/protobuf"
             );
             return None;
         }
-        let exporter = SpanExporter::builder().with_http();
-        let exporter = match loopback_client(&endpoint) {
-            Some(client) => exporter.with_http_client(client).build(),
-            None => exporter.build(),
+        let Some(client) = collector_client(&endpoint) else {
+            tracing::error!(
+                "tracing is disabled: cannot create a client for the collector's address"
+            );
+            return None;
         };
+        let exporter = SpanExporter::builder()
+            .with_http()
+            .with_http_client(client)
+            .build();
         let exporter = exporter.inspect_err(|error| tracing::error!(%error, "tracing is disabled"));
         let name = variable("OTEL_SERVICE_NAME").unwrap_or_else(|| service_name(title));
         let provider = SdkTracerProvider::builder()
@@ -74,12 +80,13 @@ impl Telemetry {
     }
 }
 
-/// Returns a client that ignores `http_proxy`, if the collector is on this machine.
-fn loopback_client(endpoint: &str) -> Option<reqwest::blocking::Client> {
+/// Returns a client that ignores proxy variables if the collector is on this machine.
+fn collector_client(endpoint: &str) -> Option<reqwest::blocking::Client> {
     let url = reqwest::Url::parse(endpoint).ok()?;
     let host = url.host_str()?.trim_matches(['[', ']']);
-    if host != "localhost" && !host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()) {
-        return None;
+    let mut builder = synod_api::client::http_builder();
+    if host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()) {
+        builder = builder.no_proxy();
     }
     let timeout = [
         "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT",
@@ -93,8 +100,7 @@ fn loopback_client(endpoint: &str) -> Option<reqwest::blocking::Client> {
     );
     // A blocking client cannot be built on a thread of the runtime.
     let build = move || {
-        reqwest::blocking::Client::builder()
-            .no_proxy()
+        reqwest::blocking::ClientBuilder::from(builder)
             .timeout(timeout)
             .build()
     };

@@ -28,7 +28,7 @@ type Senders = HashMap<i64, AbortOnDropHandle<()>>;
 
 /// Keeps a task running for each webhook that has pending messages.
 pub(super) async fn run(explorer: &Explorer, queued: &Notify) {
-    let builder = Client::builder()
+    let builder = synod_api::client::http_builder()
         .redirect(reqwest::redirect::Policy::none())
         .no_proxy()
         .timeout(TIMEOUT)

@@ -42,7 +42,7 @@ impl Nginx {
         command
             .args(["-e", "stderr", "-c", "nginx.conf", "-p"])
             .arg(folder.path());
-        let client = Client::builder()
+        let client = synod_api::client::http_builder()
             .unix_socket(socket.clone())
             .timeout(TIMEOUT);
         let nginx = Self {

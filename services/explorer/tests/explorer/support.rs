@@ -73,7 +73,7 @@ pub(crate) async fn start_with(mut config: ExplorerConfig) -> Running {
         electrum: Some(electrum_listener),
     };
     let task = tokio::spawn(run(config, listeners, shutdown.clone()));
-    let client = Client::builder()
+    let client = synod_api::client::http_builder()
         .redirect(reqwest::redirect::Policy::none())
         .build()
         .expect("a client");

@@ -21,7 +21,7 @@ async fn has_warning(node: &TestNode, text: &str) -> bool {
 
 /// Waits until the health check has a text; returns whether the node is ready then.
 async fn is_ready_with(node: &TestNode, text: &str) -> bool {
-    let health = || reqwest::get(format!("{}/health/ready", node.url));
+    let health = || synod_service_testing::http_get(format!("{}/health/ready", node.url));
     let body = async || {
         health()
             .await

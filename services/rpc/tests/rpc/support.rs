@@ -55,7 +55,7 @@ impl Rpc {
             service: Service::start(|it, stop| synod_rpc::run(config, it, stop)).await,
             node,
             node_service,
-            http: reqwest::Client::new(),
+            http: synod_service_testing::http_client(),
             _data: data,
         }
     }

@@ -170,7 +170,8 @@ fn lossy_proxy(node: String, is_losing: Arc<AtomicBool>) -> axum::Router {
         let body = axum::body::to_bytes(body, usize::MAX)
             .await
             .expect("a body");
-        let request = reqwest::Client::new().request(parts.method, format!("{node}{}", parts.uri));
+        let request = synod_service_testing::http_client()
+            .request(parts.method, format!("{node}{}", parts.uri));
         let response = request.headers(parts.headers).body(body).send().await;
         let response = response.expect("a response");
         let status = response.status();

@@ -56,7 +56,7 @@ impl Http {
         let is_http = url.starts_with("http://") && !url.contains(char::is_whitespace);
         let parsed = Url::parse(url).ok().filter(|_| is_http);
         let parsed = parsed.ok_or_else(invalid)?;
-        let mut client = Client::builder()
+        let mut client = synod_api::client::http_builder()
             .timeout(timeout)
             .redirect(Policy::none())
             // A broadcast on a connection that the explorer is just closing would have an unknown result.

@@ -202,7 +202,7 @@ pub(crate) async fn call(
     body: Option<Value>,
 ) -> (u16, Value) {
     let (client, url) = (
-        reqwest::Client::new(),
+        synod_service_testing::http_client(),
         format!("{}/v1/wallets/{path}", running.url),
     );
     let request = match body {

@@ -91,7 +91,7 @@ async fn use_service(url: &str, token: &str) -> String {
     client.pay("shop", &payment, None).await.expect("paid");
     // A body that is no JSON, as a program with an error sends it.
     let broken = format!(r#"{{"passphrase": "{PASSWORD}", "name": "#);
-    let request = reqwest::Client::new().post(format!("{url}/v1/wallets"));
+    let request = synod_service_testing::http_client().post(format!("{url}/v1/wallets"));
     let request = request
         .bearer_auth(token)
         .header("content-type", "application/json");

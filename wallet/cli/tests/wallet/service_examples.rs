@@ -64,7 +64,7 @@ async fn every_example_succeeds_and_takes_effect_once_per_key() {
         )
     });
     assert!(operations.len() >= 40, "{}", operations.len());
-    let client = reqwest::Client::new();
+    let client = synod_service_testing::http_client();
     for (path, method, operation) in operations {
         let url = format!("{}{}", running.url, path_of(path, operation));
         let method = method.to_uppercase().parse().expect("a method");

@@ -263,7 +263,9 @@ struct Stream {
 impl Stream {
     async fn open(running: &Running, wallet: &str, after: Option<u64>) -> Self {
         let url = format!("{}/v1/wallets/{wallet}/events", running.url);
-        let mut request = reqwest::Client::new().get(url).bearer_auth(running.token());
+        let mut request = synod_service_testing::http_client()
+            .get(url)
+            .bearer_auth(running.token());
         if let Some(id) = after {
             request = request.header("last-event-id", id);
         }

@@ -141,7 +141,7 @@ impl Process {
         Ok(Self {
             child,
             client: NodeClient::new(&url).expect("a client"),
-            http: reqwest::Client::new(),
+            http: synod_service_testing::http_client(),
             url,
         })
     }

@@ -69,7 +69,7 @@ impl NodeBuilder {
         TestNode {
             client: NodeClient::new(&service.url).expect("a client"),
             chain,
-            http: reqwest::Client::new(),
+            http: synod_service_testing::http_client(),
             url: service.url.clone(),
             service,
             data,

@@ -95,7 +95,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 async fn until_full(node: &Process, is_full: bool) {
     let end = Instant::now() + TIMEOUT;
     loop {
-        let answer = reqwest::get(format!("{}/health/ready", node.url)).await;
+        let answer = synod_service_testing::http_get(format!("{}/health/ready", node.url)).await;
         let text = answer.expect("an answer").text().await.expect("text");
         let height = node.height().await;
         let has_all = is_full && height == COMMON + PAID;

@@ -34,7 +34,7 @@ async fn blocks_that_are_taken_get_200_and_where_they_stand() {
         .iter()
         .map(|byte| format!("{byte:02x}"))
         .collect();
-    let answer = reqwest::Client::new()
+    let answer = synod_service_testing::http_client()
         .post(format!("{}/v1/blocks", node.url))
         .body(hex)
         .send()
@@ -188,7 +188,7 @@ async fn c24_bytes_that_are_no_block_are_400_and_too_many_413() {
     let node = Process::start_parallel(data.path());
     let main = chain(1, 1);
     let honest = main[1].raw();
-    let http = reqwest::Client::new();
+    let http = synod_service_testing::http_client();
     let post = async |body: Vec<u8>| {
         let answer = http
             .post(format!("{}/v1/blocks", node.url))

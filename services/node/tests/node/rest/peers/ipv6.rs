@@ -44,7 +44,7 @@ fn again_inside(test: &str) {
 /// Lets what the test asks come from an address.
 fn come_from(node: &mut TestNode, address: &str) {
     let address: Ipv6Addr = address.parse().expect("an address");
-    let client = reqwest::Client::builder().local_address(Some(address.into()));
+    let client = synod_api::client::http_builder().local_address(Some(address.into()));
     node.http = client.build().expect("a client");
 }
 

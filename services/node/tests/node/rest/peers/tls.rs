@@ -99,7 +99,7 @@ async fn peers_with_certificates_of_one_authority_speak_and_others_do_not() {
     let stranger = start(theirs.files("stranger", &ours), Some(address)).await;
     // It has a certificate of ours, and does not trust it.
     let doubtful = start(ours.files("doubtful", &theirs), Some(address)).await;
-    let plain = reqwest::get(format!("http://{address}/p2p/v1/member")).await;
+    let plain = synod_service_testing::http_get(format!("http://{address}/p2p/v1/member")).await;
     assert!(plain.is_err(), "nobody speaks without TLS");
     first.mine(1).await;
     until(async || second.tip().await.0 == 4).await;
@@ -131,7 +131,7 @@ async fn a_certificate_that_has_expired_or_expires_soon_is_reported() {
             "{warnings:?}"
         );
         let get = async |path| {
-            let response = reqwest::get(format!("{}{path}", node.url))
+            let response = synod_service_testing::http_get(format!("{}{path}", node.url))
                 .await
                 .expect("a response");
             (response.status(), response.text().await.expect("text"))

@@ -1,0 +1,117 @@
+//! TLS for every HTTP client: the system's root certificates, and those in `SYNOD_CA_FILE`.
+
+use std::path::Path;
+use std::sync::{Arc, LazyLock, OnceLock};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::{CryptoProvider, ring};
+use rustls::pki_types::pem::{self, PemObject as _};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+use rustls_platform_verifier::Verifier;
+
+/// The variable that names a PEM file with additional certificate authorities.
+const CA_FILE_VARIABLE: &str = "SYNOD_CA_FILE";
+
+static CONFIG: LazyLock<ClientConfig> = LazyLock::new(|| {
+    #[expect(
+        deprecated,
+        reason = "the provider with post-quantum keys takes a C++ compiler and minutes to build"
+    )]
+    let provider = Arc::new(ring::default_provider());
+    let verifier = LazyVerifier {
+        provider: Arc::clone(&provider),
+        loaded: OnceLock::new(),
+    };
+    ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .expect("ring supports the default TLS versions")
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_no_client_auth()
+});
+
+pub(super) fn config() -> ClientConfig {
+    CONFIG.clone()
+}
+
+/// The platform's verifier, created at the first handshake. Reading the roots is slow and fails on a machine that has
+/// none, which must not affect programs that use only plain HTTP.
+#[derive(Debug)]
+struct LazyVerifier {
+    provider: Arc<CryptoProvider>,
+    loaded: OnceLock<Verifier>,
+}
+
+impl LazyVerifier {
+    /// A failure is not cached, so a running service recovers once the file is repaired.
+    fn load(&self) -> Result<&Verifier, Error> {
+        if let Some(verifier) = self.loaded.get() {
+            return Ok(verifier);
+        }
+        let extra_roots = match std::env::var_os(CA_FILE_VARIABLE) {
+            Some(path) if !path.is_empty() => read_roots(Path::new(&path)).map_err(|error| {
+                Error::General(format!(
+                    "cannot read certificates from {} ({CA_FILE_VARIABLE}): {error}",
+                    path.display()
+                ))
+            })?,
+            _ => Vec::new(),
+        };
+        let verifier = Verifier::new_with_extra_roots(extra_roots, Arc::clone(&self.provider))
+            .map_err(|error| {
+                Error::General(format!(
+                    "cannot load root certificates ({error}); install the system's, or set {CA_FILE_VARIABLE} to a PEM file"
+                ))
+            })?;
+        Ok(self.loaded.get_or_init(|| verifier))
+    }
+}
+
+fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, pem::Error> {
+    let roots = CertificateDer::pem_file_iter(path)?.collect::<Result<Vec<_>, _>>()?;
+    if roots.is_empty() {
+        return Err(pem::Error::NoItemsFound);
+    }
+    Ok(roots)
+}
+
+impl ServerCertVerifier for LazyVerifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        self.load()?
+            .verify_server_cert(certificate, intermediates, name, ocsp_response, now)
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.load()?
+            .verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.load()?
+            .verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.provider
+            .signature_verification_algorithms
+            .supported_schemes()
+    }
+}
