@@ -17,6 +17,8 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
@@ -28,6 +30,8 @@ use crate::{Limits, Shutdown};
 
 /// The wait after the operating system refused a connection (no file descriptor is left).
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+/// How long a shutdown lets a new connection take to send its first request.
+const FIRST_REQUEST_GRACE: Duration = Duration::from_millis(250);
 /// The most header lines of a request.
 const MAX_HEADER_LINES: usize = 100;
 
@@ -159,7 +163,10 @@ impl Connection {
         let _ = stream.set_nodelay(true);
         let io = TokioIo::new(GuardedStream::new(stream, self.limits.write_timeout));
         let (router, hard) = (self.router, self.hard.clone());
+        let (accepted_at, first_request) = (Instant::now(), CancellationToken::new());
+        let has_request = first_request.clone().cancelled_owned();
         let service = service_fn(move |request: Request<Incoming>| {
+            first_request.cancel();
             let mut request = request.map(Body::new);
             let extensions = request.extensions_mut();
             extensions.insert(ConnectInfo(peer));
@@ -174,7 +181,12 @@ impl Connection {
             .max_buf_size(self.limits.max_header_bytes.max(8192))
             .serve_connection(io, service)
             .with_upgrades();
-        tokio::pin!(connection);
+        let may_close = async {
+            self.soft.stopping().await;
+            // Correctness: clients expect an idle connection to be closed, but report an error for a new one.
+            let _ = timeout_at(accepted_at + FIRST_REQUEST_GRACE, has_request).await;
+        };
+        tokio::pin!(connection, may_close);
         let mut is_ending = false;
         loop {
             tokio::select! {
@@ -184,7 +196,7 @@ impl Connection {
                     }
                     return;
                 }
-                () = self.soft.stopping(), if !is_ending => {
+                () = may_close.as_mut(), if !is_ending => {
                     is_ending = true;
                     connection.as_mut().graceful_shutdown();
                 }

@@ -81,6 +81,23 @@ async fn a_shutdown_waits_for_the_change() {
 }
 
 #[tokio::test]
+async fn a_shutdown_answers_the_first_request_of_an_accepted_connection() {
+    let router = Router::new().route("/", any(|| async { "done" }));
+    let server = start(router, Limits::default()).await;
+    let mut stream = server.connect().await;
+    // Connections are accepted in order.
+    assert_eq!(server.get("/").await.status, 200);
+    server.shutdown.begin();
+    tokio::task::yield_now().await;
+    let request = b"POST / HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    stream.write_all(request).await.expect("sent");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.expect("read");
+    assert!(response.ends_with("done"), "{response}");
+    wait_stopped(server).await;
+}
+
+#[tokio::test]
 async fn a_forced_shutdown_drops_the_change() {
     let (server, release) = abandon("POST /request").await;
     server.shutdown.force();
