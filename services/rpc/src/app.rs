@@ -1,5 +1,6 @@
 //! Starts the service's tasks and waits for them.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use utoipa::openapi::{Info, OpenApi, Paths};
 
 use crate::auth::CookieFile;
 use crate::context::Context;
-use crate::{Config, ServiceError, http, zmq};
+use crate::{Config, ServiceError, http};
 
 /// The timeout for a request, which may be a long poll or mine thousands of blocks. It is `bitcoin-cli`'s.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(900);
@@ -41,7 +42,17 @@ async fn serve_and_publish(
 ) -> Result<(), ServiceError> {
     let shutdown = shutdown.child();
     let context = Arc::new(Context::new(&config, &shutdown)?);
-    let publisher = zmq::Publisher::start(&config.node, config.zmq).await?;
+    let mut publisher = config.zmq_state.publisher(&config.node, config.zmq).await?;
+    let stop = shutdown.clone();
+    let publishing = async move {
+        tokio::select! {
+                never = publisher.run() => match never {},
+                () = stop.stopping() => {}
+        }
+        // The next run may start before this one has answered its last call.
+        drop(publisher);
+        std::future::pending::<Infallible>().await
+    };
     let cookie = config.cookie_file.as_deref().map(CookieFile::create);
     let (_cookie_file, cookie) = cookie.transpose()?.unzip();
     let credentials = config.credentials.into_iter().chain(cookie).collect();
@@ -64,13 +75,13 @@ async fn serve_and_publish(
         .build();
     tokio::select! {
         served = serve(listener, router, shutdown, limits) => Ok(served?),
-        never = publisher.run() => match never {},
+        never = publishing => match never {},
         never = check_node(&config.node, health.check("node")) => match never {},
     }
 }
 
 /// The service is ready while its node is.
-async fn check_node(node: &NodeClient, check: Check) -> std::convert::Infallible {
+async fn check_node(node: &NodeClient, check: Check) -> Infallible {
     loop {
         let interval = match node.ready().await {
             Ok(()) => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
 
-use crate::{Credential, IpNet, WalletSettings, ZmqEndpoint};
+use crate::{Credential, IpNet, WalletSettings, ZmqEndpoint, ZmqState};
 
 /// Bitcoin Core's RPC port in regtest.
 pub const RPC_PORT: u16 = 18443;
@@ -31,6 +31,8 @@ pub struct Config {
     pub cookie_file: Option<PathBuf>,
     /// The ZMQ publishers.
     pub zmq: Vec<ZmqEndpoint>,
+    /// What the ZMQ publishers keep across restarts within one process.
+    pub zmq_state: ZmqState,
     /// The signal that the method `stop` fires; without it, `stop` ends this service alone.
     pub on_stop: Option<Shutdown>,
     /// Accepted host names besides loopback ones; `*` accepts any.
@@ -53,6 +55,7 @@ impl Config {
             credentials: Vec::new(),
             cookie_file: None,
             zmq: Vec::new(),
+            zmq_state: ZmqState::default(),
             on_stop: None,
             allowed_hosts: Vec::new(),
             allowed_clients: None,

@@ -32,4 +32,4 @@ pub use ipnet::IpNet;
 pub use settings::{Arguments, Settings};
 pub use table::{Method, find_method};
 pub use wallet::{AddressType, WalletSettings};
-pub use zmq::{ZmqEndpoint, ZmqTopic};
+pub use zmq::{ZmqEndpoint, ZmqState, ZmqTopic};

@@ -6,6 +6,7 @@ mod relay;
 mod socket;
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bitcoin::Block;
@@ -14,6 +15,7 @@ use bytes::Bytes;
 use synod_api::node::{EventKind, Topic};
 use synod_api::{HashHex, NodeClient};
 use tokio::net::TcpListener;
+use tokio::sync::{Mutex, OwnedMappedMutexGuard, OwnedMutexGuard};
 
 use crate::ServiceError;
 use crate::error::{Found, Result};
@@ -65,11 +67,40 @@ pub struct ZmqEndpoint {
     pub topics: Vec<ZmqTopic>,
 }
 
+/// The subscribers, sequence numbers and event position of a service. A restart with a clone continues from them.
+#[derive(Clone, Default)]
+pub struct ZmqState(Arc<Mutex<Option<Publisher>>>);
+
+impl std::fmt::Debug for ZmqState {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("ZmqState").finish_non_exhaustive()
+    }
+}
+
+impl ZmqState {
+    /// Takes over the publisher of the previous run, or starts one on these endpoints.
+    pub(crate) async fn publisher(
+        self,
+        node: &NodeClient,
+        endpoints: Vec<ZmqEndpoint>,
+    ) -> Result<OwnedMappedMutexGuard<Option<Publisher>, Publisher>, ServiceError> {
+        let mut state = self.0.lock_owned().await;
+        let publisher = match state.take() {
+            Some(previous) => Publisher {
+                node: node.clone(),
+                ..previous
+            },
+            None => Publisher::start(node, endpoints).await?,
+        };
+        Ok(OwnedMutexGuard::map(state, |state| state.insert(publisher)))
+    }
+}
+
 /// Turns the node's events into messages.
 pub(crate) struct Publisher {
     node: NodeClient,
     sockets: Vec<Socket>,
-    /// The last event before the start, and the height then; `None` until the node has responded.
+    /// The last event that needs no publishing, and the height then; `None` until the node has responded.
     start: Option<(u64, u32)>,
     /// The height of the last block that was published.
     height: u32,
@@ -79,10 +110,7 @@ pub(crate) struct Publisher {
 
 impl Publisher {
     /// Opens the sockets. If the node responds, everything that happens from now on will be published.
-    pub(crate) async fn start(
-        node: &NodeClient,
-        endpoints: Vec<ZmqEndpoint>,
-    ) -> Result<Self, ServiceError> {
+    async fn start(node: &NodeClient, endpoints: Vec<ZmqEndpoint>) -> Result<Self, ServiceError> {
         let mut sockets = Vec::new();
         for endpoint in endpoints {
             sockets.push(Socket::open(endpoint).await?);
@@ -101,7 +129,7 @@ impl Publisher {
         })
     }
 
-    pub(crate) async fn run(mut self) -> Infallible {
+    pub(crate) async fn run(&mut self) -> Infallible {
         if self.sockets.is_empty() {
             return std::future::pending().await;
         }
@@ -117,7 +145,10 @@ impl Publisher {
         let mut events = self.node.events(&topics, Some(event_id));
         loop {
             match events.next().await {
-                Ok(event) => self.publish_with_retries(&event.kind).await,
+                Ok(event) => {
+                    self.publish_with_retries(&event.kind).await;
+                    self.start = Some((event.id, self.height));
+                }
                 Err(error) => {
                     tracing::debug!(%error, "cannot read the node's events");
                     tokio::time::sleep(RETRY_INTERVAL).await;
@@ -214,10 +245,15 @@ impl Publisher {
     /// Publishes the blocks whose events the node no longer has, and at least its tip. The mempool's events are
     /// lost.
     async fn catch_up(&mut self) -> Result<()> {
-        tracing::warn!("the node's events were too far ahead; ZMQ subscribers miss transactions");
         self.is_in_reorg = false;
         self.skip(&TRANSACTIONS);
         let tip = self.node.chain().await?.height;
+        if !self.has_subscribers() {
+            self.skip(&[ZmqTopic::HashBlock, ZmqTopic::RawBlock]);
+            self.height = tip;
+            return Ok(());
+        }
+        tracing::warn!("the node's events have a gap; ZMQ subscribers may miss transactions");
         for height in tip.min(self.height + 1)..=tip {
             if let Some(header) = self.node.headers(height, 1).await?.items.first() {
                 self.publish_block(header.hash, true).await?;

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result};
 use synod_api::endpoints::{CompatEndpoints, RpcEndpoint, TokenEndpoint};
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
-use synod_rpc::{Config, Credential, ZmqEndpoint, ZmqTopic};
+use synod_rpc::{Config, Credential, ZmqEndpoint, ZmqState, ZmqTopic};
 use synod_service::atomic_file::{AtomicFile, Mode};
 use synod_service::{DataDir, Shutdown};
 use tokio::net::TcpListener;
@@ -40,6 +40,7 @@ pub(super) struct Interfaces {
 pub(super) struct RpcService {
     listener: TcpListener,
     zmq: Vec<ZmqEndpoint>,
+    zmq_state: ZmqState,
     login: RpcEndpoint,
     control: ControlClient,
 }
@@ -97,6 +98,7 @@ impl Interfaces {
         let rpc = RpcService {
             listener,
             zmq,
+            zmq_state: ZmqState::default(),
             login,
             control,
         };
@@ -121,6 +123,7 @@ impl Interfaces {
             rpc: RpcService {
                 listener: duplicate(&self.rpc.listener)?,
                 zmq: zmq.collect::<Result<_>>()?,
+                zmq_state: self.rpc.zmq_state.clone(),
                 login: self.rpc.login.clone(),
                 control: self.rpc.control.clone(),
             },
@@ -148,6 +151,7 @@ impl RpcService {
         config.control = Some(self.control);
         config.credentials = vec![Credential::password(&self.login.user, &self.login.password)];
         config.zmq = self.zmq;
+        config.zmq_state = self.zmq_state;
         config.on_stop = Some(network.clone());
         let stop = group.stop.clone();
         group.spawn(async move { Ok(synod_rpc::run(config, self.listener, stop).await?) });

@@ -181,3 +181,29 @@ def test_a_network_mines_and_sets_its_clock_under_every_engine(engine, tmp_path)
                 assert failure.value.code == -1
     finally:
         assert network.stop() == 0
+
+
+def test_a_zmq_subscriber_misses_no_block_across_snapshots(tmp_path):
+    network = Network(tmp_path, "--test")
+
+    def mine():
+        return proxy(**network.endpoints["rpc"]).generatetoaddress(1, SOMEBODY)
+
+    def snapshot(action):
+        subprocess.run([program("synod"), "snapshot", action, "base", "--data", tmp_path / "data"], check=True, capture_output=True)
+
+    try:
+        with subscribe(network.endpoints["zmq"]["hashblock"], "hashblock", mine) as subscriber:
+            saved = mine()
+            snapshot("save")
+            undone = mine()
+            messages = [subscriber.recv_multipart() for _ in range(2)]
+            snapshot("revert")
+            messages.append(subscriber.recv_multipart())
+            new = mine()
+            messages.append(subscriber.recv_multipart())
+        assert [body.hex() for _, body, _ in messages] == saved + undone + saved + new
+        numbers = [int.from_bytes(number, "little") for _, _, number in messages]
+        assert numbers == list(range(numbers[0], numbers[0] + 4))
+    finally:
+        assert network.stop() == 0
