@@ -62,6 +62,7 @@ pub(crate) use delete::{LOCK_FILE, delete_files};
 pub(crate) use ephemeral::delete_killed;
 pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
+pub(crate) use ownership::has_network;
 pub(crate) use remembered::is_manual;
 pub(crate) use seeded_wallets::{is_seeded, usage_example};
 

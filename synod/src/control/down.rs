@@ -12,9 +12,8 @@ use super::NetworkArgs;
 use super::network::{connect, read_endpoints};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
-use crate::layout::SEED_FILE;
 use crate::output::CommandOutput;
-use crate::up::{LOCK_FILE, delete_files, delete_killed};
+use crate::up::{LOCK_FILE, delete_files, delete_killed, has_network};
 
 /// How often the lock of a network that is exiting is tried.
 const LOCK_POLL: Duration = Duration::from_millis(5);
@@ -42,7 +41,7 @@ pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
     }
     let data = args.network.data_directory()?;
     let mut report = match stop(args).await {
-        Err(failure) if failure.exit() == Exit::NotRunning && data.join(SEED_FILE).exists() => {
+        Err(failure) if failure.exit() == Exit::NotRunning && has_network(&data) => {
             json!({"data": data, "services": []})
         }
         stopped => stopped?.into_data(),

@@ -34,20 +34,28 @@ pub(super) const INPUTS: [&str; 2] = [SPEC_FILE, CONTROL_TOKEN_FILE];
 /// The logs of a detached network.
 pub(super) const LOGS: [&str; 2] = [LOG_FILE, OLD_LOG_FILE];
 
+/// Returns whether a network was created in a directory. A seed and a spec alone may have been provided for a new one.
+pub(crate) fn has_network(data: &Path) -> bool {
+    let has = |name: &str| data.join(name).exists();
+    has(SEED_FILE)
+        && (has(USERS_FILES) || count_folders(&data.join(NODES)).is_ok_and(|nodes| nodes > 0))
+}
+
 /// Refuses to create a network where it would overwrite a file of the user.
 ///
 /// # Errors
 /// A name is taken, or a folder cannot be read.
 pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
-    // A seed alone may have been provided for a new network.
     let has = |name: &str| data.join(name).exists();
-    if has(SEED_FILE)
-        && (has(SPEC_FILE) || has(USERS_FILES) || count_folders(&data.join(NODES))? > 0)
-    {
+    if has_network(data) || (has(SEED_FILE) && has(SPEC_FILE)) {
         return Ok(());
     }
     let mut needed = Vec::from(WRITTEN.map(PathBuf::from));
-    needed.extend([USERS_FILES, INCOMPLETE, COMPLETE].map(PathBuf::from));
+    needed.extend([INCOMPLETE, COMPLETE].map(PathBuf::from));
+    // An empty record is left by a first start that was interrupted.
+    if fs::metadata(data.join(USERS_FILES)).is_ok_and(|found| found.len() > 0) {
+        needed.push(USERS_FILES.into());
+    }
     needed.extend(WRITTEN.map(|name| PathBuf::from(format!("{name}.new"))));
     let logs = LOGS
         .into_iter()
@@ -104,7 +112,10 @@ pub(super) fn check_free(path: &Path) -> Result<()> {
 /// # Errors
 /// A folder cannot be read, or the record cannot be written.
 pub(super) fn record_users_files(data: &Path) -> Result<()> {
-    let names = FOLDERS.into_iter().chain(INPUTS).chain([SNAPSHOTS]);
+    let names = FOLDERS
+        .into_iter()
+        .chain(INPUTS)
+        .chain([SNAPSHOTS, SEED_FILE]);
     let mut paths: Vec<PathBuf> = names.map(PathBuf::from).collect();
     for folder in FOLDERS.into_iter().chain([SNAPSHOTS]) {
         paths.extend(entries(data, folder, |_| true)?);
@@ -118,9 +129,6 @@ pub(super) fn record_users_files(data: &Path) -> Result<()> {
     for path in paths.iter().filter(|path| data.join(path).exists()) {
         record.extend(path.as_os_str().as_bytes());
         record.push(0);
-    }
-    if record.is_empty() {
-        return Ok(());
     }
     let path = data.join(USERS_FILES);
     atomic_file::replace(&path, &record, Mode::Private)

@@ -45,6 +45,9 @@ pub(super) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_B
             "--seed is fixed when a network is made, and the one in {} has another value; choose another directory with --data",
             data.display()
         );
+        if !super::ownership::has_network(data) {
+            super::ownership::record_users_files(data)?;
+        }
         return Ok(found);
     }
     let mut seed = [0; SEED_BYTES];

@@ -1,6 +1,7 @@
 //! A network in a project folder leaves the user's files alone.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use crate::support::typed::{StopAtEnd, ask, refused};
@@ -80,4 +81,22 @@ fn revert_and_delete_keep_files_that_were_edited_or_added_later() {
         ["", "wallet", "nodes", "snapshots"].map(count),
         [7, 2, 2, 2]
     );
+}
+
+#[test]
+fn delete_keeps_a_provided_seed_however_often_it_runs() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    let (path, seed) = (here.join("faucet.seed"), "07".repeat(32));
+    fs::write(&path, &seed).expect("written");
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).expect("private");
+    ask(
+        here,
+        "up --detach --preset regtest --ports auto --nodes 1 --data .",
+    );
+    ask(here, "down --delete");
+    refused(here, "down --delete");
+    assert_eq!(fs::read_to_string(path).expect("it stays"), seed);
+    assert_eq!(fs::read_dir(here).expect("listed").count(), 1);
 }
