@@ -61,7 +61,7 @@ impl LoggedService {
             "synod_miner" => Self::Miner,
             "synod_validator" => Self::Validator,
             "synod_explorer" | "synod_explorer_index" => Self::Explorer,
-            "synod_wallet" | "synod_wallet_core" => Self::Wallet,
+            name if name.starts_with("synod_wallet") => Self::Wallet,
             "synod_service" | "synod_api" => Self::Synod,
             name if name.starts_with("synod_") => Self::Node,
             _ => Self::Synod,

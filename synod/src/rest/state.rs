@@ -8,7 +8,7 @@ use std::time::Duration;
 use synod_api::control::{NetworkNodes, NetworkSnapshot};
 use synod_explorer::ExplorerHandle;
 use synod_service::Shutdown;
-use synod_wallet::service::Wallets;
+use synod_wallet_service::Wallets;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::time::timeout;
 

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use synod_explorer::ExplorerHandle;
 use synod_service::IdempotencyKeys;
-use synod_wallet::service::SuspendedWallets;
+use synod_wallet_service::SuspendedWallets;
 
 /// Why the services start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -71,7 +71,7 @@ pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
         }
     }
     // Secrets that the user provides are only read.
-    let secrets = ["token", synod_wallet::service::TOKEN_FILE, PASSPHRASE_FILE];
+    let secrets = ["token", synod_wallet_service::TOKEN_FILE, PASSPHRASE_FILE];
     needed.retain(|path| !secrets.iter().any(|name| path.ends_with(name)));
     needed
         .iter()

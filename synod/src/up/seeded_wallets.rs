@@ -11,8 +11,8 @@ use synod_api::wallet::{CreatePayment, Recipient};
 use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::DataDir;
-use synod_wallet::service::Wallets;
 use synod_wallet_core::keys::ScriptKind;
+use synod_wallet_service::Wallets;
 use tokio::time::{sleep, timeout};
 
 use super::args::{Mine, UpArgs};

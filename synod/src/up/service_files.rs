@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use synod_miner::config::SAVED_SETTINGS_FILE;
-use synod_wallet::service::TOKEN_FILE;
+use synod_wallet_service::TOKEN_FILE;
 
 use super::network::NODES;
 use super::validators::{PASSPHRASE_FILE, VALIDATORS};

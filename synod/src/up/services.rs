@@ -8,7 +8,7 @@ use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
 use synod_api::{ExplorerClient, Payout};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
-use synod_wallet::service::{SuspendedWallets, Wallets};
+use synod_wallet_service::{SuspendedWallets, Wallets};
 use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;

@@ -10,7 +10,7 @@ use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState, SetNodeLink};
 use synod_api::endpoints::{AllEndpoints, EndpointsFile, TokenEndpoint};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
-use synod_wallet::service::SuspendedWallets;
+use synod_wallet_service::SuspendedWallets;
 use tokio::sync::mpsc;
 
 use super::args::{MAX_NODES, UpArgs};

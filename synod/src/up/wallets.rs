@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use synod_service::DataDir;
-use synod_wallet::service::{self, Config, Wallets};
 use synod_wallet_core::keys::ScriptKind;
+use synod_wallet_service::{self as service, Config, Wallets};
 use tokio::net::TcpListener;
 
 use super::args::UpArgs;

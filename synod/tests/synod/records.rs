@@ -304,7 +304,7 @@ async fn the_examples_run_on_regtest_and_a_large_value_names_the_setting() {
         folder.path(),
         &["--preset=regtest", "--nodes=1", "--mine=manual"],
     );
-    let (wallets, document) = (network.wallets(), json!(synod_wallet::service::openapi()));
+    let (wallets, document) = (network.wallets(), json!(synod_wallet_service::openapi()));
     let example = |path: &str| {
         let operation = &document["paths"][format!("/v1/wallets/{{name}}/stores{path}")]["post"];
         operation["requestBody"]["content"]["application/json"]["example"].to_string()

@@ -3,6 +3,7 @@
 use std::{ffi::OsString, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
+use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, discover};
 use synod_wallet_offline::{
     cli::{CommonArgs, GLOBAL_OPTIONS, exit_codes, parse},
     commands::{
@@ -14,12 +15,9 @@ use synod_wallet_offline::{
     output::{self, Output},
 };
 
-use crate::{
-    commands::{
-        HotSession, address, amend, backup, contract, create, history, label, manage, money, psbt,
-        record, reserves, send, serve, stake, stamp, sweep, tx,
-    },
-    explorer::{DEFAULT_URL, Explorer, discover},
+use crate::commands::{
+    HotSession, address, amend, backup, contract, create, history, label, manage, money, psbt,
+    record, reserves, send, serve, stake, stamp, sweep, tx,
 };
 
 #[derive(Debug, Parser)]
@@ -197,8 +195,8 @@ async fn execute(cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
         .explorer
         .or_else(|| discover::api_of(&std::env::current_dir().ok()?));
     let url = url.unwrap_or_else(|| DEFAULT_URL.to_owned());
-    let explorer =
-        Explorer::new(&url, timeout).map_err(|e| crate::commands::explorer_failure(&e))?;
+    let explorer = Explorer::new(&url, timeout)
+        .map_err(|e| synod_wallet_hot::failure::explorer_failure(&e))?;
     let hot = HotSession {
         session,
         explorer,

@@ -8,7 +8,7 @@ use synod_api::{ExplorerClient, NodeClient, WalletClient};
 use synod_explorer::{ExplorerConfig, Listeners};
 use synod_node::NodeConfig;
 use synod_service::{DataDir, Shutdown, Token, bind};
-use synod_wallet::service::{self as wallet_service, Wallets};
+use synod_wallet_service::{self as wallet_service, Wallets};
 use tokio::net::TcpListener;
 
 use super::{addresses, settings};

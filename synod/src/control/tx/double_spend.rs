@@ -6,11 +6,11 @@ use std::time::Duration;
 use synod_api::control::DoubleSpent;
 use synod_api::{AmountSat, ClientError, HashHex};
 use synod_primitives::Txid;
-use synod_wallet::service::{OpenWallet, Wallets, WalletsError};
 use synod_wallet_core::NETWORK;
 use synod_wallet_core::bitcoin::address::NetworkUnchecked;
 use synod_wallet_core::bitcoin::consensus::{deserialize, serialize};
 use synod_wallet_core::bitcoin::{Address, Amount, ScriptBuf, Transaction};
+use synod_wallet_service::{OpenWallet, Wallets, WalletsError};
 
 use crate::control::branch::Choice;
 use crate::control::condition::Condition;

@@ -13,8 +13,8 @@ use synod_explorer::{ExplorerConfig, Listeners};
 use synod_harness::until;
 use synod_service::Token;
 use synod_service_testing::Service;
-use synod_wallet::service::{self, Config};
 use synod_wallet_core::keys::ScriptKind;
+use synod_wallet_service::{self as service, Config};
 
 use super::history::{History, Operation, Outcome};
 

@@ -3,6 +3,11 @@
 use clap::Subcommand;
 use serde_json::json;
 use synod_wallet_core::wallet::IndexedAddress;
+use synod_wallet_hot::{
+    hot::HotWallet,
+    recovery::gap_warning,
+    responses::{address_body, with_fields},
+};
 use synod_wallet_offline::{
     commands::{address as offline, label::shown, signer},
     exit::Failure,
@@ -10,13 +15,6 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, failure};
-use crate::{
-    hot::{HotWallet, STOP_GAP},
-    responses::{address_body, with_fields},
-};
-
-/// Unused addresses in a row that most other programs look past (BIP44).
-const OTHERS_GAP: usize = 20;
 
 /// The address commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -63,16 +61,6 @@ async fn new(hot: &HotSession) -> Result<Output, Failure> {
     let warning =
         warning.map(|text| format!("{text}; `synod-wallet address unused` returns an earlier one"));
     Ok(output.warn_all(warning))
-}
-
-/// Reports when the last addresses that were given out are so many without a payment that they may not be found again.
-pub(crate) fn gap_warning(addresses: &[IndexedAddress]) -> Option<String> {
-    let unused = addresses.iter().rev().take_while(|at| !at.is_used).count();
-    (unused > OTHERS_GAP).then(|| {
-        format!(
-            "{unused} addresses in a row are unused: the gap limit is {OTHERS_GAP} in most other wallets and {STOP_GAP} in this one's syncs, so a recovery may miss payments to this address"
-        )
-    })
 }
 
 async fn list(hot: &HotSession) -> Result<Output, Failure> {

@@ -2,13 +2,13 @@
 
 use clap::Args;
 use synod_wallet_core::{amount::parse_fee_rate, bitcoin::Txid};
+use synod_wallet_hot::hot::{AmendRequest, Amendment};
 use synod_wallet_offline::{exit::Failure, output::Output};
 
 use super::{
     HotSession, failure,
     submit::{Submission, SubmitArgs},
 };
-use crate::hot::{AmendRequest, Amendment};
 
 /// Options of all three commands.
 #[derive(Debug, Clone, Args)]

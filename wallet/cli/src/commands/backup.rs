@@ -1,5 +1,6 @@
 //! `backup` and `restore`, with the wallet's database.
 
+use synod_wallet_hot::{hot::HotWallet, recovery::scan_restored};
 use synod_wallet_offline::{
     commands::backup::{self as offline, BackupArgs, RestoreArgs},
     exit::Failure,
@@ -7,7 +8,6 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, failure};
-use crate::{hot::HotWallet, recovery::scan_restored};
 
 pub(crate) async fn run(hot: &HotSession, args: &BackupArgs) -> Result<Output, Failure> {
     // Opening the keystore may move its labels into the database, so the copy is made after that.

@@ -10,6 +10,10 @@ use synod_wallet_core::{
     contract::{AccountKey, Contract},
     wallet::{Funding, Recipient},
 };
+use synod_wallet_hot::{
+    contract::ContractParty,
+    hot::{HotWallet, PayRequest},
+};
 use synod_wallet_offline::{
     commands::{
         contract::{self as offline, open_contract},
@@ -22,10 +26,6 @@ use synod_wallet_offline::{
 use super::{
     HotSession, explorer_failure,
     submit::{Submission, payment_output},
-};
-use crate::{
-    contract::ContractParty,
-    hot::{HotWallet, PayRequest},
 };
 
 /// The contract commands.

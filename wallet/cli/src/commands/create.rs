@@ -1,6 +1,7 @@
 //! `create NAME`: the offline command, plus the wallet's database and the scan after a recovery.
 
 use synod_wallet_core::descriptors::Descriptors;
+use synod_wallet_hot::hot::HotWallet;
 use synod_wallet_offline::{
     commands::create::{self as offline, CreateArgs},
     exit::Failure,
@@ -9,7 +10,6 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, failure, recover};
-use crate::hot::HotWallet;
 
 pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, Failure> {
     if let Some(watched) = offline::create_public(&hot.session, args)? {

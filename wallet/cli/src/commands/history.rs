@@ -1,26 +1,25 @@
 //! `history`: the wallet's transactions as text, JSON or CSV.
 
-pub(crate) mod csv;
-
 use std::{ops::RangeInclusive, path::PathBuf};
 
-use clap::{Args, ValueEnum};
-use serde::Deserialize;
+use clap::Args;
 use serde_json::json;
 use synod_wallet_core::{
     amount::format_btc,
-    dates::{parse_utc, utc},
+    dates::utc,
     text::counted,
     wallet::{HistoryEntry, TransactionState},
+};
+use synod_wallet_hot::{
+    history::{Order, Selection, csv, parse_date},
+    hot::{HotError, HotWallet, Labels},
+    responses::{history_entry, with_fields},
 };
 use synod_wallet_offline::{
     commands::label::shown, exit::Failure, io::write_output, output::Output,
 };
-use utoipa::ToSchema;
 
 use super::{HotSession, failure};
-use crate::hot::{HotError, HotWallet, Labels, now_unix};
-use crate::responses::{history_entry, with_fields};
 
 /// The default number of transactions to list.
 const LISTED: u32 = 50;
@@ -51,46 +50,6 @@ pub(crate) struct HistoryArgs {
     /// Overwrite the file if it exists
     #[arg(long, requires = "output")]
     force: bool,
-}
-
-/// Which transactions come first.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Order {
-    #[default]
-    Newest,
-    Oldest,
-}
-
-/// Which transactions are wanted.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Selection {
-    pub(crate) order: Order,
-    /// Dates as [`parse_date`] returns them.
-    pub(crate) since: Option<RangeInclusive<u64>>,
-    pub(crate) until: Option<RangeInclusive<u64>>,
-}
-
-impl Selection {
-    /// Returns these transactions of a wallet.
-    pub(crate) async fn read(&self, wallet: &HotWallet) -> Result<Vec<HistoryEntry>, HotError> {
-        let mut entries = wallet.history().await?;
-        // What has no time yet is happening now.
-        let now = now_unix();
-        let since = self.since.as_ref().map_or(0, |time| *time.start());
-        let until = self.until.as_ref().map_or(u64::MAX, |time| *time.end());
-        entries.retain(|entry| (since..=until).contains(&entry.time.unwrap_or(now)));
-        if self.order == Order::Oldest {
-            entries.reverse();
-        }
-        Ok(entries)
-    }
-}
-
-/// Reads a date: the first and last second of a year, month, day or minute.
-pub(crate) fn parse_date(text: &str) -> Result<RangeInclusive<u64>, String> {
-    let example = "expected 2026-12-21, 2026-12, 2026 or 2026-12-21T20:30 (UTC)";
-    parse_utc(text).ok_or_else(|| example.to_owned())
 }
 
 pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, Failure> {

@@ -7,6 +7,7 @@ use synod_wallet_core::{
     labels::{LabelKind, clean, normal_reference},
     text::{counted, displayable},
 };
+use synod_wallet_hot::hot::{HotError, HotWallet};
 use synod_wallet_offline::{
     commands::{Session, label as offline},
     exit::Failure,
@@ -16,7 +17,6 @@ use synod_wallet_offline::{
 use tokio::{runtime::Handle, task::block_in_place};
 
 use super::{HotSession, failure};
-use crate::hot::{HotError, HotWallet};
 
 /// The label commands.
 #[derive(Debug, Clone, Subcommand)]

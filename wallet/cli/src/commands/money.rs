@@ -3,18 +3,19 @@
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, wallet::Balance};
+use synod_wallet_hot::{
+    holdings::Holdings,
+    hot::{STOP_GAP, SyncScope},
+    inputs::outpoint,
+    responses::{balance_body, coin_body, with_fields},
+};
 use synod_wallet_offline::{
     commands::label::shown,
     exit::Failure,
     output::{Output, table},
 };
 
-use super::{HotSession, failure, send::outpoint};
-use crate::{
-    holdings::Holdings,
-    hot::{STOP_GAP, SyncScope},
-    responses::{balance_body, coin_body, with_fields},
-};
+use super::{HotSession, failure};
 
 /// The coin commands.
 #[derive(Debug, Clone, Subcommand)]

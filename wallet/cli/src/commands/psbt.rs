@@ -5,9 +5,10 @@ use std::io::Write as _;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
-    bitcoin::{Psbt, psbt::Input},
+    bitcoin::Psbt,
     psbt::{Horizon, Review},
 };
+use synod_wallet_hot::{inputs::lacks_proof, store::PaymentRow};
 use synod_wallet_offline::{
     commands::psbt::{self as offline, OutputArgs, psbt_output, render},
     exit::{Exit, Failure},
@@ -15,7 +16,6 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, failure, send::PaymentArgs, submit::release_on_failure};
-use crate::store::PaymentRow;
 
 /// The PSBT commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -96,15 +96,6 @@ async fn horizon(hot: &HotSession, psbt: &Psbt) -> Horizon {
         wallet.horizon(hot.network(), psbt).await.ok()
     };
     known.await.unwrap_or_else(offline::offline_horizon)
-}
-
-/// Returns whether previous transactions that prove input amounts are missing.
-pub(crate) fn lacks_proof(psbt: &Psbt) -> bool {
-    let is_unproven = |input: &Input| {
-        let coin = input.witness_utxo.as_ref();
-        input.non_witness_utxo.is_none() && !coin.is_some_and(|it| it.script_pubkey.is_p2tr())
-    };
-    psbt.inputs.iter().any(is_unproven)
 }
 
 /// Prints the review of an unsigned payment and returns its PSBT.

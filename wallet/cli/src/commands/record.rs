@@ -6,13 +6,13 @@ mod write;
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 use synod_api::{ExplorerClient, records::RecordState};
+use synod_wallet_hot::records::{check_name, read_failure};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
 };
 
 use super::HotSession;
-use crate::records::{check_name, read_failure};
 
 /// The record commands.
 #[derive(Debug, Clone, Subcommand)]

@@ -2,13 +2,13 @@
 
 use serde_json::json;
 use synod_wallet_core::{amount::format_btc, keys::ScriptKind, mnemonic::SeedWords, text::counted};
-use synod_wallet_offline::{commands::create::CreateArgs, home::MAX_NAME_CHARS, output::Output};
-
-use super::HotSession;
-use crate::{
+use synod_wallet_hot::{
     hot::HotWallet,
     recovery::{FAR, FoundAccount, Search, scan, search},
 };
+use synod_wallet_offline::{commands::create::CreateArgs, home::MAX_NAME_CHARS, output::Output};
+
+use super::HotSession;
 
 /// Searches for used accounts and reports the search on standard error, unless the user selected an account.
 pub(crate) async fn look(hot: &HotSession, args: &CreateArgs, words: &SeedWords) -> Option<Search> {

@@ -1,22 +1,28 @@
 //! `reserves sign|verify`: proofs of reserves, by BIP322 or in zero knowledge.
 
-pub(crate) mod private;
+mod private;
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{path::PathBuf, sync::Arc};
 
 use clap::{Args, Subcommand, builder::RangedU64ValueParser};
 use serde_json::{Value, json};
-use synod_api::wallet::{ProvePrivateReserves, ReservesProof, ReservesVerdict};
+use synod_api::wallet::{ProvePrivateReserves, ReservesVerdict};
 use synod_wallet_core::{
-    NETWORK,
     amount::{format_btc, parse_amount},
-    bitcoin::{Address, ScriptBuf},
-    keys::AccountKeys,
     message::{
         MAX_PROOF_BYTES, MessageError, Proof,
         private_reserves::{MAX_KEYS, MIN_KEYS, is_private_proof},
-        sign_reserves, verify_reserves,
+        verify_reserves,
     },
+};
+use synod_wallet_hot::{
+    explorer::{Explorer, ExplorerError},
+    reserves::{
+        check_coins,
+        private::{prove as prove_private, verify as verify_private},
+        prove,
+    },
+    responses::{amount, with_fields},
 };
 use synod_wallet_offline::{
     commands::message::TextArgs,
@@ -25,12 +31,7 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{HotSession, explorer_failure, failure};
-use crate::{
-    explorer::{Explorer, ExplorerError},
-    hot::HotWallet,
-    responses::{amount, count, with_fields},
-};
+use super::{HotSession, explorer_failure};
 
 /// The most lost coins that are shown.
 const MAX_SHOWN: usize = 10;
@@ -87,32 +88,6 @@ pub(crate) async fn run(hot: &HotSession, command: &ReservesCommand) -> Result<O
     }
 }
 
-/// Signs a text for all confirmed coins of a wallet.
-pub(crate) async fn prove(
-    wallet: &HotWallet,
-    text: &str,
-    keys: Arc<AccountKeys>,
-) -> Result<ReservesProof, Failure> {
-    let coins = wallet.reserves().await.map_err(failure)?;
-    let height = wallet.height().await.map_err(failure)?;
-    let (number, sum_sat) = (
-        coins.len(),
-        coins.iter().map(|coin| coin.output.value.to_sat()).sum(),
-    );
-    let (message, text) = (text.to_owned(), text.to_owned());
-    // Signing for many coins takes a core for a while.
-    let signed = move || sign_reserves(text.as_bytes(), &coins, &keys);
-    let signed = tokio::task::spawn_blocking(signed).await;
-    let proof = signed.map_err(|e| Failure::new(Exit::Internal, "runtime", e))??;
-    Ok(ReservesProof {
-        proof,
-        message,
-        coins: count(number),
-        sum_sat: amount(sum_sat)?,
-        height,
-    })
-}
-
 async fn sign(hot: &HotSession, args: &SignArgs) -> Result<Output, Failure> {
     let text = args.text.read()?;
     let keys = hot.session.keystore()?.keys()?;
@@ -131,7 +106,7 @@ async fn sign_private(hot: &HotSession, args: &SignArgs, min: &str) -> Result<Ou
     };
     let explorer = online(hot)?;
     let keys = Arc::new(hot.session.keystore()?.keys()?);
-    let made = private::prove(&hot.wallet().await?, explorer, request, keys).await?;
+    let made = prove_private(&hot.wallet().await?, explorer, request, keys).await?;
     let summary = private::describe(&made.claim, made.height);
     let output = deliver(args, json!(made), &made.proof, &summary)?;
     Ok(output.warn_all(private::warnings(&made)))
@@ -157,7 +132,7 @@ async fn verify(hot: &HotSession, args: &VerifyArgs) -> Result<Output, Failure> 
     let written = read_text(&args.proof, MAX_PROOF_BYTES)?;
     let forms = args.text.read_forms()?;
     if is_private_proof(&written) {
-        return private::output(&private::verify(online(hot)?, written, forms).await?);
+        return private::output(&verify_private(online(hot)?, written, forms).await?);
     }
     let proof = check(&written, &forms)?;
     output(&proof, &check_coins(online(hot)?, &proof).await?)
@@ -166,37 +141,6 @@ async fn verify(hot: &HotSession, args: &VerifyArgs) -> Result<Output, Failure> 
 fn online(hot: &HotSession) -> Result<&Explorer, Failure> {
     let explorer = hot.network();
     explorer.ok_or_else(|| explorer_failure(&ExplorerError::Offline))
-}
-
-/// Checks with the explorer that the coins of a proof exist and are unspent.
-pub(crate) async fn check_coins(
-    explorer: &Explorer,
-    proof: &Proof,
-) -> Result<ReservesVerdict, Failure> {
-    let coins = proof.coins.iter();
-    let scripts: BTreeSet<ScriptBuf> = coins.map(|(_, coin)| coin.script_pubkey.clone()).collect();
-    let unspent = explorer.unspent(scripts.into_iter().collect()).await;
-    let (height, unspent) = unspent.map_err(|e| explorer_failure(&e))?;
-    let (mut sum_sat, mut lost) = (0, Vec::new());
-    for (outpoint, coin) in &proof.coins {
-        // Security: the script and amount that the proof claims count only if they match the chain.
-        let described = (coin.script_pubkey.clone(), coin.value.to_sat());
-        if unspent.get(outpoint) == Some(&described) {
-            sum_sat += described.1;
-        } else {
-            lost.push(outpoint.to_string());
-        }
-    }
-    let signer = Address::from_script(&proof.challenge, NETWORK).ok();
-    Ok(ReservesVerdict {
-        address: signer.map(|address| address.to_string()),
-        valid: lost.is_empty(),
-        signed: true,
-        coins: count(proof.coins.len() - lost.len()),
-        sum_sat: amount(sum_sat)?,
-        height: Some(height),
-        lost,
-    })
 }
 
 /// Verifies the signatures; the text may have been signed with the line end of its file.

@@ -10,6 +10,10 @@ use synod_wallet_core::{
     payment_text::PaymentText,
     wallet::{Funding, Recipient},
 };
+use synod_wallet_hot::{
+    hot::{HotWallet, Order, PayRequest},
+    inputs::outpoint,
+};
 use synod_wallet_offline::{
     commands::psbt::AllowArgs,
     exit::{Exit, Failure},
@@ -20,7 +24,6 @@ use super::{
     HotSession, failure, payees,
     submit::{Submission, payment_output},
 };
-use crate::hot::{HotWallet, Order, PayRequest};
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -67,12 +70,6 @@ pub(crate) struct FundingArgs {
     /// Spend through a timelocked recovery path of a miniscript wallet; 1 is the path with the shortest timelock
     #[arg(long, value_name = "N")]
     recovery_path: Option<std::num::NonZeroUsize>,
-}
-
-/// Reads a coin as people paste it.
-pub(crate) fn outpoint(text: &str) -> Result<OutPoint, String> {
-    let named = text.trim().to_ascii_lowercase().parse();
-    named.map_err(|_| "expected TXID:VOUT".to_owned())
 }
 
 /// Options of `send`.

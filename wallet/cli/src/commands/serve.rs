@@ -9,9 +9,9 @@ use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
 };
+use synod_wallet_service::{self as service, Config, TOKEN_FILE};
 
 use super::HotSession;
-use crate::service::{self, Config, TOKEN_FILE};
 
 /// Options of `serve`.
 #[derive(Debug, Clone, Args)]

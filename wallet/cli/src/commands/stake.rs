@@ -7,6 +7,7 @@ use synod_wallet_core::{
     amount::{parse_amount, parse_fee_rate},
     bitcoin::OutPoint,
 };
+use synod_wallet_hot::staking::{StakeRequest, Staking, parse_delegate, parse_registration};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -16,7 +17,6 @@ use super::{
     HotSession, explorer_failure,
     submit::{Submission, SubmitArgs},
 };
-use crate::staking::{StakeRequest, Staking, parse_delegate, parse_registration};
 
 /// The stake commands.
 #[derive(Debug, Clone, Subcommand)]

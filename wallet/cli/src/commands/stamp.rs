@@ -13,6 +13,7 @@ use synod_wallet_core::{
     stamp::{Batch, Locator},
     text::counted,
 };
+use synod_wallet_hot::hot::Order;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -26,7 +27,6 @@ use super::{
     HotSession, explorer_failure,
     submit::{Submission, SubmitArgs},
 };
-use crate::hot::Order;
 
 /// Options of `stamp`.
 #[derive(Debug, Clone, Args)]

@@ -2,9 +2,10 @@
 
 use clap::Args;
 use serde_json::json;
-use synod_wallet_core::{
-    bitcoin::Txid,
-    psbt::{Overrides, PsbtError, Review},
+use synod_wallet_core::psbt::{Overrides, PsbtError, Review};
+use synod_wallet_hot::{
+    hot::{HotWallet, Order, Paid, Prepared, Preview},
+    responses::{payment_body, with_fields},
 };
 use synod_wallet_offline::{
     commands::psbt::{AllowArgs, OutputArgs, ask, is_prompted, render},
@@ -13,11 +14,7 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, failure, psbt::draft_output};
-use crate::{
-    hot::{HotError, HotWallet, Order, Paid, Prepared, Preview},
-    interrupt,
-    responses::{payment_body, with_fields},
-};
+use crate::interrupt;
 
 /// How often the user is prompted when each transaction becomes invalid before it is confirmed.
 const MAX_REVIEWS: usize = 10;
@@ -221,13 +218,6 @@ pub(crate) fn check(
         return Err(PsbtError::Refused(refusals).into());
     }
     ask(&hot.session, review, is_stdin_taken, "Pay this?")
-}
-
-/// Reports a payment that may or may not be stored.
-pub(super) fn uncertain(txid: Txid, error: &HotError) -> Failure {
-    Failure::new(Exit::Unsent, error.code(), error)
-        .hint("do not pay again unless it is missing from `synod-wallet tx list` once the disk works; retrying with the same --request-id is always safe")
-        .with_output(json!({"txid": txid}), txid.to_string())
 }
 
 /// Reports a payment; one that is not known to have reached the network has its own exit code.

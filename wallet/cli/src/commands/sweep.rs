@@ -4,6 +4,10 @@ use clap::Args;
 use synod_wallet_core::{
     amount::parse_fee_rate, psbt::PsbtError, sweep::MAX_SWEEP_KEYS_BYTES, text::counted,
 };
+use synod_wallet_hot::{
+    responses::txid_hex,
+    sweep::{DEFAULT_GAP, MAX_GAP, PreparedSweep},
+};
 use synod_wallet_offline::{
     commands::psbt::{AllowArgs, ask, render},
     exit::{Exit, Failure},
@@ -12,8 +16,6 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, explorer_failure};
-use crate::responses::txid_hex;
-use crate::sweep::{DEFAULT_GAP, MAX_GAP, PreparedSweep};
 
 /// Options of `sweep`.
 #[derive(Debug, Clone, Args)]
@@ -73,7 +75,9 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
     }
     let is_stdin_taken = args.key_file.as_deref() == Some("-");
     ask(&hot.session, review, is_stdin_taken, "Sweep this?")?;
-    let txid = sweep.send(&wallet, explorer).await?;
+    let txid = sweep
+        .send(&wallet, explorer, crate::interrupt::defer)
+        .await?;
     data.txid = Some(txid_hex(txid));
     Ok(Output::new(data, txid.to_string()).warn_all(left))
 }

@@ -9,6 +9,7 @@ use synod_wallet_core::{
     dates::utc,
     psbt::{self, MAX_PSBT_BYTES, PsbtError},
 };
+use synod_wallet_hot::store::{MAX_PAYMENTS_LISTED, Store};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::read_input,
@@ -16,7 +17,6 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, explorer_failure, failure};
-use crate::store::{MAX_PAYMENTS_LISTED, Store};
 
 /// Pause between two looks at the explorer.
 const POLL: Duration = Duration::from_millis(250);

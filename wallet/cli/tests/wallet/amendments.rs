@@ -1,17 +1,19 @@
 //! Choosing coins by hand, and amending unconfirmed payments.
 
-use synod_wallet::{
-    hot::{AmendRequest, Amendment, HotError, HotWallet, Paid, PayRequest},
-    store::PaymentState,
-};
 use synod_wallet_core::{
     bitcoin::{Address, Amount, FeeRate, OutPoint, Transaction, Txid},
     psbt::{self, Context, Overrides, Review},
     wallet::{Funding, Recipient},
 };
+use synod_wallet_hot::{
+    hot::{AmendRequest, Amendment, HotError, HotWallet, Paid, PayRequest},
+    store::PaymentState,
+};
 
-use crate::hot_program::HotProgram;
-use crate::support::{ELSEWHERE, TestWallet, foreign, keys};
+use crate::{
+    hot_program::HotProgram,
+    support::{ELSEWHERE, TestWallet, foreign, keys},
+};
 
 fn request(amounts: &[Option<u64>], funding: Funding) -> PayRequest {
     let recipients = (9..).zip(amounts).map(|(n, sat)| Recipient {

@@ -4,11 +4,11 @@ use std::{future::poll_fn, pin::pin, task::Poll};
 
 use futures_util::future::join_all;
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
-use synod_wallet::{
+use synod_wallet_core::bitcoin::FeeRate;
+use synod_wallet_hot::{
     hot::{Paid, PayRequest},
     store::PaymentState,
 };
-use synod_wallet_core::bitcoin::FeeRate;
 
 use crate::{
     hot_wallet::{bump, request},

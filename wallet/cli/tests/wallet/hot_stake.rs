@@ -2,10 +2,6 @@
 
 use std::{path::Path, time::Duration};
 
-use synod_wallet::{
-    explorer::Explorer,
-    hot::{HotWallet, Paid, Stake},
-};
 use synod_wallet_core::{
     bitcoin::{
         Amount, FeeRate, OutPoint, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Witness,
@@ -15,9 +11,15 @@ use synod_wallet_core::{
     stake::{Delegate, Registration, StakeKind, StakeOwner, StakeProgram},
     wallet::{StakeAction, StakePlan},
 };
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{HotWallet, Paid, Stake},
+};
 
-use crate::mock_explorer::MockExplorer;
-use crate::support::{explorer, funded, keys, open};
+use crate::{
+    mock_explorer::MockExplorer,
+    support::{explorer, funded, keys, open},
+};
 
 const BOND: u64 = 2_000_000;
 
@@ -86,7 +88,7 @@ impl Staker {
 }
 
 fn rows(stake: &Stake) -> Vec<(StakeKind, bool, u64)> {
-    let row = |it: &synod_wallet::hot::StakeEntry| {
+    let row = |it: &synod_wallet_hot::hot::StakeEntry| {
         let program = it.coin.program;
         (program.kind, it.coin.is_registration(), it.coin.amount_sat)
     };

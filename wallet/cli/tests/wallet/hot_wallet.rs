@@ -2,19 +2,21 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use synod_wallet::{
-    hot::{AmendRequest, Amendment, HotWallet, PayRequest, SyncScope},
-    store::PaymentState,
-};
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{Amount, FeeRate, OutPoint, Txid},
     psbt::Overrides,
     wallet::{Funding, Recipient},
 };
+use synod_wallet_hot::{
+    hot::{AmendRequest, Amendment, HotWallet, PayRequest, SyncScope},
+    store::PaymentState,
+};
 
-use crate::mock_explorer::MockExplorer;
-use crate::support::{explorer, foreign, funded, keys, open};
+use crate::{
+    mock_explorer::MockExplorer,
+    support::{explorer, foreign, funded, keys, open},
+};
 
 pub(crate) fn request(sat: u64, id: Option<&str>) -> PayRequest {
     PayRequest {

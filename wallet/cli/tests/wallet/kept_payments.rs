@@ -1,15 +1,15 @@
 //! Payments are never lost or doubled: what is kept, sent again, replaced and given up, and what the wallet shows of it.
 
-use synod_wallet::{
-    explorer::Explorer,
-    hot::{AmendRequest, Amendment, HotWallet, Paid, PayRequest, SyncScope},
-    store::PaymentState,
-};
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{Address, Amount, FeeRate, ScriptBuf, Txid},
     psbt::Overrides,
     wallet::{Funding, Recipient, TransactionState},
+};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{AmendRequest, Amendment, HotWallet, Paid, PayRequest, SyncScope},
+    store::PaymentState,
 };
 
 use crate::support::{TestWallet, foreign, keys, open};

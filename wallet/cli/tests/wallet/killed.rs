@@ -14,10 +14,9 @@ use synod_api::{
     wallet::{CreatePayment, Recipient},
 };
 use synod_faults::FaultyDisk;
-use synod_wallet::service::{Config, open_wallets};
+use synod_wallet_service::{Config, open_wallets};
 
-use crate::hot_program::HotProgram;
-use crate::support::ELSEWHERE;
+use crate::{hot_program::HotProgram, support::ELSEWHERE};
 
 /// Payments of each kind at the same time.
 const AT_ONCE: usize = 10;

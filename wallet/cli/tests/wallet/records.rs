@@ -3,7 +3,6 @@
 use std::{collections::BTreeSet, fs};
 
 use serde_json::Value;
-use synod_wallet::hot::HotWallet;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::Address,
@@ -11,9 +10,9 @@ use synod_wallet_core::{
     keystore::Keystore,
     mnemonic::SeedWords,
 };
+use synod_wallet_hot::hot::HotWallet;
 
-use crate::hot_program::HotProgram;
-use crate::mock_explorer::MockExplorer;
+use crate::{hot_program::HotProgram, mock_explorer::MockExplorer};
 
 const WORDS: &str =
     "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";

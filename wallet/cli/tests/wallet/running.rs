@@ -1,16 +1,14 @@
 //! A wallet service in this process, with a mock explorer.
 
-use std::path::Path;
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 use synod_api::{ClientError, WalletClient};
 use synod_harness::until_some;
 use synod_service_testing::Service;
-use synod_wallet::service::{Config, ServiceError, TOKEN_FILE, Wallets, open_wallets, run};
 use synod_wallet_core::keys::ScriptKind;
+use synod_wallet_service::{Config, ServiceError, TOKEN_FILE, Wallets, open_wallets, run};
 
-use crate::mock_explorer::MockExplorer;
-use crate::support::address;
+use crate::{mock_explorer::MockExplorer, support::address};
 
 /// A running service with its explorer.
 pub(crate) struct Running {

@@ -11,8 +11,10 @@ use synod_wallet_core::{
     psbt,
 };
 
-use crate::running::{Running, code};
-use crate::support::ELSEWHERE;
+use crate::{
+    running::{Running, code},
+    support::ELSEWHERE,
+};
 
 fn payment(sat: u64) -> CreatePayment {
     let amount_sat = AmountSat::new(sat).expect("amount");
@@ -295,5 +297,5 @@ async fn unconfirmed_payments_are_mended() {
 /// The committed document is the one that the routes make; `SYNOD_UPDATE_OPENAPI=1` writes it.
 #[test]
 fn the_committed_openapi_document_is_current() {
-    synod_service_testing::openapi::assert_committed("wallet", &synod_wallet::service::openapi());
+    synod_service_testing::openapi::assert_committed("wallet", &synod_wallet_service::openapi());
 }

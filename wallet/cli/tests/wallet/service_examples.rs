@@ -47,7 +47,7 @@ async fn every_example_succeeds_and_takes_effect_once_per_key() {
     let running = Running::start().await;
     running.faucet(&[5_000_000_000; 3]).await;
     running.mock.chain().has_stake = true;
-    let document = json!(synod_wallet::service::openapi());
+    let document = json!(synod_wallet_service::openapi());
     let mut operations = Vec::new();
     for (path, methods) in document["paths"].as_object().expect("paths") {
         let methods = methods.as_object().expect("methods").iter();

@@ -2,12 +2,12 @@
 
 use std::{path::Path, time::Duration};
 
-use synod_wallet::{explorer::Explorer, hot::HotWallet, store::PaymentState};
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{Address, address::NetworkUnchecked},
     keys::{AccountKeys, ScriptKind},
 };
+use synod_wallet_hot::{explorer::Explorer, hot::HotWallet, store::PaymentState};
 
 use crate::mock_explorer::MockExplorer;
 

@@ -33,7 +33,7 @@ async fn with_the_node_down_a_wallet_with_an_unsent_payment_is_read_and_sends_it
     assert_eq!(history.items[0].state, TransactionState::Unsent);
     running.mock.chain().has_no_node = false;
     // Longer than the service takes a wallet as synced without asking.
-    tokio::time::sleep(synod_wallet::service::SYNC_AGE).await;
+    tokio::time::sleep(synod_wallet_service::SYNC_AGE).await;
     let history = client.history("faucet", None).await.expect("a history");
     assert_eq!(history.items[0].state, TransactionState::Pending);
     running.stop().await;

@@ -7,6 +7,10 @@ use synod_wallet_core::{
     contract::{Branch, Secret},
     psbt::{self, Review, encode_base64},
 };
+use synod_wallet_hot::{
+    contract,
+    contract::{ContractParty, ContractSpender, UnsignedSpend, read_address},
+};
 use synod_wallet_offline::{
     commands::{
         contract::{account, open_contract, read_secret},
@@ -25,7 +29,6 @@ use super::{
     },
     fee_rate, need_explorer,
 };
-use crate::contract::{self, ContractParty, ContractSpender, UnsignedSpend, read_address};
 use crate::interrupt;
 
 /// Options of `contract spend`.

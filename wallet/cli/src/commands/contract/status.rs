@@ -7,6 +7,7 @@ use synod_wallet_core::{
     amount::format_btc,
     contract::{ContractCoin, ContractFile},
 };
+use synod_wallet_hot::{contract::status_body, explorer::ContractState};
 use synod_wallet_offline::{
     commands::contract::{account, open_contract},
     exit::Failure,
@@ -14,7 +15,6 @@ use synod_wallet_offline::{
 };
 
 use super::{super::explorer_failure, HotSession, need_explorer};
-use crate::{contract::status_body, explorer::ContractState};
 
 pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure> {
     need_explorer(hot)?;

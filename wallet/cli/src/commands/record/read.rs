@@ -8,6 +8,7 @@ use synod_api::records::{
     Consistency, Record, RecordHistoryQuery, RecordListQuery, RecordQuery, RecordWatchQuery,
 };
 use synod_wallet_core::text::displayable;
+use synod_wallet_hot::records::{check_key, read_failure};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::write_output,
@@ -15,10 +16,7 @@ use synod_wallet_offline::{
 };
 
 use super::{reader, word};
-use crate::{
-    commands::HotSession,
-    records::{check_key, read_failure},
-};
+use crate::commands::HotSession;
 
 /// The most items that the explorer returns at once.
 const PAGE: u32 = 1000;

@@ -10,6 +10,11 @@ use synod_api::{
 };
 use synod_records::{MAX_PAYLOAD_BYTES, MAX_VALUE_BYTES, Payload};
 use synod_wallet_core::{amount::parse_fee_rate, psbt::Overrides, text::decode};
+use synod_wallet_hot::{
+    failure::explorer_failure,
+    records,
+    records::{WriteRequest, Writing, read_failure, scripts},
+};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::{read_input, read_text},
@@ -17,11 +22,7 @@ use synod_wallet_offline::{
 };
 
 use super::{Wait, reader, word};
-use crate::{
-    commands::{HotSession, explorer_failure},
-    interrupt,
-    records::{self, WriteRequest, Writing, read_failure, scripts},
-};
+use crate::{commands::HotSession, interrupt};
 
 /// How a write is made.
 #[derive(Debug, Clone, Args)]

@@ -14,6 +14,10 @@ use synod_wallet_core::{
     stamp::{Receipt, Stamp},
     text::{counted, displayable},
 };
+use synod_wallet_hot::explorer::{
+    Explorer, ExplorerError,
+    stamp::{StampBlock, StampState},
+};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::{Output, table},
@@ -24,10 +28,6 @@ use super::{
     HotSession, blocking, explorer_failure,
     files::{self, Document, FileArgs},
     receipts,
-};
-use crate::explorer::{
-    Explorer, ExplorerError,
-    stamp::{StampBlock, StampState},
 };
 
 /// Pause between two lookups of a pending timestamp.

@@ -1,0 +1,183 @@
+//! Parsing of request bodies, and responses that only REST has.
+
+use axum::http::{HeaderMap, StatusCode};
+use synod_api::wallet::{self as wire, MAX_LABEL, MAX_RECIPIENTS, WalletBody};
+use synod_service::{ApiError, Json};
+use synod_wallet_core::{
+    amount::parse_fee_rate,
+    bdk_wallet::KeychainKind,
+    bitcoin::{Amount, FeeRate},
+    descriptors::Descriptors,
+    psbt::{Review, encode_base64},
+    text::displayable,
+    wallet::{Funding, Recipient},
+};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{Paid, PayRequest},
+    responses::{amount, payment_body, txid_hex},
+};
+use synod_wallet_offline::commands::address::parse_address;
+
+use super::{AppState, OpenWallet, WalletsError};
+use crate::problems::{LabelProblem, PaymentProblem};
+
+pub(crate) async fn wallet_body(wallet: &OpenWallet) -> Result<WalletBody, ApiError> {
+    let hot = wallet.hot();
+    let synced = hot.synced_at().await.map_err(super::error::of_hot)?;
+    let height = hot.height().await.map_err(super::error::of_hot)?;
+    let first = hot.descriptors().address_at(KeychainKind::External, 0);
+    let first = first.map_err(WalletsError::from)?;
+    Ok(WalletBody {
+        name: hot.name().to_owned(),
+        network: synod_wallet_core::NETWORK.to_string(),
+        watch_only: wallet.is_watch_only(),
+        external_descriptor: hot.descriptors().external(),
+        internal_descriptor: hot.descriptors().internal(),
+        height: synced.map(|_| height),
+        first_address: first.to_string(),
+        multisig: multisig_body(hot.descriptors())?,
+    })
+}
+
+fn multisig_body(descriptors: &Descriptors) -> Result<Option<wire::MultisigBody>, ApiError> {
+    let number = |number: usize| u32::try_from(number).map_err(ApiError::internal);
+    let body = descriptors.multisig().map(|multisig| {
+        Ok(wire::MultisigBody {
+            required: number(multisig.required)?,
+            signers: number(multisig.signers)?,
+            checksum: descriptors.checksum(),
+        })
+    });
+    body.transpose()
+}
+
+/// Responds with a payment: 202 while it is not known to have reached the network.
+pub(crate) fn paid_body(paid: &Paid) -> (StatusCode, Json<wire::PaymentBody>) {
+    let status = match paid.unsent {
+        None => StatusCode::CREATED,
+        Some(_) => StatusCode::ACCEPTED,
+    };
+    (status, Json(payment_body(paid)))
+}
+
+/// Responds with an unsigned payment.
+pub(crate) fn draft_body(review: &Review) -> Result<(StatusCode, Json<wire::PsbtBody>), ApiError> {
+    let body = wire::PsbtBody {
+        psbt: encode_base64(review.psbt()),
+        txid: txid_hex(review.txid),
+        fee_sat: amount(review.fee_sat.unwrap_or(0))?,
+        is_complete: false,
+    };
+    Ok((StatusCode::CREATED, Json(body)))
+}
+
+/// Reads the label of a new payment or address; an empty one is none.
+pub(crate) fn label(text: Option<String>) -> Result<Option<String>, ApiError> {
+    let label = text.map(|label| displayable(&label));
+    let label = label.filter(|label| !label.is_empty());
+    if label.as_ref().is_some_and(|label| label.len() > MAX_LABEL) {
+        let detail = format!("A label has at most {MAX_LABEL} bytes.");
+        return Err(LabelProblem::TooLong.error(detail));
+    }
+    Ok(label)
+}
+
+/// Reads a payment request; fetches the fee rate from the explorer if none is given.
+pub(crate) async fn pay_request(
+    (recipients, funding): (Vec<Recipient>, Funding),
+    fee_rate_sat_vb: Option<f64>,
+    explorer: &Explorer,
+) -> Result<PayRequest, ApiError> {
+    Ok(PayRequest {
+        recipients,
+        fee_rate: fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?,
+        funding,
+        request_id: None,
+        overrides: Default::default(),
+    })
+}
+
+pub(crate) fn recipients(recipients: &[wire::Recipient]) -> Result<Vec<Recipient>, ApiError> {
+    if recipients.is_empty() || recipients.len() > MAX_RECIPIENTS {
+        let detail = format!("A payment has 1 to {MAX_RECIPIENTS} recipients.");
+        return Err(PaymentProblem::BadRecipients.error(detail));
+    }
+    recipients.iter().map(recipient).collect()
+}
+
+fn recipient(recipient: &wire::Recipient) -> Result<Recipient, ApiError> {
+    let address = parse_address(&recipient.address)
+        .map_err(|e| ApiError::unprocessable(e.code(), e.message()))?;
+    Ok(Recipient {
+        address,
+        amount: Some(Amount::from_sat(recipient.amount_sat.to_sat())),
+    })
+}
+
+/// Reads a rate in sat/vB, or fetches an estimate from the explorer.
+pub(crate) async fn fee_rate_or_estimate(
+    given: Option<f64>,
+    explorer: &Explorer,
+) -> Result<FeeRate, ApiError> {
+    match given {
+        Some(rate) => fee_rate(rate),
+        None => {
+            let estimate = explorer.fee_rate().await;
+            estimate.map_err(|e| super::error::of_hot(e.into()))
+        }
+    }
+}
+
+/// Reads a rate in sat/vB; it is rounded to three decimals, then up to the wallet's unit.
+pub(crate) fn fee_rate(rate: f64) -> Result<FeeRate, ApiError> {
+    let refused =
+        || PaymentProblem::BadFeeRate.error("The fee rate must be a positive number of sat/vB.");
+    if !rate.is_finite() || rate <= 0.0 {
+        return Err(refused());
+    }
+    parse_fee_rate(&format!("{rate:.3}")).map_err(|_| refused())
+}
+
+/// Starts the time that a request may wait for the broadcast of its payment. It ends before the request's own timeout, whose
+/// response would not report that the payment is stored.
+pub(crate) fn broadcast_deadline(state: &AppState) -> tokio::time::Sleep {
+    tokio::time::sleep(state.request_timeout * 3 / 4)
+}
+
+/// The longest idempotency key, in bytes.
+const MAX_KEY_BYTES: usize = 128;
+
+/// Reads the id that a caller gave a request.
+pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
+    let Some(value) = headers.get("idempotency-key") else {
+        return Ok(None);
+    };
+    let text = value.to_str().unwrap_or_default();
+    if text.is_empty() || text.len() > MAX_KEY_BYTES {
+        let detail =
+            format!("The idempotency key must have 1 to {MAX_KEY_BYTES} printable characters.");
+        return Err(ApiError::bad_request(detail));
+    }
+    Ok(Some(text.to_owned()))
+}
+
+/// The entries of a page, unless the request has a `limit`.
+pub(crate) const PAGE: usize = 100;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_positive_numbers_are_fee_rates() {
+        assert_eq!(fee_rate(1.0).map(FeeRate::to_sat_per_kwu).ok(), Some(250));
+        for bad in [0.0, -1.0, f64::NAN, f64::INFINITY, 1e300, 0.0001] {
+            assert_eq!(
+                fee_rate(bad).map_err(|e| e.status().as_u16()),
+                Err(422),
+                "{bad}"
+            );
+        }
+    }
+}

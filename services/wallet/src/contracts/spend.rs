@@ -1,0 +1,238 @@
+//! Idempotent contract spends: a repeated request gets the same transaction.
+
+use serde_json::json;
+use synod_service::ApiError;
+use synod_wallet_core::{
+    bitcoin::{Address, Psbt, Transaction},
+    contract::{AccountKey, Branch, Contract, Secret},
+};
+use synod_wallet_hot::{
+    contract,
+    contract::{ContractParty, ContractSpender, UnsignedSpend},
+    explorer::Explorer,
+    failure::explorer_failure,
+    hot::{HotError, HotWallet},
+    store::StoredSpend,
+};
+use synod_wallet_offline::commands::psbt::approve_unattended;
+
+use super::refusal;
+use crate::{
+    AppState, OpenWallet, WalletsError,
+    bodies::{broadcast_deadline, fee_rate_or_estimate},
+    error::of_hot,
+};
+
+/// A request to spend from a contract.
+pub(crate) struct SpendRequest {
+    /// The caller's id.
+    pub(crate) id: Option<String>,
+    pub(crate) contract: Contract,
+    pub(crate) to: Address,
+    /// The name of the branch, where one was given.
+    pub(crate) branch: Option<String>,
+    pub(crate) secrets: Vec<Secret>,
+    pub(crate) fee_rate_sat_vb: Option<f64>,
+    /// Whether coins that unconfirmed transactions spend are taken too.
+    pub(crate) is_replacing: bool,
+}
+
+/// What came of a request.
+pub(crate) struct Spent {
+    /// The transaction before signing.
+    pub(crate) unsigned: UnsignedSpend,
+    /// The signed transaction, which the network has; none while others have to sign.
+    pub(crate) transaction: Option<Transaction>,
+    /// What others have to sign, and who they are.
+    pub(crate) for_others: Option<(Psbt, Vec<Vec<String>>)>,
+}
+
+/// The transaction of a request.
+struct Draft<'c> {
+    branch: &'c Branch,
+    unsigned: UnsignedSpend,
+    /// Whether this call built it, in which case it cannot have been signed before.
+    is_new: bool,
+}
+
+impl SpendRequest {
+    /// Takes the coins out, or makes the wallet's part of it.
+    ///
+    /// Correctness: every repetition of the request signs the same transaction, so a lost response or a crash at any step
+    /// never leads to a conflicting one.
+    pub(crate) async fn run(
+        &self,
+        state: &AppState,
+        wallet: &OpenWallet,
+        account: &AccountKey,
+    ) -> Result<Spent, ApiError> {
+        let party = ContractParty::new(&self.contract, account);
+        let explorer = state.wallets.explorer();
+        let draft = self.draft(&party, (wallet, explorer)).await?;
+        let is_new = draft.is_new;
+        let spent = finish(state, wallet, &party, draft, !self.secrets.is_empty()).await;
+        if is_new && let Err(refused) = &spent {
+            self.forget_refused(wallet, refused).await;
+        }
+        spent
+    }
+
+    /// The request as text, to compare when its id comes again.
+    fn canonical(&self) -> String {
+        let secrets = self.secrets.iter().map(Secret::sha256);
+        let secrets: Vec<String> = secrets.map(|hash| hash.to_string()).collect();
+        let (contract, to) = (self.contract.address(), self.to.to_string());
+        json!([contract.to_string(), to, self.branch, secrets]).to_string()
+    }
+
+    /// Returns the transaction that the request got before, or builds it; under an id it is durable before it is signed.
+    async fn draft<'c>(
+        &'c self,
+        party: &ContractParty<'c>,
+        (wallet, explorer): (&OpenWallet, &Explorer),
+    ) -> Result<Draft<'c>, ApiError> {
+        let Some(id) = &self.id else {
+            let (branch, unsigned) = self.build(party, (wallet, explorer)).await?;
+            return Ok(Draft {
+                branch,
+                unsigned,
+                is_new: true,
+            });
+        };
+        let (hot, request) = (wallet.hot(), self.canonical());
+        let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
+        let (mut kept, is_new) = match kept {
+            Some(kept) => (kept, false),
+            None => match self.build(party, (wallet, explorer)).await {
+                Ok((branch, unsigned)) => {
+                    let spend = StoredSpend {
+                        request,
+                        branch: branch.name().to_owned(),
+                        psbt: unsigned.psbt,
+                        coins_left: u32::try_from(unsigned.rest).map_err(ApiError::internal)?,
+                    };
+                    hot.store_spend(id, spend).await.map_err(of_hot)?
+                }
+                // A concurrent copy of the request may have taken the coins. It was stored before that.
+                Err(error) => {
+                    let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
+                    (kept.ok_or(error)?, false)
+                }
+            },
+        };
+        let branch = self.contract.branch(&kept.branch);
+        let branch = branch.map_err(|error| refusal(&error.into()))?;
+        branch.show_secrets(&self.secrets, &mut kept.psbt);
+        let unsigned = UnsignedSpend::again((kept.psbt, kept.coins_left as usize), hot).await;
+        let unsigned = unsigned.map_err(|error| refusal(&error))?;
+        Ok(Draft {
+            branch,
+            unsigned,
+            is_new,
+        })
+    }
+
+    async fn build<'c>(
+        &'c self,
+        party: &ContractParty<'c>,
+        (wallet, explorer): (&OpenWallet, &Explorer),
+    ) -> Result<(&'c Branch, UnsignedSpend), ApiError> {
+        let state = explorer
+            .contract_before(&self.contract, |_| self.is_replacing)
+            .await;
+        let state = state.map_err(|error| refusal(&explorer_failure(&error)))?;
+        let spender = ContractSpender {
+            party,
+            state: &state,
+            secrets: &self.secrets,
+        };
+        let branch = spender.choose(self.branch.as_deref());
+        let branch = branch.map_err(|error| refusal(&error))?;
+        let fee_rate = fee_rate_or_estimate(self.fee_rate_sat_vb, explorer).await?;
+        let unsigned = spender.draft(branch, (&self.to, fee_rate), wallet.hot());
+        Ok((branch, unsigned.await.map_err(|error| refusal(&error))?))
+    }
+
+    /// Frees the request id of a spend that was refused before it was signed.
+    async fn forget_refused(&self, wallet: &OpenWallet, refused: &ApiError) {
+        let Some(id) = &self.id else { return };
+        if !refused.status().is_client_error() {
+            return;
+        }
+        if let Err(error) = wallet.hot().delete_spend(id).await {
+            tracing::warn!(%error, "could not delete a refused contract spend");
+        }
+    }
+}
+
+/// Signs with the wallet's keys if it has them, and broadcasts if no other signature is needed.
+async fn finish(
+    state: &AppState,
+    wallet: &OpenWallet,
+    party: &ContractParty<'_>,
+    draft: Draft<'_>,
+    has_secrets: bool,
+) -> Result<Spent, ApiError> {
+    let Draft {
+        branch,
+        unsigned,
+        is_new,
+    } = draft;
+    let signs = party.has_part(branch) && !wallet.is_watch_only();
+    let mut spent = Spent {
+        unsigned,
+        transaction: None,
+        for_others: None,
+    };
+    if signs && party.is_alone(branch) {
+        let source = (wallet.hot(), state.wallets.explorer());
+        let earlier = if is_new {
+            None
+        } else {
+            find_signed(source, &spent.unsigned.psbt.unsigned_tx)
+                .await
+                .map_err(of_hot)?
+        };
+        let transaction = match earlier {
+            Some(transaction) => transaction,
+            None => sign_alone(wallet, &spent.unsigned).map_err(of_wallets)?,
+        };
+        contract::send(source, &transaction, has_secrets, broadcast_deadline(state))
+            .await
+            .map_err(|error| refusal(&error))?;
+        spent.transaction = Some(transaction);
+        return Ok(spent);
+    }
+    let mut psbt = spent.unsigned.psbt.clone();
+    if signs {
+        let signed = state.wallets.sign_psbt(wallet.hot().name(), psbt).await;
+        psbt = signed.map_err(of_wallets)?.signed.psbt;
+    }
+    spent.for_others = Some((psbt, party.missing(branch, signs)));
+    Ok(spent)
+}
+
+/// Finds the signed transaction of a repeated request, or its fee bump, without the wallet's keys.
+async fn find_signed(
+    (wallet, explorer): (&HotWallet, &Explorer),
+    unsigned: &Transaction,
+) -> Result<Option<Transaction>, HotError> {
+    match wallet.current_attempt(unsigned).await? {
+        Some(paid) => Ok(Some(paid.transaction)),
+        None => Ok(explorer.transaction(unsigned.compute_txid()).await?),
+    }
+}
+
+/// Signs as the only signer, without prompting.
+fn sign_alone(wallet: &OpenWallet, unsigned: &UnsignedSpend) -> Result<Transaction, WalletsError> {
+    let keys = wallet.keys()?;
+    let (permitted, _) = approve_unattended(unsigned.review(wallet.hot().descriptors()))?;
+    Ok(contract::sign(permitted, &keys)?)
+}
+
+fn of_wallets(error: WalletsError) -> ApiError {
+    match error {
+        WalletsError::Home(failure) => refusal(&failure),
+        other => other.into(),
+    }
+}

@@ -1,0 +1,44 @@
+//! `GET /v1/wallets/{name}/coins`.
+
+use axum::extract::State;
+use synod_api::wallet::CoinPage;
+use synod_service::{
+    ApiError, Json, Path, Query,
+    page::{CursorGone, Page, PageQuery},
+};
+use synod_wallet_hot::responses::coin_body;
+
+use crate::{AppState, bodies::PAGE, error::of_hot, problems::WalletProblem};
+
+/// List a wallet's coins
+///
+/// Its unspent outputs, oldest first, by default 100 per page. Syncs with the explorer first.
+#[utoipa::path(
+    get,
+    path = "/v1/wallets/{name}/coins",
+    operation_id = "listCoins",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name."), PageQuery),
+    responses(
+        (status = 200, description = "A page of coins.", body = CoinPage),
+        WalletProblem,
+        CursorGone,
+    ),
+)]
+pub(crate) async fn list(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<CoinPage>, ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    wallet.refresh(state.wallets.explorer()).await?;
+    let mut coins = wallet.hot().coins().await.map_err(of_hot)?;
+    let positions = wallet.hot().positions().await.map_err(of_hot)?;
+    coins.sort_by_cached_key(|(coin, _)| (positions.get(&coin.outpoint.txid), coin.outpoint));
+    let Page { items, next_cursor } = query.select(coins, PAGE, |(coin, _)| coin.outpoint)?;
+    let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
+    let items = items.iter().map(|coin| coin_body(coin, &labels));
+    let items = items.collect::<Result<_, _>>()?;
+    Ok(Json(CoinPage { items, next_cursor }))
+}

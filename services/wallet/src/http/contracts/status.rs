@@ -1,0 +1,40 @@
+//! `POST /v1/contracts/status`.
+
+use axum::extract::State;
+use synod_api::wallet::{ContractStatus, LookUpContract};
+use synod_service::{ApiError, Json};
+use synod_wallet_hot::{contract::status_body, failure::explorer_failure};
+
+use crate::{
+    AppState,
+    contracts::{read_contract, refusal},
+    problems::WalletProblem,
+};
+
+/// Get a contract's status
+///
+/// Its coins, the state of each branch, and past spends. No wallet is needed; those that have one of its keys record the
+/// contract for their balance and backup.
+#[utoipa::path(
+    post,
+    path = "/v1/contracts/status",
+    operation_id = "contractStatus",
+    tag = "contracts",
+    security(("bearer" = [])),
+    request_body = LookUpContract,
+    responses(
+        (status = 200, description = "The contract's status.", body = ContractStatus),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn status(
+    State(state): State<AppState>,
+    Json(body): Json<LookUpContract>,
+) -> Result<Json<ContractStatus>, ApiError> {
+    let file = read_contract(&body.contract)?;
+    state.wallets.record_contract(&file).await;
+    let found = state.wallets.explorer().contract(&file.contract).await;
+    let found = found.map_err(|e| refusal(&explorer_failure(&e)))?;
+    let status = status_body(&file, &found).map_err(|e| refusal(&e))?;
+    Ok(Json(status))
+}

@@ -1,0 +1,80 @@
+//! `GET /v1/wallets/{name}/history/export`.
+
+use std::ops::RangeInclusive;
+
+use axum::{
+    extract::State,
+    http::header::{CONTENT_DISPOSITION, CONTENT_TYPE},
+    response::{IntoResponse, Response},
+};
+use serde::Deserialize;
+use synod_service::{ApiError, Path, Query};
+use synod_wallet_hot::history::{Order, Selection, csv, parse_date};
+use utoipa::IntoParams;
+
+use crate::{
+    AppState,
+    error::of_hot,
+    problems::{HistoryProblem, WalletProblem},
+};
+
+/// Which transactions the table has.
+#[derive(Debug, Clone, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Wanted {
+    /// Sort order.
+    #[serde(default)]
+    #[param(inline)]
+    order: Order,
+    /// Start date: a year, month, day or minute (UTC), such as `2026-12` or `2026-12-21T20:30`.
+    since: Option<String>,
+    /// End date, inclusive: a day, month or year counts to its end.
+    until: Option<String>,
+}
+
+/// Export a wallet's transactions as CSV
+///
+/// Amounts are in satoshis, and labels are escaped so that spreadsheets do not run them as formulas. Syncs with the explorer
+/// first.
+#[utoipa::path(
+    get,
+    path = "/v1/wallets/{name}/history/export",
+    operation_id = "exportHistory",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name."), Wanted),
+    responses(
+        (status = 200, description = "The CSV file.", body = String, content_type = "text/csv"),
+        WalletProblem,
+        HistoryProblem,
+    ),
+)]
+pub(crate) async fn export(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(wanted): Query<Wanted>,
+) -> Result<Response, ApiError> {
+    let selection = Selection {
+        order: wanted.order,
+        since: date(wanted.since.as_deref())?,
+        until: date(wanted.until.as_deref())?,
+    };
+    let wallet = state.wallets.find(&name).await?;
+    wallet.refresh(state.wallets.explorer()).await?;
+    let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
+    let mut entries = selection.read(hot).await.map_err(of_hot)?;
+    hot.add_fees(&mut entries, explorer).await.map_err(of_hot)?;
+    let labels = wallet.hot().labels_for(&entries).await.map_err(of_hot)?;
+    let file = format!("attachment; filename=\"{}.csv\"", wallet.hot().name());
+    let head = [
+        (CONTENT_TYPE, "text/csv; charset=utf-8"),
+        (CONTENT_DISPOSITION, &file),
+    ];
+    Ok((head, csv::file(&csv::text(&entries, &labels))).into_response())
+}
+
+fn date(text: Option<&str>) -> Result<Option<RangeInclusive<u64>>, ApiError> {
+    let date = text.map(parse_date).transpose();
+    date.map_err(|how| HistoryProblem::BadDate.error(format!("Invalid date: {how}.")))
+}

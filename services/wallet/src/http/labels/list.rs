@@ -1,0 +1,48 @@
+//! `GET /v1/wallets/{name}/labels`.
+
+use axum::extract::State;
+use synod_api::wallet::{LabelBody, LabelPage};
+use synod_service::{
+    ApiError, Json, Path, Query,
+    page::{CursorGone, Page, PageQuery},
+};
+use synod_wallet_core::labels::Label;
+
+use crate::{AppState, bodies::PAGE, error::of_hot, problems::WalletProblem};
+
+/// List a wallet's labels
+///
+/// BIP329 records, by default 100 per page. Frozen coins are included even without a label.
+#[utoipa::path(
+    get,
+    path = "/v1/wallets/{name}/labels",
+    operation_id = "listLabels",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name."), PageQuery),
+    responses(
+        (status = 200, description = "A page of labels.", body = LabelPage),
+        WalletProblem,
+        CursorGone,
+    ),
+)]
+pub(crate) async fn list(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<LabelPage>, ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    let labels = wallet.hot().export_labels().await.map_err(of_hot)?;
+    let key = |label: &Label| format!("{}-{}", label.kind, label.reference);
+    let Page { items, next_cursor } = query.select(labels, PAGE, key)?;
+    let items = items.into_iter().map(|label| LabelBody {
+        kind: label.kind.to_string(),
+        reference: label.reference,
+        label: label.label,
+        spendable: label.spendable,
+    });
+    Ok(Json(LabelPage {
+        items: items.collect(),
+        next_cursor,
+    }))
+}

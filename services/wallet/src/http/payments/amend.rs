@@ -1,0 +1,63 @@
+//! `POST /v1/wallets/{name}/payments/{txid}/{mending}`.
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use synod_api::{
+    HashHex,
+    wallet::{MendPayment, Mending, PaymentBody},
+};
+use synod_service::{ApiError, Json, Path};
+use synod_wallet_hot::hot::Intent;
+
+use crate::{
+    AppState,
+    bodies::{idempotency_key, paid_body},
+    coins::amend_request,
+    error::of_hot,
+    problems::{AmendProblem, WalletProblem},
+    spend::Spend,
+};
+
+/// Bump the fee of an unconfirmed payment, or cancel it
+///
+/// `bump` replaces it with the same payment at a higher fee, `cancel` with a payment to the wallet itself. `cpfp` spends an
+/// incoming or outgoing transaction with a child, so that the package with its ancestors reaches the fee rate. Signs with the
+/// wallet's unlocked keys and broadcasts. `bump` also accepts stake transactions and contract spends. With the header
+/// `Idempotency-Key` a repeated request gets the same transaction.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/payments/{txid}/{mending}",
+    operation_id = "mendPayment",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("txid" = HashHex, Path, description = "The unconfirmed transaction."),
+        ("mending" = inline(Mending), Path, description = "The action."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+    ),
+    request_body = MendPayment,
+    responses(
+        (status = 201, description = "The replacement or child, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        WalletProblem,
+        AmendProblem,
+    ),
+)]
+pub(crate) async fn amend(
+    State(state): State<AppState>,
+    Path(payment): Path<(String, HashHex, Mending)>,
+    headers: HeaderMap,
+    Json(body): Json<MendPayment>,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let (wallet, request) = amend_request(&state, payment, &body).await?;
+    let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
+    let text = hot.amendment_text(&request).await.map_err(of_hot)?;
+    let intent = Intent::new(idempotency_key(&headers)?, text);
+    let order = Box::pin(async { hot.amendment(explorer, &request).await.map_err(of_hot) });
+    Ok(paid_body(
+        &Spend::new(&state, &wallet, intent).pay(order).await?,
+    ))
+}

@@ -1,0 +1,60 @@
+//! The routes behind Bitcoin Core's wallet methods: test wallets, outputs and raw transactions.
+
+mod funding;
+mod keys;
+mod test_wallets;
+mod transactions;
+
+use std::sync::Arc;
+
+use synod_api::wallet::raw::KeyPosition;
+use synod_service::{ApiError, body_limit, routes};
+use synod_wallet_core::{
+    bdk_wallet::KeychainKind,
+    bitcoin::{Address, Script},
+    psbt::KeychainPosition,
+};
+use synod_wallet_hot::hot::Labels;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::{AppState, OpenWallet};
+
+/// The items of a page without `limit`.
+const DEFAULT_LIMIT: usize = 100;
+/// The largest body with a transaction: one of the largest standard size in hex, and its spent outputs.
+const MAX_BODY_BYTES: usize = 2 << 20;
+
+pub(super) fn routes() -> OpenApiRouter<AppState> {
+    let transactions = OpenApiRouter::new()
+        .routes(routes!(transactions::list, funding::send))
+        .routes(routes!(funding::fund))
+        .routes(routes!(funding::sign));
+    OpenApiRouter::new()
+        .routes(routes!(test_wallets::list, test_wallets::create))
+        .routes(routes!(test_wallets::load))
+        .routes(routes!(test_wallets::unload))
+        .routes(routes!(keys::address))
+        .routes(routes!(keys::outputs))
+        .routes(routes!(transactions::show))
+        .merge(transactions.layer(body_limit(MAX_BODY_BYTES)))
+}
+
+/// Finds a wallet and syncs it with the explorer.
+async fn synced(state: &AppState, name: &str) -> Result<Arc<OpenWallet>, ApiError> {
+    let wallet = state.wallets.find(name).await?;
+    wallet.refresh(state.wallets.explorer()).await?;
+    Ok(wallet)
+}
+
+fn key_position(key: KeychainPosition) -> KeyPosition {
+    KeyPosition {
+        change: key.keychain == KeychainKind::Internal,
+        index: key.index,
+    }
+}
+
+/// Returns the label of a script's address.
+fn label_of(labels: &Labels, script: &Script) -> Option<String> {
+    let address = Address::from_script(script, synod_wallet_core::NETWORK).ok()?;
+    labels.of_address(&address.to_string()).map(str::to_owned)
+}

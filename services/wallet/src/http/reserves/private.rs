@@ -1,0 +1,64 @@
+//! `POST /v1/wallets/{name}/reserves/private` and `POST /v1/reserves/private/verify`.
+
+use axum::{extract::State, http::StatusCode};
+use synod_api::wallet::{
+    PrivateReservesProof, PrivateReservesVerification, ProvePrivateReserves, VerifyReserves,
+};
+use synod_service::{ApiError, Json, Path};
+use synod_wallet_hot::reserves::private;
+
+use crate::{AppState, error::of_failure, problems::WalletProblem};
+
+/// Create a private proof of reserves
+///
+/// Proves in zero knowledge that the wallet controls one of several taproot coins of at least an amount. The wallet must be
+/// unlocked and of type `tr`, and the chain must have enough such coins (else 422 `too-few-keys`). The proof library has
+/// not been audited.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/reserves/private",
+    operation_id = "provePrivateReserves",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = ProvePrivateReserves,
+    responses(
+        (status = 201, description = "The proof.", body = PrivateReservesProof),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn prove_private(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<ProvePrivateReserves>,
+) -> Result<(StatusCode, Json<PrivateReservesProof>), ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    let keys = wallet.keys()?;
+    let made = private::prove(wallet.hot(), state.wallets.explorer(), body, keys).await;
+    let proof = made.map_err(|e| of_failure(&e))?;
+    Ok((StatusCode::CREATED, Json(proof)))
+}
+
+/// Verify a private proof of reserves
+///
+/// No wallet is needed. A malformed proof is an error; one for another message, another chain or a false coin is reported
+/// as not valid. A valid proof describes its block: unless `spent_since` is 0, the prover may have spent the coin since.
+#[utoipa::path(
+    post,
+    path = "/v1/reserves/private/verify",
+    operation_id = "verifyPrivateReserves",
+    tag = "wallets",
+    security(("bearer" = [])),
+    request_body = VerifyReserves,
+    responses(
+        (status = 200, description = "The verification result.", body = PrivateReservesVerification),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn verify_private(
+    State(state): State<AppState>,
+    Json(body): Json<VerifyReserves>,
+) -> Result<Json<PrivateReservesVerification>, ApiError> {
+    let result = private::verify(state.wallets.explorer(), body.proof, vec![body.message]).await;
+    result.map(Json).map_err(|e| of_failure(&e))
+}

@@ -1,0 +1,59 @@
+//! `POST /v1/wallets/{name}/stake/bond`.
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use synod_api::wallet::{BondStake, PaymentBody};
+use synod_service::{ApiError, Json, Path, Query};
+use synod_wallet_core::bitcoin::Amount;
+use synod_wallet_hot::staking::{StakeRequest, parse_registration};
+
+use crate::{
+    AppState,
+    problems::{StakeProblem, WalletProblem},
+    stake::{StakeQuery, refusal, submit},
+};
+
+/// Bond coins to a sealing key
+///
+/// Registers the key as a validator, or under `dpos` as a candidate with a `name`. The bond is output 1 of the transaction. It
+/// is slashed if the key equivocates.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/stake/bond",
+    operation_id = "bondStake",
+    tag = "stake",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        StakeQuery,
+    ),
+    request_body = BondStake,
+    responses(
+        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        WalletProblem,
+        StakeProblem,
+    ),
+)]
+pub(crate) async fn bond(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
+    headers: HeaderMap,
+    Json(body): Json<BondStake>,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let key = parse_registration(&body.delegate, &body.anchor, body.name.as_deref());
+    let amount = Amount::from_sat(body.amount_sat.to_sat());
+    let request = StakeRequest::Bond(key.map_err(refusal)?, amount);
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        query,
+    )
+    .await
+}

@@ -1,0 +1,58 @@
+//! `POST /v1/wallets/{name}/stake/delegate`.
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use synod_api::wallet::{DelegateStake, PaymentBody};
+use synod_service::{ApiError, Json, Path, Query};
+use synod_wallet_core::bitcoin::Amount;
+use synod_wallet_hot::staking::{StakeRequest, parse_delegate};
+
+use crate::{
+    AppState,
+    problems::{StakeProblem, WalletProblem},
+    stake::{StakeQuery, refusal, submit},
+};
+
+/// Delegate coins to a registered key
+///
+/// Under `pos` the delegation is slashed if the key equivocates. Under `dpos` it is a vote, which is never slashed and can be
+/// withdrawn at any time.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/stake/delegate",
+    operation_id = "delegateStake",
+    tag = "stake",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        StakeQuery,
+    ),
+    request_body = DelegateStake,
+    responses(
+        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        WalletProblem,
+        StakeProblem,
+    ),
+)]
+pub(crate) async fn delegate(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
+    headers: HeaderMap,
+    Json(body): Json<DelegateStake>,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let delegate = parse_delegate(&body.delegate).map_err(refusal)?;
+    let request = StakeRequest::Delegate(delegate, Amount::from_sat(body.amount_sat.to_sat()));
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        query,
+    )
+    .await
+}

@@ -1,0 +1,54 @@
+//! `POST /v1/wallets/{name}/stake/withdraw`.
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use synod_api::wallet::{PaymentBody, WithdrawStake};
+use synod_service::{ApiError, Json, Path};
+use synod_wallet_hot::staking::StakeRequest;
+
+use crate::{
+    AppState,
+    coins::outpoints,
+    problems::{StakeProblem, WalletProblem},
+    stake::{StakeQuery, submit},
+};
+
+/// Withdraw stake
+///
+/// Returns all stake whose unbonding period is over to the wallet's balance, or the listed `outputs`, which may be votes.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/stake/withdraw",
+    operation_id = "withdrawStake",
+    tag = "stake",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+    ),
+    request_body = WithdrawStake,
+    responses(
+        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        WalletProblem,
+        StakeProblem,
+    ),
+)]
+pub(crate) async fn withdraw(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    Json(body): Json<WithdrawStake>,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let request = StakeRequest::Withdraw(outpoints(&body.outputs)?);
+    submit(
+        &state,
+        (&name, &headers),
+        request,
+        body.fee_rate_sat_vb,
+        StakeQuery::default(),
+    )
+    .await
+}

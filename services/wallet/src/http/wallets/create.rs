@@ -1,0 +1,210 @@
+//! `POST /v1/wallets`.
+
+use axum::{extract::State, http::StatusCode};
+use synod_api::wallet::{AccountBody, CreateWallet, NewWalletBody};
+use synod_service::{ApiError, Json};
+use synod_wallet_core::{
+    definition::{AccountFilter, Definition, DefinitionError, origin_notes},
+    descriptors::Descriptors,
+    extended_key::main_network_note,
+    keys::ScriptKind,
+    mnemonic::SeedWords,
+};
+use synod_wallet_hot::{recovery::FoundAccount, responses::amount};
+use synod_wallet_offline::commands::create::{NOT_IN_SEED, shared_definition};
+use zeroize::Zeroizing;
+
+use crate::{
+    AppState, NewKeys, WalletsError,
+    bodies::wallet_body,
+    error::of_failure,
+    problems::{CreateProblem, WalletProblem},
+};
+
+/// Create a wallet
+///
+/// A passphrase creates a wallet with keys, encrypted with it and unlocked until the service stops. New seed words appear in
+/// this response only: write them down. `seed_words` recovers a wallet; unless `type` or `account` is given, the explorer is
+/// searched for used accounts. Both descriptors, or another wallet's `definition`, create a watch-only wallet. `multisig`
+/// with the signers' `keys` creates a multisig wallet.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets",
+    operation_id = "createWallet",
+    tag = "wallets",
+    security(("bearer" = [])),
+    request_body = CreateWallet,
+    responses(
+        (status = 201, description = "The new wallet.", body = NewWalletBody),
+        WalletProblem,
+        CreateProblem,
+    ),
+)]
+pub(crate) async fn create(
+    State(state): State<AppState>,
+    Json(body): Json<CreateWallet>,
+) -> Result<(StatusCode, Json<NewWalletBody>), ApiError> {
+    let birthday = body.birthday.unwrap_or(0);
+    let (external, internal) = (&body.external_descriptor, &body.internal_descriptor);
+    let made = match (&body.passphrase, external, internal) {
+        (None, None, None) if body.multisig.is_some() => shared(&state, &body, birthday).await?,
+        _ if body.multisig.is_some() || !body.keys.is_empty() => return Err(unclear()),
+        (None, None, None) if body.definition.is_some() => watched(&state, &body).await?,
+        _ if body.definition.is_some() => return Err(unclear()),
+        (Some(passphrase), None, None) => {
+            let passphrase = Zeroizing::new(passphrase.clone());
+            let keys = new_keys(&body, birthday)?;
+            let mut warnings = Vec::new();
+            if let Some(words) = &keys.words {
+                warnings.extend(words.electrum_note());
+                warnings.push(NOT_IN_SEED.to_owned());
+            }
+            let made = state.wallets.create_from(&body.name, passphrase, keys);
+            let made = made.await?;
+            warnings.extend(made.found.iter().filter_map(stake_note));
+            NewWalletBody {
+                wallet: wallet_body(&made.wallet).await?,
+                seed_words: made.new_words.map(|words| words.to_string()),
+                accounts: made.found.iter().map(account).collect::<Result<_, _>>()?,
+                warnings,
+            }
+        }
+        (None, Some(external), Some(internal)) if !has_key_fields(&body) => {
+            let descriptors = Descriptors::parse(external, internal).map_err(WalletsError::from)?;
+            let mut warnings = Vec::from_iter(main_network_note(external));
+            if descriptors.multisig().is_some() {
+                warnings.extend(origin_notes(&descriptors));
+            }
+            let made = without_keys(&state, &body.name, (descriptors, birthday)).await?;
+            NewWalletBody { warnings, ..made }
+        }
+        _ => return Err(unclear()),
+    };
+    Ok((StatusCode::CREATED, Json(made)))
+}
+
+fn unclear() -> ApiError {
+    let detail = "Give either a passphrase, with or without seed words, or both descriptors, or a definition, or multisig and the signers' keys.";
+    CreateProblem::UnclearKind.error(detail)
+}
+
+/// Makes a wallet that several signers share.
+async fn shared(
+    state: &AppState,
+    body: &CreateWallet,
+    birthday: u32,
+) -> Result<NewWalletBody, ApiError> {
+    if body.seed_words.is_some() || body.bip39_passphrase.is_some() || body.account.is_some() {
+        return Err(unclear());
+    }
+    let required = body.multisig.and_then(|it| usize::try_from(it).ok());
+    let keys = body.keys.iter().map(|key| Ok(key.as_bytes().to_vec()));
+    let definition = shared_definition(script_kind(body)?, required.unwrap_or_default(), keys);
+    let definition = definition.map_err(|e| of_failure(&e))?;
+    let made = without_keys(state, &body.name, (definition.descriptors, birthday)).await?;
+    Ok(NewWalletBody {
+        warnings: definition.notes,
+        ..made
+    })
+}
+
+/// Makes a watch-only wallet of what another program wrote.
+async fn watched(state: &AppState, body: &CreateWallet) -> Result<NewWalletBody, ApiError> {
+    if body.seed_words.is_some() || body.bip39_passphrase.is_some() {
+        return Err(unclear());
+    }
+    let wanted = AccountFilter {
+        kind: script_kind(body)?,
+        account: body.account,
+    };
+    let text = body.definition.as_deref().unwrap_or_default();
+    let definition = Definition::read(text.as_bytes(), wanted).map_err(of_definition)?;
+    let birthday = body.birthday.unwrap_or(definition.birthday);
+    let made = without_keys(state, &body.name, (definition.descriptors, birthday)).await?;
+    Ok(NewWalletBody {
+        warnings: definition.notes,
+        ..made
+    })
+}
+
+/// Reports what is wrong with a definition, with the way out that there is over REST.
+fn of_definition(error: DefinitionError) -> ApiError {
+    let way = match &error {
+        DefinitionError::Keys(_) => {
+            Some("Create a wallet with keys from `seed_words` and a passphrase.")
+        }
+        DefinitionError::Several(..) | DefinitionError::Missing(_) => {
+            Some("Select one with `type` and `account`.")
+        }
+        error => error.hint(),
+    };
+    let refused = of_failure(&error.into());
+    way.into_iter().fold(refused, ApiError::with_hint)
+}
+
+async fn without_keys(
+    state: &AppState,
+    name: &str,
+    (descriptors, birthday): (Descriptors, u32),
+) -> Result<NewWalletBody, ApiError> {
+    let wallets = &state.wallets;
+    let wallet = wallets.create_watch_only(name, descriptors, birthday);
+    Ok(NewWalletBody {
+        wallet: wallet_body(&*wallet.await?).await?,
+        seed_words: None,
+        accounts: Vec::new(),
+        warnings: Vec::new(),
+    })
+}
+
+fn script_kind(body: &CreateWallet) -> Result<Option<ScriptKind>, ApiError> {
+    let kind = body.kind.as_deref().map(str::parse).transpose();
+    kind.map_err(|error: String| CreateProblem::BadScriptKind.error(error))
+}
+
+fn has_key_fields(body: &CreateWallet) -> bool {
+    body.seed_words.is_some()
+        || body.bip39_passphrase.is_some()
+        || body.kind.is_some()
+        || body.account.is_some()
+}
+
+fn new_keys(body: &CreateWallet, birthday: u32) -> Result<NewKeys, ApiError> {
+    let words = body.seed_words.as_deref().map(SeedWords::parse).transpose();
+    let words = words.map_err(|error| {
+        let refused = ApiError::unprocessable(error.code(), error.to_string());
+        error.hint().into_iter().fold(refused, ApiError::with_hint)
+    })?;
+    if words.is_none() && body.bip39_passphrase.is_some() {
+        let detail = "A BIP39 passphrase requires `seed_words`.";
+        return Err(CreateProblem::UnclearKind.error(detail));
+    }
+    let passphrase = body.bip39_passphrase.as_deref();
+    if body.account.is_some_and(|account| account >= 1 << 31) {
+        let detail = "The account number must be less than 2147483648.";
+        return Err(CreateProblem::BadAccount.error(detail));
+    }
+    Ok(NewKeys {
+        words: match (words, passphrase) {
+            (Some(words), Some(passphrase)) => Some(words.with_passphrase(passphrase)),
+            (words, _) => words,
+        },
+        kind: script_kind(body)?,
+        account: body.account,
+        birthday,
+    })
+}
+
+fn stake_note(found: &FoundAccount) -> Option<String> {
+    let (account, kind, sat) = (found.account, found.kind, found.stake_sat);
+    (sat > 0).then(|| format!("Account {account} of type {kind} also owns {sat} sat in stake."))
+}
+
+fn account(found: &FoundAccount) -> Result<AccountBody, ApiError> {
+    Ok(AccountBody {
+        kind: found.kind.to_string(),
+        account: found.account,
+        transactions: found.transactions as u64,
+        total_sat: amount(found.total_sat)?,
+    })
+}

@@ -1,0 +1,37 @@
+//! `GET /v1/wallets`.
+
+use axum::extract::State;
+use synod_api::wallet::WalletList;
+use synod_service::{
+    ApiError, Json, Query,
+    page::{ALL, CursorGone, PageQuery, Paged},
+};
+
+use crate::{AppState, bodies::wallet_body};
+
+/// List the wallets
+///
+/// All wallets of the directory by name, including locked ones.
+#[utoipa::path(
+    get,
+    path = "/v1/wallets",
+    operation_id = "listWallets",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(PageQuery),
+    responses(
+        (status = 200, description = "The wallets.", body = WalletList),
+        CursorGone,
+    ),
+)]
+pub(crate) async fn list(
+    State(state): State<AppState>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<WalletList>>, ApiError> {
+    let names = query.select(state.wallets.names().await?, ALL, String::clone)?;
+    let mut wallets = Vec::new();
+    for name in &names.items {
+        wallets.push(wallet_body(&*state.wallets.find(name).await?).await?);
+    }
+    Ok(Json(names.into_body(|_| WalletList { wallets })))
+}

@@ -1,0 +1,49 @@
+//! `POST /v1/wallets/{name}/restore`.
+
+use axum::{extract::State, http::StatusCode};
+use synod_api::wallet::{NewWalletBody, RestoreBackup};
+use synod_service::{ApiError, Json, Path};
+use synod_wallet_core::bitcoin::base64::{Engine as _, engine::general_purpose::STANDARD};
+use zeroize::Zeroizing;
+
+use crate::{
+    AppState,
+    bodies::wallet_body,
+    problems::{BackupProblem, WalletProblem},
+};
+
+/// Restore a wallet from a backup
+///
+/// The wallet gets this name, which must be free, and is locked. Payments that were signed and not sent when the backup was
+/// made are sent.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/restore",
+    operation_id = "restoreWallet",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The name of the restored wallet.")),
+    request_body = RestoreBackup,
+    responses(
+        (status = 201, description = "The restored wallet.", body = NewWalletBody),
+        WalletProblem,
+        BackupProblem,
+    ),
+)]
+pub(crate) async fn restore(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<RestoreBackup>,
+) -> Result<(StatusCode, Json<NewWalletBody>), ApiError> {
+    let file = STANDARD.decode(body.backup.trim());
+    let file = file.map_err(|_| BackupProblem::Malformed.error("`backup` is not Base64."))?;
+    let passphrase = Zeroizing::new(body.passphrase);
+    let (wallet, warnings) = state.wallets.restore(&name, file, passphrase).await?;
+    let restored = NewWalletBody {
+        wallet: wallet_body(&wallet).await?,
+        seed_words: None,
+        accounts: Vec::new(),
+        warnings,
+    };
+    Ok((StatusCode::CREATED, Json(restored)))
+}

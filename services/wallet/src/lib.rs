@@ -1,0 +1,305 @@
+//! The wallet service: wallets over REST, for programs on the same machine.
+//!
+//! Routes:
+//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/stake|/stores|/reserves|/contracts|/signers]]`,
+//! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
+//! health, metrics and documentation. Files: the wallet directory (see `synod-wallet-hot`), and `wallet.token` (0600) in the data
+//! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
+//! each finishes its current wallet; payments that are signed and not yet sent are durable and sent at the next start.
+
+mod bodies;
+mod coins;
+mod contracts;
+mod error;
+mod examples;
+mod follow;
+mod http;
+mod listings;
+mod problems;
+mod records;
+mod signers;
+mod spend;
+mod stake;
+mod sweep;
+mod wallets;
+
+use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+
+use axum::Router;
+use synod_service::{
+    AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
+};
+use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError};
+use tokio::net::TcpListener;
+use utoipa::OpenApi as _;
+
+pub use self::wallets::{
+    CreatedWallet, MAX_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
+    restart::SuspendedWallets,
+};
+
+/// Name of the token's file in the data directory.
+pub const TOKEN_FILE: &str = "wallet.token";
+
+/// Settings of the service.
+#[derive(Debug, Clone)]
+pub struct Config {
+    /// Directory of the wallets.
+    pub wallet_dir: PathBuf,
+    /// Directory of the token's file.
+    pub data_dir: PathBuf,
+    /// Esplora API of the explorer.
+    pub explorer: String,
+    /// Timeout of each request to the explorer.
+    pub explorer_timeout: Duration,
+    /// Pause after each round of syncing; a round begins when the explorer shows something new.
+    pub sync_interval: Duration,
+    /// Wallets that are unlocked at the start: name and password file.
+    pub unlock: Vec<(String, PathBuf)>,
+    /// The accepted hosts and origins.
+    pub access: AccessPolicy,
+    /// Limits of the listener.
+    pub limits: Limits,
+    /// Kept by a program that restarts the service within its process.
+    pub idempotency_keys: synod_service::IdempotencyKeys,
+}
+
+impl Config {
+    /// Takes the directories; everything else as usual.
+    pub fn new(wallet_dir: PathBuf, data_dir: PathBuf) -> Self {
+        Self {
+            wallet_dir,
+            data_dir,
+            explorer: DEFAULT_URL.to_owned(),
+            explorer_timeout: Duration::from_secs(20),
+            sync_interval: Duration::from_secs(5),
+            unlock: Vec::new(),
+            access: AccessPolicy {
+                is_publicly_readable: false,
+                ..AccessPolicy::default()
+            },
+            limits: Limits::default(),
+            idempotency_keys: synod_service::IdempotencyKeys::default(),
+        }
+    }
+}
+
+/// Why the service could not start or go on.
+#[derive(Debug, thiserror::Error)]
+pub enum ServiceError {
+    /// The explorer's address is wrong.
+    #[error(transparent)]
+    Explorer(#[from] ExplorerError),
+    /// A wallet could not be unlocked.
+    #[error("wallet '{name}': {reason}")]
+    Unlock {
+        /// The wallet.
+        name: String,
+        /// Why.
+        reason: String,
+    },
+    /// A test wallet could not be opened.
+    #[error(transparent)]
+    TestWallet(#[from] WalletsError),
+    /// The token's file is broken.
+    #[error(transparent)]
+    Token(#[from] synod_service::auth::TokenError),
+    /// A directory or the listener failed.
+    #[error("wallet service: {0}")]
+    Io(#[from] std::io::Error),
+}
+
+/// What the handlers share.
+#[derive(Debug, Clone)]
+pub(crate) struct AppState {
+    pub(crate) wallets: Arc<Wallets>,
+    pub(crate) shutdown: Shutdown,
+    pub(crate) request_timeout: Duration,
+    /// Held while a hardware signer is in use.
+    pub(crate) device: Arc<tokio::sync::Mutex<()>>,
+}
+
+#[derive(utoipa::OpenApi)]
+#[openapi(
+    info(
+        title = "Synod wallet service",
+        description = "Wallets for applications on the same machine. All routes under `/v1` require the bearer token. The examples use the \
+            wallet `faucet` of `synod up`, and the wallet `shop` that the example of `POST /v1/wallets` creates from public seed words.",
+        license(name = "MIT OR Apache-2.0", identifier = "MIT OR Apache-2.0")
+    ),
+    tags(
+        (name = "wallets", description = "Wallets, addresses, coins and payments"),
+        (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
+        (name = "records", description = "Writes to key-value stores; the explorer serves the reads"),
+        (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
+        (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
+        (name = "signers", description = "Hardware signers connected to the service's machine")
+    )
+)]
+struct Document;
+
+/// Opens the wallets of a configuration and unlocks those that it names.
+///
+/// `synod up` adds its faucet's wallet to them with [`Wallets::open_from_seed`].
+///
+/// # Errors
+/// When the explorer's address is wrong or a named wallet cannot be unlocked.
+pub fn open_wallets(config: &Config) -> ServiceFuture<'_, Result<Arc<Wallets>, ServiceError>> {
+    Box::pin(open_and_unlock(config))
+}
+
+async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> {
+    let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?;
+    let wallets = Arc::new(Wallets::new(config.wallet_dir.clone(), explorer));
+    wallets.finish_moves();
+    wallets.open_test_wallets().await?;
+    for (name, file) in &config.unlock {
+        let unlock_error = |reason: String| ServiceError::Unlock {
+            name: name.clone(),
+            reason,
+        };
+        let password = synod_wallet_offline::password::from_file(file)
+            .map_err(|e| unlock_error(e.to_string()))?;
+        wallets
+            .unlock(name, password, None)
+            .await
+            .map_err(|e| unlock_error(e.to_string()))?;
+    }
+    Ok(wallets)
+}
+
+/// Serves the wallets until shutdown.
+///
+/// # Errors
+/// When the token's file is broken or the listener fails.
+pub fn run(
+    config: &Config,
+    wallets: Arc<Wallets>,
+    listener: TcpListener,
+    shutdown: Shutdown,
+) -> ServiceFuture<'_, Result<(), ServiceError>> {
+    Box::pin(sync_and_serve(config, wallets, listener, shutdown))
+}
+
+async fn sync_and_serve(
+    config: &Config,
+    wallets: Arc<Wallets>,
+    listener: TcpListener,
+    shutdown: Shutdown,
+) -> Result<(), ServiceError> {
+    std::fs::create_dir_all(&config.data_dir)?;
+    let token = Token::load_or_create(&config.data_dir.join(TOKEN_FILE))?;
+    let (health, metrics) = (Health::default(), Metrics::default());
+    let explorer = health.check("explorer");
+    let state = AppState {
+        wallets: Arc::clone(&wallets),
+        shutdown: shutdown.clone(),
+        request_timeout: config.limits.request_timeout,
+        device: Arc::default(),
+    };
+    let app = router(config.clone(), state, token, (health, metrics));
+    wallets.open_for_delivery().await;
+    let follow = tokio::spawn(follow::follow(
+        Arc::clone(&wallets),
+        config.sync_interval,
+        shutdown.clone(),
+    ));
+    let sync = tokio::spawn(sync_all(
+        wallets,
+        config.sync_interval,
+        explorer,
+        shutdown.clone(),
+    ));
+    let served = serve(listener, app, shutdown, config.limits.clone()).await;
+    // The tasks end with the shutdown that ended the listener; their panic would be a bug to show.
+    sync.await.map_err(std::io::Error::other)?;
+    follow.await.map_err(std::io::Error::other)?;
+    Ok(served?)
+}
+
+/// The address that the service listens on unless another is given.
+pub fn default_address() -> SocketAddr {
+    SocketAddr::from(([127, 0, 0, 1], synod_api::WALLET_PORT))
+}
+
+fn router(
+    config: Config,
+    state: AppState,
+    token: Token,
+    (health, metrics): (Health, Metrics),
+) -> Router {
+    App::deferred(move || {
+        let routes = examples::add(http::routes()).with_state(state.clone());
+        let streams = examples::add(http::streams()).with_state(state.clone());
+        App::new(Document::openapi(), &config.limits)
+            .routes(token.protect(routes))
+            .streams(token.protect(streams))
+            .access(config.access.clone())
+            .idempotency_keys(&config.idempotency_keys)
+            .health(&health)
+            .metrics(&metrics)
+    })
+}
+
+/// Returns the service's OpenAPI document.
+pub fn openapi() -> utoipa::openapi::OpenApi {
+    let routes = examples::add(http::routes().merge(http::streams()));
+    let (_, routes) = routes.split_for_parts();
+    let mut document = Document::openapi();
+    document.merge(routes);
+    synod_service::docs::complete(document)
+}
+
+/// The duration of one long poll for a change.
+const CHANGE_WAIT: Duration = Duration::from_secs(10);
+
+/// Syncs every open wallet whenever the explorer shows something new.
+async fn sync_all(wallets: Arc<Wallets>, pause: Duration, explorer: Check, shutdown: Shutdown) {
+    let mut shown = None;
+    while !shutdown.is_stopping() {
+        let wait = CHANGE_WAIT.min(wallets.explorer().timeout() / 2);
+        let state = tokio::select! {
+            () = shutdown.stopping() => return,
+            state = wallets.explorer().state(shown.as_deref(), wait) => state,
+        };
+        match state {
+            Ok(state) => {
+                explorer.pass();
+                shown = state;
+                // A wallet that has all of it, and nothing left to send, makes no further requests.
+                let open = wallets.open_ones().await;
+                if !sync_open(open, wallets.explorer(), &shutdown).await {
+                    shown = None;
+                }
+            }
+            Err(error) => {
+                tracing::debug!(%error, "the explorer is unreachable");
+                explorer.fail("the explorer is unreachable");
+            }
+        }
+        // Changes in quick succession are synced together.
+        tokio::select! {
+            () = shutdown.stopping() => return,
+            () = tokio::time::sleep(pause) => {}
+        }
+    }
+}
+
+/// Syncs some wallets; returns whether all succeeded.
+async fn sync_open(
+    wallets: Vec<Arc<OpenWallet>>,
+    explorer: &Explorer,
+    shutdown: &Shutdown,
+) -> bool {
+    let mut is_done = true;
+    for wallet in wallets {
+        if shutdown.is_stopping() {
+            break;
+        }
+        if let Err(error) = wallet.refresh(explorer).await {
+            tracing::warn!(wallet = wallet.hot().name(), %error, "sync failed");
+            is_done = false;
+        }
+    }
+    is_done
+}

@@ -1,0 +1,69 @@
+//! Lists whose pages all come from one state of a wallet, so that JSON-RPC can add them up.
+
+use std::collections::BTreeMap;
+
+use synod_service::{
+    ApiError,
+    page::{Page, PageQuery},
+};
+use synod_wallet_hot::hot::{HotError, HotWallet};
+use tokio::sync::Mutex;
+
+use super::{bodies::PAGE, error::of_hot};
+
+/// The most versions of a list that are kept; the cursor of an older one gets 410.
+const MAX_VERSIONS: usize = 16;
+
+/// The recent versions of a list with several pages, each with a header, by the wallet's revision.
+#[derive(Debug)]
+pub(crate) struct Listings<H, T>(Mutex<BTreeMap<i64, (H, Vec<T>)>>);
+
+impl<H, T> Default for Listings<H, T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<H: Clone, T: Clone> Listings<H, T> {
+    /// Returns a page of the version that the cursor belongs to; without a cursor, of the one that `read` returns.
+    pub(crate) async fn page(
+        &self,
+        wallet: &HotWallet,
+        query: &PageQuery,
+        read: impl Future<Output = Result<(H, Vec<T>), HotError>>,
+    ) -> Result<(H, Page<T>), ApiError> {
+        let mut versions = self.0.lock().await;
+        let revision = wallet.revision().await.map_err(of_hot)?;
+        let oldest = if query.cursor.is_some() { 0 } else { revision };
+        for (revision, version) in versions.range(oldest..).rev() {
+            if let Ok(page) = select(query, *revision, version) {
+                return Ok(page);
+            }
+        }
+        let version = read.await.map_err(of_hot)?;
+        let (header, page) = select(query, revision, &version)?;
+        if page.next_cursor.is_some() {
+            versions.insert(revision, version);
+            if versions.len() > MAX_VERSIONS {
+                versions.pop_first();
+            }
+        }
+        Ok((header, page))
+    }
+}
+
+fn select<H: Clone, T: Clone>(
+    query: &PageQuery,
+    revision: i64,
+    (header, items): &(H, Vec<T>),
+) -> Result<(H, Page<T>), ApiError> {
+    let Page {
+        items: indexes,
+        next_cursor,
+    } = query.select(0..items.len(), PAGE, |index| (revision, *index))?;
+    let items = indexes
+        .into_iter()
+        .map(|index| items[index].clone())
+        .collect();
+    Ok((header.clone(), Page { items, next_cursor }))
+}

@@ -1,0 +1,81 @@
+//! The steps that all spending routes share.
+
+use futures_util::future::BoxFuture;
+use synod_service::ApiError;
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{Intent, Order, Paid},
+};
+use tokio::time::{Instant, sleep_until, timeout_at};
+
+use super::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot};
+
+/// A request to spend from a wallet.
+pub(crate) struct Spend<'a> {
+    wallet: &'a OpenWallet,
+    explorer: &'a Explorer,
+    intent: Intent,
+    pub(crate) deadline: Instant,
+}
+
+impl<'a> Spend<'a> {
+    pub(crate) fn new(state: &'a AppState, wallet: &'a OpenWallet, intent: Intent) -> Self {
+        Self {
+            wallet,
+            explorer: state.wallets.explorer(),
+            intent,
+            deadline: broadcast_deadline(state).deadline(),
+        }
+    }
+
+    /// Returns the payment of a repeated request, or else syncs the wallet and pays the order.
+    pub(crate) fn pay(
+        self,
+        order: BoxFuture<'a, Result<Order, ApiError>>,
+    ) -> BoxFuture<'a, Result<Paid, ApiError>> {
+        Box::pin(async move {
+            if let Some(paid) = self.repeat().await? {
+                return Ok(paid);
+            }
+            self.wallet.refresh(self.explorer).await?;
+            match order.await {
+                Ok(order) => {
+                    let order = order.with_intent(self.intent);
+                    Ok(self
+                        .wallet
+                        .pay(self.explorer, &order, sleep_until(self.deadline))
+                        .await?)
+                }
+                // A concurrent copy of this request may have spent what the order needs.
+                Err(error) => self.repeat().await?.ok_or(error),
+            }
+        })
+    }
+
+    /// Returns the payment of a repeated request, also if the wallet is locked or cannot be synced.
+    pub(crate) fn repeat(&self) -> BoxFuture<'_, Result<Option<Paid>, ApiError>> {
+        Box::pin(async move {
+            let hot = self.wallet.hot();
+            if hot
+                .stored_attempts(&self.intent)
+                .await
+                .map_err(of_hot)?
+                .is_empty()
+            {
+                return Ok(None);
+            }
+            let synced = match timeout_at(self.deadline, self.wallet.refresh(self.explorer)).await {
+                Ok(synced) => synced.map_err(ApiError::from),
+                Err(_) => Err(of_hot(self.explorer.timed_out().into())),
+            };
+            match hot
+                .repeat(self.explorer, &self.intent, sleep_until(self.deadline))
+                .await
+            {
+                Ok(Some(paid)) => Ok(Some(self.wallet.announce_payment(paid).await)),
+                // Only a synced wallet can tell that nothing was paid.
+                unpaid => synced.and(unpaid.map_err(of_hot)),
+            }
+        })
+    }
+}

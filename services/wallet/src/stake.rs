@@ -1,0 +1,81 @@
+//! Stake transactions of the service, each made at most once per `Idempotency-Key`.
+
+use axum::http::{HeaderMap, StatusCode};
+use synod_api::wallet::PaymentBody;
+use synod_service::{ApiError, Json};
+use synod_wallet_core::psbt::Overrides;
+use synod_wallet_hot::{
+    hot::Intent,
+    staking::{StakeRequest, Staking},
+};
+use synod_wallet_offline::exit::Failure;
+
+use super::{
+    AppState,
+    bodies::{fee_rate_or_estimate, idempotency_key, paid_body},
+    error::of_failure,
+    problems::StakeProblem,
+    spend::Spend,
+};
+
+/// The query of the routes that check the validator.
+#[derive(Debug, Default, serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct StakeQuery {
+    /// Proceed even if the key is unknown or slashed.
+    #[serde(default)]
+    force: bool,
+}
+
+/// Builds, signs, stores and broadcasts the transaction of a request.
+pub(crate) async fn submit(
+    state: &AppState,
+    (name, headers): (&str, &HeaderMap),
+    request: StakeRequest,
+    fee_rate_sat_vb: Option<f64>,
+    query: StakeQuery,
+) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+    let intent = Intent::new(idempotency_key(headers)?, request.canonical());
+    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
+    let order = Box::pin(async {
+        let mut staking = Staking::new(wallet.hot(), explorer)
+            .await
+            .map_err(refusal)?;
+        staking.is_forced = query.force;
+        let fee_rate = fee_rate_or_estimate(fee_rate_sat_vb, explorer).await?;
+        staking
+            .order(&request, fee_rate, Overrides::default())
+            .await
+            .map(|(order, _)| order)
+            .map_err(refusal)
+    });
+    Ok(paid_body(
+        &Spend::new(state, &wallet, intent).pay(order).await?,
+    ))
+}
+
+/// Converts a failure of the shared staking code, with the remedy that there is over REST.
+#[expect(clippy::needless_pass_by_value, reason = "an argument of `map_err`")]
+pub(crate) fn refusal(failure: Failure) -> ApiError {
+    const STATUS: &str =
+        "GET /v1/wallets/{name}/stake lists the stake, and when its unbonding ends.";
+    const FORCE: &str =
+        "The explorer's GET /v1/validators lists the keys; ?force=true skips this check.";
+    let detail = failure.message();
+    match failure.code() {
+        "no-stake" => StakeProblem::NoStake
+            .error(detail)
+            .with_hint("Use a network with stake: `synod up --engine pos` or `--engine dpos`."),
+        "validator-unknown" => StakeProblem::UnknownValidator
+            .error(detail)
+            .with_hint(FORCE),
+        "validator-slashed" => StakeProblem::SlashedValidator.error(detail),
+        "nothing-free" => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
+        "stake-locked" => StakeProblem::Locked.error(detail).with_hint(STATUS),
+        "stake-unknown" | "stake-way" => of_failure(&failure).with_hint(STATUS),
+        "stake-delegate" => of_failure(&failure).with("field", "delegate"),
+        "stake-anchor" => of_failure(&failure).with("field", "anchor"),
+        "stake-name" => of_failure(&failure).with("field", "name"),
+        _ => of_failure(&failure),
+    }
+}

@@ -1,0 +1,335 @@
+//! The wallets that a service has open, with their keys where they are unlocked.
+
+mod attempts;
+mod backup;
+mod double_spend;
+mod error;
+mod events;
+mod listeners;
+mod manage;
+mod messages;
+mod open_wallet;
+mod psbts;
+pub(super) mod restart;
+mod test_wallets;
+mod unlocked;
+
+use std::{
+    collections::BTreeMap,
+    path::PathBuf,
+    sync::{Arc, OnceLock},
+    time::{Duration, Instant},
+};
+
+use synod_service::{RateLimiter, Shutdown};
+use synod_wallet_core::{
+    contract::ContractFile, descriptors::Descriptors, keystore::Keystore, wallet::Balance,
+};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    holdings::Holdings,
+    hot::{HotError, HotWallet},
+    store::Store,
+};
+use synod_wallet_offline::{
+    commands::read_public_wallet,
+    exit::{Exit, Failure},
+    home::{Home, WalletKind, WalletName},
+};
+use tokio::sync::Mutex;
+use zeroize::Zeroizing;
+
+use self::{attempts::PASSPHRASE_ATTEMPTS, listeners::Listeners, unlocked::UnlockedKeys};
+pub use self::{
+    error::WalletsError,
+    manage::{CreatedWallet, NewKeys},
+    open_wallet::{OpenWallet, SYNC_AGE},
+    unlocked::MAX_UNLOCKED,
+};
+
+/// Most wallets that are open at a time.
+pub const MAX_OPEN: usize = 256;
+
+/// How often a balance is read while stake or contracts keep changing; then the request gets 503.
+const MAX_BALANCE_READS: usize = 10;
+
+/// All wallets of a service.
+#[derive(Debug)]
+pub struct Wallets {
+    home: Home,
+    explorer: Explorer,
+    open: Mutex<BTreeMap<String, Arc<OpenWallet>>>,
+    /// Passphrase attempts by wallet. Locked during an attempt, so that attempts run one at a time.
+    attempts: Mutex<RateLimiter<String>>,
+    listeners: Listeners,
+    /// Locked before `open`.
+    test_wallets: Mutex<test_wallets::TestWallets>,
+}
+
+impl Wallets {
+    /// Takes the wallet directory and the explorer.
+    pub fn new(wallet_dir: PathBuf, explorer: Explorer) -> Self {
+        Self {
+            home: Home::new(wallet_dir),
+            explorer,
+            open: Mutex::default(),
+            attempts: Mutex::new(RateLimiter::new(PASSPHRASE_ATTEMPTS)),
+            listeners: Listeners::default(),
+            test_wallets: Mutex::default(),
+        }
+    }
+
+    /// Returns the explorer.
+    pub fn explorer(&self) -> &Explorer {
+        &self.explorer
+    }
+
+    /// Returns the wallets that are open.
+    pub async fn open_ones(&self) -> Vec<Arc<OpenWallet>> {
+        self.open.lock().await.values().cloned().collect()
+    }
+
+    /// Returns every wallet by name, those in memory and those in the directory.
+    ///
+    /// # Errors
+    /// When the directory cannot be read.
+    pub async fn names(&self) -> Result<Vec<String>, WalletsError> {
+        let mut names: Vec<String> = self.open.lock().await.keys().cloned().collect();
+        names.extend(
+            self.home
+                .wallets()?
+                .into_iter()
+                .map(|(name, _)| name.as_str().to_owned()),
+        );
+        names.sort();
+        names.dedup();
+        Ok(names)
+    }
+
+    /// Opens the wallets that have payments to deliver, without their keys. Half of [`MAX_OPEN`] is left for requests.
+    pub(super) async fn open_for_delivery(&self) {
+        let names = self.names().await.unwrap_or_default();
+        for name in names {
+            if let Err(error) = self.open_if_unconfirmed(&name).await {
+                tracing::warn!(wallet = name, %error, "stored payments are not sent until the wallet is used");
+            }
+        }
+    }
+
+    async fn open_if_unconfirmed(&self, name: &str) -> Result<(), WalletsError> {
+        let path = Store::path(self.home.dir(), name);
+        let is_open = self.open.lock().await.contains_key(name);
+        if is_open
+            || !Store::has_unconfirmed_payments(&path)
+                .await
+                .map_err(HotError::from)?
+        {
+            return Ok(());
+        }
+        if self.open.lock().await.len() >= MAX_OPEN / 2 {
+            return Err(WalletsError::TooMany);
+        }
+        self.find(name).await.map(drop)
+    }
+
+    /// Finds a wallet's files.
+    fn locate(&self, name: &str) -> Result<(WalletName, WalletKind), WalletsError> {
+        let found = self.home.find(Some(name));
+        found.map_err(|failure| match failure.exit() {
+            Exit::NotFound => WalletsError::NotFound(name.to_owned()),
+            _ => failure.into(),
+        })
+    }
+
+    /// Syncs a wallet and returns its balance, with the stake and contracts that it had both before and after that. Coins
+    /// that move between the two are therefore not counted twice.
+    pub(crate) async fn balance(
+        &self,
+        wallet: &OpenWallet,
+    ) -> Result<(Balance, Holdings), WalletsError> {
+        let mut before = self.holdings(wallet).await?;
+        for _ in 0..MAX_BALANCE_READS {
+            wallet.refresh(&self.explorer).await?;
+            let balance = wallet.hot.balance_between_spends().await?;
+            let after = self.holdings(wallet).await?;
+            if after == before {
+                return Ok((balance, after));
+            }
+            before = after;
+        }
+        let message = "the wallet's stake or contracts changed during each read; try again";
+        Err(Failure::new(Exit::Timeout, "wallet-busy", message).into())
+    }
+
+    /// Looks up a wallet's stake and contracts.
+    async fn holdings(&self, wallet: &OpenWallet) -> Result<Holdings, WalletsError> {
+        Ok(Holdings::of(&self.home, wallet.hot(), Some(&self.explorer)).await?)
+    }
+
+    /// Records a contract in the wallets that have one of its keys.
+    pub(crate) async fn record_contract(&self, file: &ContractFile) {
+        let (home, file) = (self.home.clone(), file.clone());
+        let warnings = blocking(move || Ok(home.record_contract(&file))).await;
+        for warning in warnings.unwrap_or_else(|error| vec![error.to_string()]) {
+            tracing::warn!(reason = warning, "a contract was not recorded");
+        }
+    }
+
+    /// Closes the databases of all open wallets. When it returns, their files no longer change.
+    pub async fn close(&self) {
+        let mut open = self.open.lock().await;
+        for name in Vec::from_iter(open.keys().cloned()) {
+            manage::close(&mut open, &name).await;
+        }
+    }
+
+    /// Returns a wallet; opens it, locked, when it is not open.
+    ///
+    /// # Errors
+    /// When there is no such wallet or its files are broken.
+    pub async fn find(&self, name: &str) -> Result<Arc<OpenWallet>, WalletsError> {
+        let mut open = self.open.lock().await;
+        if let Some(wallet) = open.get(name) {
+            return Ok(Arc::clone(wallet));
+        }
+        let (name, wallet_kind) = self.locate(name)?;
+        let public = read_public_wallet(&self.home, name, wallet_kind)?;
+        let opening = WalletAccess {
+            descriptors: public.descriptors,
+            birthday: public.birthday,
+            wallet_kind,
+            unlocked: None,
+        };
+        self.insert(&mut open, public.name.as_str(), opening).await
+    }
+
+    /// Opens a wallet of the directory with its keys, for a time or until the service stops. The last call counts.
+    ///
+    /// # Errors
+    /// When the password is wrong, or was too often within a minute, or there is no such keystore.
+    pub async fn unlock(
+        &self,
+        name: &str,
+        password: Zeroizing<String>,
+        timeout: Option<Duration>,
+    ) -> Result<Arc<OpenWallet>, WalletsError> {
+        let mut keystore = self.open_keystore(name, password).await?;
+        let mut opening = WalletAccess::of(&keystore)?;
+        if let Some(unlocked) = &mut opening.unlocked {
+            unlocked.until = timeout.map(|timeout| Instant::now() + timeout.min(MAX_UNLOCKED));
+        }
+        let mut open = self.open.lock().await;
+        let wallet = self.insert(&mut open, name, opening).await?;
+        if let Err(error) = wallet.hot.take_sealed_labels(&mut keystore).await {
+            tracing::warn!(wallet = name, %error, "labels of the keystore could not be moved to the database");
+        }
+        Ok(wallet)
+    }
+
+    /// Opens a wallet's keystore; wrong passwords are limited per minute.
+    async fn open_keystore(
+        &self,
+        name: &str,
+        password: Zeroizing<String>,
+    ) -> Result<Keystore, WalletsError> {
+        let (known, wallet_kind) = self.locate(name)?;
+        if wallet_kind == WalletKind::WatchOnly {
+            return Err(WalletsError::NoKeystore(name.to_owned()));
+        }
+        let path = self.home.keystore(&known);
+        let mut attempts = self.attempts.lock().await;
+        // An attempt counts even if the client disconnects before the response.
+        let tried = attempts.take(name.to_owned(), Instant::now());
+        tried.map_err(WalletsError::TooManyAttempts)?;
+        let keystore = blocking(move || Ok(Keystore::open(&path, &password)?)).await?;
+        attempts.reset(&name.to_owned());
+        Ok(keystore)
+    }
+
+    async fn insert(
+        &self,
+        open: &mut BTreeMap<String, Arc<OpenWallet>>,
+        name: &str,
+        opening: WalletAccess,
+    ) -> Result<Arc<OpenWallet>, WalletsError> {
+        // Unlocking keeps the instance, with its queue of spends and its subscribers.
+        if let Some(wallet) = open.get(name)
+            && *wallet.hot.descriptors() == opening.descriptors
+            && (wallet.wallet_kind, wallet.is_repeatable)
+                == (opening.wallet_kind, opening.is_seeded())
+        {
+            wallet.set_keys(opening.unlocked);
+            wallet.lock_in_time();
+            return Ok(Arc::clone(wallet));
+        }
+        if open.len() >= MAX_OPEN && !open.contains_key(name) {
+            return Err(WalletsError::TooMany);
+        }
+        let hot = HotWallet::open(
+            self.home.dir(),
+            name,
+            &opening.descriptors,
+            opening.birthday,
+        )
+        .await?;
+        let wallet = OpenWallet {
+            hot,
+            birthday: opening.birthday,
+            wallet_kind: opening.wallet_kind,
+            is_repeatable: opening.is_seeded(),
+            unlocked: std::sync::Mutex::new(opening.unlocked),
+            synced: Mutex::new(None),
+            needs_sync: false.into(),
+            outputs: Default::default(),
+            transactions: Default::default(),
+            watch: OnceLock::new(),
+            closed: Shutdown::new(),
+        };
+        let wallet = Arc::new(wallet);
+        if let Some(replaced) = open.insert(name.to_owned(), Arc::clone(&wallet)) {
+            // A subscriber may still hold the old instance, whose keys must not outlive the new timeout.
+            replaced.set_keys(None);
+        }
+        wallet.lock_in_time();
+        Ok(wallet)
+    }
+}
+
+/// What a wallet is opened with.
+struct WalletAccess {
+    descriptors: Descriptors,
+    birthday: u32,
+    wallet_kind: WalletKind,
+    unlocked: Option<UnlockedKeys>,
+}
+
+impl WalletAccess {
+    /// Keys without a keystore follow from the seed of a network, which should give the same blocks each time.
+    fn is_seeded(&self) -> bool {
+        self.unlocked
+            .as_ref()
+            .is_some_and(|keys| keys.keystore.is_none())
+    }
+
+    fn of(keystore: &Keystore) -> Result<Self, WalletsError> {
+        Ok(Self {
+            descriptors: keystore.descriptors()?,
+            birthday: keystore.header().birthday,
+            wallet_kind: WalletKind::Keys,
+            unlocked: Some(UnlockedKeys {
+                keys: Arc::new(keystore.keys()?),
+                keystore: Some(Arc::new(keystore.reopening_key())),
+                until: None,
+            }),
+        })
+    }
+}
+
+/// Runs a key derivation, which takes a core for a while, off the runtime's own threads.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, WalletsError> + Send + 'static,
+) -> Result<T, WalletsError> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|e| WalletsError::Background(e.to_string()))?
+}

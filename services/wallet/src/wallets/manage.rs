@@ -1,0 +1,270 @@
+//! Creating, renaming and deleting the wallets of a service.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use synod_wallet_core::{
+    descriptors::Descriptors,
+    keys::{AccountKeys, ScriptKind},
+    keystore::{KdfParams, Keystore, KeystoreError, NewKeystore, create_private_file},
+    mnemonic::{SeedWords, WordCount},
+    watch_only::WatchOnly,
+};
+use synod_wallet_hot::{
+    manage::{data_lost_with, hold},
+    recovery::{FoundAccount, scan, search},
+};
+use synod_wallet_offline::{
+    commands::manage::lost_files,
+    home::{WalletKind, WalletName},
+};
+use zeroize::Zeroizing;
+
+use super::{OpenWallet, WalletAccess, Wallets, WalletsError, blocking, unlocked::UnlockedKeys};
+
+/// What a wallet with keys is made of.
+#[derive(Default)]
+pub struct NewKeys {
+    /// Known seed words; new ones, when absent.
+    pub words: Option<SeedWords>,
+    /// The kind of addresses.
+    pub kind: Option<ScriptKind>,
+    /// The account number.
+    pub account: Option<u32>,
+    /// The height before which it has no payments.
+    pub birthday: u32,
+}
+
+impl NewKeys {
+    /// Settles what is open: the account that was found, else the usual one; new words where none are known.
+    fn settle(self, found: Option<&FoundAccount>) -> Result<NewKeystore, WalletsError> {
+        let usual = (self.kind.unwrap_or_default(), self.account.unwrap_or(0));
+        let (kind, account) = found.map_or(usual, |found| (found.kind, found.account));
+        Ok(NewKeystore {
+            words: match self.words {
+                Some(words) => words,
+                None => SeedWords::generate(WordCount::TwentyFour)?,
+            },
+            kind,
+            account,
+            birthday: self.birthday,
+            kdf: KdfParams::default(),
+        })
+    }
+}
+
+/// A wallet that was made.
+#[derive(Debug)]
+pub struct CreatedWallet {
+    /// The wallet, unlocked.
+    pub wallet: Arc<OpenWallet>,
+    /// Its seed words, when they are new.
+    pub new_words: Option<Zeroizing<String>>,
+    /// Where known seed words were used.
+    pub found: Vec<FoundAccount>,
+}
+
+impl Wallets {
+    /// Makes a wallet sealed under a passphrase and opens it with its keys. With known seed words, and neither kind nor
+    /// account, the explorer is searched for the ones they were used with.
+    ///
+    /// # Errors
+    /// When the name is invalid or taken, the keystore cannot be created, or the explorer is unreachable.
+    pub async fn create_from(
+        &self,
+        name: &str,
+        passphrase: Zeroizing<String>,
+        new: NewKeys,
+    ) -> Result<CreatedWallet, WalletsError> {
+        let name = self.free_name(name).await?;
+        let found = match &new.words {
+            Some(words) if new.kind.is_none() && new.account.is_none() => {
+                Some(search(&self.explorer, words).await?)
+            }
+            _ => None,
+        };
+        let first = found.as_ref().and_then(|search| search.found.first());
+        let is_new = new.words.is_none();
+        let new = new.settle(first)?;
+        let new_words = is_new.then(|| Zeroizing::new(new.words.as_str().to_owned()));
+        let path = self.home.keystore(&name);
+        let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;
+        let opening = WalletAccess::of(&keystore)?;
+        let mut open = self.open.lock().await;
+        let wallet = self.insert(&mut open, name.as_str(), opening).await?;
+        drop(open);
+        if !is_new && let Err(error) = scan(&self.explorer, wallet.hot()).await {
+            // With a given type or account the wallet is made without the explorer too.
+            if found.is_some() {
+                return Err(error.into());
+            }
+            tracing::warn!(wallet = name.as_str(), %error, "a recovered wallet was not scanned");
+        }
+        Ok(CreatedWallet {
+            wallet,
+            new_words,
+            found: found.map_or_else(Vec::new, |search| search.found),
+        })
+    }
+
+    /// Opens, or makes, a wallet of a seed that the caller keeps; nothing secret is stored and no
+    /// password is required. The faucet of `synod up` uses this.
+    ///
+    /// # Errors
+    /// When the name is bad, the seed makes no keys, or the database fails.
+    pub async fn open_from_seed(
+        &self,
+        name: &str,
+        seed: &[u8],
+        kind: ScriptKind,
+    ) -> Result<Arc<OpenWallet>, WalletsError> {
+        let name = WalletName::parse(name)?;
+        self.home.make()?;
+        let keys = AccountKeys::from_seed(seed, kind, 0)?;
+        let opening = WalletAccess {
+            descriptors: keys.descriptors(),
+            birthday: 0,
+            wallet_kind: WalletKind::Keys,
+            unlocked: Some(UnlockedKeys {
+                keys: Arc::new(keys),
+                keystore: None,
+                until: None,
+            }),
+        };
+        self.insert(&mut *self.open.lock().await, name.as_str(), opening)
+            .await
+    }
+
+    /// Makes a wallet with new seed words, sealed under a passphrase, and opens it with its keys.
+    ///
+    /// # Errors
+    /// When the name is bad or taken, or the keystore cannot be made.
+    pub async fn create(
+        &self,
+        name: &str,
+        passphrase: Zeroizing<String>,
+        birthday: u32,
+    ) -> Result<Arc<OpenWallet>, WalletsError> {
+        let new = NewKeys {
+            birthday,
+            ..NewKeys::default()
+        };
+        Ok(self.create_from(name, passphrase, new).await?.wallet)
+    }
+
+    /// Makes a watch-only wallet.
+    ///
+    /// # Errors
+    /// When the name is bad or taken, or the file cannot be written.
+    pub async fn create_watch_only(
+        &self,
+        name: &str,
+        descriptors: Descriptors,
+        birthday: u32,
+    ) -> Result<Arc<OpenWallet>, WalletsError> {
+        let name = self.free_name(name).await?;
+        let file = serde_json::json!(WatchOnly::new(&descriptors, birthday));
+        let path = self.home.watch_only(&name);
+        create_private_file(&path, format!("{file:#}\n").as_bytes())
+            .map_err(KeystoreError::from)?;
+        let opening = WalletAccess {
+            descriptors,
+            birthday,
+            wallet_kind: WalletKind::WatchOnly,
+            unlocked: None,
+        };
+        self.insert(&mut *self.open.lock().await, name.as_str(), opening)
+            .await
+    }
+
+    pub(super) async fn free_name(&self, name: &str) -> Result<WalletName, WalletsError> {
+        let name = WalletName::parse(name)?;
+        self.home.make()?;
+        if self
+            .names()
+            .await?
+            .iter()
+            .any(|known| known == name.as_str())
+            || self.test_file(name.as_str()).exists()
+        {
+            return Err(WalletsError::NameTaken(name));
+        }
+        Ok(name)
+    }
+
+    /// Gives a wallet another name; it stays unlocked.
+    ///
+    /// # Errors
+    /// When there is no such wallet, the name is taken, or another program uses the wallet.
+    pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
+        let mut open = self.open.lock().await;
+        let (old, _) = self.locate(name)?;
+        let new = WalletName::parse(new)?;
+        let is_taken = self.home.wallets()?.iter().any(|(known, _)| *known == new);
+        if is_taken || open.contains_key(new.as_str()) || self.test_file(new.as_str()).exists() {
+            return Err(WalletsError::NameTaken(new));
+        }
+        let closed = close(&mut open, name).await;
+        let moved = self.move_files(&old, &new).await;
+        let name = if moved.is_ok() { &new } else { &old };
+        if let Some(opening) = closed {
+            self.insert(&mut open, name.as_str(), opening).await?;
+        }
+        moved?;
+        drop(open);
+        self.find(new.as_str()).await
+    }
+
+    /// Deletes a wallet; one with keys, coins or labels only when that is confirmed.
+    ///
+    /// # Errors
+    /// [`WalletsError::Unconfirmed`] with what would be lost; when there is no such wallet, or another program uses it.
+    pub async fn delete(&self, name: &str, is_confirmed: bool) -> Result<(), WalletsError> {
+        let (known, wallet_kind) = self.locate(name)?;
+        if !is_confirmed {
+            let mut lost = lost_files(&self.home, &known, wallet_kind);
+            let (wallet, explorer) = (self.find(name).await?, Some(&self.explorer));
+            lost.extend(data_lost_with(&self.home, wallet.hot(), wallet_kind, explorer).await?);
+            if !lost.is_empty() {
+                return Err(WalletsError::Unconfirmed(lost));
+            }
+        }
+        let mut open = self.open.lock().await;
+        let closed = close(&mut open, name).await;
+        let deleted = match hold(&self.home, &known).await {
+            Ok(held) => self.home.delete(&held),
+            Err(failure) => Err(failure),
+        };
+        if let (Err(_), Some(opening)) = (&deleted, closed) {
+            self.insert(&mut open, name, opening).await?;
+        }
+        Ok(deleted?)
+    }
+
+    /// Finishes what an earlier run was at when it ended in the middle of renaming or deleting a wallet.
+    pub(crate) fn finish_moves(&self) {
+        if let Err(error) = self.home.finish_moves() {
+            tracing::error!(%error, "an interrupted rename or deletion of a wallet could not be finished");
+        }
+    }
+
+    async fn move_files(&self, old: &WalletName, new: &WalletName) -> Result<(), WalletsError> {
+        let (old, new) = (hold(&self.home, old).await?, hold(&self.home, new).await?);
+        Ok(self.home.rename(&old, &new)?)
+    }
+}
+
+/// Closes a wallet that is open and returns what it can be opened with again.
+pub(super) async fn close(
+    open: &mut BTreeMap<String, Arc<OpenWallet>>,
+    name: &str,
+) -> Option<WalletAccess> {
+    let wallet = open.remove(name)?;
+    wallet.closed.begin();
+    wallet.hot.close().await;
+    Some(WalletAccess {
+        descriptors: wallet.hot.descriptors().clone(),
+        birthday: wallet.birthday,
+        wallet_kind: wallet.wallet_kind,
+        unlocked: wallet.unlocked().ok(),
+    })
+}

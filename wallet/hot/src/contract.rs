@@ -1,0 +1,13 @@
+//! Contract logic that the command line and the service share: status, branch selection and spending.
+
+mod choose;
+mod party;
+mod spend;
+mod status;
+
+pub use self::{
+    choose::ContractSpender,
+    party::ContractParty,
+    spend::{UnsignedSpend, read_address, send, sign},
+    status::status_body,
+};

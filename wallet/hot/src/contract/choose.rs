@@ -1,0 +1,118 @@
+//! Selects the branch that a wallet can spend, or reports which condition is not met yet.
+
+use synod_wallet_core::contract::{Branch, Secret};
+use synod_wallet_offline::exit::{Exit, Failure};
+
+use super::ContractParty;
+use crate::explorer::ContractState;
+
+/// A contract with what this wallet has for it.
+pub struct ContractSpender<'s, 'c> {
+    /// The party that spends.
+    pub party: &'s ContractParty<'c>,
+    /// The contract's state on the chain.
+    pub state: &'s ContractState,
+    /// The known preimages of hash locks.
+    pub secrets: &'s [Secret],
+}
+
+impl<'c> ContractSpender<'_, 'c> {
+    /// Returns the branch of a name, or the one that this wallet can use.
+    pub fn choose(&self, name: Option<&str>) -> Result<&'c Branch, Failure> {
+        if self.state.coins.is_empty() {
+            let message = "the contract holds no coins";
+            let failure = Failure::new(Exit::InsufficientFunds, "contract-empty", message);
+            if let Some(spend) = self.state.spent.iter().find(|it| it.height.is_none()) {
+                return Err(failure.hint(format!(
+                    "the unconfirmed transaction {} spends them; --allow-replacement with a higher --fee-rate replaces it",
+                    spend.txid
+                )));
+            }
+            return Err(failure);
+        }
+        self.check_secrets()?;
+        if let Some(name) = name {
+            let branch = self.party.contract.branch(name)?;
+            return match self.obstacle(branch) {
+                None => Ok(branch),
+                Some(reason) => Err(closed(&[(branch, reason)])),
+            };
+        }
+        let branches = self.party.contract.branches().iter();
+        let ours = branches.filter(|branch| self.party.has_part(branch));
+        let (mut open, mut shut) = (Vec::new(), Vec::new());
+        for branch in ours {
+            match self.obstacle(branch) {
+                None => open.push(branch),
+                Some(reason) => shut.push((branch, reason)),
+            }
+        }
+        if let Some(alone) = open.iter().find(|branch| self.party.is_alone(branch)) {
+            return Ok(alone);
+        }
+        match open.as_slice() {
+            [] if shut.is_empty() => {
+                let message = "this wallet has no key of the contract";
+                let hint = "-w NAME selects another wallet; --branch NAME creates a PSBT for the other parties";
+                Err(Failure::new(Exit::Refused, "contract-foreign", message).hint(hint))
+            }
+            [] => Err(closed(&shut)),
+            [first, rest @ ..] if rest.iter().all(|it| it.is_spent_like(first)) => Ok(first),
+            several => {
+                let names: Vec<&str> = several.iter().map(|it| it.name()).collect();
+                let message = format!("several branches are open: {}", names.join(", "));
+                let failure = Failure::new(Exit::Usage, "contract-branch-choice", message);
+                Err(failure.hint("select one with --branch NAME"))
+            }
+        }
+    }
+
+    /// Reports what a branch lacks beside signatures, and when it will be there.
+    fn obstacle(&self, branch: &Branch) -> Option<String> {
+        if !branch.has_secrets(self.secrets) {
+            let hashes = branch.hashes().join(" and ");
+            return Some(format!("the secret with {hashes} is missing"));
+        }
+        let clock = self.state.clock;
+        let mut coins = self.state.coins.iter();
+        if coins.any(|coin| branch.waits(coin, clock).is_empty()) {
+            return None;
+        }
+        // The oldest is the first that is free.
+        let waits = branch.waits(self.state.coins.first()?, clock);
+        let waits: Vec<String> = waits.iter().map(ToString::to_string).collect();
+        Some(format!(
+            "{}; the chain is at block {}",
+            waits.join(" and "),
+            clock.height
+        ))
+    }
+
+    fn check_secrets(&self) -> Result<(), Failure> {
+        let branches = self.party.contract.branches();
+        let mut secrets = self.secrets.iter();
+        let wrong = secrets.find(|secret| !branches.iter().any(|branch| branch.takes(secret)));
+        let Some(wrong) = wrong else { return Ok(()) };
+        let wanted: Vec<String> = branches.iter().flat_map(Branch::hashes).collect();
+        let wanted = match wanted.as_slice() {
+            [] => "none".to_owned(),
+            hashes => format!("one with {}", hashes.join(" or ")),
+        };
+        let message = format!(
+            "this is not the contract's secret: it has SHA256 {}, and the contract needs {wanted}",
+            wrong.sha256()
+        );
+        Err(Failure::new(
+            Exit::Refused,
+            "contract-secret-wrong",
+            message,
+        ))
+    }
+}
+
+fn closed(shut: &[(&Branch, String)]) -> Failure {
+    let reasons = shut.iter();
+    let reasons = reasons.map(|(branch, reason)| format!("{} is closed: {reason}", branch.name()));
+    let message = reasons.collect::<Vec<_>>().join("\n");
+    Failure::new(Exit::Refused, "contract-closed", message)
+}

@@ -1,0 +1,51 @@
+//! A wallet's keys in a contract, and the other signers that a branch requires.
+
+use synod_wallet_core::contract::{AccountKey, Branch, Contract};
+
+/// A wallet that takes part in a contract.
+pub struct ContractParty<'c> {
+    /// The contract.
+    pub contract: &'c Contract,
+    /// The names of this wallet's keys.
+    own: Vec<&'c String>,
+}
+
+impl<'c> ContractParty<'c> {
+    /// Finds an account's keys in a contract.
+    pub fn new(contract: &'c Contract, account: &AccountKey) -> Self {
+        let keys = contract.keys().iter();
+        let own = keys.filter(|(_, key)| account.has(key));
+        Self {
+            contract,
+            own: own.map(|(name, _)| name).collect(),
+        }
+    }
+
+    /// Returns whether this wallet has all keys of a branch.
+    pub fn is_alone(&self, branch: &Branch) -> bool {
+        branch.signers().iter().all(|name| self.own.contains(&name))
+    }
+
+    /// Returns whether this wallet has a key of a branch.
+    pub fn has_part(&self, branch: &Branch) -> bool {
+        branch.signers().iter().any(|name| self.own.contains(&name))
+    }
+
+    /// Returns the alternative sets of signers that a spend of a branch still needs. Without `has_signed` they include this
+    /// wallet.
+    pub fn missing(&self, chosen: &Branch, has_signed: bool) -> Vec<Vec<String>> {
+        let branches = self.contract.branches().iter();
+        let alike = branches.filter(|branch| branch.is_spent_like(chosen));
+        let missing = alike.filter_map(|branch| {
+            let signers = branch.signers().iter().cloned();
+            if !has_signed {
+                return Some(signers.collect());
+            }
+            let (own, others): (Vec<_>, Vec<_>) =
+                signers.partition(|name| self.own.contains(&name));
+            let is_ours = !own.is_empty() || branch == chosen;
+            is_ours.then_some(others)
+        });
+        missing.collect()
+    }
+}

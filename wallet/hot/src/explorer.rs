@@ -1,0 +1,290 @@
+//! Client for the explorer's Esplora API.
+//!
+//! A wallet is synced with one batch request where the explorer supports that (`batch_sync`), else address by address (`scan`).
+//! Every request has a timeout and a limit on the size of its response (`http`).
+
+mod batch_sync;
+mod contract;
+pub mod discover;
+mod http;
+mod records;
+mod scan;
+mod scripts;
+pub mod stamp;
+pub(crate) mod taproot_coins;
+mod transactions;
+pub(crate) mod unspent;
+mod validators;
+
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use bdk_esplora::esplora_client::{self, Tx, TxStatus};
+use synod_api::stake::StakeStatus;
+use synod_wallet_core::{
+    bitcoin::{
+        FeeRate, Script, ScriptBuf, Transaction, Txid,
+        consensus::encode::serialize_hex,
+        hashes::{Hash as _, sha256},
+    },
+    stake::StakeTerms,
+    wallet::TransactionCost,
+};
+
+pub use self::contract::{ContractSpend, ContractState, MAX_CONTRACT_TRANSACTIONS};
+
+/// Requests that run at a time in one sync.
+const PARALLEL_REQUESTS: usize = 4;
+/// Confirmation target of the default fee rate, in blocks.
+const FEE_TARGET_BLOCKS: usize = 6;
+/// Confirmed transactions that the explorer gives at once; fewer are the last.
+const CHAIN_PAGE: usize = 25;
+/// Where the explorer is unless another is named.
+pub const DEFAULT_URL: &str = "http://127.0.0.1:9332/api";
+
+/// Why a request to the explorer failed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ExplorerError {
+    /// The explorer is unreachable, or returned a server error.
+    #[error("the explorer at {url} cannot be reached: {reason}")]
+    Unreachable {
+        /// Its address.
+        url: String,
+        /// What happened.
+        reason: String,
+    },
+    /// The request timed out.
+    #[error("the request to the explorer at {0} timed out")]
+    Timeout(String),
+    /// The network refused a transaction.
+    #[error("the transaction was rejected: {0}{advice}", advice = transactions::advice(.0))]
+    Rejected(String),
+    /// The network does not accept a stored transaction now, and may do so later.
+    #[error("the network does not accept the transaction yet: {0}")]
+    Deferred(String),
+    /// The response is invalid.
+    #[error("invalid response from the explorer: {0}")]
+    Invalid(String),
+    /// The wallet is in offline mode.
+    #[error("the explorer is not contacted in offline mode")]
+    Offline,
+    /// The address is not of the form `http://host:port/path`.
+    #[error("invalid explorer URL '{0}' (expected http://HOST:PORT/PATH)")]
+    Url(String),
+}
+
+impl ExplorerError {
+    /// Returns the stable code of the error.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Unreachable { .. } => "explorer-unreachable",
+            Self::Timeout(_) => "explorer-timeout",
+            Self::Rejected(_) => "tx-rejected",
+            Self::Deferred(_) => "payment-unsent",
+            Self::Invalid(_) => "explorer-invalid-answer",
+            Self::Offline => "offline",
+            Self::Url(_) => "explorer-url",
+        }
+    }
+}
+
+/// A connection to one explorer.
+#[derive(Debug, Clone)]
+pub struct Explorer {
+    http: http::Http,
+    timeout: Duration,
+    /// Whether the explorer has the batch sync routes, once that is known.
+    has_batch_sync: Arc<OnceLock<bool>>,
+    /// The client of the record routes, once it is needed.
+    records: Arc<OnceLock<synod_api::ExplorerClient>>,
+}
+
+impl Explorer {
+    /// Creates a client from the URL of an Esplora API, with or without `/api`, and the timeout of each request.
+    ///
+    /// # Errors
+    /// [`ExplorerError::Url`] unless it begins with `http://`.
+    pub fn new(url: &str, timeout: Duration) -> Result<Self, ExplorerError> {
+        Ok(Self {
+            http: http::Http::new(
+                url.trim_end_matches('/'),
+                timeout.max(Duration::from_secs(1)),
+            )?,
+            timeout,
+            has_batch_sync: Arc::default(),
+            records: Arc::default(),
+        })
+    }
+
+    /// Returns the timeout of each request.
+    pub fn timeout(&self) -> Duration {
+        self.timeout
+    }
+
+    /// Sends a transaction to the network.
+    ///
+    /// # Errors
+    /// [`ExplorerError::Rejected`] with the network's words when it is refused.
+    pub async fn broadcast(&self, transaction: &Transaction) -> Result<(), ExplorerError> {
+        let body = ("text/plain", serialize_hex(transaction));
+        self.http.send("/tx", Some(body)).await?.success().map(drop)
+    }
+
+    /// Returns the confirmation status of a transaction; `None` when it is unknown.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn status(&self, txid: Txid) -> Result<Option<TxStatus>, ExplorerError> {
+        let known = self.find(txid).await?;
+        Ok(known.map(|tx| tx.status))
+    }
+
+    /// Returns what a transaction costs and what it builds on; `None` when it is unknown.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn cost(&self, txid: Txid) -> Result<Option<TransactionCost>, ExplorerError> {
+        let known = self.find(txid).await?;
+        Ok(known.map(|tx| TransactionCost {
+            is_confirmed: tx.status.confirmed,
+            fee_sat: tx.fee,
+            size_vb: tx.weight.div_ceil(4),
+            parents: tx.vin.iter().map(|input| input.txid).collect(),
+        }))
+    }
+
+    /// Returns the height of the chain.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn height(&self) -> Result<u32, ExplorerError> {
+        self.http.get(http::TIP_HEIGHT).await?.parse()
+    }
+
+    /// Returns the fee rate for a confirmation within six blocks, at least the relay minimum.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn fee_rate(&self) -> Result<FeeRate, ExplorerError> {
+        let estimates = self.http.get("/fee-estimates").await?.json()?;
+        let estimate = esplora_client::convert_fee_rate(FEE_TARGET_BLOCKS, estimates);
+        Ok(estimate
+            .map_or(FeeRate::BROADCAST_MIN, fee_rate_of)
+            .max(FeeRate::BROADCAST_MIN))
+    }
+
+    /// Returns a script's transactions with the heights of their blocks, the newest first; no more
+    /// than `limit`.
+    ///
+    /// # Errors
+    /// [`ExplorerError::Invalid`] when there are more; see [`ExplorerError`] for the others.
+    pub async fn script_transactions(
+        &self,
+        script: &ScriptBuf,
+        limit: usize,
+    ) -> Result<Vec<(Transaction, Option<u32>)>, ExplorerError> {
+        let mut found = Vec::new();
+        let (base, mut last) = (script_path(script), None);
+        loop {
+            let path = match last {
+                Some(last) => format!("{base}/txs/chain/{last}"),
+                None => format!("{base}/txs"),
+            };
+            let page: Vec<Tx> = self.http.get(&path).await?.json()?;
+            let mut confirmed = page.iter().filter(|tx| tx.status.confirmed);
+            let is_last = confirmed.clone().count() < CHAIN_PAGE;
+            last = confirmed.next_back().map(|tx| tx.txid);
+            found.extend(page.iter().map(|tx| {
+                let height = tx.status.block_height.filter(|_| tx.status.confirmed);
+                (tx.to_tx(), height)
+            }));
+            if found.len() > limit {
+                let message = format!("more than {limit} transactions of one address");
+                return Err(ExplorerError::Invalid(message));
+            }
+            if is_last {
+                return Ok(found);
+            }
+        }
+    }
+
+    /// Returns the network's terms of stake; `None` where its engine has none.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn stake_terms(&self) -> Result<Option<StakeTerms>, ExplorerError> {
+        let status = self.stake_status().await?;
+        let engine = status.engine;
+        Ok(status.terms.map(|terms| {
+            let known = StakeTerms {
+                engine,
+                min_bond_sat: terms.min_bond_sat.to_sat(),
+                min_delegation_sat: terms.min_delegation_sat.to_sat(),
+                unbonding_blocks: terms.unbonding_blocks,
+                slash_percent: terms.slash_percent,
+                fee_cap_sat: terms.fee_cap_sat.to_sat(),
+                liquid_votes: None,
+            };
+            known.with_liquid_votes(terms.has_liquid_votes)
+        }))
+    }
+
+    /// Returns the height up to which nothing can be reverted; `None` where blocks are never final, and from
+    /// explorers that do not report it.
+    pub async fn final_height(&self) -> Option<u32> {
+        self.stake_status().await.ok()?.final_height
+    }
+
+    async fn stake_status(&self) -> Result<StakeStatus, ExplorerError> {
+        self.http.send("/stake", None).await?.json()
+    }
+
+    async fn find(&self, txid: Txid) -> Result<Option<Tx>, ExplorerError> {
+        let response = self.http.get(&format!("/tx/{txid}")).await?;
+        (response.status != 404)
+            .then(|| response.json())
+            .transpose()
+    }
+}
+
+fn script_path(script: &Script) -> String {
+    format!("/scripthash/{}", sha256::Hash::hash(script.as_bytes()))
+}
+
+/// Turns an estimate in sat/vB into a fee rate, rounded up; nonsense counts as none.
+fn fee_rate_of(sat_per_vb: f32) -> FeeRate {
+    let text = format!("{:.3}", sat_per_vb.max(0.0));
+    synod_wallet_core::amount::parse_fee_rate(&text).unwrap_or(FeeRate::BROADCAST_MIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_plain_http_addresses_are_taken() {
+        for good in ["http://127.0.0.1:9332/api", "http://explorer:9332/api/"] {
+            assert!(
+                Explorer::new(good, Duration::from_secs(1)).is_ok(),
+                "{good}"
+            );
+        }
+        for bad in ["", "http://", "https://x", "127.0.0.1:9332", "http://a b"] {
+            assert_eq!(
+                Explorer::new(bad, Duration::from_secs(1))
+                    .map(|_| ())
+                    .map_err(|e| e.code()),
+                Err("explorer-url")
+            );
+        }
+    }
+
+    #[test]
+    fn estimates_become_rates_and_nonsense_does_not() {
+        assert_eq!(fee_rate_of(1.5).to_sat_per_kwu(), 375);
+        assert_eq!(fee_rate_of(f32::NAN), FeeRate::BROADCAST_MIN);
+        assert_eq!(fee_rate_of(-3.0), FeeRate::BROADCAST_MIN);
+    }
+}

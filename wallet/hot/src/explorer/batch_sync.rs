@@ -1,0 +1,150 @@
+//! The batch sync routes of Synod's explorer, which plain Esplora servers lack.
+
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use synod_api::{
+    HashHex,
+    node::BlockRef,
+    sync::{ExplorerState, SyncAnswer, SyncBlock, SyncRequest},
+};
+use synod_wallet_core::{
+    bdk_wallet::chain::{BlockId, ConfirmationBlockTime},
+    bitcoin::{
+        BlockHash, ScriptBuf, Transaction, Txid,
+        consensus::deserialize,
+        hashes::{Hash as _, sha256},
+    },
+    wallet::{ScriptQuery, ScriptUpdate},
+};
+
+use super::{Explorer, ExplorerError, http::Post};
+
+impl Explorer {
+    /// Returns whether the server is known to have only the Esplora API.
+    pub fn is_plain(&self) -> bool {
+        self.has_batch_sync.get() == Some(&false)
+    }
+
+    /// Returns a token for the explorer's current state; `None` for a plain Esplora server. With `after` it waits up to
+    /// `wait` for a different state.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn state(
+        &self,
+        after: Option<&str>,
+        wait: Duration,
+    ) -> Result<Option<String>, ExplorerError> {
+        let path = match after {
+            Some(after) => format!(
+                "/state?wait_ms={}&after={}",
+                wait.as_millis(),
+                escape(after)
+            ),
+            None => "/state".to_owned(),
+        };
+        let state: Option<ExplorerState> = self.request(&path, None).await?;
+        Ok(state.map(|response| response.state))
+    }
+
+    /// Fetches the new transactions of some scripts, with the state token of the response; `None` for a plain Esplora server.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn script_update(
+        &self,
+        query: &ScriptQuery,
+    ) -> Result<Option<(ScriptUpdate, String)>, ExplorerError> {
+        let block = |block: &BlockId| BlockRef {
+            height: block.height,
+            hash: HashHex::from_internal(block.hash.to_byte_array()),
+        };
+        let txid = |txid: &Txid| HashHex::from_internal(txid.to_byte_array());
+        let request = SyncRequest {
+            scripthashes: query.scripts.iter().map(script_hash).collect(),
+            known_blocks: query.known_blocks.iter().map(block).collect(),
+            known_txids: query.known_txids.iter().map(txid).collect(),
+        };
+        let body = ("application/json", serde_json::json!(request).to_string());
+        let response: Option<SyncAnswer> = self.request("/scripthashes/sync", Some(body)).await?;
+        response
+            .map(|response| Ok((read(&response)?, response.state)))
+            .transpose()
+    }
+
+    /// Returns `None` when the explorer lacks these routes.
+    async fn request<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        post: Option<Post>,
+    ) -> Result<Option<T>, ExplorerError> {
+        if self.is_plain() {
+            return Ok(None);
+        }
+        let response = self.http.send(path, post).await?;
+        if matches!(response.status, 404 | 405) {
+            let _ = self.has_batch_sync.set(false);
+            return Ok(None);
+        }
+        let body = response.json()?;
+        let _ = self.has_batch_sync.set(true);
+        Ok(Some(body))
+    }
+}
+
+/// Percent-encodes a query value.
+fn escape(text: &str) -> String {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
+    let escaped = text.bytes().map(|byte| {
+        if plain(byte) {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
+    });
+    escaped.collect()
+}
+
+fn script_hash(script: &ScriptBuf) -> HashHex {
+    HashHex::from_bytes(sha256::Hash::hash(script.as_bytes()).to_byte_array())
+}
+
+fn read(response: &SyncAnswer) -> Result<ScriptUpdate, ExplorerError> {
+    let id = |height, hash: HashHex| BlockId {
+        height,
+        hash: BlockHash::from_byte_array(hash.to_internal()),
+    };
+    let transaction = |raw: &synod_api::HexBytes| {
+        deserialize::<Transaction>(raw.as_bytes())
+            .map_err(|error| ExplorerError::Invalid(format!("a transaction: {error}")))
+    };
+    let anchor = |block: SyncBlock| ConfirmationBlockTime {
+        block_id: id(block.height, block.hash),
+        confirmation_time: u64::from(block.time),
+    };
+    let confirmed = response.confirmed.iter();
+    let confirmed = confirmed.map(|it| Ok((transaction(&it.raw)?, anchor(it.block))));
+    let pending = response.pending.iter().map(|it| {
+        let txid = Txid::from_byte_array(it.txid.to_internal());
+        Ok((txid, it.raw.as_ref().map(transaction).transpose()?))
+    });
+    Ok(ScriptUpdate {
+        common: response.common.map(|block| id(block.height, block.hash)),
+        confirmed: confirmed.collect::<Result<_, ExplorerError>>()?,
+        covered: anchor(response.covered).block_id,
+        tip: anchor(response.tip).block_id,
+        coinbase_maturity: response.coinbase_maturity,
+        pending: pending.collect::<Result<_, ExplorerError>>()?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_may_hold_any_character() {
+        assert_eq!(escape("3-ab:7/x y&é"), "3-ab%3A7%2Fx%20y%26%C3%A9");
+    }
+}

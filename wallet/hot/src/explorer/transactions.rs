@@ -1,0 +1,132 @@
+//! Fetching and broadcasting single transactions, and advice for the reject reasons of nodes.
+
+use std::future::Future;
+
+use bdk_esplora::esplora_client::OutputStatus;
+use synod_wallet_core::bitcoin::{OutPoint, Transaction, Txid};
+
+use super::{Explorer, ExplorerError};
+
+/// The most inputs of a transaction that are looked up to find a conflict.
+const MAX_SPENDER_LOOKUPS: usize = 25;
+
+/// Bitcoin Core's reject reasons, each with what to do about it.
+const ADVICE: [(&[&str], &str); 8] = [
+    (
+        &["too-long-mempool-chain"],
+        "it depends on too many unconfirmed transactions: wait for the next block and try again",
+    ),
+    (
+        &[
+            "min relay fee not met",
+            "mempool min fee not met",
+            "mempool full",
+        ],
+        "its fee rate is below the node's minimum: try again with a higher fee rate",
+    ),
+    (
+        &["insufficient fee", "txn-mempool-conflict"],
+        "an unconfirmed transaction spends the same coins, and only a higher fee replaces it",
+    ),
+    (
+        &["missingorspent", "missing-inputs"],
+        "one of its coins is spent already, or the transaction that created it is gone",
+    ),
+    (
+        &["non-final", "non-BIP68-final"],
+        "its lock time has not been reached: try again once it has",
+    ),
+    (
+        &["premature-spend-of-coinbase"],
+        "it spends mined coins that are not mature yet: wait for more blocks",
+    ),
+    (
+        &["scriptpubkey"],
+        "nodes do not relay one of its outputs; the limit on data is max_data_bytes in the chain spec (synod up --max-data-bytes)",
+    ),
+    (
+        &["tx-size"],
+        "it exceeds the size that nodes relay: split it",
+    ),
+];
+
+/// Returns what follows a reject reason in a message; nothing for an unknown one.
+pub(super) fn advice(reason: &str) -> String {
+    let mut known = ADVICE.iter();
+    let found = known.find(|(codes, _)| codes.iter().any(|code| reason.contains(code)));
+    found.map_or_else(String::new, |(_, advice)| format!("; {advice}"))
+}
+
+impl Explorer {
+    /// Fetches a transaction; `None` when it is unknown.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn transaction(&self, txid: Txid) -> Result<Option<Transaction>, ExplorerError> {
+        let known = self.find(txid).await?;
+        match known.map(|known| known.to_tx()) {
+            Some(other) if other.compute_txid() != txid => Err(ExplorerError::Invalid(format!(
+                "the returned transaction is not {txid}"
+            ))),
+            known => Ok(known),
+        }
+    }
+
+    /// Returns the transaction that spends an output; `None` when it is unspent or unknown.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn spender(&self, output: OutPoint) -> Result<Option<Txid>, ExplorerError> {
+        let path = format!("/tx/{}/outspend/{}", output.txid, output.vout);
+        let response = self.http.get(&path).await?;
+        if response.status == 404 {
+            return Ok(None);
+        }
+        let status: OutputStatus = response.json()?;
+        Ok(status.txid)
+    }
+
+    /// Returns another transaction that spends one of these inputs of a transaction.
+    pub(crate) async fn find_conflict(
+        &self,
+        txid: Txid,
+        inputs: &[OutPoint],
+    ) -> Result<Option<Txid>, ExplorerError> {
+        for input in inputs.iter().take(MAX_SPENDER_LOOKUPS) {
+            let spender = self.spender(*input).await?;
+            if spender.is_some_and(|spender| spender != txid) {
+                return Ok(spender);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the error of a request that timed out.
+    pub fn timed_out(&self) -> ExplorerError {
+        ExplorerError::Timeout(self.http.url.clone())
+    }
+
+    /// Broadcasts a transaction, and waits for the response until `deadline` ends. A transaction that the network has already
+    /// counts as delivered.
+    ///
+    /// # Errors
+    /// [`ExplorerError::Rejected`] when the network does not have it; after any other error that is unknown.
+    pub async fn deliver(
+        &self,
+        transaction: &Transaction,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<(), ExplorerError> {
+        let delivered = async {
+            let sent = self.broadcast(transaction).await;
+            let is_rejected = matches!(sent, Err(ExplorerError::Rejected(_)));
+            if is_rejected && self.status(transaction.compute_txid()).await?.is_some() {
+                return Ok(());
+            }
+            sent
+        };
+        tokio::select! {
+            delivered = delivered => delivered,
+            () = deadline => Err(self.timed_out()),
+        }
+    }
+}

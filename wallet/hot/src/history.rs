@@ -1,0 +1,55 @@
+//! Selects transactions by date, for listings and exports.
+
+pub mod csv;
+
+use std::ops::RangeInclusive;
+
+use clap::ValueEnum;
+use serde::Deserialize;
+use synod_wallet_core::{dates::parse_utc, wallet::HistoryEntry};
+use utoipa::ToSchema;
+
+use crate::hot::{HotError, HotWallet, now_unix};
+
+/// Which transactions come first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[allow(missing_docs, reason = "comments would be shown in --help")]
+pub enum Order {
+    #[default]
+    Newest,
+    Oldest,
+}
+
+/// Which transactions are wanted.
+#[derive(Debug, Clone, Default)]
+pub struct Selection {
+    /// The sort order.
+    pub order: Order,
+    /// Dates as [`parse_date`] returns them.
+    pub since: Option<RangeInclusive<u64>>,
+    /// The last date, inclusive.
+    pub until: Option<RangeInclusive<u64>>,
+}
+
+impl Selection {
+    /// Returns these transactions of a wallet.
+    pub async fn read(&self, wallet: &HotWallet) -> Result<Vec<HistoryEntry>, HotError> {
+        let mut entries = wallet.history().await?;
+        // What has no time yet is happening now.
+        let now = now_unix();
+        let since = self.since.as_ref().map_or(0, |time| *time.start());
+        let until = self.until.as_ref().map_or(u64::MAX, |time| *time.end());
+        entries.retain(|entry| (since..=until).contains(&entry.time.unwrap_or(now)));
+        if self.order == Order::Oldest {
+            entries.reverse();
+        }
+        Ok(entries)
+    }
+}
+
+/// Reads a date: the first and last second of a year, month, day or minute.
+pub fn parse_date(text: &str) -> Result<RangeInclusive<u64>, String> {
+    let example = "expected 2026-12-21, 2026-12, 2026 or 2026-12-21T20:30 (UTC)";
+    parse_utc(text).ok_or_else(|| example.to_owned())
+}

@@ -1,0 +1,93 @@
+//! The history as CSV (RFC 4180) for spreadsheets.
+//!
+//! Security: the label is the only free text, and it is quoted here instead of by the `csv` crate. Spreadsheets also split at
+//! semicolons, tabs or spaces, after which a label could start a formula. The crate quotes either too little for that, or every
+//! text cell, which would change the columns that scripts cut out.
+
+use serde_json::json;
+use synod_wallet_core::{dates::utc, wallet::HistoryEntry};
+
+use crate::hot::Labels;
+
+const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label\r\n";
+/// The characters that start a formula; the last four are the full-width forms of the first four.
+const FORMULA: [char; 11] = [
+    '=', '+', '-', '@', '\t', '\r', '\n', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}',
+];
+
+/// Formats transactions as CSV.
+pub fn text(entries: &[HistoryEntry], labels: &Labels) -> String {
+    let rows = entries.iter().map(|entry| {
+        let cells = [
+            entry.time.map(utc),
+            Some(entry.txid.to_string()),
+            json!(entry.state).as_str().map(str::to_owned),
+            entry.height.map(|height| height.to_string()),
+            Some(entry.confirmations.to_string()),
+            Some(entry.net_sat.to_string()),
+            entry.fee_sat.map(|fee| fee.to_string()),
+            labels.of_transaction(entry).map(cell),
+        ];
+        cells.map(Option::unwrap_or_default).join(",") + "\r\n"
+    });
+    HEADER.to_owned() + &rows.collect::<String>()
+}
+
+/// Returns the contents of a CSV file. Spreadsheets read UTF-8 only after a byte-order mark.
+pub fn file(text: &str) -> Vec<u8> {
+    let mark = if text.is_ascii() { "" } else { "\u{feff}" };
+    format!("{mark}{text}").into_bytes()
+}
+
+/// Quotes free text. An apostrophe before a formula marks it as text for spreadsheets.
+fn cell(text: &str) -> String {
+    let is_formula = text.trim_start_matches(' ').starts_with(FORMULA);
+    if !is_formula && !text.contains([',', ';', '"', '\r', '\n', '\t', ' ']) {
+        return text.to_owned();
+    }
+    let mark = if is_formula { "'" } else { "" };
+    format!("\"{mark}{}\"", text.replace('"', "\"\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_text_becomes_a_formula() {
+        for text in [
+            "=1+1",
+            "+1",
+            "-1",
+            "@SUM(A1)",
+            "\t=1",
+            "\r=1",
+            " =1",
+            "\u{ff1d}1",
+        ] {
+            assert_eq!(cell(text), format!("\"'{text}\""), "{text:?}");
+        }
+        assert_eq!(cell("a=1"), "a=1");
+    }
+
+    #[test]
+    fn quotes_and_line_ends_survive_and_numbers_stay_numbers() {
+        assert_eq!(cell("say \"hi\",\nthen go"), "\"say \"\"hi\"\",\nthen go\"");
+        let entry = HistoryEntry {
+            txid: "11".repeat(32).parse().expect("a txid"),
+            net_sat: -5,
+            received_sat: 0,
+            sent_sat: 5,
+            fee_sat: None,
+            confirmations: 0,
+            height: None,
+            time: None,
+            state: synod_wallet_core::wallet::TransactionState::Pending,
+        };
+        let row = format!(",{},pending,,0,-5,,\r\n", entry.txid);
+        let written = text(&[entry], &Labels::default());
+        assert_eq!(written, format!("{HEADER}{row}"));
+        assert!(!file(&written).starts_with(b"\xef\xbb\xbf"));
+        assert!(file("é").starts_with(b"\xef\xbb\xbf"));
+    }
+}

@@ -1,0 +1,398 @@
+//! A hot or watch-only wallet: the `Wallet` of `synod-wallet-core` with its database.
+//!
+//! Every spend takes the same steps (ADR 21): take the turn (`locks`), look up its request id (`attempts`), build, sign and
+//! store the transaction (`order`), and broadcast it (`delivery`). Every future may be dropped at any await.
+
+mod amend;
+mod ancestors;
+mod attempts;
+mod backup;
+mod coins;
+mod contracts;
+mod data;
+mod delivery;
+mod double_spend;
+mod history;
+mod labels;
+mod locks;
+mod order;
+mod outcomes;
+mod pay;
+mod payments;
+mod raw;
+mod rebuild;
+mod records;
+mod reserves;
+mod stake;
+mod sync;
+mod tracking;
+
+use std::{
+    collections::HashMap,
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use synod_wallet_core::{
+    bitcoin::{BlockHash, Psbt, Txid},
+    descriptors::Descriptors,
+    keystore::KeystoreError,
+    wallet::{
+        Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress, TransactionHeights, Wallet,
+    },
+};
+use tokio::sync::Mutex;
+
+use self::locks::{LockedWallet, State, Turn, lock_file};
+pub(crate) use self::records::RecordOrder;
+pub use self::{
+    amend::{AmendRequest, Amendment, MAX_ANCESTORS},
+    attempts::Intent,
+    coins::{HeldCoin, Holds},
+    labels::Labels,
+    order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
+    pay::{Paid, PayRequest},
+    payments::PaymentFilter,
+    stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
+    sync::SyncScope,
+};
+use crate::{
+    explorer::ExplorerError,
+    store::{PaymentRow, PaymentState, Store, StoreError},
+};
+
+/// The default gap limit: unused addresses after which a full scan stops.
+pub const STOP_GAP: u32 = 25;
+
+/// How long a balance waits for the broadcasts in flight.
+const BROADCAST_WAIT: Duration = Duration::from_secs(2);
+
+/// Why a wallet operation failed.
+#[derive(Debug, thiserror::Error)]
+pub enum HotError {
+    /// The database failed or refused.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The payment could not be built.
+    #[error(transparent)]
+    Build(#[from] BuildError),
+    /// The spendable coins do not suffice, and others are held or frozen.
+    #[error("{0}; {1}")]
+    Held(BuildError, Box<Holds>),
+    /// The request timed out before its transaction was signed.
+    #[error("timed out waiting for the wallet's other payments; this request stored nothing")]
+    Busy,
+    /// A retry would not conflict with an earlier attempt that may be in the network.
+    #[error(
+        "the earlier attempt {0} of this request can still confirm, and none of its coins is available; retry after the next block"
+    )]
+    RetryUnsafe(Txid),
+    /// A safety rule refused, or signing failed.
+    #[error(transparent)]
+    Psbt(#[from] synod_wallet_core::psbt::PsbtError),
+    /// A request to the explorer failed.
+    #[error(transparent)]
+    Explorer(#[from] ExplorerError),
+    /// The wallet's state is broken.
+    #[error(transparent)]
+    Wallet(#[from] synod_wallet_core::wallet::WalletError),
+    /// The keystore could not be written.
+    #[error(transparent)]
+    Keystore(#[from] KeystoreError),
+    /// The lock file could not be taken.
+    #[error("cannot lock the wallet: {0}")]
+    Lock(std::io::Error),
+    /// The same request id came with another payment.
+    #[error("the request id was used for another payment")]
+    RequestMismatch,
+    /// The payment of this request failed before.
+    #[error("the payment of this request did not succeed: {0}")]
+    RequestFailed(String),
+    /// The database failed in a way that leaves open whether a signed payment is stored.
+    #[error(
+        "payment {0} is signed, and may have been stored despite an error ({1}); if so, the next sync sends it"
+    )]
+    MaybeStored(Txid, StoreError),
+    /// What was named is not there.
+    #[error("{0} not found")]
+    NotFound(String),
+    /// A payment that was to be given up has reached the network.
+    #[error(
+        "payment {0} has reached the network and cannot be abandoned; it can be replaced with a higher fee"
+    )]
+    AlreadySent(Txid),
+}
+
+impl HotError {
+    /// Returns the stable code of the error.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Store(e) => e.code(),
+            Self::Build(e) | Self::Held(e, _) => e.code(),
+            Self::Busy => "wallet-busy",
+            Self::RetryUnsafe(_) => "payment-undecided",
+            Self::Psbt(e) => e.code(),
+            Self::Explorer(e) => e.code(),
+            Self::Wallet(e) => e.code(),
+            Self::Keystore(e) => e.code(),
+            Self::Lock(_) => "wallet-lock",
+            Self::RequestMismatch => "request-id-taken",
+            Self::RequestFailed(_) => "payment-failed",
+            Self::MaybeStored(..) => "payment-uncertain",
+            Self::NotFound(_) => "not-found",
+            Self::AlreadySent(_) => "payment-sent",
+        }
+    }
+}
+
+/// An open wallet.
+#[derive(Debug)]
+pub struct HotWallet {
+    name: String,
+    descriptors: Descriptors,
+    store: Store,
+    lock_path: PathBuf,
+    state: Mutex<State>,
+    /// Warnings that have not been shown to the user yet.
+    notices: Mutex<Vec<String>>,
+    turn: Mutex<()>,
+    /// The tracked payments that were found confirmed, each with the tip at that time.
+    confirmed_at: Mutex<HashMap<Txid, BlockHash>>,
+}
+
+impl HotWallet {
+    /// Opens the wallet's database in a directory; makes it where there is none.
+    ///
+    /// This needs no password: it holds public descriptors only. A caller that pays brings keys
+    /// with each payment (see [`HotWallet::pay`]).
+    ///
+    /// # Errors
+    /// When the database is another wallet's, or fails.
+    pub async fn open(
+        directory: &Path,
+        name: &str,
+        descriptors: &Descriptors,
+        birthday: u32,
+    ) -> Result<Self, HotError> {
+        let path = Store::path(directory, name);
+        let lock_path = directory.join(format!(".{name}.sqlite.lock"));
+        let _lock = lock_file(&lock_path).await?;
+        let store = Store::open(&path, descriptors, birthday).await?;
+        let wallet = load(&store, descriptors).await?;
+        let revision = store.revision().await?;
+        let state = Mutex::new(State::new(wallet, revision));
+        Ok(Self {
+            name: name.to_owned(),
+            descriptors: descriptors.clone(),
+            store,
+            lock_path,
+            state,
+            notices: Mutex::default(),
+            turn: Mutex::default(),
+            confirmed_at: Mutex::default(),
+        })
+    }
+
+    /// Returns the name.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns the public descriptors.
+    pub fn descriptors(&self) -> &Descriptors {
+        &self.descriptors
+    }
+
+    /// Returns when the wallet was last synced (Unix seconds).
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn synced_at(&self) -> Result<Option<u64>, HotError> {
+        Ok(self.store.synced_at().await?)
+    }
+
+    /// Reveals a new receiving address; it is durable before it is returned.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
+        let mut locked = self.lock().await?;
+        let address = locked.edit().new_address();
+        self.save(&mut locked).await?;
+        Ok(address)
+    }
+
+    /// Returns the first unused receiving address; it is durable before it is returned.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
+        let mut locked = self.lock().await?;
+        let address = locked.edit().unused_address();
+        self.save(&mut locked).await?;
+        Ok(address)
+    }
+
+    /// Lists the revealed receiving addresses.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn addresses(&self) -> Result<Vec<IndexedAddress>, HotError> {
+        Ok(self.lock().await?.state.wallet.addresses())
+    }
+
+    /// Returns the balance.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn balance(&self) -> Result<Balance, HotError> {
+        Ok(self.lock().await?.state.wallet.balance())
+    }
+
+    /// Returns the balance that the next spend would find. During a broadcast the change is held, which may be all funds.
+    pub async fn balance_between_spends(&self) -> Result<Balance, HotError> {
+        let balance = self.balance().await?;
+        if balance.held_sat == 0 {
+            return Ok(balance);
+        }
+        let _turn = tokio::time::timeout(BROADCAST_WAIT, self.turn()).await;
+        self.balance().await
+    }
+
+    /// Returns the transactions, newest first.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn history(&self) -> Result<Vec<HistoryEntry>, HotError> {
+        Ok(self.lock().await?.state.wallet.history())
+    }
+
+    /// Returns the balance and the heights of the transactions, with those that are new since an earlier look or at
+    /// another height, the lowest first. Transactions that syncs do not follow are left out.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn changes_since(
+        &self,
+        before: &TransactionHeights,
+    ) -> Result<(Balance, TransactionHeights, Vec<HistoryEntry>), HotError> {
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        let (mut heights, mut changed) = (wallet.heights(), wallet.history_since(before));
+        heights.retain(|txid, _| before.contains_key(txid) || wallet.is_followed(*txid));
+        changed.retain(|entry| heights.contains_key(&entry.txid));
+        Ok((wallet.balance(), heights, changed))
+    }
+
+    /// Returns the height of the chain as the wallet has seen it.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn height(&self) -> Result<u32, HotError> {
+        Ok(self.lock().await?.state.wallet.height())
+    }
+
+    /// Lists payments older than `before`, newest first.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn payments(
+        &self,
+        before: Option<i64>,
+        limit: u32,
+    ) -> Result<Vec<PaymentRow>, HotError> {
+        Ok(self.store.payments(before, limit).await?)
+    }
+
+    /// Puts the coins back into a PSBT of this wallet whose signer gave back signatures only.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn restore(&self, psbt: &mut Psbt) -> Result<(), HotError> {
+        let locked = self.lock().await?;
+        locked.state.wallet.restore(psbt);
+        Ok(())
+    }
+
+    /// Gives up a draft, so that its coins are free again.
+    ///
+    /// # Errors
+    /// [`HotError::NotFound`] when there is no such draft.
+    pub async fn release(&self, payment: i64) -> Result<(), HotError> {
+        let mut locked = self.lock().await?;
+        let found = self
+            .store
+            .find_payment(payment)
+            .await?
+            .filter(|row| row.state == PaymentState::Draft);
+        let row = found.ok_or_else(|| HotError::NotFound(format!("draft {payment}")))?;
+        let revision = self
+            .store
+            .end_payment(row.id, PaymentState::Released, None, None)
+            .await?;
+        locked.committed(Some(revision));
+        Ok(())
+    }
+
+    /// Returns a number that rises with each change of the wallet.
+    pub async fn revision(&self) -> Result<i64, HotError> {
+        Ok(self.store.revision().await?)
+    }
+
+    /// Closes the database so that its files can be moved; later operations fail.
+    pub async fn close(&self) {
+        self.store.close().await;
+    }
+
+    async fn save(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
+        let revision = match self.take_changes(locked).await? {
+            Some(changes) => Some(self.store.save(Some(&changes)).await?),
+            None => None,
+        };
+        locked.committed(revision);
+        Ok(())
+    }
+
+    /// Takes the wallet's changes for a commit, after recording which payments they replace.
+    ///
+    /// Correctness: the replacements are stored first, because they would not be detected again after the changes.
+    async fn take_changes(
+        &self,
+        locked: &mut LockedWallet<'_>,
+    ) -> Result<Option<ChangeSet>, HotError> {
+        let conflicts = locked.edit().take_conflicts();
+        if !conflicts.replaced.is_empty() {
+            let revision = self.store.record_conflicts(&conflicts).await?;
+            locked.committed(Some(revision));
+        }
+        for txid in conflicts.orphaned {
+            tracing::warn!(wallet = self.name, %txid, "payment lost with a replaced transaction");
+        }
+        Ok(locked.edit().take_changes())
+    }
+}
+
+async fn load(store: &Store, descriptors: &Descriptors) -> Result<Wallet, HotError> {
+    if let Some(stored) = store.load(descriptors).await? {
+        let mut wallet = Wallet::load(descriptors, stored)?;
+        wallet.set_position(store.position().await?);
+        wallet.set_frozen(store.frozen().await?);
+        for payment in store.payments_in(PaymentState::Signed).await? {
+            if let Some(transaction) = payment.transaction {
+                wallet.apply_unsent(transaction);
+            }
+        }
+        return Ok(wallet);
+    }
+    let mut wallet = Wallet::create(descriptors)?;
+    let changes = wallet.take_changes();
+    store.save(changes.as_ref()).await?;
+    Ok(wallet)
+}
+
+/// Returns the time in Unix seconds.
+pub fn now_unix() -> u64 {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |since| since.as_secs())
+}

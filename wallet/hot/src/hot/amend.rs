@@ -1,0 +1,317 @@
+//! Fee bumping (RBF and CPFP) and cancellation of unconfirmed payments.
+
+use std::{collections::BTreeSet, future::pending};
+
+use serde_json::{Value, json};
+use synod_wallet_core::{
+    bitcoin::{FeeRate, Psbt, Txid},
+    psbt::{Overrides, Review, Signer},
+    wallet::{BuildError, MAX_PACKAGE_TRANSACTIONS, Package, Replacement, Wallet},
+};
+
+use super::{HotError, HotWallet, Order, Paid, Preview, rebuild::Rebuild};
+use crate::{
+    explorer::{Explorer, ExplorerError},
+    store::PaymentRow,
+};
+
+/// Most transactions that are looked at to find what an unconfirmed one builds on; most of them are confirmed.
+pub const MAX_ANCESTORS: usize = 1000;
+/// How often a fee rate is raised to what the network requires, if none is given. Each reason applies once.
+const MAX_RAISES: usize = 4;
+
+/// What is done about an unconfirmed payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Amendment {
+    /// Replaces it by the same one with a higher fee.
+    Bump,
+    /// Replaces it by one to the wallet itself.
+    Cancel,
+    /// Pays for it, and for all that it builds on, by a child.
+    Cpfp,
+}
+
+/// An unconfirmed payment that is to be amended.
+#[derive(Debug, Clone, Copy)]
+pub struct AmendRequest {
+    /// What is done.
+    pub amendment: Amendment,
+    /// The unconfirmed payment.
+    pub txid: Txid,
+    /// The new fee rate; without one it is the explorer's estimate, and at least what a replacement has to pay.
+    pub fee_rate: Option<FeeRate>,
+    /// Whether later payments that spend its change may be cancelled.
+    pub cancels_later: bool,
+    /// Whether the recipient may get less, where neither change nor other coins can bear the fee. A payment that was to
+    /// send everything needs no such word.
+    pub fee_from_amount: bool,
+    /// What is allowed by name.
+    pub overrides: Overrides,
+}
+
+/// The data read from the explorer and the database before the wallet is locked.
+struct AmendmentBasis {
+    fee_rate: FeeRate,
+    package: Package,
+    rebuild: Option<Rebuild>,
+    fee_from_amount: bool,
+}
+
+impl HotWallet {
+    /// Builds and reviews the amendment of a payment without keeping or signing anything.
+    ///
+    /// # Errors
+    /// When it cannot be built.
+    pub async fn preview_amendment(
+        &self,
+        explorer: Option<&Explorer>,
+        request: &AmendRequest,
+    ) -> Result<Preview, HotError> {
+        self.preview_order(&self.amendment(explorer, request).await?)
+            .await
+    }
+
+    /// Amends an unconfirmed payment; as with a payment, the transaction is durable before it is sent.
+    ///
+    /// # Errors
+    /// As [`HotWallet::pay`].
+    pub async fn amend(
+        &self,
+        keys: &impl Signer,
+        explorer: Option<&Explorer>,
+        request: &AmendRequest,
+    ) -> Result<Paid, HotError> {
+        let order = self.amendment(explorer, request).await?;
+        self.pay_order(keys, explorer, &order, pending()).await
+    }
+
+    /// Makes a PSBT of the amendment of a payment, to be signed elsewhere.
+    ///
+    /// # Errors
+    /// When it cannot be built.
+    pub async fn draft_amendment(
+        &self,
+        explorer: Option<&Explorer>,
+        request: &AmendRequest,
+    ) -> Result<(Review, PaymentRow), HotError> {
+        let order = self.amendment(explorer, request).await?;
+        let (preview, payment) = self.draft_order(&order).await?;
+        Ok((preview.review, payment))
+    }
+
+    /// Returns the order that builds the amendment of a payment.
+    ///
+    /// # Errors
+    /// When the explorer or the database fails.
+    pub async fn amendment(
+        &self,
+        explorer: Option<&Explorer>,
+        request: &AmendRequest,
+    ) -> Result<Order, HotError> {
+        let (request, basis) = (*request, self.basis(explorer, request).await?);
+        let text = canonical(&request, basis.fee_from_amount);
+        let mut order = Order::new(text, request.overrides, move |wallet, _| {
+            build(wallet, &request, &basis)
+        });
+        if request.amendment == Amendment::Bump {
+            order.label = self.label(&request.txid.to_string()).await?;
+        }
+        // A child replaces nothing.
+        order.instead_of = (request.amendment != Amendment::Cpfp).then_some(request.txid);
+        Ok(order)
+    }
+
+    /// Returns the text that is compared when the request id of an amendment is reused.
+    pub async fn amendment_text(&self, request: &AmendRequest) -> Result<String, HotError> {
+        Ok(canonical(
+            request,
+            self.takes_fee_from_amount(request).await?,
+        ))
+    }
+
+    async fn takes_fee_from_amount(&self, request: &AmendRequest) -> Result<bool, HotError> {
+        let payments = self.store.payments_of(request.txid).await?;
+        Ok(request.fee_from_amount || payments.iter().any(|row| sends_everything(&row.request)))
+    }
+
+    /// Fetches what the build needs beforehand, because no request is sent while the wallet is locked.
+    async fn basis(
+        &self,
+        explorer: Option<&Explorer>,
+        request: &AmendRequest,
+    ) -> Result<AmendmentBasis, HotError> {
+        let fee_rate = match (request.fee_rate, explorer) {
+            (Some(rate), _) => rate,
+            (None, Some(explorer)) => explorer.fee_rate().await?,
+            (None, None) => FeeRate::BROADCAST_MIN,
+        };
+        let package = match request.amendment {
+            Amendment::Cpfp => self.package(explorer, request.txid).await?,
+            _ => {
+                self.fetch_ancestors(explorer, vec![request.txid], false)
+                    .await?;
+                Package::new()
+            }
+        };
+        let rebuild = match request.amendment {
+            Amendment::Bump => self.find_rebuild(explorer, request.txid).await?,
+            _ => None,
+        };
+        Ok(AmendmentBasis {
+            fee_rate,
+            package,
+            rebuild,
+            fee_from_amount: self.takes_fee_from_amount(request).await?,
+        })
+    }
+
+    /// Finds an unconfirmed transaction and its unconfirmed ancestors, in the wallet or else in the explorer.
+    /// The wallet remembers their costs.
+    pub(super) async fn package(
+        &self,
+        explorer: Option<&Explorer>,
+        txid: Txid,
+    ) -> Result<Package, HotError> {
+        let (mut package, mut seen) = (Package::new(), BTreeSet::from([txid]));
+        let mut waiting = vec![txid];
+        while let Some(next) = waiting.pop() {
+            let (is_confirmed, known) = self
+                .read(|wallet| (wallet.is_in_block(next), wallet.cost(next)))
+                .await?;
+            let cost = match (known, explorer) {
+                _ if is_confirmed => continue,
+                (Some(cost), _) => Some(cost),
+                (None, Some(explorer)) => explorer.cost(next).await?,
+                (None, None) => return Err(ExplorerError::Offline.into()),
+            };
+            let cost = cost.ok_or(BuildError::UnknownTransaction(next))?;
+            if cost.is_confirmed {
+                continue;
+            }
+            let parents = cost.parents.iter().copied();
+            waiting.extend(parents.filter(|parent| seen.insert(*parent)));
+            package.insert(next, cost);
+            if seen.len() > MAX_ANCESTORS || package.len() > MAX_PACKAGE_TRANSACTIONS {
+                let message = format!("{txid} has too many unconfirmed ancestors");
+                return Err(BuildError::Other(message).into());
+            }
+        }
+        self.lock().await?.state.wallet.add_foreign_costs(&package);
+        Ok(package)
+    }
+}
+
+fn build(
+    wallet: &Wallet,
+    request: &AmendRequest,
+    basis: &AmendmentBasis,
+) -> Result<Psbt, BuildError> {
+    let mut wanted = Replacement {
+        txid: request.txid,
+        fee_rate: basis.fee_rate,
+        cancels_later: request.cancels_later,
+        fee_from_amount: basis.fee_from_amount,
+    };
+    let mut raises = 0;
+    loop {
+        let built = match request.amendment {
+            Amendment::Bump => {
+                wallet.replace_at_effective_rate(&wanted, |own| match &basis.rebuild {
+                    Some(rebuild) => rebuild.build(wallet, own),
+                    None => wallet.build_bump(own),
+                })
+            }
+            Amendment::Cancel => {
+                wallet.replace_at_effective_rate(&wanted, |own| wallet.build_cancel(own))
+            }
+            Amendment::Cpfp => wallet.build_child(request.txid, basis.fee_rate, &basis.package),
+        };
+        match built {
+            Err(BuildError::FeeTooLow(sat_per_kvb))
+                if request.fee_rate.is_none() && raises < MAX_RAISES =>
+            {
+                raises += 1;
+                wanted.fee_rate = FeeRate::from_sat_per_kwu(sat_per_kvb.div_ceil(4));
+            }
+            Err(BuildError::UnknownTransaction(txid)) => return Err(explain_absence(wallet, txid)),
+            built => return built,
+        }
+    }
+}
+
+/// Returns why a transaction is not in the wallet's history.
+fn explain_absence(wallet: &Wallet, txid: Txid) -> BuildError {
+    let conflicts = wallet
+        .transaction(txid)
+        .map_or_else(Vec::new, |transaction| wallet.conflicts(&transaction));
+    match conflicts
+        .into_iter()
+        .find(|other| wallet.is_canonical(*other))
+    {
+        Some(winner) => BuildError::Replaced(txid, winner),
+        None if wallet.is_unsent(txid) => BuildError::NotSent(txid),
+        None => BuildError::UnknownTransaction(txid),
+    }
+}
+
+/// The request as text, as payments have it; `max` is kept for the next replacement.
+fn canonical(request: &AmendRequest, fee_from_amount: bool) -> String {
+    let txid = request.txid;
+    let mut text = match request.amendment {
+        Amendment::Bump if fee_from_amount => json!({"bump": txid, "max": true}),
+        Amendment::Bump => json!({"bump": txid}),
+        Amendment::Cancel => json!({"cancel": txid}),
+        Amendment::Cpfp => json!({"cpfp": txid}),
+    };
+    if let Some(rate) = request.fee_rate {
+        text["sat_per_kwu"] = json!(rate.to_sat_per_kwu());
+    }
+    text.to_string()
+}
+
+/// Returns the payment that a request replaces.
+pub(super) fn replaced_by(request: &str) -> Option<Txid> {
+    let request: Value = serde_json::from_str(request).ok()?;
+    let replaced = request.get("bump").or_else(|| request.get("cancel"))?;
+    replaced.as_str()?.parse().ok()
+}
+
+/// Returns the transaction whose fee a request bumps.
+pub(super) fn bumped_by(request: &str) -> Option<Txid> {
+    let request: Value = serde_json::from_str(request).ok()?;
+    request.get("bump")?.as_str()?.parse().ok()
+}
+
+/// Returns whether a payment sent the whole balance, so that a higher fee is deducted from its amount.
+fn sends_everything(request: &str) -> bool {
+    let request: Value = serde_json::from_str(request).unwrap_or_default();
+    request["max"] == true || (request[0][0].is_string() && request[0][1].is_null())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requests_tell_what_they_replace_and_whether_they_send_everything() {
+        let txid = "11".repeat(32);
+        let bump = format!(r#"{{"bump":"{txid}","max":true}}"#);
+        assert_eq!(
+            replaced_by(&bump).map(|it| it.to_string()),
+            Some(txid.clone())
+        );
+        assert!(sends_everything(&bump) && sends_everything(r#"[["bcrt1",null]]"#));
+        for other in [
+            r#"[["bcrt1",1000]]"#,
+            "[]",
+            "x",
+            r#"{"stake":0,"coins":[]}"#,
+        ] {
+            assert!(
+                !sends_everything(other) && replaced_by(other).is_none(),
+                "{other}"
+            );
+        }
+        assert_eq!(replaced_by(&format!(r#"{{"cpfp":"{txid}"}}"#)), None);
+    }
+}

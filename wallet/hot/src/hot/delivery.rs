@@ -1,0 +1,359 @@
+//! Broadcasting stored transactions. Only this module decides that a delivery has failed.
+//!
+//! It has if the network refuses the first submission, or if a conflict or a stale block excludes the transaction or an
+//! ancestor. After any other result a node may have the transaction, so it keeps its coins and is sent again.
+
+use std::future::pending;
+
+use futures_util::future::BoxFuture;
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid},
+    wallet::{Obstacle, Wallet},
+};
+
+use super::{HotError, HotWallet, LockedWallet, Paid, Turn, now_unix};
+use crate::{
+    explorer::{Explorer, ExplorerError},
+    store::Settlement,
+};
+
+/// The result of one submission.
+enum Delivery {
+    Accepted,
+    /// Temporarily refused, for this reason.
+    Deferred(String),
+    /// Not submitted, because this parent is not delivered.
+    Waiting(Txid),
+    /// It will not be sent again, for this reason.
+    Failed(String),
+}
+
+/// Returns whether a node that rejects a transaction for this reason may keep it as an orphan.
+pub(super) fn is_missing_inputs(reason: &str) -> bool {
+    reason.contains("missingorspent") || reason.contains("missing-inputs")
+}
+
+impl HotWallet {
+    /// Submits a payment that was stored in this turn, and waits for the result until `deadline` ends. Fails only if the
+    /// payment will not be sent.
+    pub(super) async fn deliver_new(
+        &self,
+        _turn: Turn<'_>,
+        explorer: Option<&Explorer>,
+        mut paid: Paid,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Paid, HotError> {
+        let Some(explorer) = explorer else {
+            return Ok(paid);
+        };
+        let delivery = tokio::select! {
+            delivery = self.deliver(explorer, &paid.transaction, true) => delivery,
+            () = deadline => Err(explorer.timed_out().into()),
+        };
+        paid.unsent = match delivery {
+            Ok(Delivery::Accepted) => None,
+            Ok(Delivery::Failed(reason)) => return Err(ExplorerError::Rejected(reason).into()),
+            Ok(Delivery::Deferred(reason)) => Some(ExplorerError::Deferred(reason)),
+            Ok(Delivery::Waiting(parent)) => Some(ExplorerError::Deferred(waits_for(parent))),
+            Err(HotError::Explorer(error)) => Some(error),
+            Err(error) => Some(ExplorerError::Deferred(error.to_string())),
+        };
+        Ok(paid)
+    }
+
+    /// Stores a transaction that was signed elsewhere and has just been accepted, if it spends the wallet's coins. It is then
+    /// sent again even if the mempool loses it before the next sync. An error is only logged, because the payment is made.
+    pub async fn record_broadcast(&self, transaction: &Transaction) {
+        let txid = transaction.compute_txid();
+        let stored = async {
+            let mut locked = self.lock().await?;
+            let wallet = &locked.state.wallet;
+            if wallet.transaction(txid).is_some()
+                || !wallet.spends_own_coins(transaction)
+                || wallet.obstacle(transaction).is_some()
+            {
+                return Ok::<(), HotError>(());
+            }
+            locked
+                .edit()
+                .apply_unconfirmed(transaction.clone(), now_unix());
+            self.save(&mut locked).await
+        };
+        if let Err(error) = stored.await {
+            tracing::warn!(wallet = self.name, %txid, %error, "the result of a broadcast was not stored");
+        }
+    }
+
+    /// Takes the turn and delivers earlier payments, so that their change can be spent.
+    pub(super) async fn begin_spend(
+        &self,
+        explorer: Option<&Explorer>,
+    ) -> Result<Turn<'_>, HotError> {
+        let turn = self.turn().await?;
+        if let Some(explorer) = explorer {
+            match self.deliver_backlog(&turn, explorer).await {
+                Ok(()) | Err(HotError::Explorer(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(turn)
+    }
+
+    /// Submits every transaction that the network lacks, parents first. Stops when the explorer is unreachable.
+    pub(super) async fn deliver_backlog(
+        &self,
+        _turn: &Turn<'_>,
+        explorer: &Explorer,
+    ) -> Result<(), HotError> {
+        for transaction in self.read(Wallet::undelivered).await? {
+            let txid = transaction.compute_txid();
+            // An earlier step may have replaced it, or failed it with its parent.
+            if self.read(|wallet| wallet.is_undelivered(txid)).await?
+                && let Delivery::Deferred(reason) =
+                    self.deliver(explorer, &transaction, false).await?
+            {
+                tracing::debug!(wallet = self.name, %txid, reason, "payment deferred");
+                let remedy = if self.read(|wallet| wallet.is_unsent(txid)).await? {
+                    format!("`synod-wallet tx drop {txid}` abandons it")
+                } else {
+                    format!("`synod-wallet cancel {txid}` cancels it")
+                };
+                self.add_notice(format!("the network does not accept payment {txid} yet: {reason}; each sync tries again, and {remedy}")).await;
+            }
+        }
+        Ok(())
+    }
+
+    fn deliver<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+        transaction: &'a Transaction,
+        is_first: bool,
+    ) -> BoxFuture<'a, Result<Delivery, HotError>> {
+        Box::pin(async move {
+            let delivery = match self.check_ancestors(explorer, transaction).await? {
+                Some(delivery) => delivery,
+                None => self.broadcast(explorer, transaction, is_first).await?,
+            };
+            let reason = match &delivery {
+                Delivery::Deferred(reason) => reason.clone(),
+                Delivery::Waiting(parent) => waits_for(*parent),
+                Delivery::Accepted | Delivery::Failed(_) => return Ok(delivery),
+            };
+            self.store
+                .explain_unsent(transaction.compute_txid(), &reason)
+                .await?;
+            Ok(delivery)
+        })
+    }
+
+    /// Returns the result for a transaction that cannot be submitted now.
+    async fn check_ancestors(
+        &self,
+        explorer: &Explorer,
+        transaction: &Transaction,
+    ) -> Result<Option<Delivery>, HotError> {
+        let mut locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        let parent = transaction
+            .input
+            .iter()
+            .map(|input| input.previous_output.txid)
+            .find(|txid| wallet.is_undelivered(*txid));
+        let ancestor = match wallet.obstacle(transaction) {
+            None => return Ok(parent.map(Delivery::Waiting)),
+            Some(Obstacle::Conflict(winner)) => {
+                return self
+                    .exclude(locked, transaction, Some(winner))
+                    .await
+                    .map(Some);
+            }
+            Some(Obstacle::StaleCoinbase) => {
+                return self.exclude(locked, transaction, None).await.map(Some);
+            }
+            Some(Obstacle::MissingAncestor(ancestor)) => ancestor,
+        };
+        // An unsent payment with a missing ancestor is left out of the balance, and can be abandoned.
+        self.requeue(&mut locked, transaction).await?;
+        drop(locked);
+        Ok(Some(match parent {
+            Some(parent) => Delivery::Waiting(parent),
+            None if self.foreign_conflict(explorer, &ancestor).await?.is_some() => {
+                self.exclude(self.lock().await?, transaction, None).await?
+            }
+            None => Delivery::Deferred(waits_for(ancestor.compute_txid())),
+        }))
+    }
+
+    async fn broadcast(
+        &self,
+        explorer: &Explorer,
+        transaction: &Transaction,
+        is_first: bool,
+    ) -> Result<Delivery, HotError> {
+        let reason = match explorer.deliver(transaction, pending()).await {
+            Ok(()) => {
+                let stored = async {
+                    self.settle(&mut self.lock().await?, transaction, Settlement::Accepted)
+                        .await
+                };
+                // After an error the payment stays unsent, so the next sync records the result.
+                if let Err(error) = stored.await {
+                    tracing::warn!(wallet = self.name, %error, "the result of a broadcast was not stored");
+                }
+                return Ok(Delivery::Accepted);
+            }
+            Err(ExplorerError::Rejected(reason)) => reason,
+            Err(error) => return Err(error.into()),
+        };
+        if is_first && !is_missing_inputs(&reason) {
+            self.settle(
+                &mut self.lock().await?,
+                transaction,
+                Settlement::Rejected(&reason),
+            )
+            .await?;
+            return Ok(Delivery::Failed(reason));
+        }
+        match self.foreign_conflict(explorer, transaction).await? {
+            Some(winner) => {
+                self.exclude(self.lock().await?, transaction, Some(winner))
+                    .await
+            }
+            None => Ok(Delivery::Deferred(reason)),
+        }
+    }
+
+    /// Looks up a conflict that syncs cannot see.
+    pub(super) async fn foreign_conflict(
+        &self,
+        explorer: &Explorer,
+        transaction: &Transaction,
+    ) -> Result<Option<Txid>, HotError> {
+        let inputs = self
+            .read(|wallet| wallet.foreign_inputs(transaction))
+            .await?;
+        Ok(explorer
+            .find_conflict(transaction.compute_txid(), &inputs)
+            .await?)
+    }
+
+    /// Ends the delivery of a transaction that cannot confirm; `winner` is the conflicting one, if there is any.
+    async fn exclude(
+        &self,
+        mut locked: LockedWallet<'_>,
+        transaction: &Transaction,
+        winner: Option<Txid>,
+    ) -> Result<Delivery, HotError> {
+        let wallet = &locked.state.wallet;
+        let is_attempt = |winner| {
+            wallet.conflicts(transaction).contains(&winner) && wallet.pays_same(transaction, winner)
+        };
+        let settlement = if winner.is_some_and(is_attempt) {
+            Settlement::Replaced
+        } else {
+            tracing::warn!(wallet = self.name, txid = %transaction.compute_txid(), "payment lost");
+            Settlement::Lost
+        };
+        self.settle(&mut locked, transaction, settlement).await?;
+        Ok(Delivery::Failed(
+            "bad-txns-inputs-missingorspent".to_owned(),
+        ))
+    }
+
+    /// Stores the end of a delivery. Unless the transaction was accepted, its descendants are lost.
+    async fn settle(
+        &self,
+        locked: &mut LockedWallet<'_>,
+        transaction: &Transaction,
+        settlement: Settlement<'_>,
+    ) -> Result<(), HotError> {
+        let (txid, wallet) = (transaction.compute_txid(), locked.edit());
+        let mut settlements = vec![(txid, settlement)];
+        if settlement != Settlement::Accepted {
+            let descendants = wallet.undelivered_descendants(txid).into_iter();
+            settlements.extend(descendants.map(|child| (child, Settlement::Lost)));
+            for (txid, _) in &settlements {
+                wallet.mark_evicted(*txid, now_unix());
+            }
+        } else if matches!(wallet.obstacle(transaction), Some(Obstacle::Conflict(_)))
+            || !wallet.is_undelivered(txid)
+        {
+            // A sync has found a later state while the response was in flight.
+            return self.save(locked).await;
+        } else {
+            wallet.apply_unconfirmed(transaction.clone(), now_unix());
+        }
+        let changes = self.take_changes(locked).await?;
+        let revision = self.store.settle(&settlements, changes.as_ref()).await?;
+        locked.committed(Some(revision));
+        Ok(())
+    }
+
+    /// Makes a transaction that has left the network an unsent payment again.
+    pub(super) async fn requeue(
+        &self,
+        locked: &mut LockedWallet<'_>,
+        transaction: &Transaction,
+    ) -> Result<(), HotError> {
+        let txid = transaction.compute_txid();
+        if locked.state.wallet.is_unsent(txid) {
+            return Ok(());
+        }
+        locked.edit().mark_evicted(txid, now_unix());
+        locked.edit().apply_unsent(transaction.clone());
+        let changes = self.take_changes(locked).await?;
+        let revision = self
+            .store
+            .requeue(transaction, changes.as_ref(), now_unix())
+            .await?;
+        locked.committed(Some(revision));
+        Ok(())
+    }
+
+    /// Fails the payments whose coins a recreated network does not have.
+    pub(super) async fn fail_stranded(&self) -> Result<(), HotError> {
+        let _turn = self.turn().await?;
+        let mut locked = self.lock().await?;
+        for transaction in locked.state.wallet.undelivered() {
+            let wallet = &locked.state.wallet;
+            if wallet.is_undelivered(transaction.compute_txid())
+                && (wallet.obstacle(&transaction).is_some()
+                    || !wallet.spends_own_coins(&transaction))
+            {
+                self.settle(&mut locked, &transaction, Settlement::Lost)
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Abandons an unsent payment. Without an explorer, the caller takes the risk that the network has it.
+    ///
+    /// # Errors
+    /// [`HotError::NotFound`] when there is no such payment, [`HotError::AlreadySent`] when the network has it, or when the
+    /// explorer is unreachable.
+    pub async fn give_up(&self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
+        let _turn = self.turn().await?;
+        let transaction = self
+            .read(|wallet| wallet.transaction(txid).filter(|_| wallet.is_unsent(txid)))
+            .await?
+            .ok_or_else(|| HotError::NotFound(format!("unsent payment {txid}")))?;
+        let is_known = match explorer {
+            Some(explorer) => explorer.status(txid).await?.is_some(),
+            None => false,
+        };
+        let mut locked = self.lock().await?;
+        if is_known || !locked.state.wallet.is_unsent(txid) {
+            self.settle(&mut locked, &transaction, Settlement::Accepted)
+                .await?;
+            return Err(HotError::AlreadySent(txid));
+        }
+        self.settle(&mut locked, &transaction, Settlement::Abandoned)
+            .await
+    }
+}
+
+fn waits_for(ancestor: Txid) -> String {
+    format!("it depends on transaction {ancestor}, which is not in the mempool")
+}

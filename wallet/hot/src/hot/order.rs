@@ -1,0 +1,407 @@
+//! The steps of every transaction that the wallet builds: build it once, review it, sign exactly that, store it.
+
+use futures_util::future::BoxFuture;
+use synod_wallet_core::{
+    bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
+    payment_text::PaymentText,
+    psbt::{self, Context, Horizon, Overrides, Review, Signer},
+    wallet::{BuildError, Preconditions, Wallet},
+};
+
+use super::{
+    HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
+    attempts::{Earlier, exposed},
+    now_unix,
+};
+use crate::{
+    explorer::{Explorer, ExplorerError},
+    store::{NewPayment, PaymentRow},
+};
+
+/// How long a PSBT that is out to be signed holds its coins, in seconds (one day).
+pub const DRAFT_HOLD_SECONDS: u64 = 24 * 3600;
+
+/// Builds a transaction; on a retry it is given the one that was rejected.
+type Builder = dyn Fn(&Wallet, Option<&Transaction>) -> Result<Psbt, BuildError> + Send + Sync;
+
+/// A transaction to be built: a payment, a replacement or a stake transaction.
+pub struct Order {
+    /// The caller's id: an order that is repeated with it is paid once.
+    pub request_id: Option<String>,
+    /// Sentences for the review.
+    pub notes: Vec<String>,
+    /// The payees in the order in which the review lists them, with their labels.
+    pub payees: Vec<PaymentText>,
+    /// The label of the transaction.
+    pub label: Option<String>,
+    /// The refusals that are overridden.
+    pub overrides: Overrides,
+    /// The transaction that it replaces.
+    pub(super) instead_of: Option<Txid>,
+    /// The request as text, which is compared when the id is reused.
+    pub(super) request: String,
+    options: String,
+    build: Box<Builder>,
+}
+
+impl Order {
+    pub(super) fn new(
+        request: String,
+        overrides: Overrides,
+        build: impl Fn(&Wallet, Option<&Transaction>) -> Result<Psbt, BuildError>
+        + Send
+        + Sync
+        + 'static,
+    ) -> Self {
+        Self {
+            request_id: None,
+            notes: Vec::new(),
+            payees: Vec::new(),
+            label: None,
+            overrides,
+            instead_of: None,
+            request,
+            options: String::new(),
+            build: Box::new(build),
+        }
+    }
+
+    /// Replaces the text that is compared when the request id is reused.
+    pub(crate) fn with_request(self, request: String) -> Self {
+        Self { request, ..self }
+    }
+
+    /// Replaces the request id and all that is compared when it is reused.
+    pub fn with_intent(self, intent: Intent) -> Self {
+        Self {
+            request_id: intent.id,
+            request: intent.request,
+            options: intent.options,
+            ..self
+        }
+    }
+
+    /// Returns what identifies this request when it is repeated.
+    pub fn intent(&self) -> Intent {
+        Intent {
+            id: self.request_id.clone(),
+            request: self.request.clone(),
+            options: self.options.clone(),
+        }
+    }
+}
+
+/// A transaction that was built and reviewed, to be shown before it is signed.
+#[derive(Debug)]
+pub struct Preview {
+    /// What it does.
+    pub review: Review,
+    /// Later payments that are cancelled with the one whose place it takes, parents before children.
+    pub cancelled: Vec<Txid>,
+    intent: Intent,
+    label: Option<String>,
+    /// The number of the rejected payment that this one retries.
+    retried: Option<i64>,
+    instead_of: Option<Txid>,
+    preconditions: Preconditions,
+}
+
+/// The result of preparing a payment order.
+pub enum Prepared<'w> {
+    /// It was paid before, under the same request id.
+    Repeat(Box<Paid>),
+    /// Its transaction.
+    Ready(Box<Ready<'w>>),
+}
+
+/// A transaction that can be signed. The wallet is locked as long as this exists.
+pub struct Ready<'w> {
+    /// The transaction.
+    pub preview: Preview,
+    wallet: &'w HotWallet,
+    locked: LockedWallet<'w>,
+    turn: Turn<'w>,
+}
+
+impl Ready<'_> {
+    /// Unlocks the wallet, for example to prompt the user; [`HotWallet::resume`] continues.
+    pub fn unlock(self) -> Preview {
+        self.preview
+    }
+
+    /// Signs, stores and broadcasts the transaction; waits for the explorer until `deadline` ends.
+    ///
+    /// # Errors
+    /// When a safety rule or the network refuses, or the database fails. Nothing is paid then, except after
+    /// [`HotError::MaybeStored`].
+    pub async fn send(
+        self,
+        keys: &impl Signer,
+        overrides: Overrides,
+        explorer: Option<&Explorer>,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Paid, HotError> {
+        let Self {
+            preview,
+            wallet,
+            locked,
+            turn,
+        } = self;
+        let fee_sat = preview.review.fee_sat;
+        let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
+        wallet
+            .store_label(transaction.compute_txid(), preview.label.as_deref())
+            .await;
+        let paid = wallet
+            .store_signed(locked, preview.intent, transaction)
+            .await?;
+        wallet
+            .deliver_new(turn, explorer, Paid { fee_sat, ..paid }, deadline)
+            .await
+    }
+}
+
+impl HotWallet {
+    /// Builds and reviews an order without storing or signing anything.
+    ///
+    /// # Errors
+    /// When it cannot be built.
+    pub async fn preview_order(&self, order: &Order) -> Result<Preview, HotError> {
+        let _turn = self.turn().await?;
+        self.build(&self.lock().await?, order, &[]).await
+    }
+
+    /// Builds and reviews an order to be signed, unless it was paid before.
+    ///
+    /// # Errors
+    /// When it cannot be built, or its request id belongs to another payment or to one that is lost.
+    pub fn prepare<'w>(
+        &'w self,
+        explorer: Option<&'w Explorer>,
+        order: &'w Order,
+    ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
+        Box::pin(async move {
+            let turn = self.begin_spend(explorer).await?;
+            let locked = self.lock().await?;
+            let earlier = match self
+                .find_earlier(&locked.state.wallet, &order.intent())
+                .await?
+            {
+                Earlier::Paid(paid) => {
+                    drop((locked, turn));
+                    return Ok(Prepared::Repeat(Box::new(paid.with_fee(explorer).await)));
+                }
+                Earlier::Unpaid(earlier) => earlier,
+            };
+            let preview = self.build(&locked, order, &earlier).await?;
+            Ok(Prepared::Ready(Box::new(Ready {
+                preview,
+                wallet: self,
+                locked,
+                turn,
+            })))
+        })
+    }
+
+    /// Locks the wallet again to sign what was shown; `None` when that has become invalid meanwhile.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
+        let turn = self.turn().await?;
+        let locked = self.lock().await?;
+        let Earlier::Unpaid(earlier) = self
+            .find_earlier(&locked.state.wallet, &preview.intent)
+            .await?
+        else {
+            return Ok(None);
+        };
+        let (wallet, unsigned) = (&locked.state.wallet, &preview.review.psbt().unsigned_tx);
+        let is_valid = earlier.first().map(|payment| payment.id) == preview.retried
+            && wallet.preconditions(unsigned, preview.instead_of) == preview.preconditions;
+        Ok(is_valid.then_some(Ready {
+            preview,
+            wallet: self,
+            locked,
+            turn,
+        }))
+    }
+
+    /// Makes a PSBT of an order, to be signed elsewhere; its coins are held for a day.
+    ///
+    /// # Errors
+    /// When it cannot be built, or a safety rule refuses.
+    pub async fn draft_order(&self, order: &Order) -> Result<(Preview, PaymentRow), HotError> {
+        let _turn = self.turn().await?;
+        let mut locked = self.lock().await?;
+        let preview = self.build(&locked, order, &[]).await?;
+        let review = &preview.review;
+        let refused = review.refusals(order.overrides);
+        if !refused.is_empty() {
+            return Err(psbt::PsbtError::Refused(refused).into());
+        }
+        locked.state.wallet.check_psbt_size(review.psbt())?;
+        let wallet = locked.edit();
+        wallet.reveal_outputs(&review.psbt().unsigned_tx);
+        let coins = review.inputs.iter().map(|input| input.outpoint);
+        // What is stake, or spent by the payment that this one replaces, is no coin that another could take.
+        let coins = coins.filter(|coin| wallet.has_coin(*coin)).collect();
+        let now = now_unix();
+        let draft = NewPayment {
+            request_id: order.request_id.clone(),
+            request: order.request.clone(),
+            options: order.options.clone(),
+            is_tracked: false,
+            txid: review.txid,
+            raw: None,
+            unsigned: Some(review.psbt().unsigned_tx.clone()),
+            coins,
+            created_at: now,
+            expires_at: Some(now + DRAFT_HOLD_SECONDS),
+        };
+        self.store_label(review.txid, order.label.as_deref()).await;
+        let id = self.store_payment(&mut locked, &draft).await?;
+        let row = self.store.find_payment(id).await?;
+        let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;
+        Ok((preview, row))
+    }
+
+    /// Builds the next attempt of an order, which conflicts with each earlier one that could still confirm.
+    async fn build_attempt(
+        &self,
+        locked: &LockedWallet<'_>,
+        order: &Order,
+        earlier: &[PaymentRow],
+    ) -> Result<Psbt, HotError> {
+        let wallet = &locked.state.wallet;
+        let exposed = exposed(wallet, earlier);
+        let retried = exposed
+            .first()
+            .copied()
+            .or_else(|| earlier.first()?.transaction.as_ref());
+        let psbt = match (order.build)(wallet, retried) {
+            Ok(psbt) => psbt,
+            Err(error) => return Err(self.with_holds(locked, error).await?),
+        };
+        let spends = |coin| {
+            psbt.unsigned_tx
+                .input
+                .iter()
+                .any(|input| input.previous_output == coin)
+        };
+        for attempt in exposed {
+            if !attempt
+                .input
+                .iter()
+                .any(|input| spends(input.previous_output))
+            {
+                return Err(HotError::RetryUnsafe(attempt.compute_txid()));
+            }
+        }
+        Ok(psbt)
+    }
+
+    async fn build(
+        &self,
+        locked: &LockedWallet<'_>,
+        order: &Order,
+        earlier: &[PaymentRow],
+    ) -> Result<Preview, HotError> {
+        let (wallet, instead_of) = (&locked.state.wallet, order.instead_of);
+        let mut psbt = self.build_attempt(locked, order, earlier).await?;
+        self.descriptors.add_global_xpubs(&mut psbt);
+        let unsigned = &psbt.unsigned_tx;
+        wallet.check_size(unsigned)?;
+        let preconditions = wallet.preconditions(unsigned, instead_of);
+        let notes = [wallet.notes(unsigned, instead_of), order.notes.clone()].concat();
+        let context = Context {
+            descriptors: Some(&self.descriptors),
+            signed: &[],
+            revealed: wallet.revealed(),
+        };
+        let mut review = psbt::review(psbt, context);
+        review.notes = notes;
+        review.set_payees(&order.payees);
+        wallet.review_ancestors(&mut review);
+        review.set_horizon(Horizon {
+            height: Some(wallet.height()),
+            now_unix: now_unix(),
+            revealed: wallet.revealed(),
+        });
+        Ok(Preview {
+            review,
+            cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),
+            intent: order.intent(),
+            label: order.label.clone(),
+            retried: earlier.first().map(|payment| payment.id),
+            instead_of,
+            preconditions,
+        })
+    }
+
+    /// Stores a label before its payment, so that no reader sees the payment without it. A failure does not stop the payment.
+    async fn store_label(&self, txid: Txid, label: Option<&str>) {
+        if let Some(label) = label
+            && let Err(error) = self.set_label(&txid.to_string(), label).await
+        {
+            tracing::warn!(wallet = self.name, %txid, %error, "the label of a payment was not stored");
+        }
+    }
+
+    /// Stores a signed transaction as an unsent payment.
+    pub(super) async fn store_signed(
+        &self,
+        mut locked: LockedWallet<'_>,
+        intent: Intent,
+        transaction: Transaction,
+    ) -> Result<Paid, HotError> {
+        let (txid, wallet) = (transaction.compute_txid(), locked.edit());
+        let signed = NewPayment {
+            request_id: intent.id,
+            request: intent.request,
+            options: intent.options,
+            is_tracked: !wallet.spends_own_coins(&transaction),
+            txid,
+            raw: Some(serialize(&transaction)),
+            unsigned: None,
+            coins: transaction
+                .input
+                .iter()
+                .map(|input| input.previous_output)
+                .collect(),
+            created_at: now_unix(),
+            expires_at: None,
+        };
+        wallet.reveal_outputs(&transaction);
+        wallet.apply_unsent(transaction.clone());
+        let payment =
+            self.store_payment(&mut locked, &signed)
+                .await
+                .map_err(|error| match error {
+                    HotError::Store(error) if error.may_have_committed() => {
+                        HotError::MaybeStored(txid, error)
+                    }
+                    error => error,
+                })?;
+        Ok(Paid {
+            payment,
+            txid,
+            transaction,
+            fee_sat: None,
+            is_repeat: false,
+            unsent: Some(ExplorerError::Offline),
+        })
+    }
+
+    /// Stores a payment, its coins and the change address in one transaction.
+    async fn store_payment(
+        &self,
+        locked: &mut LockedWallet<'_>,
+        payment: &NewPayment,
+    ) -> Result<i64, HotError> {
+        let changes = self.take_changes(locked).await?;
+        let (id, revision) = self.store.insert_payment(payment, changes.as_ref()).await?;
+        locked.committed(Some(revision));
+        Ok(id)
+    }
+}

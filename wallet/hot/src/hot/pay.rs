@@ -1,0 +1,292 @@
+//! Paying: a request is paid once, and a stored payment is never reported as a failure unless the network rejected it.
+
+use std::{
+    future::{Future, pending},
+    pin::pin,
+};
+
+use serde_json::json;
+use synod_wallet_core::{
+    bitcoin::{Amount, FeeRate, Psbt, Transaction, Txid},
+    psbt::{Horizon, Overrides, Review, Signer},
+    wallet::{Funding, Payment, Recipient},
+};
+
+use super::{HotError, HotWallet, Intent, Order, Prepared, Preview, attempts::Earlier, now_unix};
+use crate::{
+    explorer::{Explorer, ExplorerError},
+    store::PaymentRow,
+};
+
+/// A payment request.
+#[derive(Debug, Clone)]
+pub struct PayRequest {
+    /// The recipients.
+    pub recipients: Vec<Recipient>,
+    /// The fee rate.
+    pub fee_rate: FeeRate,
+    /// Which coins pay, and who bears the fee.
+    pub funding: Funding,
+    /// The caller's id: a repeated request is paid once.
+    pub request_id: Option<String>,
+    /// What is allowed by name.
+    pub overrides: Overrides,
+}
+
+/// A payment that was made.
+#[derive(Debug, Clone)]
+pub struct Paid {
+    /// Its number.
+    pub payment: i64,
+    /// The transaction's id.
+    pub txid: Txid,
+    /// The transaction.
+    pub transaction: Transaction,
+    /// The fee in satoshis.
+    pub fee_sat: Option<u64>,
+    /// Whether an earlier call with the same id made it.
+    pub is_repeat: bool,
+    /// Why it is not known to have reached the network; then it is kept, and the next sync sends it again.
+    pub unsent: Option<ExplorerError>,
+}
+
+impl Paid {
+    /// Looks up the fee of a sent transaction whose inputs the wallet does not know.
+    pub(super) async fn with_fee(mut self, explorer: Option<&Explorer>) -> Self {
+        if let (Some(explorer), None, None) = (explorer, self.fee_sat, &self.unsent) {
+            let cost = explorer.cost(self.txid).await.ok().flatten();
+            self.fee_sat = cost.map(|cost| cost.fee_sat);
+        }
+        self
+    }
+
+    /// Returns the transaction if the network has accepted it.
+    pub fn delivered(self) -> Result<Transaction, ExplorerError> {
+        self.unsent.map_or(Ok(self.transaction), Err)
+    }
+}
+
+impl Intent {
+    /// Describes a payment. The fee rate is left out, because a caller may estimate it again for a retry.
+    pub fn payment(
+        id: Option<String>,
+        recipients: &[Recipient],
+        funding: &Funding,
+        label: Option<&str>,
+    ) -> Self {
+        let paid = recipients
+            .iter()
+            .map(|to| json!([to.address.to_string(), to.amount.map(Amount::to_sat)]));
+        let mut from = funding.from.clone();
+        from.sort_unstable();
+        // `--max --max-inputs` names other coins each time that it runs.
+        if recipients.iter().any(|to| to.amount.is_none()) {
+            from.clear();
+        }
+        let options = json!([
+            from,
+            funding.unconfirmed,
+            funding.fee_from_amount,
+            funding.recovery_path,
+            label
+        ]);
+        Self {
+            id,
+            request: json!(Vec::from_iter(paid)).to_string(),
+            options: options.to_string(),
+        }
+    }
+}
+
+impl PayRequest {
+    /// Returns the order that builds the payment.
+    pub fn order(&self) -> Order {
+        let payment = Payment {
+            recipients: self.recipients.clone(),
+            fee_rate: self.fee_rate,
+            reserved: Vec::new(),
+            funding: self.funding.clone(),
+        };
+        let intent = Intent::payment(
+            self.request_id.clone(),
+            &self.recipients,
+            &self.funding,
+            None,
+        );
+        Order::new(
+            String::new(),
+            self.overrides,
+            move |wallet, rejected| match rejected {
+                Some(rejected) => wallet.build_retry(&payment, rejected),
+                None => wallet.build_payment(&payment),
+            },
+        )
+        .with_intent(intent)
+    }
+}
+
+impl HotWallet {
+    /// Builds and reviews a payment without keeping or signing anything.
+    ///
+    /// # Errors
+    /// When it cannot be built.
+    pub async fn preview(&self, request: &PayRequest) -> Result<Preview, HotError> {
+        self.preview_order(&request.order()).await
+    }
+
+    /// Pays just what a preview has shown, as [`HotWallet::pay`] does; `None` when that has become invalid.
+    ///
+    /// # Errors
+    /// When a safety rule refuses, or the network does.
+    pub async fn pay_as_shown(
+        &self,
+        keys: &impl Signer,
+        explorer: Option<&Explorer>,
+        (shown, overrides): (Preview, Overrides),
+    ) -> Result<Option<Paid>, HotError> {
+        let Some(ready) = self.resume(shown).await? else {
+            return Ok(None);
+        };
+        ready
+            .send(keys, overrides, explorer, pending())
+            .await
+            .map(Some)
+    }
+
+    /// Pays: the signed transaction is durable before it is sent, and after a crash the same one is sent again. Without a
+    /// reachable explorer the next sync sends it.
+    ///
+    /// # Errors
+    /// When it cannot be built, a safety rule refuses, or the network does.
+    pub async fn pay(
+        &self,
+        keys: &impl Signer,
+        explorer: Option<&Explorer>,
+        request: &PayRequest,
+    ) -> Result<Paid, HotError> {
+        self.pay_order(keys, explorer, &request.order(), pending())
+            .await
+    }
+
+    /// Builds, signs, stores and sends an order; waits for its turn and for the explorer until `deadline` ends.
+    ///
+    /// # Errors
+    /// As [`HotWallet::pay`].
+    pub async fn pay_order(
+        &self,
+        keys: &impl Signer,
+        explorer: Option<&Explorer>,
+        order: &Order,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Paid, HotError> {
+        let mut deadline = pin!(deadline);
+        let prepared = tokio::select! {
+            prepared = self.prepare(explorer, order) => prepared?,
+            () = &mut deadline => return Err(HotError::Busy),
+        };
+        match prepared {
+            Prepared::Repeat(paid) => Ok(*paid),
+            Prepared::Ready(ready) => ready.send(keys, order.overrides, explorer, deadline).await,
+        }
+    }
+
+    /// Stores and sends a signed sweep or contract spend, unless the network has it or it is being delivered.
+    pub async fn pay_signed(
+        &self,
+        explorer: &Explorer,
+        transaction: Transaction,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Paid, HotError> {
+        let mut deadline = pin!(deadline);
+        let turn = tokio::select! {
+            turn = self.begin_spend(Some(explorer)) => turn?,
+            () = &mut deadline => return Err(HotError::Busy),
+        };
+        if let Some(paid) = self.current_attempt(&transaction).await?
+            && paid.txid == transaction.compute_txid()
+        {
+            return Ok(paid);
+        }
+        let paid = self
+            .store_signed(self.lock().await?, Intent::default(), transaction)
+            .await?;
+        self.deliver_new(turn, Some(explorer), paid, deadline).await
+    }
+
+    /// Makes a PSBT to be signed elsewhere; its coins are held for a day.
+    ///
+    /// # Errors
+    /// When it cannot be built.
+    pub async fn draft(&self, request: &PayRequest) -> Result<(Review, PaymentRow), HotError> {
+        let (preview, payment) = self.draft_order(&request.order()).await?;
+        Ok((preview.review, payment))
+    }
+
+    /// Returns what the wallet knows for the review of a PSBT from elsewhere. The explorer is queried for the height only if
+    /// the lock time is above the wallet's own.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn horizon(
+        &self,
+        explorer: Option<&Explorer>,
+        psbt: &Psbt,
+    ) -> Result<Horizon, HotError> {
+        let locked = self.lock().await?;
+        let (mut height, revealed) = (
+            Some(locked.state.wallet.height()),
+            locked.state.wallet.revealed(),
+        );
+        drop(locked);
+        let lock = psbt.unsigned_tx.lock_time;
+        if lock.is_block_height() && Some(lock.to_consensus_u32()) > height {
+            height = match explorer {
+                Some(explorer) => explorer.height().await.ok(),
+                None => None,
+            };
+        }
+        Ok(Horizon {
+            height,
+            now_unix: now_unix(),
+            revealed,
+        })
+    }
+
+    /// Returns the payment of a repeated request. This needs no keys, and succeeds while the explorer is unreachable.
+    pub async fn repeat(
+        &self,
+        explorer: &Explorer,
+        intent: &Intent,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Option<Paid>, HotError> {
+        let Some(paid) = self.find_paid(intent).await? else {
+            return Ok(None);
+        };
+        let updated = async {
+            if paid.unsent.is_none() {
+                return Ok(Some(paid.clone().with_fee(Some(explorer)).await));
+            }
+            // Its first submission may be in flight, and may yet be rejected.
+            let turn = self.begin_spend(Some(explorer)).await?;
+            let Some(paid) = self.find_paid(intent).await? else {
+                return Ok(None);
+            };
+            drop(turn);
+            Ok(Some(paid.with_fee(Some(explorer)).await))
+        };
+        tokio::select! {
+            updated = updated => updated,
+            () = deadline => Ok(Some(paid.clone())),
+        }
+    }
+
+    async fn find_paid(&self, intent: &Intent) -> Result<Option<Paid>, HotError> {
+        let locked = self.lock().await?;
+        Ok(
+            match self.find_earlier(&locked.state.wallet, intent).await? {
+                Earlier::Paid(paid) => Some(*paid),
+                Earlier::Unpaid(_) => None,
+            },
+        )
+    }
+}

@@ -1,0 +1,191 @@
+//! Payments as the API describes them: listing, filtering, and the details of each.
+
+use std::collections::BTreeMap;
+
+use synod_api::wallet::{
+    PaymentDirection, PaymentRecipient, WalletPayment, WalletPaymentState as State,
+};
+use synod_wallet_core::{
+    NETWORK,
+    bitcoin::{Address, ScriptBuf, TxOut, Txid},
+    wallet::Direction,
+};
+
+use super::{HotError, HotWallet, outcomes::Outcome};
+use crate::{
+    explorer::{Explorer, ExplorerError},
+    responses::{OutOfRange, amount, count, txid_hex},
+};
+
+/// Which payments are listed.
+#[derive(Debug, Clone, Default)]
+pub struct PaymentFilter {
+    /// Only incoming or only outgoing payments.
+    pub direction: Option<PaymentDirection>,
+    /// The script of one of the recipients.
+    pub recipient: Option<ScriptBuf>,
+}
+
+/// A payment with all that was read while the wallet was locked.
+struct Found {
+    outcome: Outcome,
+    is_followed: bool,
+    direction: Direction,
+    recipients: Vec<(u32, TxOut)>,
+}
+
+impl HotWallet {
+    /// Returns the order in which the wallet learned of its transactions. Pages follow it, because blocks do not change it.
+    pub async fn positions(&self) -> Result<BTreeMap<Txid, i64>, HotError> {
+        let listed = self.store.payment_list().await?.into_iter();
+        Ok(listed.map(|entry| (entry.txid, entry.position)).collect())
+    }
+
+    /// Returns the ids of the payments that pass a filter, the one that the wallet learned of last first.
+    pub async fn payment_ids(&self, filter: &PaymentFilter) -> Result<Vec<Txid>, HotError> {
+        let owner = self.descriptors.stake_owner().ok();
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        let mut all = self.store.payment_list().await?;
+        if filter.direction.is_some() || filter.recipient.is_some() {
+            all.retain_mut(|listed| {
+                let Some(transaction) = wallet.transaction(listed.txid).or(listed.draft.take())
+                else {
+                    return false;
+                };
+                let (direction, paid) = wallet.recipients(&transaction, owner.as_ref());
+                let is_paid =
+                    |script: &ScriptBuf| paid.iter().any(|(_, it)| it.script_pubkey == *script);
+                filter
+                    .direction
+                    .is_none_or(|it| it == direction_body(direction))
+                    && filter.recipient.as_ref().is_none_or(is_paid)
+            });
+        }
+        Ok(all.into_iter().map(|listed| listed.txid).collect())
+    }
+
+    /// Describes payments, leaving out unknown ones. Without an explorer, fees and finality are as they were last seen.
+    pub async fn describe_payments(
+        &self,
+        txids: &[Txid],
+        explorer: Option<&Explorer>,
+    ) -> Result<Vec<WalletPayment>, HotError> {
+        let (mut found, tip) = self.find_payments(txids).await?;
+        let mut fees = Vec::new();
+        for Found {
+            outcome,
+            is_followed,
+            ..
+        } in &mut found
+        {
+            if let Some(explorer) = explorer {
+                outcome.look_up(explorer, *is_followed).await?;
+            }
+            fees.push((outcome.txid, &mut outcome.progress.fee_sat));
+        }
+        self.fill_fees(fees, explorer).await?;
+        let mut final_height = None;
+        if found.iter().any(|it| it.outcome.state == State::Confirmed) {
+            final_height = self.final_height(explorer).await?;
+        }
+        let labels = self.store.labels().await?;
+        let described = found
+            .into_iter()
+            .map(|it| it.body(&labels, tip, final_height));
+        let described: Result<_, OutOfRange> = described.collect();
+        Ok(described.map_err(|error| ExplorerError::Invalid(error.to_string()))?)
+    }
+
+    /// Reads payments and the wallet's height from one state of the wallet.
+    async fn find_payments(&self, txids: &[Txid]) -> Result<(Vec<Found>, u32), HotError> {
+        let owner = self.descriptors.stake_owner().ok();
+        let locked = self.lock().await?;
+        let (wallet, mut found) = (&locked.state.wallet, Vec::new());
+        for txid in txids {
+            let Some(outcome) = self.outcome(*txid, wallet).await? else {
+                continue;
+            };
+            let (direction, paid) = wallet.recipients(&outcome.transaction, owner.as_ref());
+            let recipients = paid
+                .into_iter()
+                .map(|(vout, it)| (vout, it.clone()))
+                .collect();
+            found.push(Found {
+                is_followed: wallet.is_followed(*txid),
+                direction,
+                recipients,
+                outcome,
+            });
+        }
+        Ok((found, wallet.height()))
+    }
+}
+
+impl Found {
+    fn body(
+        self,
+        labels: &BTreeMap<String, String>,
+        tip: u32,
+        final_height: Option<u32>,
+    ) -> Result<WalletPayment, OutOfRange> {
+        let Outcome {
+            txid,
+            transaction,
+            row,
+            progress,
+            state,
+            ..
+        } = self.outcome;
+        let recipients = self.recipients.iter().map(|it| recipient(it, labels));
+        let recipients: Vec<PaymentRecipient> = recipients.collect::<Result<_, _>>()?;
+        let amounts = recipients.iter().map(|it| it.amount_sat.to_sat());
+        let of_address = || recipients.iter().find_map(|it| it.label.as_ref());
+        let height = progress.height.filter(|_| state == State::Confirmed);
+        let row = row.as_ref();
+        Ok(WalletPayment {
+            txid: txid_hex(txid),
+            direction: direction_body(self.direction),
+            state,
+            amount_sat: amount(amounts.fold(0, u64::saturating_add))?,
+            fee_sat: progress.fee_sat.map(amount).transpose()?,
+            vsize: self.outcome.is_signed.then(|| count(transaction.vsize())),
+            label: labels.get(&txid.to_string()).or_else(of_address).cloned(),
+            confirmations: height.map_or(0, |at| tip.saturating_sub(at).saturating_add(1)),
+            height,
+            is_final: height.is_some() && height <= final_height,
+            coinbase: transaction.is_coinbase(),
+            replaces: self.outcome.replaces.map(txid_hex),
+            replaced_by: self.outcome.replaced_by.map(txid_hex),
+            error: row
+                .and_then(|it| it.error.clone())
+                .filter(|_| matches!(state, State::Failed | State::Unsent)),
+            created_at: row.map(|it| it.created_at).or(progress.time),
+            payment: row.map(|it| it.id),
+            request_id: self.outcome.request_id,
+            recipients,
+        })
+    }
+}
+
+fn recipient(
+    (vout, output): &(u32, TxOut),
+    labels: &BTreeMap<String, String>,
+) -> Result<PaymentRecipient, OutOfRange> {
+    let address = Address::from_script(&output.script_pubkey, NETWORK).ok();
+    let address = address.map(|it| it.to_string());
+    Ok(PaymentRecipient {
+        label: address.as_ref().and_then(|it| labels.get(it)).cloned(),
+        address,
+        amount_sat: amount(output.value.to_sat())?,
+        vout: *vout,
+    })
+}
+
+fn direction_body(direction: Direction) -> PaymentDirection {
+    match direction {
+        Direction::Incoming => PaymentDirection::Incoming,
+        Direction::Outgoing => PaymentDirection::Outgoing,
+        Direction::Internal => PaymentDirection::Internal,
+    }
+}

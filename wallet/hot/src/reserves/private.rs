@@ -1,0 +1,151 @@
+//! Zero-knowledge proofs of reserves, for the command line and the service.
+
+use std::sync::Arc;
+
+use synod_api::{
+    HashHex,
+    wallet::{
+        PrivateReservesClaim, PrivateReservesProof, PrivateReservesVerification,
+        ProvePrivateReserves,
+    },
+};
+use synod_wallet_core::{
+    bitcoin::{Amount, hashes::Hash as _},
+    keys::AccountKeys,
+    message::private_reserves::{self, Claim, DEFAULT_KEYS, LIBRARY_NOTICE, PrivateProofError},
+};
+use synod_wallet_offline::exit::{Exit, Failure};
+
+use crate::{
+    explorer::{Explorer, taproot_coins::CoinState},
+    failure::{explorer_failure, failure},
+    hot::HotWallet,
+    responses::{amount, count},
+};
+
+/// Proves control of one coin of at least an amount, at the explorer's tip.
+///
+/// Security: the wallet is not synced, because that would send its addresses to the explorer just before the proof appears.
+pub async fn prove(
+    wallet: &HotWallet,
+    explorer: &Explorer,
+    request: ProvePrivateReserves,
+    keys: Arc<AccountKeys>,
+) -> Result<PrivateReservesProof, Failure> {
+    let size = request.anonymity_set.map_or(DEFAULT_KEYS, |it| it as usize);
+    private_reserves::check_request(size, &keys).map_err(proof_failure)?;
+    let min = Amount::from_sat(request.amount_sat.to_sat());
+    let listed = explorer.taproot_coins(min).await;
+    let listed = listed.map_err(|e| explorer_failure(&e))?;
+    let candidates = wallet.candidates(listed.coins).await.map_err(failure)?;
+    let (block, challenge) = (listed.block, request.message.clone());
+    let proven = blocking(move || {
+        let selection = private_reserves::select(candidates, size, &keys)?;
+        let claim = Claim {
+            block,
+            amount: min,
+            coins: selection.coins,
+        };
+        let proof =
+            private_reserves::prove(challenge.as_bytes(), &claim, selection.position, &keys)?;
+        Ok((proof, claim, selection.own_keys))
+    });
+    let (proof, claim, own_keys) = proven.await?.map_err(proof_failure)?;
+    Ok(PrivateReservesProof {
+        message: request.message,
+        proof,
+        claim: claim_body(&claim)?,
+        height: listed.height,
+        own_keys: count(own_keys),
+        notice: LIBRARY_NOTICE.to_owned(),
+    })
+}
+
+/// Verifies a proof for any one of the forms of a challenge, and checks its claim against the chain.
+pub async fn verify(
+    explorer: &Explorer,
+    proof: String,
+    challenges: Vec<String>,
+) -> Result<PrivateReservesVerification, Failure> {
+    let verified = blocking(move || {
+        let outcomes = challenges.iter();
+        let mut outcomes = outcomes.map(|text| private_reserves::verify(&proof, text.as_bytes()));
+        let decisive = outcomes.find(|outcome| *outcome != Err(PrivateProofError::Invalid));
+        decisive.transpose()
+    });
+    let mut result = PrivateReservesVerification {
+        notice: LIBRARY_NOTICE.to_owned(),
+        ..PrivateReservesVerification::default()
+    };
+    let Some(claim) = verified.await?.map_err(proof_failure)? else {
+        return Ok(result);
+    };
+    result.claim = Some(claim_body(&claim)?);
+    let state = explorer.claim_state(&claim).await;
+    let Some(state) = state.map_err(|e| explorer_failure(&e))? else {
+        return Ok(result);
+    };
+    for (outpoint, coin) in state.coins {
+        match coin {
+            CoinState::Unspent => {}
+            CoinState::SpentSince => result.spent_since += 1,
+            CoinState::Lost => result.lost.push(outpoint.to_string()),
+        }
+    }
+    result.height = Some(state.height);
+    // Security: the prover's key may be that of any coin, so a single false one voids the proof.
+    result.valid = result.lost.is_empty();
+    Ok(result)
+}
+
+/// Runs a computation that takes a core for a while.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, PrivateProofError> + Send + 'static,
+) -> Result<Result<T, PrivateProofError>, Failure> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|e| Failure::new(Exit::Internal, "runtime", e))
+}
+
+fn claim_body(claim: &Claim) -> Result<PrivateReservesClaim, Failure> {
+    Ok(PrivateReservesClaim {
+        amount_sat: amount(claim.amount.to_sat())?,
+        anonymity_set: count(claim.coins.len()),
+        block_hash: HashHex::from_internal(claim.block.to_byte_array()),
+    })
+}
+
+/// Gives a proof error its exit code and hint.
+pub fn proof_failure(error: PrivateProofError) -> Failure {
+    let (exit, hint) = match error {
+        PrivateProofError::NoCoin => (
+            Exit::InsufficientFunds,
+            Some(
+                "a single coin must hold the amount; after a restore, run `synod-wallet sync` first",
+            ),
+        ),
+        PrivateProofError::NotTaproot => (
+            Exit::Refused,
+            Some("create one with `synod-wallet create NAME --type tr`, and pay the amount to it"),
+        ),
+        PrivateProofError::TooFewKeys { .. } => (
+            Exit::Refused,
+            Some("choose a lower --amount or a smaller --anonymity-set"),
+        ),
+        PrivateProofError::OnlyOwnKeys => (
+            Exit::Refused,
+            Some("choose a lower --amount or a larger --anonymity-set"),
+        ),
+        PrivateProofError::Malformed(_) => {
+            (Exit::InvalidData, Some("copy the proof again in full"))
+        }
+        PrivateProofError::Invalid => (
+            Exit::InvalidData,
+            Some("compare the message exactly: spaces, line endings and letter case matter"),
+        ),
+        PrivateProofError::TooLong
+        | PrivateProofError::Version(_)
+        | PrivateProofError::SetSize(_) => (Exit::InvalidData, None),
+        PrivateProofError::NotOwner => (Exit::Internal, None),
+    };
+    Failure::new(exit, error.code(), error).maybe_hint(hint)
+}

@@ -1,0 +1,155 @@
+//! Checks the validator of a stake transaction, and describes what can be lost.
+
+use synod_api::node::DelegateStatus;
+use synod_wallet_core::{
+    amount::format_btc,
+    stake::{Delegate, StakeCoin, StakeKind},
+    wallet::StakeAction,
+};
+use synod_wallet_offline::exit::{Exit, Failure};
+
+use super::{Staking, entry};
+use crate::failure::explorer_failure;
+
+impl Staking<'_> {
+    /// Refuses an unknown or slashed key unless forced. Returns the lines that the review gains.
+    pub(super) async fn assess(&self, action: &StakeAction) -> Result<Option<String>, Failure> {
+        let Some((delegate, exposed_sat)) = self.exposure(action) else {
+            return Ok(None);
+        };
+        let key = delegate.to_string();
+        let validators = self
+            .explorer
+            .validators()
+            .await
+            .map_err(|error| explorer_failure(&error))?;
+        let validator = validators
+            .iter()
+            .find(|listed| listed.delegate.to_string() == key);
+        let status = validator.map(|listed| listed.status);
+        if !self.is_forced {
+            self.check(action, delegate, status).await?;
+        }
+        let state = match status {
+            None => "not registered",
+            Some(DelegateStatus::Benched) => "jailed",
+            Some(status) => status.name(),
+        };
+        // Security: the name comes from the network, and must not control the terminal.
+        let name = validator
+            .and_then(|listed| listed.name.as_deref())
+            .map_or_else(String::new, |name| format!(" ({})", name.escape_default()));
+        let risk = match exposed_sat
+            .saturating_mul(self.terms.slash_percent.into())
+            .div_ceil(100)
+        {
+            0 => "nothing: votes are never slashed".to_owned(),
+            sat => format!("{} if this key equivocates", format_btc(sat)),
+        };
+        Ok(Some(format!(
+            "validator    {key}{name}, {state}\nat risk      {risk}"
+        )))
+    }
+
+    /// Returns the key of the stake that an action creates, and how many of its satoshis are slashable.
+    fn exposure(&self, action: &StakeAction) -> Option<(Delegate, u64)> {
+        Some(match action {
+            StakeAction::Bond {
+                registration,
+                amount,
+            } => (registration.delegate(), amount.to_sat()),
+            StakeAction::Delegate { delegate, amount } if !self.terms.has_liquid_votes() => {
+                (*delegate, amount.to_sat())
+            }
+            StakeAction::Delegate { delegate, .. } | StakeAction::Redelegate { delegate, .. } => {
+                (*delegate, 0)
+            }
+            StakeAction::Unbond(_) | StakeAction::Renew { .. } => {
+                let amounts = action.coins().iter().map(|coin| coin.amount_sat);
+                (
+                    action.coins().first()?.program.delegate,
+                    amounts.fold(0, u64::saturating_add),
+                )
+            }
+            StakeAction::Withdraw(_) => return None,
+        })
+    }
+
+    async fn check(
+        &self,
+        action: &StakeAction,
+        delegate: Delegate,
+        status: Option<DelegateStatus>,
+    ) -> Result<(), Failure> {
+        match (status, action) {
+            (Some(DelegateStatus::Slashed), StakeAction::Unbond(coins)) => {
+                self.check_unbonding(coins).await
+            }
+            (Some(DelegateStatus::Slashed), _) => {
+                let message =
+                    format!("the key {delegate} was slashed and can never validate again");
+                Err(refusal("validator-slashed", message))
+            }
+            (None, StakeAction::Delegate { .. } | StakeAction::Redelegate { .. }) => {
+                // The wallet's own registration may still be unconfirmed.
+                let stake = self.find().await?;
+                let mut own = stake
+                    .entries
+                    .iter()
+                    .filter_map(|entry| entry.registration.as_ref());
+                if own.any(|registration| registration.delegate() == delegate) {
+                    return Ok(());
+                }
+                let message = format!("the explorer lists no validator with the key {delegate}");
+                Err(refusal("validator-unknown", message))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Stake that arrived after an offense becomes liable if it is unbonded within an unbonding period of it (ADR 5).
+    async fn check_unbonding(&self, coins: &[StakeCoin]) -> Result<(), Failure> {
+        let stake = self.find().await?;
+        for outpoint in coins.iter().map(StakeCoin::outpoint) {
+            let bonded = entry(&stake, outpoint)?.height.unwrap_or(stake.height);
+            let safe = bonded.saturating_add(self.terms.unbonding_blocks);
+            if stake.height < safe {
+                let message = format!(
+                    "the key of {outpoint} was slashed; unbonding before block {safe} lets anyone slash it with the same evidence"
+                );
+                let failure = Failure::new(Exit::Refused, "validator-slashed", message);
+                return Err(failure.hint(format!("wait until block {safe}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the action that releases stake. Votes are withdrawn at once, because unbonding outputs can be slashed.
+    pub(super) fn release(&self, coins: Vec<StakeCoin>) -> Result<StakeAction, Failure> {
+        let is_vote = |coin: &StakeCoin| {
+            self.terms.has_liquid_votes()
+                && coin.program.kind == StakeKind::Bonded
+                && !coin.is_registration()
+        };
+        match coins
+            .iter()
+            .find(|coin| is_vote(coin))
+            .map(StakeCoin::outpoint)
+        {
+            None => Ok(StakeAction::Unbond(coins)),
+            Some(_) if coins.iter().all(is_vote) => Ok(StakeAction::Withdraw(coins)),
+            Some(vote) => {
+                let message = format!(
+                    "the vote {vote} could be slashed if it were unbonded with a bond; withdraw it first"
+                );
+                Err(Failure::new(Exit::Refused, "stake-way", message))
+            }
+        }
+    }
+}
+
+fn refusal(code: &'static str, message: String) -> Failure {
+    Failure::new(Exit::Refused, code, message).hint(
+        "the explorer's page /validators lists the keys; --allow-any-validator skips this check",
+    )
+}

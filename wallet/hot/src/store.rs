@@ -1,0 +1,378 @@
+//! The database of one wallet (SQLite through sqlx). All SQL of the wallet is in this module.
+//!
+//! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
+
+mod change_set;
+mod conflicts;
+mod contracts;
+mod delivery;
+mod frozen;
+mod history;
+mod labels;
+mod payment_list;
+mod payments;
+mod row;
+mod snapshot;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use sqlx::{
+    Connection, Row, SqliteConnection, SqlitePool,
+    sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions},
+};
+use synod_schema::Schema;
+use synod_wallet_core::{
+    descriptors::Descriptors,
+    wallet::{ChangeSet, SyncPosition, WalletError},
+};
+
+pub use self::{
+    contracts::StoredSpend,
+    labels::MAX_LABELS,
+    payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
+};
+pub(crate) use self::{delivery::Settlement, labels::OnExisting};
+
+static SCHEMA: Schema = Schema::new(
+    "wallet database",
+    &[
+        (
+            1,
+            "wallet",
+            include_str!("../../../migrations/wallet/0001_wallet.sql"),
+        ),
+        (
+            2,
+            "sync",
+            include_str!("../../../migrations/wallet/0002_sync.sql"),
+        ),
+        (
+            3,
+            "labels",
+            include_str!("../../../migrations/wallet/0003_labels.sql"),
+        ),
+        (
+            4,
+            "maturity",
+            include_str!("../../../migrations/wallet/0004_maturity.sql"),
+        ),
+        (
+            5,
+            "contracts",
+            include_str!("../../../migrations/wallet/0005_contracts.sql"),
+        ),
+        (
+            6,
+            "replacements",
+            include_str!("../../../migrations/wallet/0006_replacements.sql"),
+        ),
+        (
+            7,
+            "history",
+            include_str!("../../../migrations/wallet/0007_history.sql"),
+        ),
+        (
+            8,
+            "payment list",
+            include_str!("../../../migrations/wallet/0008_payment_list.sql"),
+        ),
+        (
+            9,
+            "attempts",
+            include_str!("../../../migrations/wallet/0009_attempts.sql"),
+        ),
+    ],
+);
+
+/// Why a database operation failed.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    /// SQLite or the system failed.
+    #[error("wallet database: {0}")]
+    Sql(#[from] sqlx::Error),
+    /// The schema could not be brought up to date.
+    #[error(transparent)]
+    Schema(#[from] synod_schema::SchemaError),
+    /// A stored value cannot be what it must be.
+    #[error("the wallet database is corrupt: table {table}, {what}")]
+    Broken {
+        /// The CSV file.
+        table: &'static str,
+        /// The column or the fault.
+        what: &'static str,
+    },
+    /// The database belongs to other descriptors.
+    #[error("the wallet database belongs to another wallet")]
+    OtherWallet,
+    /// A coin is held by another payment.
+    #[error("a coin is held by another payment")]
+    Reserved,
+    /// Another payment was made under the same request id.
+    #[error("another payment was made under this request id")]
+    RequestIdTaken,
+    /// More than [`MAX_LABELS`].
+    #[error("a wallet has at most {MAX_LABELS} labels; nothing was changed")]
+    TooManyLabels,
+    /// The stored state is broken.
+    #[error(transparent)]
+    Wallet(#[from] WalletError),
+}
+
+impl StoreError {
+    /// Returns whether the write that failed may be durable nevertheless: after an I/O error other than a failed write,
+    /// such as a failed sync, the next start can find the commit in the log.
+    pub(crate) fn may_have_committed(&self) -> bool {
+        const SQLITE_IOERR: u32 = 10;
+        const SQLITE_IOERR_WRITE: u32 = 778;
+        let Self::Sql(sqlx::Error::Database(error)) = self else {
+            return false;
+        };
+        let code = error.code().and_then(|code| code.parse::<u32>().ok());
+        code.is_some_and(|code| code & 0xff == SQLITE_IOERR && code != SQLITE_IOERR_WRITE)
+    }
+
+    /// Returns the stable code of the error.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Sql(_) => "wallet-database",
+            Self::Schema(_) => "wallet-database-schema",
+            Self::Broken { .. } => "wallet-database-broken",
+            Self::OtherWallet => "wallet-database-mismatch",
+            Self::Reserved => "coin-reserved",
+            Self::RequestIdTaken => "request-id-taken",
+            Self::TooManyLabels => "labels-too-many",
+            Self::Wallet(e) => e.code(),
+        }
+    }
+}
+
+/// An open wallet database.
+#[derive(Debug, Clone)]
+pub struct Store {
+    pool: SqlitePool,
+}
+
+impl Store {
+    /// Returns the file of a wallet's database.
+    pub fn path(directory: &Path, name: &str) -> PathBuf {
+        directory.join(format!("{name}.sqlite"))
+    }
+
+    /// Opens the database, makes it where there is none, and checks that it is this wallet's.
+    ///
+    /// # Errors
+    /// When it belongs to other descriptors, or SQLite fails.
+    pub async fn open(
+        path: &Path,
+        descriptors: &Descriptors,
+        birthday: u32,
+    ) -> Result<Self, StoreError> {
+        let options = synod_schema::durable(SqliteConnectOptions::new())
+            .filename(path)
+            // The file is made below, once: a wallet that is renamed leaves no empty one behind.
+            .create_if_missing(false)
+            .journal_mode(SqliteJournalMode::Wal)
+            .auto_vacuum(SqliteAutoVacuum::None)
+            .foreign_keys(true)
+            .busy_timeout(Duration::from_secs(30));
+        make_private(path)?;
+        let pool = SqlitePoolOptions::new()
+            .max_connections(1)
+            // Kept open, so that others see that the file is in use.
+            .idle_timeout(None)
+            .max_lifetime(None)
+            // A file has no connection that could break, and the check costs each query two thread switches.
+            .test_before_acquire(false)
+            .connect_with(options)
+            .await?;
+        SCHEMA.update(&mut *pool.acquire().await?).await?;
+        let store = Self { pool };
+        store.claim(descriptors, birthday).await?;
+        Ok(store)
+    }
+
+    /// Writes whose database this is, or checks it.
+    async fn claim(&self, descriptors: &Descriptors, birthday: u32) -> Result<(), StoreError> {
+        let insert = "INSERT INTO wallet (id, network, external, internal, birthday, revision) \
+             VALUES (1, 'regtest', ?, ?, ?, 0) ON CONFLICT (id) DO NOTHING";
+        sqlx::query(insert)
+            .bind(descriptors.external())
+            .bind(descriptors.internal())
+            .bind(birthday)
+            .execute(&self.pool)
+            .await?;
+        let row = sqlx::query("SELECT external, internal FROM wallet WHERE id = 1")
+            .fetch_one(&self.pool)
+            .await?;
+        let (external, internal): (String, String) =
+            (row.try_get("external")?, row.try_get("internal")?);
+        if external != descriptors.external() || internal != descriptors.internal() {
+            return Err(StoreError::OtherWallet);
+        }
+        Ok(())
+    }
+
+    /// Returns the number of writes so far.
+    ///
+    /// # Errors
+    /// When SQLite fails.
+    pub async fn revision(&self) -> Result<i64, StoreError> {
+        let row = sqlx::query("SELECT revision FROM wallet WHERE id = 1")
+            .fetch_one(&self.pool)
+            .await?;
+        Ok(row.try_get("revision")?)
+    }
+
+    /// Returns when the wallet was last synced (Unix seconds).
+    ///
+    /// # Errors
+    /// When SQLite fails.
+    pub async fn synced_at(&self) -> Result<Option<u64>, StoreError> {
+        let row = sqlx::query("SELECT synced_at FROM wallet WHERE id = 1")
+            .fetch_one(&self.pool)
+            .await?;
+        let synced: Option<i64> = row.try_get("synced_at")?;
+        synced
+            .map(|time| row::unsigned("wallet", "synced_at", time))
+            .transpose()
+    }
+
+    /// Loads everything that BDK needs; `None` for a new wallet.
+    ///
+    /// # Errors
+    /// When a row is broken or SQLite fails.
+    pub async fn load(&self, descriptors: &Descriptors) -> Result<Option<ChangeSet>, StoreError> {
+        let mut connection = self.pool.acquire().await?;
+        change_set::load(&mut connection, descriptors).await
+    }
+
+    /// Returns how far the wallet is synced.
+    ///
+    /// # Errors
+    /// When a value is broken or SQLite fails.
+    pub async fn position(&self) -> Result<SyncPosition, StoreError> {
+        let query = "SELECT synced_height, watched_external, watched_internal, coinbase_maturity \
+             FROM wallet WHERE id = 1";
+        let row = sqlx::query(query).fetch_one(&self.pool).await?;
+        let number = |column| row::unsigned("wallet", column, row.try_get(column)?);
+        let maybe_number = |column| {
+            let number: Option<i64> = row.try_get(column)?;
+            let number = number.map(|number| row::unsigned("wallet", column, number));
+            number.transpose()
+        };
+        Ok(SyncPosition {
+            height: maybe_number("synced_height")?,
+            external: number("watched_external")?,
+            internal: number("watched_internal")?,
+            coinbase_maturity: maybe_number("coinbase_maturity")?,
+        })
+    }
+
+    /// Stores a change set, in one transaction.
+    ///
+    /// # Errors
+    /// When SQLite fails; nothing is stored then.
+    pub async fn save(&self, changes: Option<&ChangeSet>) -> Result<i64, StoreError> {
+        self.write(async |connection| save_changes(connection, changes).await)
+            .await
+    }
+
+    /// Stores what a sync found, how far it got, and when it was. Returns the new revision; `None` when the sync found
+    /// nothing.
+    ///
+    /// Correctness: a sync restarts when another process has written meanwhile. One that found nothing must not count as a
+    /// write, or concurrent syncs would restart each other forever.
+    ///
+    /// # Errors
+    /// When SQLite fails; nothing is stored then.
+    pub async fn save_sync(
+        &self,
+        changes: Option<&ChangeSet>,
+        position: SyncPosition,
+        now: u64,
+    ) -> Result<Option<i64>, StoreError> {
+        let now = row::signed("wallet", "synced_at", now)?;
+        if changes.is_none() && self.position().await? == position {
+            let update = sqlx::query("UPDATE wallet SET synced_at = ? WHERE id = 1");
+            update.bind(now).execute(&self.pool).await?;
+            return Ok(None);
+        }
+        let revision = self.write(async |connection| {
+            save_changes(connection, changes).await?;
+            let update = "UPDATE wallet SET synced_at = ?, synced_height = ?, watched_external = ?, \
+                 watched_internal = ?, coinbase_maturity = ? WHERE id = 1";
+            sqlx::query(update)
+                .bind(now)
+                .bind(position.height)
+                .bind(position.external)
+                .bind(position.internal)
+                .bind(position.coinbase_maturity)
+                .execute(connection)
+                .await?;
+            Ok(())
+        });
+        revision.await.map(Some)
+    }
+
+    /// Runs a writing transaction that awaits nothing but the database; returns the new revision.
+    async fn write<F>(&self, work: F) -> Result<i64, StoreError>
+    where
+        F: AsyncFnOnce(&mut SqliteConnection) -> Result<(), StoreError>,
+    {
+        self.write_unversioned(async |connection| {
+            work(connection).await?;
+            let raise = "UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision";
+            let row = sqlx::query(raise).fetch_one(connection).await?;
+            Ok(row.try_get("revision")?)
+        })
+        .await
+    }
+
+    /// As `write`, for data that no process caches: the revision stays, so the wallet is not reloaded.
+    async fn write_unversioned<F, T>(&self, work: F) -> Result<T, StoreError>
+    where
+        F: AsyncFnOnce(&mut SqliteConnection) -> Result<T, StoreError>,
+    {
+        let mut connection = self.pool.acquire().await?;
+        let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
+        let done = work(&mut transaction).await?;
+        transaction.commit().await?;
+        Ok(done)
+    }
+
+    /// Closes the database; what is written stays written without it.
+    pub async fn close(&self) {
+        self.pool.close().await;
+    }
+}
+
+async fn save_changes(
+    connection: &mut SqliteConnection,
+    changes: Option<&ChangeSet>,
+) -> Result<(), StoreError> {
+    match changes {
+        Some(changes) => change_set::save(connection, changes).await,
+        None => Ok(()),
+    }
+}
+
+/// Makes the file with mode 0600 before SQLite does with the system's default.
+fn make_private(path: &Path) -> Result<(), StoreError> {
+    use std::os::unix::fs::OpenOptionsExt;
+    // Closing any descriptor of the file would release the POSIX locks of this process's other connections.
+    if path.exists() {
+        return Ok(());
+    }
+    let file = std::fs::File::options()
+        .append(true)
+        .create(true)
+        .mode(0o600)
+        .open(path);
+    file.map(|_| ())
+        .map_err(|e| StoreError::Sql(sqlx::Error::Io(e)))
+}

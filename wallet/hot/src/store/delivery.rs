@@ -1,0 +1,163 @@
+//! The results of delivering signed payments.
+
+use std::path::Path;
+
+use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid, consensus::serialize, hashes::Hash},
+    wallet::ChangeSet,
+};
+
+use super::{
+    PaymentRow, PaymentState, Store, StoreError,
+    conflicts::record_loss,
+    payments::{read, select},
+    row::signed,
+    save_changes,
+};
+
+/// The stored error of a lost payment. [`PaymentRow::is_lost`] compares it, so it must not change.
+const LOST: &str = "one of its coins was spent by another transaction or no longer exists";
+
+/// How the delivery of a transaction ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Settlement<'a> {
+    Accepted,
+    /// Its first submission was refused for this reason.
+    Rejected(&'a str),
+    /// Another attempt of the same payment took its place.
+    Replaced,
+    /// A conflict or a stale block excludes it or an ancestor.
+    Lost,
+    Abandoned,
+}
+
+impl PaymentRow {
+    /// Returns whether its delivery ended with [`Settlement::Lost`].
+    pub(crate) fn is_lost(&self) -> bool {
+        self.error.as_deref() == Some(LOST)
+    }
+}
+
+impl Store {
+    /// Returns whether a database has a payment that it has not seen in a block. This neither loads nor migrates it.
+    pub async fn has_unconfirmed_payments(path: &Path) -> Result<bool, StoreError> {
+        if !path.exists() {
+            return Ok(false);
+        }
+        // A PSBT stays a draft, or is released, when its transaction reaches the network.
+        let query = "SELECT 1 FROM payments LEFT JOIN transactions USING (txid) WHERE state = 'signed' \
+             OR (last_seen > coalesce(last_evicted, 0) AND txid NOT IN (SELECT txid FROM anchors)) LIMIT 1";
+        let options = SqliteConnectOptions::new().filename(path);
+        let mut connection = SqliteConnection::connect_with(&options).await?;
+        let found = sqlx::query(query)
+            .fetch_optional(&mut connection)
+            .await?
+            .is_some();
+        connection.close().await?;
+        Ok(found)
+    }
+
+    /// Ends deliveries, frees their coins and stores the wallet's changes. Returns the new revision.
+    pub async fn settle(
+        &self,
+        settlements: &[(Txid, Settlement<'_>)],
+        changes: Option<&ChangeSet>,
+    ) -> Result<i64, StoreError> {
+        let free = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ? AND state = 'signed')";
+        let update = "UPDATE payments SET state = ?, error = ? WHERE txid = ? AND state IN ('signed', 'broadcast')";
+        self.write(async |connection| {
+            save_changes(connection, changes).await?;
+            for &(txid, settlement) in settlements {
+                let (state, error) = match settlement {
+                    Settlement::Accepted => (PaymentState::Broadcast, None),
+                    Settlement::Rejected(reason) => (PaymentState::Failed, Some(reason)),
+                    Settlement::Replaced => (PaymentState::Replaced, None),
+                    Settlement::Lost => (PaymentState::Failed, Some(LOST)),
+                    Settlement::Abandoned => (PaymentState::Released, None),
+                };
+                let key = txid.to_byte_array().to_vec();
+                sqlx::query(free)
+                    .bind(&key)
+                    .execute(&mut *connection)
+                    .await?;
+                sqlx::query(update)
+                    .bind(state.as_str())
+                    .bind(error)
+                    .bind(&key)
+                    .execute(&mut *connection)
+                    .await?;
+                if settlement == Settlement::Lost {
+                    record_loss(connection, txid, LOST).await?;
+                }
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Makes a transaction an unsent payment again, which holds its coins. Returns the new revision.
+    pub(crate) async fn requeue(
+        &self,
+        transaction: &Transaction,
+        changes: Option<&ChangeSet>,
+        now: u64,
+    ) -> Result<i64, StoreError> {
+        // A transaction that was built elsewhere has no row yet.
+        let upsert = "INSERT INTO payments (id, request, state, txid, raw, created_at) \
+             VALUES ((SELECT max(id) FROM payments WHERE txid = ?1), '', 'signed', ?1, ?2, ?3) \
+             ON CONFLICT (id) DO UPDATE SET state = 'signed', raw = ?2 RETURNING id";
+        let hold = "INSERT OR IGNORE INTO reservations (txid, vout, payment) VALUES (?, ?, ?)";
+        self.write(async |connection| {
+            save_changes(connection, changes).await?;
+            let row = sqlx::query(upsert)
+                .bind(transaction.compute_txid().to_byte_array().to_vec())
+                .bind(serialize(transaction))
+                .bind(signed("payments", "created_at", now)?)
+                .fetch_one(&mut *connection)
+                .await?;
+            let payment: i64 = row.try_get("id")?;
+            for input in &transaction.input {
+                sqlx::query(hold)
+                    .bind(input.previous_output.txid.to_byte_array().to_vec())
+                    .bind(input.previous_output.vout)
+                    .bind(payment)
+                    .execute(&mut *connection)
+                    .await?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Records why a payment is still unsent.
+    pub(crate) async fn explain_unsent(&self, txid: Txid, reason: &str) -> Result<(), StoreError> {
+        sqlx::query("UPDATE payments SET error = ?1 WHERE txid = ?2 AND state = 'signed' AND error IS NOT ?1")
+            .bind(reason)
+            .bind(txid.to_byte_array().to_vec())
+            .execute(&self.pool)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the delivered payments whose presence in the network is still checked, oldest first.
+    pub(crate) async fn tracked_payments(&self) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = select!(
+            "INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast' ORDER BY id"
+        );
+        sqlx::query(query)
+            .fetch_all(&self.pool)
+            .await?
+            .iter()
+            .map(read)
+            .collect()
+    }
+
+    pub(crate) async fn stop_tracking(&self, payment: i64) -> Result<(), StoreError> {
+        sqlx::query("UPDATE payments SET is_tracked = 0 WHERE id = ?")
+            .bind(payment)
+            .execute(&self.pool)
+            .await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,268 @@
+//! Sweeping private keys into a wallet: finding their coins, the review, and sending.
+
+use std::collections::{BTreeMap, HashMap};
+
+use synod_api::wallet::SweepBody;
+use synod_wallet_core::{
+    bdk_wallet::{KeychainKind, miniscript::psbt::PsbtExt as _},
+    bitcoin::{Amount, FeeRate, Psbt, ScriptBuf, Transaction, Txid},
+    keystore::Revealed,
+    psbt::{self, Context, Review},
+    sweep::{KeyPlace, MAX_SWEEP_ADDRESSES, Sweep, SweepCoin, SweepError, SweepKeys},
+};
+use synod_wallet_offline::exit::{Exit, Failure};
+
+use crate::{
+    explorer::Explorer,
+    failure::{explorer_failure, failure},
+    hot::HotWallet,
+    responses::{amount, count},
+};
+
+/// Unused addresses after which the scan of a descriptor stops, unless another number is given.
+pub const DEFAULT_GAP: u32 = psbt::RECOVERY_GAP;
+/// The largest gap limit.
+pub const MAX_GAP: u32 = 10_000;
+
+/// A sweep that was reviewed and is not signed yet.
+#[derive(Debug)]
+pub struct PreparedSweep {
+    keys: SweepKeys,
+    sweep: Sweep,
+    /// The review of the unsigned transaction.
+    pub review: Review,
+    /// The response, still without a txid.
+    pub body: SweepBody,
+}
+
+impl PreparedSweep {
+    /// Finds the coins of some keys and builds the transaction that pays them to a new address of the wallet, which
+    /// a dry run does not reveal.
+    pub async fn new(
+        (wallet, explorer): (&HotWallet, &Explorer),
+        keys: &str,
+        fee_rate: FeeRate,
+        gap: u32,
+        is_dry_run: bool,
+    ) -> Result<Self, Failure> {
+        let keys = SweepKeys::parse(keys).map_err(|error| of_sweep(&error))?;
+        let FoundCoins {
+            mut coins,
+            immature,
+            unconfirmed,
+        } = find_coins(explorer, &keys, gap).await?;
+        let found = coins.len() + immature;
+        let parents: Vec<Txid> = unconfirmed.keys().copied().collect();
+        wallet
+            .fetch_ancestors(Some(explorer), parents, false)
+            .await
+            .map_err(failure)?;
+        // Anyone can send a small coin in a large transaction that pays little.
+        let costly: Vec<Txid> = wallet
+            .read(|wallet| {
+                let is_costly =
+                    |txid: &Txid| unconfirmed[txid] <= wallet.ancestor_fee([*txid], fee_rate);
+                unconfirmed.keys().copied().filter(is_costly).collect()
+            })
+            .await
+            .map_err(failure)?;
+        coins.retain(|coin| !costly.contains(&coin.previous.compute_txid()));
+        let descriptors = wallet.descriptors();
+        let build = |index, ancestor_fee| -> Result<Sweep, Failure> {
+            let script = descriptors.script_at(KeychainKind::External, index)?;
+            Sweep::build(&keys, coins.clone(), script, fee_rate, ancestor_fee)
+                .map_err(|error| of_sweep(&error))
+        };
+        let revealed = wallet.addresses().await.map_err(failure)?;
+        let mut index = revealed.last().map_or(0, |last| last.index + 1);
+        let mut sweep = build(index, Amount::ZERO)?;
+        let mut parents: Vec<Txid> = sweep
+            .psbt()
+            .unsigned_tx
+            .input
+            .iter()
+            .map(|input| input.previous_output.txid)
+            .collect();
+        parents.retain(|txid| unconfirmed.contains_key(txid));
+        let ancestor_fee = wallet
+            .read(|wallet| wallet.ancestor_fee(parents, fee_rate))
+            .await
+            .map_err(failure)?;
+        sweep = build(index, ancestor_fee)?;
+        if !is_dry_run {
+            // Another operation may have revealed that address meanwhile.
+            index = wallet.new_address().await.map_err(failure)?.index;
+            sweep = build(index, ancestor_fee)?;
+        }
+        let address = descriptors.address_at(KeychainKind::External, index)?;
+        let mut psbt = sweep.psbt().clone();
+        let described =
+            psbt.update_output_with_descriptor(0, &descriptors.at(KeychainKind::External, index)?);
+        described.map_err(|error| Failure::new(Exit::Internal, "psbt-malformed", error))?;
+        let context = Context {
+            descriptors: Some(descriptors),
+            revealed: Revealed {
+                external: index + 1,
+                internal: 0,
+            },
+            ..Context::default()
+        };
+        let mut review = psbt::review(psbt, context);
+        // The review guesses the size of other wallets' signatures from their output scripts.
+        review.size_vb = sweep.size_vb;
+        review.fee_rate_sat_per_kvb = Some(sweep.fee.to_sat().saturating_mul(1000) / sweep.size_vb);
+        review.effective_fee_rate_sat_per_kvb =
+            (ancestor_fee > Amount::ZERO).then_some(fee_rate.to_sat_per_kwu().saturating_mul(4));
+        let body = SweepBody {
+            txid: None,
+            address: address.to_string(),
+            amount_sat: amount(review.returned_sat)?,
+            fee_sat: amount(review.fee_sat.unwrap_or_default())?,
+            coins: count(review.inputs.len()),
+            coins_left: count(found - review.inputs.len()),
+        };
+        Ok(Self {
+            keys,
+            sweep,
+            review,
+            body,
+        })
+    }
+
+    fn sign(&self) -> Result<Transaction, Failure> {
+        let signed = self.sweep.sign(&self.keys);
+        signed.map_err(|error| of_sweep(&error))
+    }
+
+    /// Signs the transaction that was reviewed, and returns it as a finalized PSBT, which also has the spent outputs.
+    pub fn finalized(&self) -> Result<Psbt, Failure> {
+        let mut psbt = self.sweep.psbt().clone();
+        for (input, signed) in psbt.inputs.iter_mut().zip(self.sign()?.input) {
+            // The spent output is enough for the fee, and a whole previous transaction can be large.
+            let previous = input.non_witness_utxo.take();
+            let vout = signed.previous_output.vout as usize;
+            input.witness_utxo = previous.and_then(|it| it.output.into_iter().nth(vout));
+            input.final_script_sig = Some(signed.script_sig).filter(|it| !it.is_empty());
+            input.final_script_witness = Some(signed.witness).filter(|it| !it.is_empty());
+        }
+        Ok(psbt)
+    }
+
+    /// Signs the transaction that was reviewed, and sends it. `deadline` is called once it is signed.
+    pub async fn send<D: Future<Output = ()>>(
+        &self,
+        wallet: &HotWallet,
+        explorer: &Explorer,
+        deadline: impl FnOnce() -> D,
+    ) -> Result<Txid, Failure> {
+        let paid = wallet
+            .pay_signed(explorer, self.sign()?, deadline())
+            .await
+            .map_err(failure)?;
+        match &paid.unsent {
+            None => Ok(paid.txid),
+            Some(error) => Err(explorer_failure(error).hint(format!(
+                "sweep {} is stored, and `synod-wallet sync` sends it",
+                paid.txid
+            ))),
+        }
+    }
+}
+
+/// Returns a text that identifies some keys and reveals nothing secret: the first script of each.
+pub fn public_identity(keys: &str) -> Result<String, Failure> {
+    let keys = SweepKeys::parse(keys).map_err(|error| of_sweep(&error))?;
+    let places = (0..keys.ranged().len()).map(|branch| KeyPlace { branch, index: 0 });
+    let scripts: Result<Vec<ScriptBuf>, _> = places.map(|place| keys.script(place)).collect();
+    let scripts = scripts.map_err(|error| of_sweep(&error))?;
+    Ok(serde_json::json!({"sweep": scripts}).to_string())
+}
+
+/// The unspent coins of the swept keys.
+struct FoundCoins {
+    /// The mature coins, confirmed or not.
+    coins: Vec<SweepCoin>,
+    immature: usize,
+    /// The value of the coins of each unconfirmed transaction.
+    unconfirmed: HashMap<Txid, Amount>,
+}
+
+async fn find_coins(
+    explorer: &Explorer,
+    keys: &SweepKeys,
+    gap: u32,
+) -> Result<FoundCoins, Failure> {
+    let unreachable = |error| explorer_failure(&error);
+    let next_height = explorer
+        .height()
+        .await
+        .map_err(unreachable)?
+        .saturating_add(1);
+    let maturity = explorer.coinbase_maturity().await.map_err(unreachable)?;
+    let (mut coins, mut immature) = (BTreeMap::new(), 0);
+    let mut unconfirmed: HashMap<Txid, Amount> = HashMap::new();
+    for (branch, is_ranged) in keys.ranged().into_iter().enumerate() {
+        let mut start = 0;
+        let mut end = if is_ranged {
+            keys.min_addresses(branch, gap)
+        } else {
+            1
+        };
+        while start < end {
+            let batch_end = end.min(start + MAX_GAP);
+            let places = (start..batch_end).map(|index| KeyPlace { branch, index });
+            let places = places.map(|place| Ok((keys.script(place)?, place)));
+            let places: Result<HashMap<ScriptBuf, KeyPlace>, SweepError> = places.collect();
+            let places = places.map_err(|error| of_sweep(&error))?;
+            let scripts: Vec<ScriptBuf> = places.keys().cloned().collect();
+            let history = explorer.history_of(&scripts).await.map_err(unreachable)?;
+            for (outpoint, output) in history.unspent() {
+                let known = places
+                    .get(&output.script_pubkey)
+                    .zip(history.0.get(&outpoint.txid));
+                let Some((place, (previous, height))) = known else {
+                    continue;
+                };
+                let is_mature = height.is_some_and(|it| it.saturating_add(maturity) <= next_height);
+                if previous.is_coinbase() && !is_mature {
+                    immature += 1;
+                    continue;
+                }
+                let (place, previous, vout) = (*place, previous.clone(), outpoint.vout);
+                // Two entries may derive the same script.
+                if height.is_none() && !coins.contains_key(&outpoint) {
+                    let sum = unconfirmed.entry(outpoint.txid).or_default();
+                    *sum = sum.checked_add(output.value).unwrap_or(Amount::MAX);
+                }
+                coins.insert(
+                    outpoint,
+                    SweepCoin {
+                        place,
+                        previous,
+                        vout,
+                    },
+                );
+            }
+            let used = history
+                .outputs()
+                .filter_map(|(_, it)| places.get(&it.script_pubkey));
+            let last = used.map(|place| place.index).max().filter(|_| is_ranged);
+            start = batch_end;
+            end = last.map_or(end, |last| (last + 1 + gap).clamp(end, MAX_SWEEP_ADDRESSES));
+        }
+    }
+    Ok(FoundCoins {
+        coins: coins.into_values().collect(),
+        immature,
+        unconfirmed,
+    })
+}
+
+fn of_sweep(error: &SweepError) -> Failure {
+    let exit = match error {
+        SweepError::Key(..) | SweepError::Count => Exit::InvalidData,
+        SweepError::NoCoins => Exit::InsufficientFunds,
+        SweepError::Incomplete => Exit::Incomplete,
+    };
+    Failure::new(exit, error.code(), error)
+}
