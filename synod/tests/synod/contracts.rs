@@ -136,6 +136,7 @@ impl<'n> Funded<'n> {
             coins: std::slice::from_ref(&self.coin),
             to: &to,
             fee_rate: FeeRate::from_sat_per_vb(5).expect("a rate"),
+            ancestor_fee: bitcoin::Amount::ZERO,
             secrets: &[secret()],
             height: 0,
         };

@@ -176,3 +176,12 @@ def test_seed_words_and_the_contract_file_bring_the_coins_back(people, regtest):
     people.hot("-w", "again", "contract", "spend", "own.json", "--to", address)
     regtest.mine()
     assert 990_000 < people.json("-w", "again", "balance")["total_sat"] < 1_000_000
+
+
+def test_a_spend_pays_for_its_unconfirmed_funding(people, regtest):
+    will = Parties(people, regtest, "cheap.json", "inheritance", ("owner", "heir"), "--delay", str(DELAY))
+    will.confirm(will.spend("owner"))
+    parent = people.json("-w", "alice", "contract", "fund", will.file, "777000", "--fee-rate", "1")["txid"]
+    child = will.spend("owner", "--fee-rate", "20").strip()
+    package = [get(f"{regtest.api}/tx/{txid}").json for txid in (parent, child)]
+    assert 20 <= sum(tx["fee"] for tx in package) / sum(tx["weight"] / 4 for tx in package) < 20.5

@@ -149,7 +149,7 @@ impl SpendRequest {
         let branch = spender.choose(self.branch.as_deref());
         let branch = branch.map_err(|error| refusal(&error))?;
         let fee_rate = fee_rate_or_estimate(self.fee_rate_sat_vb, explorer).await?;
-        let unsigned = spender.draft(branch, (&self.to, fee_rate), wallet.hot());
+        let unsigned = spender.draft(branch, (&self.to, fee_rate), (wallet.hot(), explorer));
         Ok((branch, unsigned.await.map_err(|error| refusal(&error))?))
     }
 

@@ -61,6 +61,8 @@ pub struct SpendPlan<'a> {
     pub to: &'a Address,
     /// The fee rate.
     pub fee_rate: FeeRate,
+    /// What unconfirmed ancestors lack to reach that rate.
+    pub ancestor_fee: Amount,
     /// The secrets that the branch needs.
     pub secrets: &'a [Secret],
     /// The height of the chain.
@@ -82,7 +84,9 @@ impl Contract {
         // Two units for the marker and flag of a witness transaction.
         let weight = transaction.weight() + Weight::from_wu(witnesses + 2);
         let fee = plan.fee_rate.fee_vb(weight.to_vbytes_ceil());
-        let fee = fee.unwrap_or(Amount::MAX_MONEY);
+        let fee = fee
+            .and_then(|own| own.checked_add(plan.ancestor_fee))
+            .unwrap_or(Amount::MAX_MONEY);
         let script = plan.to.script_pubkey();
         let left = Amount::from_sat(sum).checked_sub(fee);
         let left = left.filter(|left| *left >= script.minimal_non_dust());

@@ -73,6 +73,7 @@ fn coin(contract: &Contract) -> ContractCoin {
 fn unsigned(contract: &Contract, branch: &str, secrets: &[Secret]) -> Psbt {
     let to = crate::payment_text::parse_address(SOMEBODY).expect("an address");
     let plan = SpendPlan {
+        ancestor_fee: Amount::ZERO,
         branch: contract.branch(branch).expect("a branch"),
         coins: &[
             coin(contract),

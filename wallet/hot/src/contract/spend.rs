@@ -34,14 +34,25 @@ impl ContractSpender<'_, '_> {
         &self,
         branch: &Branch,
         (to, fee_rate): (&Address, FeeRate),
-        wallet: &HotWallet,
+        (wallet, explorer): (&HotWallet, &Explorer),
     ) -> Result<UnsignedSpend, Failure> {
         let (coins, rest) = free_coins(self.state, branch);
+        let unconfirmed = coins.iter().filter(|coin| coin.height.is_none());
+        let parents: Vec<_> = unconfirmed.map(|coin| coin.outpoint().txid).collect();
+        wallet
+            .fetch_ancestors(Some(explorer), parents.clone(), false)
+            .await
+            .map_err(failure)?;
+        let ancestor_fee = wallet
+            .read(|wallet| wallet.ancestor_fee(parents, fee_rate))
+            .await
+            .map_err(failure)?;
         let mut psbt = self.party.contract.spend(&SpendPlan {
             branch,
             coins: &coins,
             to,
             fee_rate,
+            ancestor_fee,
             secrets: self.secrets,
             height: self.state.clock.height,
         })?;

@@ -3,7 +3,7 @@
 
 use synod_wallet_core::{
     NETWORK,
-    bitcoin::{Address, OutPoint, Psbt, Transaction, Txid},
+    bitcoin::{Address, Amount, OutPoint, Psbt, Transaction, Txid},
     contract::{Contract, ContractCoin, Secret, SpendPlan},
     stake::StakeCoin,
     wallet::{
@@ -66,6 +66,8 @@ impl ContractReplacement {
                 coins: &self.coins,
                 to: &self.to,
                 fee_rate: wanted.fee_rate,
+                // The caller has raised the rate for the ancestors.
+                ancestor_fee: Amount::ZERO,
                 secrets: &self.secrets,
                 height: wallet.height(),
             })

@@ -80,7 +80,9 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     let branch = branch.map_err(|failure| with_hint(failure, &args.file))?;
     let fee_rate = fee_rate(hot, args.fee_rate.as_deref()).await?;
     let wallet = hot.wallet().await?;
-    let draft = spender.draft(branch, (&to, fee_rate), &wallet).await?;
+    let draft = spender
+        .draft(branch, (&to, fee_rate), (&wallet, &hot.explorer))
+        .await?;
     let rest = draft.rest;
     let output = finish(hot, args, &party, branch, draft).await?;
     let left = format!("{rest} coins remain in the contract; run this command again to spend them");
