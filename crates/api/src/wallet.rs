@@ -5,6 +5,7 @@ mod codes;
 mod coins;
 mod contracts;
 mod payments;
+mod payouts;
 mod psbts;
 pub mod raw;
 mod records;
@@ -28,8 +29,11 @@ pub use self::contracts::{
     MAX_CONTRACT_SECRETS, SpendContract, SpentContract,
 };
 pub use self::payments::{
-    FullWalletEvent, PaymentDirection, PaymentRecipient, WalletPayment, WalletPaymentPage,
-    WalletPaymentState,
+    FullPaymentBody, FullWalletEvent, FullWalletPayment, FullWalletPaymentPage, PaymentDirection,
+    PaymentRecipient, WalletPayment, WalletPaymentPage, WalletPaymentState,
+};
+pub use self::payouts::{
+    CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, PayoutSettings, PayoutState,
 };
 pub use self::psbts::{
     CombinePsbts, CombinedPsbt, FinalizePsbt, FinalizedPsbt, MAX_COPIES, MultisigBody, SignPsbt,

@@ -53,7 +53,7 @@ fn multisig_body(descriptors: &Descriptors) -> Result<Option<wire::MultisigBody>
 }
 
 /// Responds with a payment: 202 while it is not known to have reached the network.
-pub(crate) fn paid_body(paid: &Paid) -> (StatusCode, Json<wire::PaymentBody>) {
+pub(crate) fn paid_body(paid: &Paid) -> (StatusCode, Json<wire::FullPaymentBody>) {
     let status = match paid.unsent {
         None => StatusCode::CREATED,
         Some(_) => StatusCode::ACCEPTED,
@@ -127,6 +127,11 @@ pub(crate) async fn fee_rate_or_estimate(
             estimate.map_err(|e| super::error::of_hot(e.into()))
         }
     }
+}
+
+/// Reads the rate in sat/vB that a request may have.
+pub(crate) fn given_fee_rate(given: Option<f64>) -> Result<Option<FeeRate>, ApiError> {
+    given.map(fee_rate).transpose()
 }
 
 /// Reads a rate in sat/vB; it is rounded to three decimals, then up to the wallet's unit.

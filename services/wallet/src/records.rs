@@ -10,7 +10,7 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::{
     AppState,
-    bodies::{fee_rate_or_estimate, idempotency_key},
+    bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key},
     error::of_failure,
     problems::RecordProblem,
     spend::Spend,
@@ -28,6 +28,7 @@ pub(crate) async fn submit(
         wait,
         // The rate is set below, because a repeated request needs no estimate.
         fee_rate: FeeRate::BROADCAST_MIN,
+        given_fee_rate: given_fee_rate(fee_rate_sat_vb)?,
         overrides: Overrides::default(),
         request_id: idempotency_key(headers)?,
     };

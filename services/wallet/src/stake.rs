@@ -1,7 +1,7 @@
 //! Stake transactions of the service, each made at most once per `Idempotency-Key`.
 
 use axum::http::{HeaderMap, StatusCode};
-use synod_api::wallet::PaymentBody;
+use synod_api::wallet::FullPaymentBody;
 use synod_service::{ApiError, Json};
 use synod_wallet_core::psbt::Overrides;
 use synod_wallet_hot::{
@@ -12,7 +12,7 @@ use synod_wallet_offline::exit::Failure;
 
 use super::{
     AppState,
-    bodies::{fee_rate_or_estimate, idempotency_key, paid_body},
+    bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key, paid_body},
     error::of_failure,
     problems::StakeProblem,
     spend::Spend,
@@ -34,8 +34,9 @@ pub(crate) async fn submit(
     request: StakeRequest,
     fee_rate_sat_vb: Option<f64>,
     query: StakeQuery,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
-    let intent = Intent::new(idempotency_key(headers)?, request.canonical());
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    let intent = Intent::new(idempotency_key(headers)?, request.canonical())
+        .with_fee_rate(given_fee_rate(fee_rate_sat_vb)?);
     let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
     let order = Box::pin(async {
         let mut staking = Staking::new(wallet.hot(), explorer)

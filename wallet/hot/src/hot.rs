@@ -18,6 +18,7 @@ mod locks;
 mod order;
 mod outcomes;
 mod pay;
+mod payment_id;
 mod payments;
 mod raw;
 mod rebuild;
@@ -47,7 +48,7 @@ use self::locks::{LockedWallet, State, Turn, lock_file};
 pub(crate) use self::records::RecordOrder;
 pub use self::{
     amend::{AmendRequest, Amendment, MAX_ANCESTORS},
-    attempts::Intent,
+    attempts::{Intent, append_fee_rate},
     coins::{HeldCoin, Holds},
     labels::Labels,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},

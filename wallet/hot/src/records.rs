@@ -39,6 +39,8 @@ pub struct WriteRequest {
     pub wait: Option<RecordState>,
     /// The fee rate.
     pub fee_rate: FeeRate,
+    /// The fee rate unless it is an estimate; it is compared when the request id is reused.
+    pub given_fee_rate: Option<FeeRate>,
     /// The safety rules that are waived.
     pub overrides: Overrides,
     /// The idempotency key.
@@ -78,6 +80,7 @@ impl<'a> Writing<'a> {
         let order = RecordOrder {
             script: payload.to_script().map_err(limit)?.into(),
             fee_rate: request.fee_rate,
+            given_fee_rate: request.given_fee_rate,
             overrides: request.overrides,
             request_id: request.request_id,
         };

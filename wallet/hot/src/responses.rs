@@ -128,8 +128,8 @@ pub fn coin_body(
 }
 
 /// Describes a payment. This cannot fail, because the payment is made; an unknown fee is 0.
-pub fn payment_body(paid: &Paid) -> wire::PaymentBody {
-    wire::PaymentBody {
+pub fn payment_body(paid: &Paid) -> wire::FullPaymentBody {
+    let payment = wire::PaymentBody {
         txid: txid_hex(paid.txid),
         fee_sat: amount(paid.fee_sat.unwrap_or(0)).unwrap_or_default(),
         vsize: count(paid.transaction.vsize()),
@@ -137,7 +137,8 @@ pub fn payment_body(paid: &Paid) -> wire::PaymentBody {
             None => wire::TransactionState::Pending,
             Some(_) => wire::TransactionState::Unsent,
         },
-    }
+    };
+    wire::FullPaymentBody::new(txid_hex(paid.payment_id), payment)
 }
 
 /// Converts an amount to the API's type.

@@ -4,6 +4,7 @@ mod backups;
 mod contracts;
 mod messages;
 mod payments;
+mod payouts;
 mod psbts;
 mod raw;
 mod records;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::WalletEvent;
+use super::{PaymentBody, WalletEvent};
 use crate::{AmountSat, HashHex};
 
 /// A payment to or from a wallet: `GET /v1/wallets/{name}/payments/{txid}`.
@@ -46,6 +46,76 @@ pub struct WalletPayment {
     pub payment: Option<i64>,
     /// The `Idempotency-Key` or `--request-id` that it was created with.
     pub request_id: Option<String>,
+}
+
+/// A payment to or from a wallet, with its stable id.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct FullWalletPayment {
+    /// The txid of the payment's first attempt. Its retries and fee bumps have the same id.
+    pub payment_id: HashHex,
+    /// This attempt.
+    #[serde(flatten)]
+    pub payment: WalletPayment,
+}
+
+impl FullWalletPayment {
+    /// Adds the id to an attempt.
+    #[must_use]
+    pub fn new(payment_id: HashHex, payment: WalletPayment) -> Self {
+        Self {
+            payment_id,
+            payment,
+        }
+    }
+}
+
+impl std::ops::Deref for FullWalletPayment {
+    type Target = WalletPayment;
+
+    fn deref(&self) -> &WalletPayment {
+        &self.payment
+    }
+}
+
+/// A payment that was made, with its stable id.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct FullPaymentBody {
+    /// The txid of the payment's first attempt. Its retries and fee bumps have the same id.
+    pub payment_id: HashHex,
+    /// This attempt.
+    #[serde(flatten)]
+    pub payment: PaymentBody,
+}
+
+impl FullPaymentBody {
+    /// Adds the id to an attempt.
+    #[must_use]
+    pub fn new(payment_id: HashHex, payment: PaymentBody) -> Self {
+        Self {
+            payment_id,
+            payment,
+        }
+    }
+}
+
+/// A wallet's payments with their stable ids, newest first: `GET /v1/wallets/{name}/payments`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct FullWalletPaymentPage {
+    /// The payments.
+    pub items: Vec<FullWalletPayment>,
+    /// The `cursor` of the next page; null on the last.
+    pub next_cursor: Option<String>,
+}
+
+impl FullWalletPaymentPage {
+    /// Creates a page.
+    #[must_use]
+    pub fn new(items: Vec<FullWalletPayment>, next_cursor: Option<String>) -> Self {
+        Self { items, next_cursor }
+    }
 }
 
 /// An output of a payment.

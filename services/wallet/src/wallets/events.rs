@@ -119,7 +119,10 @@ impl OpenWallet {
                 .await
                 .map_err(of_hot)?,
         };
-        Ok(payments.into_iter().map(|it| (it.txid, it)).collect())
+        Ok(payments
+            .into_iter()
+            .map(|full| (full.txid, full.payment))
+            .collect())
     }
 }
 

@@ -129,7 +129,11 @@ impl PaymentArgs {
             .fetch_funding_ancestors(hot.network(), &request.funding)
             .await
             .map_err(failure)?;
-        let mut order = request.order();
+        let order = request.order();
+        let intent = order
+            .intent()
+            .with_fee_rate(self.fee_rate.is_some().then_some(fee_rate));
+        let mut order = order.with_intent(intent);
         order.label = label(&payees);
         order.payees = payees;
         Ok(order)

@@ -2,7 +2,7 @@
 //! reached the network conflict with each other, so at most one confirms.
 
 use synod_wallet_core::{
-    bitcoin::{Transaction, Txid},
+    bitcoin::{FeeRate, Transaction, Txid},
     wallet::{Obstacle, Wallet},
 };
 
@@ -32,6 +32,32 @@ impl Intent {
             options: String::new(),
         }
     }
+
+    /// Adds the fee rate that the caller has given. An estimate is not compared, because it changes between retries.
+    #[must_use]
+    pub fn with_fee_rate(mut self, given: Option<FeeRate>) -> Self {
+        self.options = append_fee_rate(self.options, given);
+        self
+    }
+}
+
+/// Precedes the fee rate in the text of a request. The JSON or hash before it has no line break.
+const FEE_RATE_SEPARATOR: &str = "\nsat/kwu ";
+
+/// Appends the fee rate that a caller has given to the text of its request.
+pub fn append_fee_rate(request: String, given: Option<FeeRate>) -> String {
+    match given {
+        Some(rate) => format!("{request}{FEE_RATE_SEPARATOR}{}", rate.to_sat_per_kwu()),
+        None => request,
+    }
+}
+
+/// Compares the texts of two requests, and their fee rates if both have one. Earlier versions stored none.
+pub(super) fn is_same_request(stored: &str, repeated: &str) -> bool {
+    stored
+        .split(FEE_RATE_SEPARATOR)
+        .zip(repeated.split(FEE_RATE_SEPARATOR))
+        .all(|(first, second)| first == second)
 }
 
 /// What became of a request id.
@@ -90,11 +116,11 @@ impl HotWallet {
         };
         let attempts = rows.iter().filter_map(Attempt::stored).collect();
         let attempts = self.with_bumps(wallet, attempts).await?;
-        if let Some(paid) = current(wallet, &attempts) {
+        if let Some(paid) = self.identify_current(wallet, &attempts).await? {
             if newest
                 .options
                 .as_ref()
-                .is_some_and(|options| *options != intent.options)
+                .is_some_and(|options| !is_same_request(options, &intent.options))
             {
                 return Err(HotError::RequestMismatch);
             }
@@ -130,10 +156,21 @@ impl HotWallet {
                 .unwrap_or_else(|| transaction.clone()),
             row: self.newest_row(txid).await?,
         };
-        Ok(current(
-            wallet,
-            &self.with_bumps(wallet, vec![first]).await?,
-        ))
+        let attempts = self.with_bumps(wallet, vec![first]).await?;
+        self.identify_current(wallet, &attempts).await
+    }
+
+    /// Returns the current one of some attempts, with the id of its payment.
+    async fn identify_current(
+        &self,
+        wallet: &Wallet,
+        attempts: &[Attempt],
+    ) -> Result<Option<Paid>, HotError> {
+        let Some(mut paid) = current(wallet, attempts) else {
+            return Ok(None);
+        };
+        paid.payment_id = self.payment_id(wallet, paid.txid).await?;
+        Ok(Some(paid))
     }
 
     /// Returns the request id of the payment whose fee a transaction bumps.
@@ -240,6 +277,7 @@ fn current(wallet: &Wallet, attempts: &[Attempt]) -> Option<Paid> {
         .unwrap_or("no broadcast has been acknowledged");
     Some(Paid {
         payment: row.id,
+        payment_id: attempt.txid,
         txid: attempt.txid,
         transaction: attempt.transaction.clone(),
         fee_sat: wallet.progress(attempt.txid, &attempt.transaction).fee_sat,

@@ -12,6 +12,7 @@ use super::{
     HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
     attempts::{Earlier, exposed},
     now_unix,
+    payment_id::continued_by,
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
@@ -102,6 +103,8 @@ pub struct Preview {
     label: Option<String>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
+    /// The id of the payment, unless this is its first attempt.
+    payment_id: Option<Txid>,
     instead_of: Option<Txid>,
     preconditions: Preconditions,
 }
@@ -156,7 +159,16 @@ impl Ready<'_> {
             .store_signed(locked, preview.intent, transaction)
             .await?;
         wallet
-            .deliver_new(turn, explorer, Paid { fee_sat, ..paid }, deadline)
+            .deliver_new(
+                turn,
+                explorer,
+                Paid {
+                    fee_sat,
+                    payment_id: preview.payment_id.unwrap_or(paid.txid),
+                    ..paid
+                },
+                deadline,
+            )
             .await
     }
 }
@@ -328,7 +340,13 @@ impl HotWallet {
             now_unix: now_unix(),
             revealed: wallet.revealed(),
         });
+        let continued = continued_by(&order.request).or(earlier.first().map(|row| row.txid));
+        let payment_id = match continued {
+            Some(txid) => Some(self.payment_id(wallet, txid).await?),
+            None => None,
+        };
         Ok(Preview {
+            payment_id,
             review,
             cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),
             intent: order.intent(),
@@ -385,6 +403,7 @@ impl HotWallet {
                 })?;
         Ok(Paid {
             payment,
+            payment_id: txid,
             txid,
             transaction,
             fee_sat: None,

@@ -16,6 +16,7 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) txid: Txid,
+    pub(super) payment_id: Txid,
     pub(super) transaction: Transaction,
     /// False while the wallet has only the unsigned transaction.
     pub(super) is_signed: bool,
@@ -69,6 +70,7 @@ impl HotWallet {
         let is_sent = wallet.was_accepted(txid);
         Ok(Some(Outcome {
             txid,
+            payment_id: self.payment_id(wallet, txid).await?,
             transaction,
             is_signed,
             request_id,

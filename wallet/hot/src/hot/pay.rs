@@ -38,6 +38,8 @@ pub struct PayRequest {
 pub struct Paid {
     /// Its number.
     pub payment: i64,
+    /// Its stable id: the txid of its first attempt.
+    pub payment_id: Txid,
     /// The transaction's id.
     pub txid: Txid,
     /// The transaction.
@@ -67,7 +69,7 @@ impl Paid {
 }
 
 impl Intent {
-    /// Describes a payment. The fee rate is left out, because a caller may estimate it again for a retry.
+    /// Describes a payment. [`Intent::with_fee_rate`] adds the fee rate.
     pub fn payment(
         id: Option<String>,
         recipients: &[Recipient],

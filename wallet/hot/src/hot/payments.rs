@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use synod_api::wallet::{
-    PaymentDirection, PaymentRecipient, WalletPayment, WalletPaymentState as State,
+    FullWalletPayment, PaymentDirection, PaymentRecipient, WalletPayment,
+    WalletPaymentState as State,
 };
 use synod_wallet_core::{
     NETWORK,
@@ -70,7 +71,7 @@ impl HotWallet {
         &self,
         txids: &[Txid],
         explorer: Option<&Explorer>,
-    ) -> Result<Vec<WalletPayment>, HotError> {
+    ) -> Result<Vec<FullWalletPayment>, HotError> {
         let (mut found, tip) = self.find_payments(txids).await?;
         let mut fees = Vec::new();
         for Found {
@@ -128,7 +129,7 @@ impl Found {
         labels: &BTreeMap<String, String>,
         tip: u32,
         final_height: Option<u32>,
-    ) -> Result<WalletPayment, OutOfRange> {
+    ) -> Result<FullWalletPayment, OutOfRange> {
         let Outcome {
             txid,
             transaction,
@@ -143,7 +144,7 @@ impl Found {
         let of_address = || recipients.iter().find_map(|it| it.label.as_ref());
         let height = progress.height.filter(|_| state == State::Confirmed);
         let row = row.as_ref();
-        Ok(WalletPayment {
+        let payment = WalletPayment {
             txid: txid_hex(txid),
             direction: direction_body(self.direction),
             state,
@@ -164,7 +165,11 @@ impl Found {
             payment: row.map(|it| it.id),
             request_id: self.outcome.request_id,
             recipients,
-        })
+        };
+        Ok(FullWalletPayment::new(
+            txid_hex(self.outcome.payment_id),
+            payment,
+        ))
     }
 }
 

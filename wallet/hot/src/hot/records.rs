@@ -18,6 +18,7 @@ pub(crate) struct RecordOrder {
     /// The script with the payload.
     pub(crate) script: ScriptBuf,
     pub(crate) fee_rate: FeeRate,
+    pub(crate) given_fee_rate: Option<FeeRate>,
     pub(crate) overrides: Overrides,
     pub(crate) request_id: Option<String>,
 }
@@ -28,6 +29,7 @@ impl RecordOrder {
             self.request_id.clone(),
             format!("record {}", self.script.wscript_hash()),
         )
+        .with_fee_rate(self.given_fee_rate)
     }
 
     fn order(&self, spends_marker: bool) -> Order {

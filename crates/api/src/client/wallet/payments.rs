@@ -6,7 +6,8 @@ use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, EventStream};
 use crate::wallet::{
-    FullWalletEvent, MendPayment, Mending, PaymentBody, WalletPayment, WalletPaymentPage,
+    FullWalletEvent, FullWalletPaymentPage, MendPayment, Mending, PaymentBody, WalletPayment,
+    WalletPaymentPage,
 };
 
 /// # Errors
@@ -18,12 +19,22 @@ impl WalletClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Reads a page of `GET /v1/wallets/{name}/payments`; `query` has `direction`, `address`, `limit` and `cursor`.
+    /// Reads a page of `GET /v1/wallets/{name}/payments`; `query` has its filters, `limit` and `cursor`.
     pub async fn payments(
         &self,
         name: &str,
         query: &[(&str, &str)],
     ) -> Result<WalletPaymentPage, ClientError> {
+        let path = ["v1", "wallets", name, "payments"];
+        self.http.json(self.http.get(&path, query)).await
+    }
+
+    /// As [`WalletClient::payments`], with the stable id of each payment.
+    pub async fn full_payments(
+        &self,
+        name: &str,
+        query: &[(&str, &str)],
+    ) -> Result<FullWalletPaymentPage, ClientError> {
         let path = ["v1", "wallets", name, "payments"];
         self.http.json(self.http.get(&path, query)).await
     }

@@ -6,7 +6,7 @@ use axum::{
 };
 use synod_api::{
     HashHex,
-    wallet::{MendPayment, Mending, PaymentBody},
+    wallet::{FullPaymentBody, MendPayment, Mending},
 };
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::hot::Intent;
@@ -40,8 +40,8 @@ use crate::{
     ),
     request_body = MendPayment,
     responses(
-        (status = 201, description = "The replacement or child, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        (status = 201, description = "The replacement or child, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
         WalletProblem,
         AmendProblem,
     ),
@@ -51,7 +51,7 @@ pub(crate) async fn amend(
     Path(payment): Path<(String, HashHex, Mending)>,
     headers: HeaderMap,
     Json(body): Json<MendPayment>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
     let text = hot.amendment_text(&request).await.map_err(of_hot)?;

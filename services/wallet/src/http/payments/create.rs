@@ -4,13 +4,13 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{CreatePayment, PaymentBody};
+use synod_api::wallet::{CreatePayment, FullPaymentBody};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::hot::Intent;
 
 use crate::{
     AppState,
-    bodies::{idempotency_key, label, paid_body, pay_request, recipients},
+    bodies::{given_fee_rate, idempotency_key, label, paid_body, pay_request, recipients},
     coins::funding,
     error::of_hot,
     problems::{LabelProblem, PaymentProblem, WalletProblem},
@@ -35,8 +35,8 @@ use crate::{
     ),
     request_body = CreatePayment,
     responses(
-        (status = 201, description = "The payment, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds; paying again would pay twice.", body = PaymentBody),
+        (status = 201, description = "The payment, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds; paying again would pay twice.", body = FullPaymentBody),
         WalletProblem,
         PaymentProblem,
         LabelProblem,
@@ -47,13 +47,14 @@ pub(crate) async fn create(
     Path(name): Path<String>,
     headers: HeaderMap,
     Json(body): Json<CreatePayment>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let label = label(body.label)?;
     let key = idempotency_key(&headers)?;
     let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
     let recipients = recipients(&body.recipients)?;
-    let intent = Intent::payment(key, &recipients, &funding, label.as_deref());
+    let intent = Intent::payment(key, &recipients, &funding, label.as_deref())
+        .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
     let order = Box::pin(async {
         let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;
         wallet

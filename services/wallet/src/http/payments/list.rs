@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::Deserialize;
-use synod_api::wallet::{PaymentDirection, WalletPaymentPage};
+use synod_api::wallet::{FullWalletPaymentPage, PaymentDirection};
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{CursorGone, PageQuery},
@@ -36,7 +36,7 @@ pub(crate) struct PaymentQuery {
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name."), PaymentQuery, PageQuery),
     responses(
-        (status = 200, description = "A page of payments.", body = WalletPaymentPage),
+        (status = 200, description = "A page of payments.", body = FullWalletPaymentPage),
         WalletProblem,
         CursorGone,
     ),
@@ -46,7 +46,7 @@ pub(crate) async fn list(
     Path(name): Path<String>,
     Query(query): Query<PaymentQuery>,
     Query(page): Query<PageQuery>,
-) -> Result<Json<WalletPaymentPage>, ApiError> {
+) -> Result<Json<FullWalletPaymentPage>, ApiError> {
     let address = query.address.as_deref().map(parse_address).transpose();
     let address = address
         .map_err(|e| ApiError::unprocessable(e.code(), e.message()).with("field", "address"))?;
@@ -60,8 +60,5 @@ pub(crate) async fn list(
     let page = page.select(txids, PAGE, |txid| *txid)?;
     let items = wallet.hot().describe_payments(&page.items, Some(explorer));
     let items = items.await.map_err(of_hot)?;
-    Ok(Json(WalletPaymentPage {
-        items,
-        next_cursor: page.next_cursor,
-    }))
+    Ok(Json(FullWalletPaymentPage::new(items, page.next_cursor)))
 }

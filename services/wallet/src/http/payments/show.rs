@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/payments/{txid}`.
 
 use axum::extract::State;
-use synod_api::{HashHex, wallet::WalletPayment};
+use synod_api::{HashHex, wallet::FullWalletPayment};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
 use synod_wallet_hot::hot::HotError;
@@ -22,14 +22,14 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
         ("txid" = HashHex, Path, description = "The transaction."),
     ),
     responses(
-        (status = 200, description = "The payment.", body = WalletPayment),
+        (status = 200, description = "The payment.", body = FullWalletPayment),
         WalletProblem,
     ),
 )]
 pub(crate) async fn show(
     State(state): State<AppState>,
     Path((name, txid)): Path<(String, HashHex)>,
-) -> Result<Json<WalletPayment>, ApiError> {
+) -> Result<Json<FullWalletPayment>, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     wallet.refresh(explorer).await?;
     let txids = [Txid::from_byte_array(txid.to_internal())];

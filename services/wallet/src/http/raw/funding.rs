@@ -7,7 +7,7 @@ use axum::{
 use synod_api::{
     HexBytes,
     wallet::{
-        PaymentBody,
+        FullPaymentBody,
         raw::{
             FundTransaction, FundedTransaction, SendTransaction, SignTransaction, SignedTransaction,
         },
@@ -50,8 +50,8 @@ use crate::{
     ),
     request_body = SendTransaction,
     responses(
-        (status = 201, description = "The payment, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        (status = 201, description = "The payment, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
         WalletProblem,
         PaymentProblem,
         LabelProblem,
@@ -62,7 +62,7 @@ pub(super) async fn send(
     Path(name): Path<String>,
     headers: HeaderMap,
     Json(body): Json<SendTransaction>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.test_keys()?;
     let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
@@ -83,6 +83,7 @@ pub(super) async fn send(
         options: options.to_string(),
         ..order.intent()
     };
+    let intent = intent.with_fee_rate(Some(fee_rate(fund.fee_rate_sat_vb)?));
     let order = Box::pin(async {
         fetch_ancestors(&state, wallet.hot(), fund).await?;
         Ok(order)

@@ -4,7 +4,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{BondStake, PaymentBody};
+use synod_api::wallet::{BondStake, FullPaymentBody};
 use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::bitcoin::Amount;
 use synod_wallet_hot::staking::{StakeRequest, parse_registration};
@@ -32,8 +32,8 @@ use crate::{
     ),
     request_body = BondStake,
     responses(
-        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
         WalletProblem,
         StakeProblem,
     ),
@@ -44,7 +44,7 @@ pub(crate) async fn bond(
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
     Json(body): Json<BondStake>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let key = parse_registration(&body.delegate, &body.anchor, body.name.as_deref());
     let amount = Amount::from_sat(body.amount_sat.to_sat());
     let request = StakeRequest::Bond(key.map_err(refusal)?, amount);

@@ -4,7 +4,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{DelegateStake, PaymentBody};
+use synod_api::wallet::{DelegateStake, FullPaymentBody};
 use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::bitcoin::Amount;
 use synod_wallet_hot::staking::{StakeRequest, parse_delegate};
@@ -32,8 +32,8 @@ use crate::{
     ),
     request_body = DelegateStake,
     responses(
-        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
         WalletProblem,
         StakeProblem,
     ),
@@ -44,7 +44,7 @@ pub(crate) async fn delegate(
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
     Json(body): Json<DelegateStake>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let delegate = parse_delegate(&body.delegate).map_err(refusal)?;
     let request = StakeRequest::Delegate(delegate, Amount::from_sat(body.amount_sat.to_sat()));
     submit(

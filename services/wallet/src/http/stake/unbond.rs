@@ -4,7 +4,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{PaymentBody, UnbondStake};
+use synod_api::wallet::{FullPaymentBody, UnbondStake};
 use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_hot::staking::{StakeRequest, parse_delegate};
 
@@ -32,8 +32,8 @@ use crate::{
     ),
     request_body = UnbondStake,
     responses(
-        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
         WalletProblem,
         StakeProblem,
     ),
@@ -44,7 +44,7 @@ pub(crate) async fn unbond(
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
     Json(body): Json<UnbondStake>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let request = match (&body.delegate, body.outputs.is_empty()) {
         (Some(key), true) => StakeRequest::UnbondAll(parse_delegate(key).map_err(refusal)?),
         (None, false) => StakeRequest::Unbond(outpoints(&body.outputs)?),

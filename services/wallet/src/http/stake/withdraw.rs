@@ -4,7 +4,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{PaymentBody, WithdrawStake};
+use synod_api::wallet::{FullPaymentBody, WithdrawStake};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::staking::StakeRequest;
 
@@ -30,8 +30,8 @@ use crate::{
     ),
     request_body = WithdrawStake,
     responses(
-        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
+        (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
         WalletProblem,
         StakeProblem,
     ),
@@ -41,7 +41,7 @@ pub(crate) async fn withdraw(
     Path(name): Path<String>,
     headers: HeaderMap,
     Json(body): Json<WithdrawStake>,
-) -> Result<(StatusCode, Json<PaymentBody>), ApiError> {
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let request = StakeRequest::Withdraw(outpoints(&body.outputs)?);
     submit(
         &state,

@@ -231,6 +231,7 @@ async fn submit(hot: &HotSession, payload: Payload, args: WriteArgs) -> Result<O
         payload,
         wait: args.wait.map(Into::into),
         fee_rate,
+        given_fee_rate: args.fee_rate.is_some().then_some(fee_rate),
         overrides: Overrides {
             high_fee: args.allow_high_fee,
             ..Overrides::default()

@@ -1,0 +1,82 @@
+//! The payout queue of a wallet.
+
+use reqwest::Method;
+
+use super::{WalletClient, once};
+use crate::client::ClientError;
+use crate::wallet::{CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, PayoutSettings};
+
+/// # Errors
+/// Each request fails with the service's problem document, or with a transport error.
+impl WalletClient {
+    /// Queues a payout, at most once per idempotency key.
+    pub async fn create_payout(
+        &self,
+        name: &str,
+        payout: &CreatePayout,
+        idempotency_key: Option<&str>,
+    ) -> Result<Payout, ClientError> {
+        let path = ["v1", "wallets", name, "payouts"];
+        self.http
+            .json(once(self.http.post(&path, payout), idempotency_key))
+            .await
+    }
+
+    /// Reads a payout.
+    pub async fn payout(&self, name: &str, id: i64) -> Result<Payout, ClientError> {
+        let path = ["v1", "wallets", name, "payouts", &id.to_string()];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads a page of payouts; `query` has `state`, `request_id`, `payment_id`, `limit` and `cursor`.
+    pub async fn payouts(
+        &self,
+        name: &str,
+        query: &[(&str, &str)],
+    ) -> Result<PayoutPage, ClientError> {
+        let path = ["v1", "wallets", name, "payouts"];
+        self.http.json(self.http.get(&path, query)).await
+    }
+
+    /// Cancels a queued payout.
+    pub async fn cancel_payout(&self, name: &str, id: i64) -> Result<Payout, ClientError> {
+        let path = ["v1", "wallets", name, "payouts", &id.to_string()];
+        self.http
+            .json(self.http.request(Method::DELETE, &path, &[]))
+            .await
+    }
+
+    /// Makes a new attempt of a failed payout's batch.
+    pub async fn retry_payout(&self, name: &str, id: i64) -> Result<PayoutBatch, ClientError> {
+        let path = ["v1", "wallets", name, "payouts", &id.to_string(), "retry"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+
+    /// Reads the length and the settings of the queue.
+    pub async fn payout_queue(&self, name: &str) -> Result<PayoutQueue, ClientError> {
+        let path = ["v1", "wallets", name, "payout-queue"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Replaces the settings of the queue.
+    pub async fn configure_payouts(
+        &self,
+        name: &str,
+        settings: &PayoutSettings,
+    ) -> Result<PayoutQueue, ClientError> {
+        let path = ["v1", "wallets", name, "payout-queue"];
+        self.http
+            .json(self.http.request(Method::PUT, &path, &[]).json(settings))
+            .await
+    }
+
+    /// Pays one batch now, or creates its PSBT.
+    pub async fn flush_payouts(&self, name: &str) -> Result<PayoutBatch, ClientError> {
+        let path = ["v1", "wallets", name, "payout-queue", "flush"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+}

@@ -1,0 +1,155 @@
+//! Payouts: requests that a wallet queues, and pays in batches.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{FullPaymentBody, PsbtBody};
+use crate::{AmountSat, HashHex};
+
+/// Queues a payout: `POST /v1/wallets/{name}/payouts`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct CreatePayout {
+    /// The recipient.
+    pub address: String,
+    /// What the recipient gets. The wallet pays the fee.
+    pub amount_sat: AmountSat,
+    /// Its label.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(max_length = 255)]
+    pub label: Option<String>,
+}
+
+impl CreatePayout {
+    /// Creates a request without a label.
+    #[must_use]
+    pub fn new(address: String, amount_sat: AmountSat) -> Self {
+        Self {
+            address,
+            amount_sat,
+            label: None,
+        }
+    }
+}
+
+/// A payout: `GET /v1/wallets/{name}/payouts/{payout}`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Payout {
+    /// Its number in this wallet.
+    pub id: i64,
+    /// The `Idempotency-Key` or `--request-id` that it was created with.
+    pub request_id: Option<String>,
+    /// The recipient.
+    pub address: String,
+    /// The requested amount.
+    pub amount_sat: AmountSat,
+    /// Its label.
+    pub label: Option<String>,
+    /// When it was queued, in Unix seconds.
+    pub created_at: u64,
+    /// Its state.
+    pub state: PayoutState,
+    /// The stable id of its batch's payment; null until it is in a batch.
+    pub payment_id: Option<HashHex>,
+    /// The current transaction of its batch. A fee bump or a retry changes it.
+    pub txid: Option<HashHex>,
+    /// Its output in that transaction.
+    pub vout: Option<u32>,
+    /// Its confirmations; 0 unless it is `confirmed`.
+    pub confirmations: u32,
+    /// True when members or validators have made its block final.
+    #[serde(rename = "final")]
+    pub is_final: bool,
+    /// Why it is `unsent` or `failed`.
+    pub error: Option<String>,
+}
+
+/// The state of a payout: `queued`, `cancelled`, or that of its batch: `draft` (a PSBT), `unsent` (signed; the wallet retries
+/// the broadcast), `pending` (in the mempool), `confirmed` or `failed` (see `error`; it can be retried).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum PayoutState {
+    /// Waiting for a batch.
+    #[default]
+    Queued,
+    /// Removed from the queue; it will never be paid.
+    Cancelled,
+    /// In a PSBT that is out to be signed.
+    Draft,
+    /// Signed and stored; the wallet retries the broadcast.
+    Unsent,
+    /// In the mempool.
+    Pending,
+    /// In a block.
+    Confirmed,
+    /// Its batch was abandoned, cancelled or lost to a conflict.
+    Failed,
+}
+
+/// A wallet's payouts, newest first: `GET /v1/wallets/{name}/payouts`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PayoutPage {
+    /// The payouts.
+    pub items: Vec<Payout>,
+    /// The `cursor` of the next page; null on the last.
+    pub next_cursor: Option<String>,
+}
+
+/// When and how a queue is paid: `PUT /v1/wallets/{name}/payout-queue`. An absent field gets its default.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct PayoutSettings {
+    /// The most payouts in a batch, 1 to 1000. A batch is paid as soon as this many are queued.
+    #[schema(minimum = 1, maximum = 1000)]
+    pub batch_size: u32,
+    /// The seconds after which a smaller batch is paid, counted from its oldest payout or the previous batch, whichever is later.
+    pub max_age_s: u32,
+    /// The fee rate in sat/vB; null for the network's estimate.
+    pub fee_rate_sat_vb: Option<f64>,
+    /// Pays batches only on request.
+    pub paused: bool,
+}
+
+impl Default for PayoutSettings {
+    fn default() -> Self {
+        Self {
+            batch_size: 1000,
+            max_age_s: 10,
+            fee_rate_sat_vb: None,
+            paused: false,
+        }
+    }
+}
+
+/// A wallet's payout queue: `GET /v1/wallets/{name}/payout-queue`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PayoutQueue {
+    /// The number of queued payouts.
+    pub queued: u32,
+    /// Their sum.
+    pub queued_sat: AmountSat,
+    /// When the next batch is due, in Unix seconds; null if the queue is empty or paused.
+    pub due_at: Option<u64>,
+    /// Why the queued payouts are delayed.
+    pub error: Option<String>,
+    /// Its settings.
+    pub settings: PayoutSettings,
+}
+
+/// A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PayoutBatch {
+    /// The ids of its payouts; empty if there was nothing to pay.
+    pub payouts: Vec<i64>,
+    /// Its payment, if the wallet has signed it.
+    pub payment: Option<FullPaymentBody>,
+    /// Its PSBT, if the wallet is watch-only or has several signers.
+    pub draft: Option<PsbtBody>,
+}
