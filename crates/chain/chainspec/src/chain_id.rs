@@ -65,6 +65,10 @@ pub(crate) fn encode(consensus: &Consensus) -> Vec<u8> {
     if let Some(seal) = &consensus.bootstrap_seal {
         seal.encode_into(&mut out);
     }
+    if let Some(sat) = consensus.subsidy.bootstrap_sat {
+        out.extend_from_slice(b"bootstrap_sat");
+        out.extend_from_slice(&sat.to_le_bytes());
+    }
     out
 }
 

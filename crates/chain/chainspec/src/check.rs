@@ -43,8 +43,10 @@ pub(crate) fn check(name: &str, consensus: &Consensus) -> Result<(), SpecError> 
     )?;
     // Each halving at least halves, so twice the first period bounds the sum for ever.
     let supply = u128::from(subsidy.initial_sat) * u128::from(subsidy.halving_interval) * 2;
+    let blocks = consensus.bootstrap.map_or(0, |bootstrap| bootstrap.blocks);
+    let allocated = u128::from(subsidy.bootstrap_sat.unwrap_or(0)) * u128::from(blocks);
     refuse(
-        supply > Amount::MAX_MONEY.sat().cast_unsigned().into(),
+        supply + allocated > Amount::MAX_MONEY.sat().cast_unsigned().into(),
         "the subsidies add up to more than 21 million coins",
     )?;
     refuse(
@@ -99,7 +101,8 @@ pub fn check_staked(consensus: &Consensus) -> Result<(), SpecError> {
         "bootstrap.bonds need an engine with stake",
     ))?;
     let has_names = consensus.engine.kind().has_elections;
-    let subsidy = consensus.subsidy.initial_sat;
+    let allocation = consensus.subsidy.bootstrap_sat.unwrap_or(0);
+    let subsidy = consensus.subsidy.initial_sat.saturating_add(allocation);
     let blocks = consensus.bootstrap.map_or(0, |it| it.blocks);
     seal.check(blocks, subsidy, stake, has_names)
 }

@@ -73,6 +73,9 @@ struct SubsidyFile {
     initial_sat: u64,
     /// The blocks after which the subsidy is halved.
     halving_interval: u32,
+    /// The satoshis that each bootstrap block creates in addition, so that the first bonds can outweigh a block's reward.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    bootstrap_sat: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -150,6 +153,7 @@ impl From<&Subsidy> for SubsidyFile {
         Self {
             initial_sat: subsidy.initial_sat,
             halving_interval: subsidy.halving_interval,
+            bootstrap_sat: subsidy.bootstrap_sat,
         }
     }
 }
@@ -159,6 +163,7 @@ impl From<SubsidyFile> for Subsidy {
         Self {
             initial_sat: file.initial_sat,
             halving_interval: file.halving_interval,
+            bootstrap_sat: file.bootstrap_sat,
         }
     }
 }

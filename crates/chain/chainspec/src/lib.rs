@@ -73,6 +73,8 @@ pub struct Subsidy {
     pub initial_sat: u64,
     /// Blocks after which the subsidy is halved, again and again.
     pub halving_interval: u32,
+    /// Satoshis that each bootstrap block creates in addition: the initial allocation.
+    pub bootstrap_sat: Option<u64>,
 }
 
 /// Heights from which deployments are in force, named as Core's `-testactivationheight`.

@@ -16,6 +16,10 @@ pub struct Rules {
     pub subsidy_initial: Amount,
     /// Blocks after which the subsidy is halved, again and again; at least 1.
     pub halving_interval: u32,
+    /// New coins that each block from 1 to `allocation_height` creates in addition.
+    pub allocation: Amount,
+    /// The last block of the initial allocation.
+    pub allocation_height: Height,
     /// Blocks on top of a coinbase before its outputs can be spent.
     pub coinbase_maturity: u32,
     /// From which height each deployment is in force.
@@ -47,6 +51,8 @@ impl Rules {
         Self {
             subsidy_initial: Amount::from_sat(50 * Amount::COIN.sat()),
             halving_interval: 150,
+            allocation: Amount::ZERO,
+            allocation_height: Height(0),
             coinbase_maturity: 100,
             activations: Activations {
                 bip34: Height(1),
@@ -67,20 +73,23 @@ impl Rules {
     #[must_use]
     pub fn subsidy(&self, height: Height) -> Amount {
         let halvings = height.0.checked_div(self.halving_interval);
-        match halvings {
-            Some(halvings) if halvings < MAX_HALVINGS => {
-                Amount::from_sat(self.subsidy_initial.sat() >> halvings)
-            }
-            _ => Amount::ZERO,
+        let mut sat = match halvings {
+            Some(halvings) if halvings < MAX_HALVINGS => self.subsidy_initial.sat() >> halvings,
+            _ => 0,
+        };
+        if (1..=self.allocation_height.0).contains(&height.0) {
+            sat = sat.saturating_add(self.allocation.sat());
         }
+        Amount::from_sat(sat)
     }
 
     /// Returns the most coins that the blocks from 1 to `height` could make.
     #[must_use]
     pub fn issued(&self, height: Height) -> Amount {
         let interval = u64::from(self.halving_interval.max(1));
+        let allocating = i64::from(height.min(self.allocation_height).0);
+        let mut issued = self.allocation.sat().saturating_mul(allocating);
         let height = u64::from(height.0);
-        let mut issued = 0_i64;
         for halvings in 0..MAX_HALVINGS {
             let first = (u64::from(halvings) * interval).max(1);
             let end = u64::from(halvings + 1) * interval;
@@ -133,9 +142,17 @@ impl From<&ChainSpec> for Rules {
         // A sealed block is held back until its slot, two slots at the most.
         let slots_ahead = |slot_s| MAX_SLOTS_AHEAD * u64::from(slot_s);
         let max_future = consensus.engine.slot_s().map(slots_ahead);
-        let initial = i64::try_from(consensus.subsidy.initial_sat).unwrap_or(i64::MAX);
+        let amount = |sat: u64| {
+            Amount::from_sat(
+                i64::try_from(sat)
+                    .unwrap_or(i64::MAX)
+                    .min(Amount::MAX_MONEY.sat()),
+            )
+        };
         Self {
-            subsidy_initial: Amount::from_sat(initial.min(Amount::MAX_MONEY.sat())),
+            subsidy_initial: amount(consensus.subsidy.initial_sat),
+            allocation: amount(consensus.subsidy.bootstrap_sat.unwrap_or(0)),
+            allocation_height: spec.bootstrap_height(),
             halving_interval: consensus.subsidy.halving_interval,
             coinbase_maturity: consensus.coinbase_maturity,
             activations: consensus.activations,
@@ -163,6 +180,28 @@ mod tests {
             assert_eq!(rules.issued(Height(height)).sat(), sum, "{height}");
         }
         assert!(rules.issued(Height(u32::MAX)) <= Amount::MAX_MONEY);
+    }
+
+    #[test]
+    fn only_bootstrap_blocks_create_the_allocation() {
+        let spec = |sat: u64| {
+            synod_registry::parse_spec(&format!(
+                "base = \"sealed\"\n[subsidy]\nbootstrap_sat = {sat}"
+            ))
+        };
+        let (seven, eight) = (spec(7).expect("a spec"), spec(8).expect("a spec"));
+        assert_ne!(seven.chain_id(), eight.chain_id());
+        let rules = Rules::from(&seven);
+        let extra =
+            [0, 1, 143, 144].map(|height| rules.subsidy(Height(height)).sat() - 5_000_000_000);
+        assert_eq!(extra, [0, 7, 7, 0]);
+        assert_eq!(
+            rules.issued(Height(144)).sat(),
+            144 * 5_000_000_000 + 143 * 7
+        );
+        // The halving subsidies of this preset are bounded by 15,000 coins.
+        let most = (21_000_000 - 15_000) * 100_000_000 / 143;
+        assert!(spec(most).is_ok() && spec(most + 1).is_err());
     }
 
     #[test]
