@@ -20,6 +20,7 @@ mod peer;
 pub mod status;
 pub mod transaction;
 pub mod validator;
+mod validator_details;
 
 pub use block::{
     BlockBody, BlockTransactions, FinalityProof, HeaderBody, SubmitBlock, SubmitStatus,
@@ -53,6 +54,7 @@ pub use transaction::{
 pub use validator::{
     DelegateStatus, StakeTotals, Turn, ValidatorBody, ValidatorPage, ValidatorsQuery,
 };
+pub use validator_details::{KeyState, ValidatorDetails};
 #[expect(deprecated, reason = "programs may still use the former names")]
 pub use {finality::CheckpointPlace, validator::ValidatorStanding};
 

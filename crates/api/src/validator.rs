@@ -1,9 +1,11 @@
 //! The validator's request and response bodies: its state, and requests to a remote signer.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::node::CheckpointBody;
+use crate::node::{CheckpointBody, KeyState};
 use crate::{HashHex, HexBytes};
 
 /// Whether a validator signs, and if not, why.
@@ -22,10 +24,46 @@ pub enum ValidatorPhase {
     ClockRefused,
 }
 
-/// The validator's state: `GET /v1/status`.
+/// The state of a validator service and of its keys: `GET /v1/status`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ValidatorReport {
+    /// The state of the service.
+    #[serde(flatten)]
+    pub status: ValidatorStatus,
+    /// The `phase`; but if that is `active` and no key is, the state of a key, such as `jailed`.
+    #[serde(default)]
+    pub state: String,
+    /// The state of each key, once a node has reported it. It is refreshed every ten seconds.
+    #[serde(default)]
+    #[schema(value_type = BTreeMap<String, KeyState>)]
+    pub key_states: BTreeMap<HashHex, KeyState>,
+}
+
+impl ValidatorReport {
+    /// Combines the state of a service with that of its keys.
+    #[must_use]
+    pub fn new(status: ValidatorStatus, key_states: BTreeMap<HashHex, KeyState>) -> Self {
+        let best = key_states.values().min();
+        let state = match status.phase {
+            ValidatorPhase::Active => best.map_or("active", |state| state.name()),
+            ValidatorPhase::WaitingForNode => "waiting-for-node",
+            ValidatorPhase::Watching => "watching",
+            ValidatorPhase::Paused => "paused",
+            ValidatorPhase::ClockRefused => "clock-refused",
+        };
+        Self {
+            status,
+            state: state.to_owned(),
+            key_states,
+        }
+    }
+}
+
+/// The state of a validator service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ValidatorStatus {
-    /// Its current phase.
+    /// Whether the service is able to sign, whatever the state of its keys.
     pub phase: ValidatorPhase,
     /// The chain that its slashing protection belongs to.
     pub chain_id: HashHex,

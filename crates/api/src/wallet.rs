@@ -50,7 +50,7 @@ pub use self::reserves::{
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
 pub use self::stake::{
     BondStake, DelegateStake, UnbondStake, WalletSlashedStake, WalletStake, WalletStakeOutput,
-    WalletStakeTerms, WithdrawStake,
+    WalletStakeReport, WalletStakeTerms, WithdrawStake,
 };
 use crate::{AmountSat, HashHex};
 

@@ -19,7 +19,8 @@ use crate::node::{
     FinalityProof, FinalityStatus, HeaderPage, MemberStatus, MempoolEntry, MempoolPage,
     MempoolStatus, NewestEvent, OutputBody, PackageResult, PeerBody, SignedVote, StateDigest,
     SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence, Template,
-    TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorPage, ValidatorsQuery, mining,
+    TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails, ValidatorPage,
+    ValidatorsQuery, mining,
 };
 
 /// A client of the node's routes.
@@ -289,6 +290,21 @@ impl NodeClient {
 
     /// Reads a page of `GET /v1/validators`.
     pub async fn validators(&self, query: &ValidatorsQuery) -> Result<ValidatorPage, ClientError> {
+        self.validator_page(query).await
+    }
+
+    /// Reads `GET /v1/validators` with each validator's state and rewards.
+    pub async fn validator_details(
+        &self,
+        query: &ValidatorsQuery,
+    ) -> Result<ValidatorPage<ValidatorDetails>, ClientError> {
+        self.validator_page(query).await
+    }
+
+    async fn validator_page<V: serde::de::DeserializeOwned>(
+        &self,
+        query: &ValidatorsQuery,
+    ) -> Result<ValidatorPage<V>, ClientError> {
         let limit = query.limit.map(|it| it.to_string());
         let mut pairs = Vec::new();
         pairs.extend(query.cursor.as_deref().map(|it| ("cursor", it)));

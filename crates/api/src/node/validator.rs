@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::{BlockRef, OutputRef};
+use super::{BlockRef, OutputRef, ValidatorDetails};
 use crate::{AmountSat, HashHex, KeyHashHex};
 
 /// The code of the problem document that routes of stake return with 409 under an engine
@@ -38,7 +38,7 @@ pub struct ValidatorsQuery {
 /// The validators (candidates under `dpos`) as of a block, the greatest amounts first, of equal
 /// ones the smaller delegate hash.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ValidatorPage {
+pub struct ValidatorPage<V = ValidatorBody> {
     /// The engine: `pos` or `dpos`.
     pub engine: String,
     /// The tip that all of this is as of.
@@ -64,7 +64,8 @@ pub struct ValidatorPage {
     /// The next slots and the validators assigned to them, as far as that is decided; 256 at most.
     pub turns: Vec<Turn>,
     /// The validators of this page.
-    pub validators: Vec<ValidatorBody>,
+    #[schema(value_type = Vec<ValidatorDetails>)]
+    pub validators: Vec<V>,
     /// The `cursor` of the next page; null on the last.
     pub next_cursor: Option<String>,
 }
@@ -104,7 +105,7 @@ pub struct ValidatorBody {
     pub key: Option<HashHex>,
     /// The candidate's name, if it has registered one.
     pub name: Option<String>,
-    /// Its status.
+    /// Superseded by `state`: a jailed validator is `benched` here, and an excluded one `standby`.
     pub status: DelegateStatus,
     /// Its rank by amount, from 1.
     pub rank: u32,
@@ -123,7 +124,7 @@ pub struct ValidatorBody {
     pub active_sat: AmountSat,
     /// The height of the block with the registering bond.
     pub since_height: Option<u32>,
-    /// The first round in which it may be elected again; only for jailed delegates.
+    /// The former name of `jailed_until`.
     pub benched_until: Option<u64>,
     /// Its blocks among the counted slots.
     pub sealed: u64,
@@ -148,7 +149,7 @@ pub enum DelegateStatus {
     Active,
     /// It is registered, but others have more stake.
     Standby,
-    /// It has missed too many slots.
+    /// It is jailed for missing too many slots.
     Benched,
     /// It still has a seat, and its bond has been taken back.
     Unbonding,

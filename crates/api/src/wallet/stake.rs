@@ -5,7 +5,31 @@ use utoipa::ToSchema;
 
 use crate::{AmountSat, HashHex};
 
-/// A wallet's stake: `GET /v1/wallets/{name}/stake`.
+/// A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct WalletStakeReport {
+    /// The stake.
+    #[serde(flatten)]
+    pub stake: WalletStake,
+    /// The rewards of delegated stake that are not withdrawn yet.
+    #[serde(default)]
+    pub rewards_sat: AmountSat,
+    /// The first block that can withdraw the oldest of them.
+    pub rewards_free_height: Option<u32>,
+}
+
+impl From<WalletStake> for WalletStakeReport {
+    fn from(stake: WalletStake) -> Self {
+        Self {
+            stake,
+            rewards_sat: AmountSat::default(),
+            rewards_free_height: None,
+        }
+    }
+}
+
+/// A wallet's stake.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WalletStake {
     /// The height of the chain.
@@ -20,7 +44,7 @@ pub struct WalletStake {
     pub free_sat: AmountSat,
     /// The sum that was lost to slashing.
     pub slashed_sat: AmountSat,
-    /// The block rewards that were paid to this wallet.
+    /// The block rewards that were paid to this wallet, as a validator or as a delegator.
     pub earned_sat: AmountSat,
     /// The unspent stake outputs, oldest first.
     pub stake: Vec<WalletStakeOutput>,
@@ -139,7 +163,7 @@ pub struct UnbondStake {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WithdrawStake {
-    /// Unbonded stake or votes as `TXID:VOUT`; all stake whose unbonding period is over, when absent.
+    /// Unbonded stake or votes as `TXID:VOUT`; up to 100 outputs of stake and rewards whose unbonding period is over, when absent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 100)]
     pub outputs: Vec<String>,

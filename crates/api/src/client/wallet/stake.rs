@@ -3,7 +3,8 @@
 use super::{WalletClient, once};
 use crate::client::ClientError;
 use crate::wallet::{
-    BondStake, DelegateStake, PaymentBody, UnbondStake, WalletStake, WithdrawStake,
+    BondStake, DelegateStake, PaymentBody, UnbondStake, WalletStake, WalletStakeReport,
+    WithdrawStake,
 };
 
 /// # Errors
@@ -11,6 +12,11 @@ use crate::wallet::{
 impl WalletClient {
     /// Reads `GET /v1/wallets/{name}/stake`.
     pub async fn stake(&self, name: &str) -> Result<WalletStake, ClientError> {
+        Ok(self.stake_report(name).await?.stake)
+    }
+
+    /// Reads `GET /v1/wallets/{name}/stake` with the rewards.
+    pub async fn stake_report(&self, name: &str) -> Result<WalletStakeReport, ClientError> {
         let path = ["v1", "wallets", name, "stake"];
         self.http.json(self.http.get(&path, &[])).await
     }
@@ -25,6 +31,22 @@ impl WalletClient {
         let request = self
             .http
             .post(&["v1", "wallets", name, "stake", "bond"], body);
+        self.http.json(once(request, idempotency_key)).await
+    }
+
+    /// As [`Self::bond`], and declares the percentage of its delegators' rewards that the validator keeps.
+    pub async fn bond_with_commission(
+        &self,
+        name: &str,
+        body: &BondStake,
+        commission_percent: u8,
+        idempotency_key: Option<&str>,
+    ) -> Result<PaymentBody, ClientError> {
+        let mut body = serde_json::json!(body);
+        body["commission_percent"] = commission_percent.into();
+        let request = self
+            .http
+            .post(&["v1", "wallets", name, "stake", "bond"], &body);
         self.http.json(once(request, idempotency_key)).await
     }
 

@@ -1,0 +1,105 @@
+//! The state and rewards of a validator in `GET /v1/validators`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{DelegateStatus, ValidatorBody};
+use crate::AmountSat;
+
+/// A validator or candidate, with its state and rewards.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ValidatorDetails {
+    /// Its key, stake and blocks.
+    #[serde(flatten)]
+    pub body: ValidatorBody,
+    /// Its state; nodes of earlier releases leave it out.
+    state: Option<KeyState>,
+    /// The first round in which it may be elected again; only for jailed delegates.
+    pub jailed_until: Option<u64>,
+    /// The percentage of its delegators' rewards that it keeps; 100 under stake rules version 1.
+    pub commission_percent: Option<u8>,
+    /// The subsidy of its blocks among the counted slots, at the present subsidy and without fees.
+    pub rewards_sat: Option<AmountSat>,
+    /// What delegated stake earns in a year after commission, in percent: an extrapolation of `rewards_sat`.
+    pub yield_percent: Option<f64>,
+}
+
+impl ValidatorDetails {
+    /// Describes a validator without its rewards.
+    #[must_use]
+    pub fn new(body: ValidatorBody, state: KeyState) -> Self {
+        Self {
+            jailed_until: body.benched_until,
+            body,
+            state: Some(state),
+            commission_percent: None,
+            rewards_sat: None,
+            yield_percent: None,
+        }
+    }
+
+    /// Returns its state, also if an earlier release has reported it.
+    #[must_use]
+    pub fn state(&self) -> KeyState {
+        self.state.unwrap_or(self.body.status.into())
+    }
+}
+
+/// Whether a sealing key validates, and if not, why. The states that are closest to sealing come first.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema,
+)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum KeyState {
+    /// It seals in this epoch or round.
+    Active,
+    /// It still has duties, although its bond is unbonded.
+    Unbonding,
+    /// It is about to get a seat.
+    Pending,
+    /// It is registered, but others have more stake.
+    Standby,
+    /// It has missed too many slots.
+    Jailed,
+    /// A disaster recovery has removed it.
+    Excluded,
+    /// It has equivocated.
+    Slashed,
+    /// It has no secret left to reveal; only its validator service reports this.
+    Exhausted,
+    /// No bond registers it; only its validator service reports this.
+    Unregistered,
+}
+
+impl KeyState {
+    /// Returns its name on the wire.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Active => "active",
+            Self::Unbonding => "unbonding",
+            Self::Pending => "pending",
+            Self::Standby => "standby",
+            Self::Jailed => "jailed",
+            Self::Excluded => "excluded",
+            Self::Slashed => "slashed",
+            Self::Exhausted => "exhausted",
+            Self::Unregistered => "unregistered",
+        }
+    }
+}
+
+impl From<DelegateStatus> for KeyState {
+    fn from(status: DelegateStatus) -> Self {
+        match status {
+            DelegateStatus::Pending => Self::Pending,
+            DelegateStatus::Active => Self::Active,
+            DelegateStatus::Standby => Self::Standby,
+            DelegateStatus::Benched => Self::Jailed,
+            DelegateStatus::Unbonding => Self::Unbonding,
+            DelegateStatus::Slashed => Self::Slashed,
+        }
+    }
+}
