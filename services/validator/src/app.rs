@@ -5,19 +5,19 @@ use std::sync::atomic::AtomicBool;
 
 use synod_api::{ClientError, Payout};
 use synod_service::{
-    AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, WebOrigin, serve,
+    AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, WebOrigin,
+    serve,
 };
 use tokio::net::TcpListener;
 
 use crate::clock::Clock;
-use crate::http;
 use crate::metrics::ValidatorMetrics;
 use crate::nodes::{Node, NodeEndpoint};
 use crate::signer::{LocalSigner, SignError, Signer};
 use crate::state::State;
-use crate::status_line;
 use crate::watch::Doppelganger;
 use crate::worker::{RoundState, Worker};
+use crate::{http, key_states, status_line, survey};
 
 /// What [`run`] needs.
 #[derive(Debug)]
@@ -112,6 +112,8 @@ async fn sign_and_serve(
     let shown = nodes.iter().map(|node| node.shown.clone()).collect();
     let state = State::new(chain_id, config.signer.place(), shown);
     let (health, metrics) = (Health::default(), Metrics::default());
+    let keys_check = health.check("consensus");
+    keys_check.pass();
     let worker = Worker {
         nodes,
         first_node_only: config.first_node_only,
@@ -143,13 +145,28 @@ async fn sign_and_serve(
         serve(listener, router, shutdown.clone(), Limits::default()),
         shutdown.clone(),
     ));
-    let worker = tokio::spawn(ending(worker.run(), shutdown.clone()));
+    let worker = tokio::spawn(ending(work(worker, keys_check), shutdown.clone()));
     if config.has_status_line {
         tokio::spawn(status_line::show(state, shutdown.clone())).await?;
     }
     let worked = worker.await?;
     server.await??;
     Ok(worked?)
+}
+
+/// Runs the worker, and beside it the requests that no duty may wait for.
+async fn work(worker: Worker, keys_check: Check) -> Result<(), Doppelganger> {
+    let nodes: Vec<_> = worker
+        .nodes
+        .iter()
+        .map(|node| node.client.clone())
+        .collect();
+    let (state, first_node_only) = (worker.state.clone(), Arc::clone(&worker.first_node_only));
+    tokio::select! {
+        result = worker.run() => result,
+        never = survey::run(&nodes, &first_node_only, &state) => match never {},
+        never = key_states::run(&nodes, &state, &keys_check) => match never {},
+    }
 }
 
 /// What [`run_signer`] needs.

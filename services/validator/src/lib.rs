@@ -6,7 +6,7 @@
 //! by default. Files in the data directory: `lock`, `token`, `protection.sqlite`, `keys/*.key`;
 //! beside it `<data>.high-water`, the high-water file of the protection database.
 //!
-//! Tasks of [`run`]: one fetches and performs duties, one serves REST, one shows the live
+//! Tasks of [`run`]: one fetches and performs duties while it monitors nodes and keys, one serves REST, one shows the live
 //! line. At shutdown a signature may be stored but not yet sent; after the next start
 //! it is returned again on request.
 //!
@@ -17,6 +17,7 @@ mod app;
 pub mod cli;
 mod clock;
 mod http;
+mod key_states;
 pub mod keys;
 mod metrics;
 mod nodes;
@@ -24,6 +25,7 @@ pub mod protection;
 pub mod signer;
 mod state;
 mod status_line;
+mod survey;
 mod watch;
 mod worker;
 

@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::clock::{Clock, ahead_ms};
+use crate::survey::Defect;
 
 /// The longest time that a short request may take.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -67,6 +68,7 @@ pub(crate) struct Node {
     pub(crate) client: NodeClient,
     pub(crate) shown: ValidatorNode,
     last: Option<LastResponse>,
+    defect: Option<Defect>,
     /// After a timeout: the task that ends once the node no longer times out.
     probe: JoinSet<()>,
 }
@@ -124,12 +126,23 @@ impl Node {
             client,
             shown,
             last: None,
+            defect: None,
             probe: JoinSet::new(),
         })
     }
 
+    /// Returns the result of the last request, or else the node's defect.
+    pub(crate) fn status(&self) -> ValidatorNode {
+        let mut status = self.shown.clone();
+        if let Some(defect) = self.defect.filter(|_| status.healthy) {
+            status.healthy = false;
+            status.problem = Some(defect.to_string());
+        }
+        status
+    }
+
     /// Returns whether requests to the node time out, as those to a paused process do.
-    pub(crate) fn is_unresponsive(&mut self) -> bool {
+    fn is_unresponsive(&mut self) -> bool {
         self.probe.try_join_next();
         !self.probe.is_empty()
     }
@@ -219,6 +232,20 @@ impl Node {
         }
         Ok(chain)
     }
+}
+
+/// Records the defects of a survey, and returns the indexes of the nodes in the order in which they are tried.
+pub(crate) fn rank(nodes: &mut [Node], defects: &[Option<Defect>]) -> Vec<usize> {
+    for (index, node) in nodes.iter_mut().enumerate() {
+        let defect = defects.get(index).copied().flatten();
+        if let (None, Some(defect)) = (node.defect, defect) {
+            tracing::warn!(node = node.shown.url, %defect, "this node may be cut off; preferring another one");
+        }
+        node.defect = defect;
+    }
+    let mut order: Vec<_> = (0..nodes.len()).collect();
+    order.sort_by_cached_key(|index| (nodes[*index].is_unresponsive(), nodes[*index].defect));
+    order
 }
 
 fn tip_of(chain: &ChainStatus) -> DutiesTip {

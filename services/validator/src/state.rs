@@ -1,12 +1,17 @@
 //! The state shared by the validator's tasks.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use synod_api::HashHex;
+use synod_api::node::KeyState;
 use synod_api::validator::{
-    LastSeal, ValidatorKey, ValidatorNode, ValidatorPhase, ValidatorStatus,
+    LastSeal, ValidatorKey, ValidatorNode, ValidatorPhase, ValidatorReport, ValidatorStatus,
 };
 use tokio::sync::watch;
+
+use crate::key_states;
+use crate::survey::Defect;
 
 /// What has come of it.
 #[derive(Debug, Clone)]
@@ -23,6 +28,20 @@ pub(crate) struct Progress {
     pub(crate) missed: u64,
     pub(crate) last_seal: Option<LastSeal>,
     pub(crate) last_error: Option<String>,
+    /// The defect of each node in the last survey; empty without one.
+    pub(crate) defects: Vec<Option<Defect>>,
+    /// The keys' states as a node lists them.
+    pub(crate) listed: BTreeMap<HashHex, KeyState>,
+    /// The keys that had no reveal for their last block. Nodes cannot know this.
+    pub(crate) exhausted: BTreeSet<HashHex>,
+}
+
+impl Progress {
+    pub(crate) fn key_states(&self) -> BTreeMap<HashHex, KeyState> {
+        let mut states = self.listed.clone();
+        states.extend(self.exhausted.iter().map(|key| (*key, KeyState::Exhausted)));
+        states
+    }
 }
 
 /// The tasks' common state; clones share it.
@@ -50,6 +69,9 @@ impl State {
             missed: 0,
             last_seal: None,
             last_error: None,
+            defects: Vec::new(),
+            listed: BTreeMap::new(),
+            exhausted: BTreeSet::new(),
         };
         Self {
             chain_id,
@@ -63,6 +85,15 @@ impl State {
     pub(crate) fn progress(&self) -> MutexGuard<'_, Progress> {
         // Correctness: fields are independent, so a panic leaves nothing half-changed.
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn report(&self) -> ValidatorReport {
+        let states = self.progress().key_states();
+        let mut status = self.status();
+        if status.phase == ValidatorPhase::Active {
+            status.last_error = key_states::problem(&states).or(status.last_error);
+        }
+        ValidatorReport::new(status, states)
     }
 
     pub(crate) fn status(&self) -> ValidatorStatus {

@@ -17,8 +17,9 @@ use synod_service::{Backoff, Check, Shutdown};
 use tokio::time::timeout;
 
 use crate::clock::{Clock, ClockGuard};
+use crate::key_states::are_all_disabled;
 use crate::metrics::ValidatorMetrics;
-use crate::nodes::{DutyRequest, DutyResponse, Node};
+use crate::nodes::{DutyRequest, DutyResponse, Node, rank};
 use crate::signer::{SignError, Signer, checkpoint};
 use crate::state::State;
 use crate::watch::{Doppelganger, DoppelgangerWatch, WATCH_EPOCHS, WatchError};
@@ -205,7 +206,7 @@ impl Worker {
         }
     }
 
-    /// Requests duties from the nodes in their order, unresponsive ones last, until one gives them; else returns why none does.
+    /// Requests duties from the nodes in their order, cut-off and unresponsive ones last, until one gives them; else returns why none does.
     async fn ask(&mut self) -> Result<(usize, DutyResponse), String> {
         let keys: Vec<_> = self
             .memory
@@ -221,9 +222,8 @@ impl Worker {
         };
         let (mut found, mut problems) = (None, Vec::new());
         let usable = self.usable_nodes().len();
-        let mut order: Vec<_> = (0..usable).collect();
-        order.sort_by_cached_key(|index| self.nodes[*index].is_unresponsive());
-        for index in order {
+        let defects = self.state.progress().defects.clone();
+        for index in rank(&mut self.nodes[..usable], &defects) {
             let node = &mut self.nodes[index];
             let before = node.shown.problem.clone();
             match node.ask(&request, &self.clock).await {
@@ -238,7 +238,7 @@ impl Worker {
             }
         }
         let mut progress = self.state.progress();
-        progress.nodes = self.nodes.iter().map(|it| it.shown.clone()).collect();
+        progress.nodes = self.nodes.iter().map(Node::status).collect();
         progress.node = found
             .as_ref()
             .map(|(index, _)| self.nodes[*index].shown.url.clone());
@@ -294,8 +294,9 @@ impl Worker {
         }
         self.check.pass();
         let is_running = *self.state.is_running.borrow();
-        self.metrics.set_signing(is_running);
         let mut progress = self.state.progress();
+        self.metrics
+            .set_signing(is_running && !are_all_disabled(&progress.key_states()));
         if progress.phase != ValidatorPhase::Active {
             tracing::info!("signing");
             progress.phase = ValidatorPhase::Active;
@@ -370,7 +371,12 @@ impl Worker {
         let sealed = self
             .signer
             .seal_block(&self.chain_id, &block, &seal)
-            .await?;
+            .await
+            .inspect_err(|error| {
+                if error.code() == SignError::Reveal.code() {
+                    self.state.progress().exhausted.insert(duty.key);
+                }
+            })?;
         let hash = HashHex::from_internal(*sealed.hash().as_bytes());
         self.memory
             .unsent
@@ -379,6 +385,7 @@ impl Worker {
         self.memory.unsent.remove(&duty.key);
         tracing::info!(%hash, height = duty.height, slot = duty.slot, "sealed a block");
         let mut progress = self.state.progress();
+        progress.exhausted.remove(&duty.key);
         progress.sealed += 1;
         progress.slot = Some(duty.slot);
         progress.last_seal = Some(LastSeal {

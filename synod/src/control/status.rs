@@ -187,6 +187,7 @@ async fn miner_state(url: &str) -> Result<(Value, String), ClientError> {
 }
 
 async fn validator_state(validator: &NodeEndpoint) -> Result<(Value, String), ClientError> {
+    let report = ValidatorClient::new(&validator.url)?.report().await?;
     let ValidatorStatus {
         phase,
         sealed,
@@ -194,10 +195,10 @@ async fn validator_state(validator: &NodeEndpoint) -> Result<(Value, String), Cl
         missed,
         last_error,
         ..
-    } = ValidatorClient::new(&validator.url)?.status().await?;
-    let data = json!({"phase": phase, "sealed": sealed, "voted": voted, "missed": missed, "last_error": last_error});
-    let phase = data["phase"].as_str().unwrap_or_default();
-    let text = format!("{phase}, blocks sealed: {sealed}, missed: {missed}");
+    } = report.status;
+    let state = report.state;
+    let data = json!({"phase": phase, "state": state, "sealed": sealed, "voted": voted, "missed": missed, "last_error": last_error});
+    let text = format!("{state}, blocks sealed: {sealed}, missed: {missed}");
     Ok((data, text))
 }
 

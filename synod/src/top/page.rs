@@ -39,7 +39,7 @@ const TABLES: [(&str, &[Column]); 3] = [
     (
         "validator",
         &[
-            ("state", 17, "phase"),
+            ("state", 17, "state"),
             ("sealed", 9, "sealed"),
             ("voted", 8, "voted"),
             ("missed", 6, "missed"),
@@ -247,7 +247,7 @@ mod tests {
                 node("node-1", 0, "0000aaaaaaaa"),
                 node("node-2", 1, "0000bbbbbbbb"),
                 {"name": "node-3", "error": "refused", "summary": "no response: refused"},
-                {"name": "validator-1", "phase": "signing", "sealed": 3, "voted": 1, "missed": 0},
+                {"name": "validator-1", "state": "signing", "sealed": 3, "voted": 1, "missed": 0},
                 {"name": "explorer", "url": "http://127.0.0.1:9332", "summary": "height 7"},
             ]}),
         )

@@ -74,3 +74,26 @@ async fn three_nodes_agree_on_what_four_delegates_seal() {
     }
     stop(nodes, validators).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_jailed_delegate_reports_its_state_and_the_remedy() {
+    let settings = DPOS.replace("jail_misses = 12", "jail_misses = 2");
+    let network = Network::new("dpos", &[1, 2, 3, 4], &settings).await;
+    let node = network.node("node").await;
+    let mut validators = Vec::new();
+    for number in 1..=3 {
+        validators.push(network.validator(number, &[&node]).await);
+    }
+    run_slots(1..=32, &[&node], &validators.iter().collect::<Vec<_>>()).await;
+    let jailed = network.validator(4, &[&node]).await;
+    jailed.wait_for_state("jailed").await;
+    let remedy = jailed.status().await.last_error.expect("a remedy");
+    assert!(remedy.contains("stake renew"), "{remedy}");
+    assert_eq!(
+        node.validator(4).await.status.name(),
+        "benched",
+        "the released field"
+    );
+    jailed.stop().await;
+    stop(vec![node], validators).await;
+}

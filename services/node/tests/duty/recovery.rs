@@ -76,6 +76,8 @@ async fn recovers(engine: &str, settings: &str) {
     .await;
     until("finality", async || final_height(&node).await > height).await;
     assert!(!has_warning(&node, "not final").await);
+    validators.push(network.validator(3, &[&node]).await);
+    validators[2].wait_for_state("excluded").await;
     for validator in validators {
         validator.stop().await;
     }

@@ -326,6 +326,13 @@ impl Validator {
         delegate(self.number)
     }
 
+    pub(crate) async fn wait_for_state(&self, state: &str) {
+        until(state, async || {
+            self.client.report().await.expect("a report").state == state
+        })
+        .await;
+    }
+
     pub(crate) async fn status(&self) -> ValidatorStatus {
         self.client.status().await.expect("a status")
     }

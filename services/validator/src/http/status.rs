@@ -1,7 +1,7 @@
 //! `GET /v1/status`.
 
 use axum::extract::State as Extract;
-use synod_api::validator::ValidatorStatus;
+use synod_api::validator::ValidatorReport;
 use synod_service::Json;
 
 use crate::state::State;
@@ -14,8 +14,8 @@ use crate::state::State;
     path = "/v1/status",
     operation_id = "getStatus",
     tag = "validator",
-    responses((status = 200, description = "The state.", body = ValidatorStatus)),
+    responses((status = 200, description = "The state.", body = ValidatorReport)),
 )]
-pub(crate) async fn status(Extract(state): Extract<State>) -> Json<ValidatorStatus> {
-    Json(state.status())
+pub(crate) async fn status(Extract(state): Extract<State>) -> Json<ValidatorReport> {
+    Json(state.report())
 }

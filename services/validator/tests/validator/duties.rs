@@ -189,6 +189,46 @@ async fn the_first_healthy_node_gives_duties_and_all_get_the_block() {
     validator.stop().await;
 }
 
+#[tokio::test]
+async fn a_cut_off_node_is_left_until_it_has_caught_up() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (cut_off, healthy) = (FakeNode::new(), FakeNode::new());
+    let addresses = [cut_off.start().await, healthy.start().await];
+    let first = Some(format!("http://{}", addresses[0]));
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&addresses, signer, |_| ()).await;
+    validator.wait_for(|status| status.node == first).await;
+
+    healthy.add_foreign_block(&sealing_key(2), 4);
+    healthy.want_seal(&SealPlan::new(&sealing_key(1), 5));
+    let status = validator.wait_for(|status| status.sealed == 1).await;
+    let problem = status.nodes[0].problem.as_deref();
+    assert_eq!(problem, Some("its chain is behind that of another node"));
+
+    cut_off.add_foreign_block(&sealing_key(2), 4);
+    validator.wait_for(|status| status.node == first).await;
+    validator.stop().await;
+}
+
+#[tokio::test]
+async fn a_key_without_a_reveal_is_reported_as_exhausted() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = FakeNode::new();
+    // The secret itself is the last link of the hash chain.
+    node.want_seal(&SealPlan {
+        before: [1; 32],
+        ..SealPlan::new(&sealing_key(1), 5)
+    });
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    validator
+        .wait_for(|status| status.last_error.is_some())
+        .await;
+    let report = validator.client.report().await.expect("a report");
+    assert_eq!(report.state, "exhausted");
+    validator.stop().await;
+}
+
 /// Like a process under SIGSTOP, the first node accepts connections and never responds.
 #[tokio::test]
 async fn duties_do_not_wait_for_a_paused_node() {

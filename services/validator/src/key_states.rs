@@ -1,0 +1,104 @@
+//! Follows the state of our keys on the chain. A key that has lost its seat gets no duties, and so causes no error.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use synod_api::node::validator::MAX_VALIDATORS_PAGE;
+use synod_api::node::{KeyState, ValidatorsQuery};
+use synod_api::{HashHex, NodeClient};
+use synod_service::Check;
+use tokio::time::sleep;
+
+use crate::state::State;
+
+/// The time between two updates.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// The same after a failure, and before a node has responded.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The most pages of validators that are searched; after them the states stay as they were.
+const MAX_PAGES: usize = 20;
+
+/// Keeps the keys' states up to date. The check fails while every key needs its operator.
+pub(crate) async fn run(nodes: &[NodeClient], state: &State, check: &Check) -> Infallible {
+    let mut logged = None;
+    loop {
+        let Some(states) = fetch(nodes, state).await else {
+            sleep(RETRY_INTERVAL).await;
+            continue;
+        };
+        state.progress().listed = states;
+        let states = state.progress().key_states();
+        let problem = problem(&states);
+        match &problem {
+            Some(problem) if are_all_disabled(&states) => check.fail(problem.clone()),
+            Some(problem) => check.warn(problem.clone()),
+            None => check.pass(),
+        }
+        if problem.is_some() && problem != logged {
+            tracing::warn!(problem = problem.as_deref(), "a key cannot seal");
+        }
+        logged = problem;
+        sleep(INTERVAL).await;
+    }
+}
+
+/// Reads the states from the node that duties come from.
+async fn fetch(nodes: &[NodeClient], state: &State) -> Option<BTreeMap<HashHex, KeyState>> {
+    let status = state.status();
+    let node = nodes
+        .iter()
+        .find(|node| Some(node.root()) == status.node.as_deref())?;
+    let mut missing: BTreeMap<_, _> = status
+        .keys
+        .into_iter()
+        .map(|key| (key.delegate, key.key))
+        .collect();
+    let mut states = BTreeMap::new();
+    let mut query = ValidatorsQuery {
+        cursor: None,
+        limit: Some(MAX_VALIDATORS_PAGE),
+    };
+    for _ in 0..MAX_PAGES {
+        let page = node.validator_details(&query).await.ok()?;
+        for validator in page.validators {
+            if let Some(key) = missing.remove(&validator.body.delegate.to_string()) {
+                states.insert(key, validator.state());
+            }
+        }
+        query.cursor = page.next_cursor;
+        if missing.is_empty() || query.cursor.is_none() {
+            states.extend(
+                missing
+                    .into_values()
+                    .map(|key| (key, KeyState::Unregistered)),
+            );
+            return Some(states);
+        }
+    }
+    None
+}
+
+/// Returns whether no key can seal before the operator acts.
+pub(crate) fn are_all_disabled(states: &BTreeMap<HashHex, KeyState>) -> bool {
+    !states.is_empty() && states.values().all(|state| remedy(*state).is_some())
+}
+
+/// Describes the first key that needs its operator.
+pub(crate) fn problem(states: &BTreeMap<HashHex, KeyState>) -> Option<String> {
+    states.iter().find_map(|(key, state)| {
+        Some(format!(
+            "the key {key} is {}; {}",
+            state.name(),
+            remedy(*state)?
+        ))
+    })
+}
+
+fn remedy(state: KeyState) -> Option<&'static str> {
+    match state {
+        KeyState::Jailed => Some("register it again with `synod-wallet stake renew`"),
+        KeyState::Excluded | KeyState::Slashed | KeyState::Exhausted => Some("bond a new key"),
+        _ => None,
+    }
+}
