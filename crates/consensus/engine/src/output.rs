@@ -60,6 +60,8 @@ pub enum Output {
         /// What.
         bytes: Bytes,
     },
+    /// These peers are the other members, to which the node forwards transactions. Replaces the previous list.
+    MemberPeers(Vec<PeerId>),
     /// Announce no new blocks to these peers, which get them from a leader. Replaces the previous list.
     SkipAnnouncements(Vec<PeerId>),
     /// Announce the tip to a peer that is behind, even if it is among the skipped ones.

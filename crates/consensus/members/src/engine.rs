@@ -50,6 +50,8 @@ pub struct PermissionedEngine<P> {
     heartbeat_at: Millis,
     /// The wall clock time that the timer is set to.
     wake_at: Option<Millis>,
+    /// The peers that the node treats as members.
+    member_peers: Vec<PeerId>,
     /// The peers that the node announces no blocks to.
     skipped: Vec<PeerId>,
     /// The number of the membership change for which the operator has withdrawn an approval.
@@ -78,6 +80,7 @@ impl<P: Protocol> PermissionedEngine<P> {
             started: None,
             heartbeat_at: Millis::default(),
             wake_at: None,
+            member_peers: Vec::new(),
             skipped: Vec::new(),
             withdrawn: None,
         }
@@ -245,6 +248,19 @@ impl<P: Protocol> PermissionedEngine<P> {
             self.link.outputs.push(Output::Final { block: tip, proof });
         }
         self.with_protocol(P::tip_moved);
+    }
+
+    /// Reports the peers that are members, if they have changed. A node that is no member reports none.
+    fn update_member_peers(&mut self) {
+        let members = self.chain.members();
+        let peers = match self.link.own_key() {
+            Some(own) if members.contains(&own) => self.link.peers.routes(members),
+            _ => Vec::new(),
+        };
+        if peers != self.member_peers {
+            self.member_peers.clone_from(&peers);
+            self.link.outputs.push(Output::MemberPeers(peers));
+        }
     }
 
     /// Sets the timer, if it has changed.
@@ -464,6 +480,7 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
             | Input::Evidence(_) => {}
         }
         self.with_protocol(P::run);
+        self.update_member_peers();
         self.update_skipped_peers();
         self.set_timer();
         std::mem::take(&mut self.link.outputs)

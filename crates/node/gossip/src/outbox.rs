@@ -86,6 +86,10 @@ pub struct Outbox {
     retries: VecDeque<(u64, Wtxid)>,
     retry_counts: HashMap<Wtxid, u8>,
     next_announcement: u64,
+    /// Until when the announcements to a fellow member wait.
+    deferred_until: Option<u64>,
+    /// Transactions that a fellow member is sent without an announcement.
+    forwarded: Vec<Wtxid>,
     known_blocks: VecDeque<BlockHash>,
     known: HashSet<Wtxid>,
     known_before: HashSet<Wtxid>,
@@ -95,13 +99,15 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Queues a block, unless the peer has it.
+    /// Queues a block, unless the peer has it. Of deferred blocks only the newest is announced.
     pub fn push_block(&mut self, block: &Arc<NewBlock>) {
         let is_queued = self.blocks.iter().any(|it| it.hash == block.hash);
         if is_queued || self.known_blocks.contains(&block.hash) {
             return;
         }
-        if self.blocks.len() == MAX_QUEUED_BLOCKS {
+        if self.deferred_until.is_some() {
+            self.blocks.clear();
+        } else if self.blocks.len() == MAX_QUEUED_BLOCKS {
             self.blocks.pop_front();
         }
         self.blocks.push_back(Arc::clone(block));
@@ -109,13 +115,38 @@ impl Outbox {
 
     /// Queues a transaction, unless the peer has it.
     pub fn push_transaction(&mut self, wtxid: Wtxid) {
-        let is_known = self.known.contains(&wtxid) || self.known_before.contains(&wtxid);
-        if is_known || self.transactions.len() >= MAX_QUEUED_TRANSACTIONS {
+        if self.knows_transaction(&wtxid) || self.transactions.len() >= MAX_QUEUED_TRANSACTIONS {
             return;
         }
         if self.queued.insert(wtxid) {
             self.transactions.push_back(wtxid);
         }
+    }
+
+    pub(crate) fn knows_transaction(&self, wtxid: &Wtxid) -> bool {
+        self.known.contains(wtxid) || self.known_before.contains(wtxid)
+    }
+
+    /// Queues up to [`MAX_ANNOUNCED`] transactions to be sent at once; further ones wait for their announcement.
+    pub(crate) fn forward(&mut self, wtxids: &[Wtxid]) {
+        self.forwarded.extend_from_slice(wtxids);
+        self.forwarded.truncate(MAX_ANNOUNCED);
+    }
+
+    pub(crate) fn take_forwarded(&mut self) -> Vec<Wtxid> {
+        std::mem::take(&mut self.forwarded)
+    }
+
+    /// Lets announcements gather for one interval, unless they do already.
+    pub(crate) fn defer_announcements(&mut self, now: u64) {
+        self.deferred_until
+            .get_or_insert(now + ANNOUNCEMENT_INTERVAL_MS);
+    }
+
+    /// Ends a deferral that is over; returns whether announcements may be sent.
+    pub(crate) fn resume_announcements(&mut self, now: u64) -> bool {
+        self.deferred_until.take_if(|until| *until <= now);
+        self.deferred_until.is_none()
     }
 
     /// Returns whether the queue is short enough for another page of the mempool.
@@ -193,8 +224,11 @@ impl Outbox {
     /// Returns when there is something to send, 0 for now; `None` when the queue is empty.
     #[must_use]
     pub fn next_due(&self) -> Option<u64> {
-        if !self.blocks.is_empty() || !self.messages.is_empty() {
+        if !self.forwarded.is_empty() || !self.messages.is_empty() {
             return Some(0);
+        }
+        if self.deferred_until.is_some() || !self.blocks.is_empty() {
+            return Some(self.deferred_until.unwrap_or(0));
         }
         let has_transactions =
             !self.transactions.is_empty() || matches!(self.mempool, MempoolProgress::Until(_));
@@ -279,6 +313,23 @@ mod tests {
             assert_eq!(outbox.take_transactions(60_000).is_empty(), n == 9);
         }
         assert_eq!(outbox.next_due(), Some(60_000 + ANNOUNCEMENT_INTERVAL_MS));
+    }
+
+    #[test]
+    fn a_steady_flow_of_blocks_does_not_prolong_a_deferral() {
+        let mut outbox = Outbox::default();
+        for n in 0..100 {
+            outbox.defer_announcements(n.into());
+            outbox.push_block(&block(n));
+            assert!(!outbox.resume_announcements(n.into()));
+        }
+        outbox.forward(&[id(1)]);
+        assert_eq!(outbox.next_due(), Some(0));
+        assert_eq!(outbox.take_forwarded(), [id(1)]);
+        assert_eq!(outbox.next_due(), Some(ANNOUNCEMENT_INTERVAL_MS));
+        assert!(outbox.resume_announcements(ANNOUNCEMENT_INTERVAL_MS));
+        assert_eq!(outbox.take_block(), Some(block(99)));
+        assert_eq!(outbox.next_due(), None);
     }
 
     #[test]

@@ -8,6 +8,7 @@ mod conduct;
 mod connections;
 pub mod eviction;
 mod inbound;
+mod members;
 mod peer;
 mod peers;
 pub(crate) mod penalty;

@@ -206,6 +206,7 @@ impl EngineDriver {
                     self.stake.send(Outgoing::Relay { except, message });
                 }
             }
+            Output::MemberPeers(peers) => self.stake.send(Outgoing::MemberPeers(peers)),
             Output::SkipAnnouncements(peers) => self.stake.send(Outgoing::SkipAnnouncements(peers)),
             Output::AnnounceTip(peer) => self.stake.send(Outgoing::AnnounceTip(peer)),
             Output::Greeting(bytes) => {

@@ -35,6 +35,8 @@ pub(crate) enum Outgoing {
         /// The encoded message.
         message: Bytes,
     },
+    /// The peers that are fellow members.
+    MemberPeers(Vec<PeerId>),
     /// The peers that new blocks are not announced to.
     SkipAnnouncements(Vec<PeerId>),
     /// A peer that is behind needs an announcement of the tip.

@@ -25,6 +25,7 @@ pub(super) async fn run(
             Outgoing::Send { to, message } => peers.relay().send_message(to, &message),
             Outgoing::Broadcast(message) => peers.relay().announce_message(&message),
             Outgoing::Relay { except, message } => peers.relay().relay_message(&except, &message),
+            Outgoing::MemberPeers(members) => peers.relay().set_member_peers(members),
             Outgoing::SkipAnnouncements(skipped) => peers.relay().skip_announcements(skipped),
             Outgoing::AnnounceTip(peer) => peers.relay().announce_last_block(peer),
             Outgoing::Punish(peer) => peers.relay().penalize_invalid_message(peer),

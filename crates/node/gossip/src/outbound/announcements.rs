@@ -42,29 +42,46 @@ impl<N: NodeBackend> Session<N> {
         }
     }
 
-    /// Sends the queued blocks, one batch of consensus messages and one of transactions.
+    /// Sends forwarded transactions, the queued blocks, one batch of consensus messages and one of transactions.
     ///
     /// Correctness: on a slow link another heartbeat is queued before each response arrives, so waiting for an
     /// empty queue would starve the transactions.
     async fn send_announcements(&self) -> Result<(), SessionError> {
         let (id, registry) = (self.peer.id, &self.context.registry);
+        let forwarded = registry.with_outbox(id, Outbox::take_forwarded);
+        // What the peer does not accept now is announced later.
+        self.send_transactions(&forwarded.unwrap_or_default())
+            .await?;
+        let now = self.context.clock.now_ms();
+        if registry.with_outbox(id, |outbox| outbox.resume_announcements(now)) == Some(false) {
+            return self.send_messages().await;
+        }
         for _ in 0..MAX_QUEUED_BLOCKS {
             let Some(block) = registry.with_outbox(id, Outbox::take_block).flatten() else {
                 break;
             };
             self.announce_block(&block).await?;
         }
-        let messages = registry.with_outbox(id, |outbox| outbox.messages.take());
-        if let Some(messages) = messages.filter(|it| !it.is_empty()) {
-            self.client.send_messages(&messages).await?;
-        }
+        self.send_messages().await?;
         self.context.relay.queue_mempool_page(id);
         let now = self.context.clock.now_ms();
         let wtxids = registry.with_outbox(id, |outbox| outbox.take_transactions(now));
-        match wtxids.filter(|it| !it.is_empty()) {
-            Some(wtxids) => self.announce_transactions(&wtxids).await,
-            None => Ok(()),
+        let mut wtxids = wtxids.unwrap_or_default();
+        // Some may be in a block by now.
+        wtxids.retain(|wtxid| self.context.node.knows_transaction(*wtxid));
+        if wtxids.is_empty() {
+            return Ok(());
         }
+        self.announce_transactions(&wtxids).await
+    }
+
+    async fn send_messages(&self) -> Result<(), SessionError> {
+        let registry = &self.context.registry;
+        let messages = registry.with_outbox(self.peer.id, |outbox| outbox.messages.take());
+        if let Some(messages) = messages.filter(|messages| !messages.is_empty()) {
+            self.client.send_messages(&messages).await?;
+        }
+        Ok(())
     }
 
     async fn announce_block(&self, block: &NewBlock) -> Result<(), SessionError> {

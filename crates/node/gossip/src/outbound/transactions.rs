@@ -25,18 +25,28 @@ impl<N: NodeBackend> Session<N> {
         let announced: HashSet<Wtxid> = wtxids.iter().copied().collect();
         let mut requested = reply.send;
         requested.retain(|it| announced.contains(it));
-        for part in requested.chunks(MAX_REQUESTED_TRANSACTIONS) {
-            let raws = self.context.node.mempool_transactions(part);
-            if !raws.is_empty() {
-                retry.extend(self.send_with_parents(raws).await?);
-            }
-        }
+        retry.extend(self.send_transactions(&requested).await?);
         retry.retain(|it| announced.contains(it));
         let now = self.context.clock.now_ms();
         self.context
             .registry
             .with_outbox(self.peer.id, |outbox| outbox.retry_later(&retry, now));
         Ok(())
+    }
+
+    /// Sends those of the transactions that are still in the mempool; returns the ones to announce again.
+    pub(super) async fn send_transactions(
+        &self,
+        wtxids: &[Wtxid],
+    ) -> Result<Vec<Wtxid>, SessionError> {
+        let mut retry = Vec::new();
+        for part in wtxids.chunks(MAX_REQUESTED_TRANSACTIONS) {
+            let raws = self.context.node.mempool_transactions(part);
+            if !raws.is_empty() {
+                retry.extend(self.send_with_parents(raws).await?);
+            }
+        }
+        Ok(retry)
     }
 
     /// Sends transactions, then the ancestors that the peer lacks; returns the transactions to announce

@@ -7,24 +7,40 @@ use super::peer::PeerState;
 use crate::outbox::Outbox;
 
 impl<S> PeerRegistry<S> {
-    /// Queues something for every node that is connected, and wakes those who send it.
-    pub(crate) fn announce(&self, push: impl Fn(&mut Outbox)) {
-        self.announce_except(&[], push);
-    }
-
-    /// Does the same, but leaves out the nodes of some peers, on whichever connection.
-    pub(crate) fn announce_except(&self, except: &[PeerId], push: impl Fn(&mut Outbox)) {
+    /// Queues an announcement for every connected node but those of some peers, and wakes the tasks that send it.
+    pub(crate) fn announce(&self, except: &[PeerId], push: impl Fn(&mut Outbox)) {
+        let now = self.clock.now_ms();
         let mut peers = self.lock();
         for id in peers.announcement_targets() {
+            let is_member = peers.is_outbound_member(id);
             if let Some(peer) = peers.by_id.get_mut(&id)
-                && !except
-                    .iter()
-                    .any(|it| *it == id || Some(*it) == peer.other_connection)
+                && !peer.is_among(except)
             {
+                if is_member {
+                    peer.outbox.defer_announcements(now);
+                }
                 push(&mut peer.outbox);
                 peer.wake();
             }
         }
+    }
+
+    /// Returns the connections on which a consensus message reaches every node but those of some peers.
+    pub(crate) fn message_targets(&self, except: &[PeerId]) -> Vec<PeerId> {
+        let peers = self.lock();
+        let mut targets = peers.announcement_targets();
+        targets.retain(|id| {
+            peers
+                .by_id
+                .get(id)
+                .is_some_and(|peer| !peer.is_among(except))
+        });
+        for id in &mut targets {
+            if peers.is_outbound_member(*id) {
+                *id = peers.fastest_connection(*id);
+            }
+        }
+        targets
     }
 
     /// Queues something for one peer, and wakes the task that sends it.
@@ -35,13 +51,9 @@ impl<S> PeerRegistry<S> {
         }
     }
 
-    /// Returns the connection on which a message reaches a peer's node soonest. That is its stream, if it reads
-    /// one: a request would wait for the response to the request before it.
+    /// Returns the connection on which a message reaches a peer's node soonest.
     pub(crate) fn fastest_connection(&self, id: PeerId) -> PeerId {
-        let peers = self.lock();
-        let other = peers.by_id.get(&id).and_then(|it| it.other_connection);
-        let has_stream = |id: &PeerId| peers.by_id.get(id).is_some_and(|it| it.has_stream);
-        other.filter(has_stream).unwrap_or(id)
+        self.lock().fastest_connection(id)
     }
 
     /// Returns those peers that announcements go to and that meet a condition.

@@ -59,6 +59,14 @@ impl<S> Peers<S> {
         }
     }
 
+    /// Returns the stream of a peer's node, if it reads one: a request would wait for the response to the request
+    /// before it.
+    pub(super) fn fastest_connection(&self, id: PeerId) -> PeerId {
+        let other = self.by_id.get(&id).and_then(|peer| peer.other_connection);
+        let has_stream = |id: &PeerId| self.by_id.get(id).is_some_and(|peer| peer.has_stream);
+        other.filter(has_stream).unwrap_or(id)
+    }
+
     /// Returns the peers that announcements go to: one connection with each node, as far as that is
     /// known.
     ///

@@ -192,6 +192,13 @@ impl<S> Peer<S> {
         }
     }
 
+    /// Returns whether either connection with its node is listed.
+    pub(super) fn is_among(&self, peers: &[PeerId]) -> bool {
+        peers
+            .iter()
+            .any(|id| *id == self.state.id || Some(*id) == self.other_connection)
+    }
+
     /// Wakes the task that sends the outbox.
     pub(super) fn wake(&self) {
         self.wake.notify_one();

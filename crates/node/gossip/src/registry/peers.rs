@@ -30,6 +30,8 @@ pub(super) struct Peers<S> {
     pub(super) discouraged_hosts: BoundedSet<HostPrefix>,
     /// URLs of peers that the operator removed.
     pub(super) removed_urls: BoundedSet<PeerUrl>,
+    /// The peers that the signed messages of other members come from.
+    pub(super) members: Vec<PeerId>,
     next_id: PeerId,
 }
 
@@ -40,6 +42,7 @@ impl<S> Default for Peers<S> {
             discouraged_urls: BoundedSet::default(),
             discouraged_hosts: BoundedSet::default(),
             removed_urls: BoundedSet::default(),
+            members: Vec::new(),
             next_id: PeerId(0),
         }
     }

@@ -168,7 +168,7 @@ impl<N: NodeBackend> Relay<N> {
         let mut announced = self.announced();
         announced.last = Some(Arc::clone(block));
         self.registry
-            .announce_except(&announced.skipped, |outbox| outbox.push_block(block));
+            .announce(&announced.skipped, |outbox| outbox.push_block(block));
     }
 
     /// Sets the peers that new blocks are not announced to.

@@ -11,14 +11,20 @@ use crate::wire::MAX_MESSAGE_BYTES;
 impl<N: NodeBackend> Relay<N> {
     /// Sends a message to all peers, except those that it came from.
     pub fn announce_message(&self, message: &Bytes) {
-        self.registry
-            .announce(|outbox| outbox.messages.push(message));
+        self.relay_message(&[], message);
     }
 
     /// Sends a message to all peers, except these and those that it came from.
     pub fn relay_message(&self, except: &[PeerId], message: &Bytes) {
-        self.registry
-            .announce_except(except, |outbox| outbox.messages.push(message));
+        for to in self.registry.message_targets(except) {
+            self.registry
+                .announce_to(to, |outbox| outbox.messages.push(message));
+        }
+    }
+
+    /// Sets the peers that are fellow members of a permissioned network.
+    pub fn set_member_peers(&self, members: Vec<PeerId>) {
+        self.registry.set_member_peers(members);
     }
 
     /// Sends a message to one peer.

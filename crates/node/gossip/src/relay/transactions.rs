@@ -16,9 +16,10 @@ impl<N: NodeBackend> Relay<N> {
         self.rejected.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Announces transactions to all peers that do not have them.
+    /// Announces transactions to all peers that do not have them, and forwards them to fellow members.
     pub fn announce_transactions(&self, wtxids: &[Wtxid]) {
-        self.registry.announce(|outbox| {
+        self.registry.forward_to_members(wtxids);
+        self.registry.announce(&[], |outbox| {
             for wtxid in wtxids {
                 outbox.push_transaction(*wtxid);
             }
@@ -50,23 +51,24 @@ impl<N: NodeBackend> Relay<N> {
     /// Ends the requests of transactions that arrived, and returns those that were requested; none when
     /// one is malformed.
     fn take_requested(&self, peer: PeerId, raws: &[Bytes]) -> Vec<Transaction> {
-        let mut requested = Vec::new();
-        for raw in raws {
-            let Ok(transaction) = Transaction::decode(raw) else {
-                self.registry
-                    .penalize(peer, penalty::MALFORMED, "a malformed transaction");
-                return Vec::new();
-            };
-            // Security: a transaction that was not requested costs no more than its hash.
-            let mut requests = self.outstanding.transactions();
-            if requests.receive(peer, transaction.wtxid(), transaction.txid()) {
-                requested.push(transaction);
-            }
+        let decoded: Result<Vec<_>, _> = raws.iter().map(Transaction::decode).collect();
+        let Ok(mut transactions) = decoded else {
+            self.registry
+                .penalize(peer, penalty::MALFORMED, "a malformed transaction");
+            return Vec::new();
+        };
+        if self.registry.has_member_peers() {
+            // A forwarded transaction is its own announcement, and passes the same filters and limits.
+            let wtxids: Vec<Wtxid> = transactions.iter().map(Transaction::wtxid).collect();
+            self.handle_announcement(peer, &wtxids);
         }
-        requested
+        // Security: a transaction that was not requested costs no more than its hash.
+        let mut requests = self.outstanding.transactions();
+        transactions.retain(|tx| requests.receive(peer, tx.wtxid(), tx.txid()));
+        transactions
     }
 
-    /// Processes transactions that were requested from a peer.
+    /// Processes transactions that were requested from a peer, or forwarded to this member.
     pub async fn handle_transactions(&self, peer: PeerId, raws: Vec<Bytes>) -> TransactionsReply {
         let requested = self.take_requested(peer, &raws);
         if requested.is_empty() {

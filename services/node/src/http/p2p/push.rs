@@ -67,7 +67,7 @@ pub(crate) async fn handle_blocks(
 #[utoipa::path(
     post, path = "/p2p/v1/push/transactions", tag = "p2p", operation_id = "hearTransactions",
     summary = "Post transactions",
-    description = "Transactions that a response has requested, each after its length in 4 bytes \
+    description = "Transactions that a response has requested, or that are forwarded to a member, each after its length in 4 bytes \
                    little-endian.",
     request_body(content = Vec<u8>, content_type = "application/octet-stream"),
     responses(
