@@ -178,6 +178,7 @@ pub struct EventReceiver {
 /// Compares what readers see with the events that were delivered.
 #[derive(Clone)]
 pub(super) struct DeliveryProgress {
+    urgent: Arc<Notify>,
     published: Arc<AtomicU64>,
     delivered: watch::Receiver<u64>,
 }
@@ -186,6 +187,9 @@ impl DeliveryProgress {
     /// Waits until the events of everything that was published before this call are delivered.
     pub(super) async fn completed(&self) {
         let published = self.published.load(Ordering::Acquire);
+        if *self.delivered.borrow() < published {
+            self.urgent.notify_one();
+        }
         // An error means that the receiver has ended.
         let _ = self
             .delivered
@@ -250,12 +254,13 @@ impl EventReceiver {
     /// Lets others wait for deliveries.
     pub(super) fn progress(&self) -> DeliveryProgress {
         DeliveryProgress {
+            urgent: Arc::clone(&self.urgent),
             published: Arc::clone(&self.published),
             delivered: self.delivered.subscribe(),
         }
     }
 
-    /// Lets events of the mempool gather for a few milliseconds; a new tip ends the pause at once.
+    /// Lets events of the mempool gather for a few milliseconds; a new tip or a waiting reader ends the pause.
     pub async fn pause(&self) {
         // Correctness: a notification from before the pause ends it too, so none is ever missed.
         tokio::select! {

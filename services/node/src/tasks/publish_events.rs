@@ -25,15 +25,15 @@ pub(super) async fn run(
     mut announced: BTreeSet<HashHex>,
 ) {
     while let Some(batches) = receiver.next().await {
+        let events = || batches.iter().flat_map(|batch| &batch.events);
+        // Clients come first, because announcing a block reads the database.
+        let for_clients = events().flat_map(|event| to_api(event.clone(), &mut announced));
+        publish(&state.events, for_clients.collect());
+        receiver.mark_delivered(batches.len());
         for batch in &batches {
             announce_blocks(&state, batch).await;
         }
-        announce_transactions(&state, batches.iter().flat_map(|batch| &batch.events));
-        let count = batches.len();
-        let events = batches.into_iter().flat_map(|batch| batch.events);
-        let events = events.flat_map(|event| to_api(event, &mut announced));
-        publish(&state.events, events.collect());
-        receiver.mark_delivered(count);
+        announce_transactions(&state, events());
         receiver.pause().await;
     }
 }

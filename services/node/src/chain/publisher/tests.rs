@@ -102,3 +102,15 @@ async fn delivery_is_complete_only_when_all_published_events_were_delivered() {
     receiver.mark_delivered(1);
     waiting.await;
 }
+
+#[tokio::test]
+async fn a_reader_ends_the_pause_only_if_it_has_to_wait() {
+    let (sender, receiver) = event_channel();
+    let progress = receiver.progress();
+    progress.completed().await;
+    assert!(receiver.pause().now_or_never().is_none());
+    sender.published.fetch_add(1, Ordering::AcqRel);
+    sender.send(batch_at(1), false);
+    assert!(progress.completed().now_or_never().is_none());
+    assert!(receiver.pause().now_or_never().is_some());
+}
