@@ -46,6 +46,28 @@ impl TransactionIndex {
         Ok(())
     }
 
+    /// Indexes the one new block of a committed batch without reading the database, if it extends the part in memory
+    /// and fits there. Returns whether it did; the index is then at the tip.
+    pub(super) fn try_extend(&self, batch: &Batch) -> Result<bool, StoreError> {
+        let (Some(change), [(hash, raw)]) = (&batch.chain, &batch.blocks[..]) else {
+            return Ok(false);
+        };
+        let recent = &self.reader.recent;
+        let extends = change
+            .fork
+            .is_some_and(|(_, parent)| recent.tip() == Some(parent));
+        if !extends || change.connected != [*hash] {
+            return Ok(false);
+        }
+        let mut inserts = Vec::new();
+        locate(*hash, raw, &mut inserts)?;
+        Ok(recent.try_add(&TransactionsFlush {
+            tip: *hash,
+            inserts,
+            deletes: Vec::new(),
+        }))
+    }
+
     /// Indexes a few blocks; returns whether more are left.
     pub(super) async fn short_step(&mut self, writer: &mut Writer) -> Result<bool, StoreError> {
         self.step(writer, BYTES_PER_SHORT_STEP).await

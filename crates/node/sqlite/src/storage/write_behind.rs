@@ -218,8 +218,12 @@ impl WriterThread {
         //
         // Correctness: if indexing hits a full disk, the batch is written again, which is
         // idempotent.
-        if self.is_index_behind && batch.durability == Durability::Synced && batch.chain.is_some() {
-            self.index_step()?;
+        if batch.durability == Durability::Synced && batch.chain.is_some() {
+            if self.index.try_extend(batch)? {
+                self.is_index_behind = false;
+            } else {
+                self.index_step()?;
+            }
         }
         Ok(())
     }
