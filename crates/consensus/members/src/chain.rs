@@ -285,7 +285,11 @@ impl MemberChain {
         if let Some(certificate) = seal.sections.certificate() {
             let is_of_parent =
                 (certificate.height, certificate.hash) == (parent.height, parent.hash);
-            if !is_of_parent || !deciders.confirms(certificate, chain_id) {
+            // The signatures of a certificate that this node holds are verified.
+            let is_signed = || {
+                self.certificate(&parent) == Some(certificate) || certificate.is_signed(chain_id)
+            };
+            if !is_of_parent || !deciders.has_quorum(certificate) || !is_signed() {
                 effect.error = Some(HeaderError::SealStatement);
             }
         }
@@ -423,7 +427,8 @@ impl MemberChain {
             let stored = self.stored.get(&certificate.hash);
             stored.map_or_else(|| Arc::clone(&self.members), |it| Arc::clone(&it.before))
         };
-        let complete = if certificate.signatures.len() >= deciders.certificate_quorum() {
+        let is_whole = certificate.signatures.len() >= deciders.certificate_quorum();
+        let complete = if is_whole {
             certificate.clone()
         } else {
             self.complete(certificate, &deciders)?
@@ -431,7 +436,10 @@ impl MemberChain {
         if height == self.tip.height && complete.hash != self.tip.hash {
             return None;
         }
-        if !deciders.confirms(&complete, &self.settings.chain_id) {
+        // Parts were verified when they arrived.
+        if !deciders.has_quorum(&complete)
+            || (is_whole && !complete.is_signed(&self.settings.chain_id))
+        {
             return None;
         }
         self.keep(complete.clone());

@@ -94,10 +94,14 @@ impl MemberSet {
     /// Returns whether a certificate shows that these members have decided.
     #[must_use]
     pub fn confirms(&self, certificate: &Certificate, chain_id: &[u8; 32]) -> bool {
+        self.has_quorum(certificate) && certificate.is_signed(chain_id)
+    }
+
+    /// Returns whether a certificate names enough of these members and no other keys. Verifies no signature.
+    pub(crate) fn has_quorum(&self, certificate: &Certificate) -> bool {
         let signatures = &certificate.signatures;
         signatures.len() >= self.certificate_quorum()
             && signatures.iter().all(|(key, _)| self.contains(key))
-            && certificate.is_signed(chain_id)
     }
 
     /// Returns whether these members approve a change.
