@@ -176,7 +176,7 @@ impl Author {
     /// the key.
     ///
     /// # Panics
-    /// The hash chain is used up.
+    /// The hash chain is used up, and the rules allow no renewal.
     #[must_use]
     pub fn build(&self, node: &Node, proposal: &Proposal, now: u64) -> Option<Block> {
         let signer = self.signer(&proposal.seal.key)?;
@@ -189,12 +189,13 @@ impl Author {
     /// unsigned; `None` if this author does not hold the key.
     ///
     /// # Panics
-    /// The hash chain is used up.
+    /// The hash chain is used up, and the rules allow no renewal.
     #[must_use]
     pub fn reveal(&self, seal: &Seal) -> Option<Seal> {
-        let reveal = self.signer(&seal.key)?.reveals.reveal_after(&seal.reveal);
+        let reveal = self.signer(&seal.key)?.reveal_for(seal);
         Some(Seal {
             reveal: reveal.expect("the hash chain is long enough"),
+            signature: [0; 64],
             ..seal.clone()
         })
     }

@@ -51,6 +51,11 @@ impl Signer {
         signature.expect("a valid key signs").to_bytes()
     }
 
+    /// Returns the reveal for a proposed seal; `None` if the hash chain is used up and cannot be renewed.
+    pub(crate) fn reveal_for(&self, proposed: &Seal) -> Option<[u8; 32]> {
+        self.reveals.reveal_for(proposed, &self.key.to_bytes())
+    }
+
     /// Signs a vote.
     #[must_use]
     pub fn vote(&self, link: VoteLink, chain_id: &[u8; 32]) -> Vote {

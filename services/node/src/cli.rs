@@ -73,9 +73,21 @@ pub async fn run() -> Result<ExitCode> {
             node,
             remove,
             keep_members: _,
+            renew_keys,
             add,
             file,
-        } => recover(node, &Changes { remove, add }, &file).await?,
+        } => {
+            recover(
+                node,
+                &Changes {
+                    remove,
+                    add,
+                    renew_keys,
+                },
+                &file,
+            )
+            .await?
+        }
         Command::CheckFinality { node, file } => {
             println!(
                 "{}",

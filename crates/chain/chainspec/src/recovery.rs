@@ -1,4 +1,4 @@
-//! Disaster recoveries: operators replace the members, or exclude validators, after a block that they name.
+//! Disaster recoveries: operators replace the members, exclude validators or allow key renewal after a block that they name.
 //!
 //! A recovery is outside the chain id, so the blocks, keys and data directories of the network stay valid.
 
@@ -19,6 +19,8 @@ pub struct Recovery {
     pub members: Vec<[u8; 32]>,
     /// With stake: the delegate hashes that are never selected again, in ascending order.
     pub excluded: Vec<[u8; 20]>,
+    /// With stake: whether keys may renew their hash chains from the next block on, as under rules version 2.
+    pub renew_keys: bool,
 }
 
 impl Recovery {
@@ -31,19 +33,34 @@ impl Recovery {
         height > self.height && self.excluded.contains(delegate)
     }
 
+    /// Returns whether this recovery lets the block at `height` renew a hash chain.
+    #[must_use]
+    pub fn allows_renewal(&self, height: Height) -> bool {
+        self.renew_keys && height > self.height
+    }
+
     fn network_id(&self, before: ChainId) -> ChainId {
-        let parts: [&[u8]; 5] = [
+        let parts: [&[u8]; 6] = [
             &before.0,
             &self.height.0.to_le_bytes(),
             self.hash.as_bytes(),
             self.members.as_flattened(),
             self.excluded.as_flattened(),
+            if self.renew_keys { &[1] } else { &[] },
         ];
         ChainId(tagged_hash("synod/recovery/1", &parts))
     }
 }
 
 impl ChainSpec {
+    /// Returns whether validator keys renew their hash chains: from rules version 2 on, or after a recovery.
+    #[must_use]
+    pub fn renews_keys(&self) -> bool {
+        let stake = self.consensus.engine.settings().stake();
+        stake.is_some_and(|stake| !stake.has_legacy_rules())
+            || self.recoveries.iter().any(|recovery| recovery.renew_keys)
+    }
+
     /// Computes the id that peers compare in handshakes: the chain id, hashed with each recovery.
     #[must_use]
     pub fn network_id(&self) -> ChainId {
@@ -72,6 +89,9 @@ pub(crate) struct RecoveryFile {
     /// Under `pos` and `dpos`: the delegate hashes of the validators that are never selected again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     excluded: Vec<String>,
+    /// Under `pos` and `dpos` with rules version 1: validator keys no longer expire.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    renew_keys: bool,
 }
 
 impl From<&Recovery> for RecoveryFile {
@@ -81,6 +101,7 @@ impl From<&Recovery> for RecoveryFile {
             hash: recovery.hash,
             members: recovery.members.iter().map(hex::encode).collect(),
             excluded: recovery.excluded.iter().map(hex::encode).collect(),
+            renew_keys: recovery.renew_keys,
         }
     }
 }
@@ -109,8 +130,8 @@ impl RecoveryFile {
         )?;
         refuse(
             self.members.is_empty() == kind.has_members
-                || self.excluded.is_empty() != kind.has_members,
-            "a recovery lists `members` under bft, raft and paxos, and `excluded` under pos and dpos",
+                || (self.excluded.is_empty() && !self.renew_keys) != kind.has_members,
+            "a recovery lists `members` under bft, raft and paxos, and `excluded` or `renew_keys` under pos and dpos",
         )?;
         if kind.has_members {
             self.check_members(consensus)?;
@@ -120,6 +141,7 @@ impl RecoveryFile {
             hash: self.hash,
             members: sorted(&self.members)?,
             excluded: sorted(&self.excluded)?,
+            renew_keys: self.renew_keys,
         })
     }
 

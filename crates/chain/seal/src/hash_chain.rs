@@ -4,7 +4,13 @@
 //! `H^(n-2)(secret)`, ... in its blocks. Each reveal hashes to the one before, so it can only
 //! be shown or withheld, never chosen (hash onions, LIP-0022).
 
-use synod_primitives::sha256;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use synod_primitives::{sha256, tagged_hash};
+
+use crate::quantity::Slot;
+use crate::reveal::{renewal_slot, renewed_hash};
+use crate::seal::Seal;
 
 /// The most reveals of one chain.
 pub const MAX_CHAIN_LENGTH: u32 = 1 << 20;
@@ -27,6 +33,9 @@ pub struct HashChain {
     /// element the next one of them is at most `STRIDE` hashes up.
     marks: Vec<([u8; 32], u32)>,
     anchor: [u8; 32],
+    hash: fn(&[u8; 32]) -> [u8; 32],
+    /// Caches the renewed chain that was used last.
+    renewed: Arc<Mutex<Option<(Slot, HashChain)>>>,
 }
 
 impl std::fmt::Debug for HashChain {
@@ -43,9 +52,12 @@ impl HashChain {
     /// [`MAX_CHAIN_LENGTH`].
     #[must_use]
     pub fn new(secret: [u8; 32], length: u32) -> Option<Self> {
-        if length == 0 || length > MAX_CHAIN_LENGTH {
-            return None;
-        }
+        (1..=MAX_CHAIN_LENGTH)
+            .contains(&length)
+            .then(|| Self::compute(secret, length, |element| sha256(element)))
+    }
+
+    fn compute(secret: [u8; 32], length: u32, hash: fn(&[u8; 32]) -> [u8; 32]) -> Self {
         let (mut kept, mut marks) = (Vec::new(), Vec::new());
         let mut element = secret;
         for index in 0..length {
@@ -53,16 +65,18 @@ impl HashChain {
                 kept.push(element);
                 marks.push((element, index));
             }
-            element = sha256(&element);
+            element = hash(&element);
         }
         marks.push((element, length));
         marks.sort_unstable();
-        Some(Self {
+        Self {
             length,
             kept,
             marks,
             anchor: element,
-        })
+            hash,
+            renewed: Arc::default(),
+        }
     }
 
     /// Returns the number of reveals.
@@ -91,6 +105,44 @@ impl HashChain {
         Some(self.element(index.checked_sub(1)?))
     }
 
+    /// Returns the reveal for a proposed seal, whose own reveal is the previous one. If the chain has no successor
+    /// for that, it is renewed; `None` if the seal does not allow a renewal.
+    ///
+    /// Security: renewed chains derive from the key's signing secret, because the last reveal publishes the secret of
+    /// the first chain. Pass the same one in every call.
+    #[must_use]
+    pub fn reveal_for(&self, proposed: &Seal, signing_secret: &[u8]) -> Option<[u8; 32]> {
+        let before = &proposed.reveal;
+        if !proposed.allows_renewal() {
+            return self.reveal_after(before);
+        }
+        let next = match renewal_slot(before, proposed.slot) {
+            Some(start) => {
+                self.with_renewed(start, signing_secret, |chain| chain.reveal_after(before))
+            }
+            None => self.reveal_after(before),
+        };
+        next.or_else(|| Some(self.with_renewed(proposed.slot, signing_secret, Self::anchor)))
+    }
+
+    /// Reads the chain that a renewal in slot `start` begins.
+    fn with_renewed<T>(
+        &self,
+        start: Slot,
+        signing_secret: &[u8],
+        read: impl FnOnce(&Self) -> T,
+    ) -> T {
+        let mut cached = self.renewed.lock().unwrap_or_else(PoisonError::into_inner);
+        cached.take_if(|(slot, _)| *slot != start);
+        let (_, chain) = cached.get_or_insert_with(|| {
+            let slot = start.0.to_le_bytes();
+            let mut secret = tagged_hash("synod/renewal/1", &[signing_secret, &slot]);
+            secret[..8].copy_from_slice(&slot);
+            (start, Self::compute(secret, self.length, renewed_hash))
+        });
+        read(chain)
+    }
+
     /// Finds the place of an element by the first mark above it.
     fn index_of(&self, element: &[u8; 32]) -> Option<u32> {
         let mut above = *element;
@@ -99,7 +151,7 @@ impl HashChain {
             if let Ok(at) = found {
                 return self.marks[at].1.checked_sub(steps);
             }
-            above = sha256(&above);
+            above = (self.hash)(&above);
         }
         None
     }
@@ -107,7 +159,7 @@ impl HashChain {
     fn element(&self, index: u32) -> [u8; 32] {
         let stretch = (index / STRIDE).min(u32::try_from(self.kept.len() - 1).unwrap_or(0));
         let start = self.kept[stretch as usize];
-        (stretch * STRIDE..index).fold(start, |element, _| sha256(&element))
+        (stretch * STRIDE..index).fold(start, |element, _| (self.hash)(&element))
     }
 }
 

@@ -37,6 +37,7 @@ mod nonce;
 mod program;
 mod quantity;
 mod register;
+mod reveal;
 mod seal;
 mod sealed_header;
 mod section;
@@ -58,6 +59,7 @@ pub use nonce::{MAX_NONCE_TRIES, SEALED_BITS, canonical_nonce};
 pub use program::{STAKE_PROGRAM_SIZE, StakeKind, StakeProgram};
 pub use quantity::{DelegateHash, Epoch, OwnerHash, SealKey, Slot};
 pub use register::{Anchor, Candidacy, MAX_CANDIDATE_NAME};
+pub use reveal::{Reveal, RevealRule};
 pub use seal::{MAX_SEAL_SIZE, Mode, SEAL_MAGIC, SEAL_VERSION, Seal};
 pub use sealed_header::{
     CheckedSeal, MAX_COINBASE_SIZE, MAX_MERKLE_BRANCH, MAX_PROOF_SIZE, SealedHeader,

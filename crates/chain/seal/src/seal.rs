@@ -110,7 +110,7 @@ pub struct Seal {
     pub reveal: [u8; 32],
     /// The key that signs.
     pub key: SealKey,
-    /// Its signature over `seal_digest`; zeros in a seal that is not signed yet.
+    /// Its signature over `seal_digest`; a placeholder in a seal that is not signed yet.
     pub signature: Signature,
     /// What certifies other blocks.
     pub sections: Sections,

@@ -9,7 +9,9 @@ use std::sync::Arc;
 use synod_chainspec::Recovery;
 use synod_engine::{Connected, FinalBlock, HeaderError, StoredBlock};
 use synod_primitives::{BlockHash, Height};
-use synod_seal::{DelegateHash, Epoch, Mode, Seal, Slot, StakeChange, find_seal, is_next_reveal};
+use synod_seal::{
+    DelegateHash, Epoch, Mode, Reveal, RevealRule, Seal, Slot, StakeChange, find_seal,
+};
 
 use crate::electorate::Electorate;
 use crate::jail::Jail;
@@ -44,6 +46,7 @@ struct RevealState {
 struct EntitledBlock {
     seal: Seal,
     seat: ElectedDelegate,
+    reveal: Reveal,
     /// The state after the rounds that end before the block, if any does.
     next_round: Option<(Arc<RoundSchedule>, Arc<Jail>)>,
 }
@@ -199,6 +202,19 @@ impl ActiveChain {
         same.map_or(seat.anchor, |it| it.last)
     }
 
+    /// Returns the rule for the reveal of the block after the tip.
+    pub(crate) fn reveal_rule(&self) -> RevealRule {
+        let height = self.tip.height.next();
+        RevealRule {
+            may_renew: !self.settings.has_legacy_rules()
+                || self
+                    .recoveries
+                    .iter()
+                    .any(|recovery| recovery.allows_renewal(height)),
+            epoch_slots: self.settings.seats,
+        }
+    }
+
     /// Checks the block above the tip: slot, seat, reveal, and what the seal states.
     pub(crate) fn check(&self, block: &StoredBlock) -> Result<(), HeaderError> {
         if block.height <= self.settings.bootstrap_height {
@@ -231,9 +247,10 @@ impl ActiveChain {
         if !is_leader || self.tally.is_guilty(&seat.delegate) {
             return Err(HeaderError::Proposer);
         }
-        if !is_next_reveal(&seal.reveal, &self.reveal_before(&seat)) {
-            return Err(HeaderError::Reveal);
-        }
+        let reveal = self
+            .reveal_rule()
+            .check(&seal, &self.reveal_before(&seat))
+            .ok_or(HeaderError::Reveal)?;
         let last = self.votes.last_sealed(&seat.delegate);
         let forgets = last.is_some_and(|last| seal.previously_sealed < last);
         if forgets || seal.prevoted != self.votes.prevoted() {
@@ -242,6 +259,7 @@ impl ActiveChain {
         Ok(EntitledBlock {
             seal,
             seat,
+            reveal,
             next_round,
         })
     }
@@ -291,6 +309,7 @@ impl ActiveChain {
         let EntitledBlock {
             seal,
             seat,
+            reveal,
             next_round,
         } = entitled;
         let round = next_round.map(|(schedule, jail)| RoundUndo {
@@ -322,7 +341,9 @@ impl ActiveChain {
             revealed: self.revealed.insert(seat.delegate, revealed),
         };
         self.push(block, tally, Some(sealed), round);
-        self.mix = mix(&self.mix, &seal.reveal);
+        if reveal == Reveal::Mixed {
+            self.mix = mix(&self.mix, &seal.reveal);
+        }
         self.slot = seal.slot;
         self.sealed_slots.push(seal.slot);
         true

@@ -262,7 +262,7 @@ impl DelegatedStake {
             prevoted,
             reveal: self.chain.reveal_before(seat),
             key,
-            signature: [0; 64],
+            signature: self.chain.reveal_rule().signature_placeholder(),
             sections: Sections::default(),
         };
         let time = self.settings.slot_time(slot)?;

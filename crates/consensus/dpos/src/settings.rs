@@ -69,6 +69,11 @@ impl Settings {
         })
     }
 
+    /// Returns whether the chain has rules version 1.
+    pub(crate) fn has_legacy_rules(&self) -> bool {
+        !self.has_handover
+    }
+
     /// Returns the time of the last bootstrap block, from which slots count, in seconds.
     #[must_use]
     pub fn start_time(&self) -> u32 {

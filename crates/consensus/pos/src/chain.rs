@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use synod_engine::{Connected, FinalBlock, Output, Record, STATE_RECORD, StoredBlock};
 use synod_primitives::{BlockHash, Height, Reader};
-use synod_seal::{Epoch, Evidence, Seal, SealedHeader, Slot, Statement, find_seal};
+use synod_seal::{Epoch, Evidence, Reveal, Seal, SealedHeader, Slot, Statement, find_seal};
 
 use crate::ProofOfStake;
 use crate::electorate::Electorate;
@@ -159,8 +159,13 @@ impl ProofOfStake {
         let epoch = self.rules.schedule.epoch_of(slot);
         let snapshot = self.snapshot(&self.active.state.tip.hash, epoch)?;
         let validator = snapshot.find(&seal.key.delegate_hash())?;
+        let before = self
+            .active
+            .state
+            .expected_reveal(&validator.registration, validator.anchor);
         Some(Proposer {
             seal,
+            is_mixed: self.reveal_rule().check(seal, &before) != Some(Reveal::Unmixed),
             registration: validator.registration,
             epoch,
         })

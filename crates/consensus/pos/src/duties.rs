@@ -121,7 +121,7 @@ impl ProofOfStake {
             prevoted: Height::GENESIS,
             reveal: state.expected_reveal(&leader.registration, leader.anchor),
             key,
-            signature: [0; 64],
+            signature: self.reveal_rule().signature_placeholder(),
             sections: self.votes_to_include(),
         };
         self.duties.requests += 1;

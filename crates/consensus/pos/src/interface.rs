@@ -8,7 +8,7 @@ use synod_engine::{
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Target, Work};
 use synod_seal::{
     Checkpoint, DelegateHash, Mode, SEALED_BITS, Seal, SealedHeader, Slot, StakeCoin, Vote,
-    find_seal, is_next_reveal,
+    find_seal,
 };
 
 use crate::ProofOfStake;
@@ -92,7 +92,7 @@ impl Engine for ProofOfStake {
         let leader = leader.ok_or(HeaderError::Proposer)?;
         let state = &self.active.state;
         let expected = state.expected_reveal(&leader.registration, leader.anchor);
-        if !is_next_reveal(&seal.reveal, &expected) {
+        if self.reveal_rule().check(&seal, &expected).is_none() {
             return Err(HeaderError::Reveal);
         }
         let mut votes = seal.sections.votes();

@@ -42,7 +42,7 @@ use std::sync::Arc;
 use synod_chainspec::{Bootstrap, ChainSpec, Recovery, genesis_block};
 use synod_engine::{FinalBlock, Millis, RecentTurns};
 use synod_primitives::{BlockHash, Height};
-use synod_seal::{Checkpoint, DelegateHash, Epoch, SealKey};
+use synod_seal::{Checkpoint, DelegateHash, Epoch, RevealRule, SealKey};
 
 use duties::Duties;
 use electorate::Electorate;
@@ -216,6 +216,23 @@ impl ProofOfStake {
     fn is_in_electorate(&self, delegate: &DelegateHash) -> bool {
         let mut electorates = self.checkpoints.electorates.values();
         electorates.any(|electorate| electorate.contains(delegate))
+    }
+
+    /// Returns the rule for the reveal of the block after the tip.
+    fn reveal_rule(&self) -> RevealRule {
+        let height = self.active.state.tip.height.next();
+        let Rules {
+            settings,
+            recoveries,
+            ..
+        } = &self.rules;
+        RevealRule {
+            may_renew: !settings.stake.has_legacy_rules()
+                || recoveries
+                    .iter()
+                    .any(|recovery| recovery.allows_renewal(height)),
+            epoch_slots: settings.epoch_slots,
+        }
     }
 
     fn has_handover(&self) -> bool {

@@ -49,6 +49,8 @@ struct ProposerUndo {
 /// The validator that made a block, as far as the state changes by it.
 pub(crate) struct Proposer<'a> {
     pub(crate) seal: &'a Seal,
+    /// Whether its reveal adds to the randomness.
+    pub(crate) is_mixed: bool,
     pub(crate) registration: OutPoint,
     pub(crate) epoch: Epoch,
 }
@@ -121,7 +123,9 @@ impl ChainState {
                 .reveals
                 .insert(proposer.registration, proposer.seal.reveal),
         });
-        self.mix = tagged_hash("synod/mix/1", &[&self.mix, &proposer.seal.reveal]);
+        if proposer.is_mixed {
+            self.mix = tagged_hash("synod/mix/1", &[&self.mix, &proposer.seal.reveal]);
+        }
         for vote in proposer.seal.sections.votes() {
             if self.included.insert((vote.link, vote.key)) {
                 undo.included.push((vote.link, vote.key));

@@ -94,12 +94,15 @@ pub(super) enum Command {
         #[command(flatten)]
         node: NodeArgs,
         /// The key of a lost member, or the delegate hash of a lost validator.
-        #[arg(long, value_name = "KEY", required_unless_present = "keep_members")]
+        #[arg(long, value_name = "KEY", required_unless_present_any = ["keep_members", "renew_keys"])]
         remove: Vec<String>,
         /// Remove no member, and only discard the votes: after all members were restored from backups (bft, raft
         /// and paxos).
         #[arg(long, conflicts_with = "remove")]
         keep_members: bool,
+        /// Let validator keys renew themselves, even if they have already expired (pos and dpos with rules version 1).
+        #[arg(long, conflicts_with = "keep_members")]
+        renew_keys: bool,
         /// The key of a new member (bft, raft and paxos).
         #[arg(long, value_name = "KEY")]
         add: Vec<String>,

@@ -27,6 +27,8 @@ pub struct Changes {
     pub remove: Vec<String>,
     /// The keys of new members.
     pub add: Vec<String>,
+    /// Whether validator keys renew their hash chains from now on.
+    pub renew_keys: bool,
 }
 
 /// Writes the chain spec, with a recovery at the tip of the data directory, into a new file; returns a summary.
@@ -44,6 +46,7 @@ pub async fn run(config: &NodeConfig, changes: &Changes, file: &Path) -> Result<
     maintenance.close().await?;
     let recovery = recovery?;
     let outcome = match recovery.members.len() {
+        0 if recovery.excluded.is_empty() => "validator keys renew themselves".to_owned(),
         0 => format!("excluded validators: {}", recovery.excluded.len()),
         count => format!("members: {count}"),
     };
@@ -79,11 +82,17 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         "this node has only reached height {}; recover from the node with the greatest height",
         tip.height
     );
+    ensure!(
+        !changes.renew_keys
+            || (spec.consensus.engine.settings().stake().is_some() && !spec.renews_keys()),
+        "--renew-keys is not needed: the keys of this network do not expire"
+    );
     let mut recovery = Recovery {
         height: tip.height,
         hash: tip.hash,
         members: Vec::new(),
         excluded: Vec::new(),
+        renew_keys: changes.renew_keys,
     };
     let now = Millis(clock::now_ms());
     if let Some(overview) = engine.members(now) {
@@ -100,6 +109,7 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         let replaced = last.filter(|it| it.height == tip.height);
         let kept = replaced.into_iter().flat_map(|it| &it.excluded);
         recovery.excluded.extend(kept);
+        recovery.renew_keys |= replaced.is_some_and(|earlier| earlier.renew_keys);
     } else {
         bail!("{} has no quorum that could be lost", engine.name());
     }
@@ -135,7 +145,7 @@ fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Res
         "--add is for bft, raft and paxos; a new validator bonds stake after the recovery"
     );
     ensure!(
-        !changes.remove.is_empty(),
+        !changes.remove.is_empty() || changes.renew_keys,
         "--keep-members is for bft, raft and paxos; name the lost validators with --remove"
     );
     let current: Vec<String> = validators.iter().map(hex::encode).collect();
@@ -195,6 +205,7 @@ mod tests {
             height: Height(height),
             hash: BlockHash::ZERO,
             members: vec![[member; 32]],
+            renew_keys: false,
             excluded: Vec::new(),
         };
         for (stored, wanted, tip, is_allowed) in [
