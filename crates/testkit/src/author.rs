@@ -127,7 +127,7 @@ impl Author {
     /// Returns the block on the node's tip without its seal.
     #[must_use]
     pub fn template(&self, node: &Node, time: Option<u32>, now: u64) -> Block {
-        let template = node.template(self.payout.clone(), now);
+        let template = node.template(self.payout.clone(), time.map_or(now, u64::from));
         template.assemble(&FoundWork {
             extra_nonce: [0; 8],
             time: time.unwrap_or(template.time),

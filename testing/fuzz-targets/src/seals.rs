@@ -4,6 +4,7 @@ use bytes::Bytes;
 use synod_primitives::{Header, Reader};
 use synod_seal::{
     Anchor, Candidacy, Evidence, Seal, SealedHeader, StakeProgram, StakeTable, Statement, Vote,
+    commission_percent,
 };
 
 use crate::Input;
@@ -61,10 +62,8 @@ pub(crate) fn stake_table(bytes: &[u8]) {
 pub(crate) fn registration(bytes: &[u8]) {
     let candidacy = Candidacy::of_script(bytes);
     if let Some(anchor) = Anchor::of_script(bytes) {
-        let written = match &candidacy {
-            Some(candidacy) => candidacy.script(),
-            None => anchor.script(),
-        };
+        let name = candidacy.as_ref().map_or("", |named| named.name.as_str());
+        let written = anchor.registration_script(name, commission_percent(bytes));
         assert_eq!(written.as_bytes(), bytes);
     }
     if let Some(candidacy) = candidacy {

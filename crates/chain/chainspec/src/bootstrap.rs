@@ -31,6 +31,8 @@ pub struct BootstrapBond {
     pub amount_sat: u64,
     /// What voters call a candidate; may be empty.
     pub name: String,
+    /// The validator's commission, 0 to 100.
+    pub commission_percent: u8,
 }
 
 impl BootstrapSeal {
@@ -65,6 +67,14 @@ impl BootstrapSeal {
                 !has_names && !bond.name.is_empty(),
                 "a bootstrap bond can have a name only under dpos",
             )?;
+            refuse(
+                bond.commission_percent > 100,
+                "commission_percent must be 0 to 100",
+            )?;
+            refuse(
+                bond.commission_percent > 0 && stake.has_legacy_rules(),
+                "commission_percent needs rules_version = 2",
+            )?;
             let is_allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-');
             refuse(
                 bond.name.len() > MAX_CANDIDATE_NAME || !bond.name.bytes().all(is_allowed),
@@ -90,6 +100,10 @@ impl BootstrapSeal {
             out.extend_from_slice(&(bond.name.len() as u64).to_le_bytes());
             out.extend_from_slice(bond.name.as_bytes());
         }
+        if self.bonds.iter().any(|bond| bond.commission_percent > 0) {
+            out.extend_from_slice(b"commission_percent");
+            out.extend(self.bonds.iter().map(|bond| bond.commission_percent));
+        }
     }
 }
 
@@ -108,6 +122,9 @@ pub(crate) struct BondFile {
     /// What voters call the candidate, under `dpos`: up to 19 lower-case letters, digits, dots and dashes.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     name: String,
+    /// The percentage of its rewards that the validator keeps before sharing them: 0 when absent, up to 100. Needs rules version 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    commission_percent: Option<u8>,
 }
 
 impl From<&BootstrapBond> for BondFile {
@@ -118,6 +135,7 @@ impl From<&BootstrapBond> for BondFile {
             anchor: hex::encode(bond.anchor),
             amount_sat: bond.amount_sat,
             name: bond.name.clone(),
+            commission_percent: (bond.commission_percent > 0).then_some(bond.commission_percent),
         }
     }
 }
@@ -131,6 +149,7 @@ pub(crate) fn bootstrap_seal(key: &str, bonds: &[BondFile]) -> Result<BootstrapS
             anchor: bytes(&file.anchor)?,
             amount_sat: file.amount_sat,
             name: file.name.clone(),
+            commission_percent: file.commission_percent.unwrap_or(0),
         })
     };
     Ok(BootstrapSeal {

@@ -13,6 +13,7 @@
 //! | [`StakeProgram`] | the witness program of a bond, a delegation or unbonding stake |
 //! | [`Anchor`], [`Candidacy`] | the `OP_RETURN` outputs by which a sealing key is registered |
 //! | [`StakeTable`] | all bonded outputs at one block, changed block by block |
+//! | [`RewardShares`] | what a block owes to its proposer's delegators |
 //! | [`HashChain`] | the secrets that a validator reveals one by one |
 //!
 //! A signature covers everything of a header but its nonce, and the nonce is canonical. So one
@@ -38,6 +39,7 @@ mod program;
 mod quantity;
 mod register;
 mod reveal;
+mod rewards;
 mod seal;
 mod sealed_header;
 mod section;
@@ -58,8 +60,9 @@ pub use membership::{ApprovedChange, MemberChange};
 pub use nonce::{MAX_NONCE_TRIES, SEALED_BITS, canonical_nonce};
 pub use program::{STAKE_PROGRAM_SIZE, StakeKind, StakeProgram};
 pub use quantity::{DelegateHash, Epoch, OwnerHash, SealKey, Slot};
-pub use register::{Anchor, Candidacy, MAX_CANDIDATE_NAME};
+pub use register::{Anchor, Candidacy, MAX_CANDIDATE_NAME, commission_percent};
 pub use reveal::{Reveal, RevealRule};
+pub use rewards::{MAX_EARNING_OUTPUTS, MAX_REWARD_OUTPUTS, RewardShares};
 pub use seal::{MAX_SEAL_SIZE, Mode, SEAL_MAGIC, SEAL_VERSION, Seal};
 pub use sealed_header::{
     CheckedSeal, MAX_COINBASE_SIZE, MAX_MERKLE_BRANCH, MAX_PROOF_SIZE, SealedHeader,

@@ -29,11 +29,21 @@ pub struct StakeProgram {
     pub kind: StakeKind,
     /// Who may move it.
     pub owner: OwnerHash,
-    /// Its delegate; zero for the remainder of slashed stake.
+    /// Its delegate; zero for rewards and the remainder of slashed stake.
     pub delegate: DelegateHash,
 }
 
 impl StakeProgram {
+    /// Returns the program of a delegator's reward: unbonding and without a delegate, so it cannot be slashed.
+    #[must_use]
+    pub const fn reward(owner: OwnerHash) -> Self {
+        Self {
+            kind: StakeKind::Unbonding,
+            owner,
+            delegate: DelegateHash::ZERO,
+        }
+    }
+
     /// Returns the witness version.
     #[must_use]
     pub const fn witness_version(&self) -> u8 {

@@ -4,8 +4,9 @@
 //! |---|---|
 //! | `OP_RETURN <"SYNA" \|\| delegate hash \|\| anchor>` | an [`Anchor`] |
 //! | `OP_RETURN <"SYNR" \|\| delegate hash \|\| anchor \|\| name>` | a [`Candidacy`] |
+//! | `OP_RETURN <"SYC" \|\| percent \|\| delegate hash \|\| anchor \|\| optional name>` | either, with a commission of 1 to 100 percent |
 //!
-//! Both are one direct push (75 bytes at most), within what nodes relay.
+//! Each is one direct push (75 bytes at most), within what nodes relay.
 
 use synod_primitives::Script;
 
@@ -14,6 +15,7 @@ use crate::quantity::DelegateHash;
 const OP_RETURN: u8 = 0x6a;
 const ANCHOR_TAG: [u8; 4] = *b"SYNA";
 const CANDIDACY_TAG: [u8; 4] = *b"SYNR";
+const COMMISSION_TAG: [u8; 3] = *b"SYC";
 const FIXED_SIZE: usize = 4 + 20 + 32;
 
 /// The longest name of a candidate in bytes.
@@ -32,19 +34,26 @@ impl Anchor {
     /// Returns the output script.
     #[must_use]
     pub fn script(&self) -> Script {
-        data_script(ANCHOR_TAG, self, &[])
+        self.registration_script("", 0)
     }
 
-    /// Reads an output script of either form; `None` when it is none.
+    /// Returns the output script with a name, which may be empty, and a commission. It is a valid registration only
+    /// with a name that [`Candidacy::new`] accepts and at most 100 percent.
+    #[must_use]
+    pub fn registration_script(&self, name: &str, commission_percent: u8) -> Script {
+        let length = u8::try_from(FIXED_SIZE + name.len()).unwrap_or(u8::MAX);
+        let mut script = vec![OP_RETURN, length];
+        script.extend_from_slice(&tag(name.as_bytes(), commission_percent));
+        script.extend_from_slice(&self.delegate.0);
+        script.extend_from_slice(&self.anchor);
+        script.extend_from_slice(name.as_bytes());
+        Script::new(script)
+    }
+
+    /// Reads an output script of any form; `None` when it is none.
     #[must_use]
     pub fn of_script(script: &[u8]) -> Option<Self> {
-        let (body, name) = read(script, ANCHOR_TAG).or_else(|| read(script, CANDIDACY_TAG))?;
-        let is_well_formed = if script[2..6] == ANCHOR_TAG {
-            name.is_empty()
-        } else {
-            is_name(name)
-        };
-        is_well_formed.then_some(body)
+        read(script).map(|(anchor, ..)| anchor)
     }
 }
 
@@ -70,13 +79,13 @@ impl Candidacy {
     /// Returns the output script.
     #[must_use]
     pub fn script(&self) -> Script {
-        data_script(CANDIDACY_TAG, &self.anchor, self.name.as_bytes())
+        self.anchor.registration_script(&self.name, 0)
     }
 
     /// Reads an output script; `None` when it is no candidacy.
     #[must_use]
     pub fn of_script(script: &[u8]) -> Option<Self> {
-        let (anchor, name) = read(script, CANDIDACY_TAG)?;
+        let (anchor, name, _) = read(script)?;
         Self::new(anchor, std::str::from_utf8(name).ok()?)
     }
 }
@@ -86,30 +95,42 @@ fn is_name(name: &[u8]) -> bool {
     (1..=MAX_CANDIDATE_NAME).contains(&name.len()) && name.iter().all(is_allowed)
 }
 
-fn data_script(tag: [u8; 4], anchor: &Anchor, name: &[u8]) -> Script {
-    let length = u8::try_from(FIXED_SIZE + name.len()).expect("names are limited");
-    let mut script = vec![OP_RETURN, length];
-    script.extend_from_slice(&tag);
-    script.extend_from_slice(&anchor.delegate.0);
-    script.extend_from_slice(&anchor.anchor);
-    script.extend_from_slice(name);
-    Script::new(script)
+/// Returns the commission that a registration's output script declares; 0 for any other script.
+#[must_use]
+pub fn commission_percent(script: &[u8]) -> u8 {
+    read(script).map_or(0, |(.., percent)| percent)
 }
 
-/// Splits a registration with this tag into its anchor and what follows.
-fn read(script: &[u8], tag: [u8; 4]) -> Option<(Anchor, &[u8])> {
+fn tag(name: &[u8], commission_percent: u8) -> [u8; 4] {
+    let [first, second, third] = COMMISSION_TAG;
+    match commission_percent {
+        0 if name.is_empty() => ANCHOR_TAG,
+        0 => CANDIDACY_TAG,
+        percent => [first, second, third, percent],
+    }
+}
+
+/// Splits a registration into anchor, name and commission.
+fn read(script: &[u8]) -> Option<(Anchor, &[u8], u8)> {
     let [OP_RETURN, length, data @ ..] = script else {
         return None;
     };
     if usize::from(*length) != data.len() || data.len() > FIXED_SIZE + MAX_CANDIDATE_NAME {
         return None;
     }
-    let data = data.strip_prefix(&tag)?;
+    let (found, data) = data.split_first_chunk::<4>()?;
+    let percent = if found.starts_with(&COMMISSION_TAG) {
+        found[3]
+    } else {
+        0
+    };
     let (delegate, data) = data.split_first_chunk::<20>()?;
     let (anchor, name) = data.split_first_chunk::<32>()?;
     let anchor = Anchor {
         delegate: DelegateHash(*delegate),
         anchor: *anchor,
     };
-    Some((anchor, name))
+    let is_valid =
+        percent <= 100 && *found == tag(name, percent) && (name.is_empty() || is_name(name));
+    is_valid.then_some((anchor, name, percent))
 }

@@ -3,7 +3,8 @@
 //! The ledger reports how each block changes it ([`StakeChange`]); an engine applies the changes of
 //! the blocks that are connected and undoes those of blocks that are disconnected.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synod_primitives::{Amount, Height, OutPoint, sha256};
 
@@ -23,6 +24,8 @@ pub struct StakeCoin {
     pub anchor: Option<[u8; 32]>,
     /// The name that its transaction registers for its delegate as a candidate.
     pub candidate: Option<String>,
+    /// The commission that its registration declares, 0 to 100.
+    pub commission_percent: u8,
 }
 
 /// How a block changes the stake.
@@ -71,9 +74,53 @@ pub struct StakeTable {
     pub(crate) coins: BTreeMap<OutPoint, StakeCoin>,
     /// How many blocks have proven each delegate guilty.
     pub(crate) guilty: BTreeMap<DelegateHash, u32>,
+    by_delegate: BTreeMap<DelegateHash, DelegateIndex>,
+}
+
+/// The bonded outputs of one delegate.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+struct DelegateIndex {
+    by_amount: BTreeSet<(Reverse<Amount>, OutPoint)>,
+    registrations: BTreeSet<(Height, OutPoint)>,
 }
 
 impl StakeTable {
+    /// Iterates over a delegate's bonded outputs, the largest first.
+    pub(crate) fn largest(&self, delegate: &DelegateHash) -> impl Iterator<Item = &StakeCoin> {
+        self.by_delegate
+            .get(delegate)
+            .into_iter()
+            .flat_map(|index| &index.by_amount)
+            .filter_map(|(_, outpoint)| self.coins.get(outpoint))
+    }
+
+    /// Returns a delegate's oldest registration, which is the one that counts.
+    #[must_use]
+    pub fn registration(&self, delegate: &DelegateHash) -> Option<(&OutPoint, &StakeCoin)> {
+        let (_, outpoint) = self.by_delegate.get(delegate)?.registrations.first()?;
+        self.coins.get_key_value(outpoint)
+    }
+
+    pub(crate) fn insert(&mut self, outpoint: OutPoint, coin: StakeCoin) {
+        let index = self.by_delegate.entry(coin.program.delegate).or_default();
+        index.by_amount.insert((Reverse(coin.amount), outpoint));
+        if coin.anchor.is_some() {
+            index.registrations.insert((coin.height, outpoint));
+        }
+        self.coins.insert(outpoint, coin);
+    }
+
+    fn remove(&mut self, outpoint: OutPoint) -> Option<StakeCoin> {
+        let coin = self.coins.remove(&outpoint)?;
+        let index = self.by_delegate.get_mut(&coin.program.delegate)?;
+        index.by_amount.remove(&(Reverse(coin.amount), outpoint));
+        index.registrations.remove(&(coin.height, outpoint));
+        if index.by_amount.is_empty() {
+            self.by_delegate.remove(&coin.program.delegate);
+        }
+        Some(coin)
+    }
+
     /// Iterates over the bonded outputs in the order of their outpoints.
     pub fn coins(&self) -> impl Iterator<Item = (&OutPoint, &StakeCoin)> {
         self.coins.iter()
@@ -122,13 +169,13 @@ impl StakeTable {
         }
         let mut undo = StakeUndo::default();
         for outpoint in &change.spent {
-            if let Some(coin) = self.coins.remove(outpoint) {
+            if let Some(coin) = self.remove(*outpoint) {
                 undo.spent.push((*outpoint, coin));
             }
         }
         for (outpoint, coin) in &change.created {
             undo.created.push(*outpoint);
-            self.coins.insert(*outpoint, coin.clone());
+            self.insert(*outpoint, coin.clone());
         }
         for delegate in &change.guilty {
             let count = self.guilty.entry(*delegate).or_default();
@@ -149,9 +196,11 @@ impl StakeTable {
             }
         }
         for outpoint in undo.created {
-            self.coins.remove(&outpoint);
+            self.remove(outpoint);
         }
-        self.coins.extend(undo.spent);
+        for (outpoint, coin) in undo.spent {
+            self.insert(outpoint, coin);
+        }
     }
 
     /// Hashes everything that the table holds, so that two nodes can compare it.
@@ -167,6 +216,7 @@ impl StakeTable {
             let name = coin.candidate.as_deref().unwrap_or_default();
             out.push(u8::try_from(name.len()).unwrap_or(u8::MAX));
             out.extend_from_slice(name.as_bytes());
+            out.extend((coin.commission_percent > 0).then_some(coin.commission_percent));
         }
         for (delegate, count) in &self.guilty {
             out.extend_from_slice(&delegate.0);
@@ -198,6 +248,7 @@ mod tests {
             height: Height(1),
             anchor: Some([9; 32]),
             candidate: None,
+            commission_percent: 0,
         }
     }
 

@@ -1,11 +1,9 @@
 //! Serializes a stake table, so that an engine's state at a block can be stored.
 //!
 //! The number of outputs in 4 bytes, and of each: its outpoint, kind (0 bonded, 1 unbonding),
-//! owner, delegate, amount in 8 bytes, height in 4, 0 or 1 with the anchor, 0 or 1 with the
-//! candidate's name after its length in 2 bytes. Then the number of guilty delegates, and of
+//! owner, delegate, amount in 8 bytes, height in 4, 0 or (1 + commission) with the anchor,
+//! 0 or 1 with the candidate's name after its length in 2 bytes. Then the number of guilty delegates, and of
 //! each its hash and count in 4 bytes. Numbers are little-endian.
-
-use std::collections::BTreeMap;
 
 use synod_primitives::{Amount, Height, OutPoint, Reader, Txid};
 
@@ -34,23 +32,26 @@ impl StakeTable {
     /// Reads what [`StakeTable::encode`] wrote; `None` for anything else.
     #[must_use]
     pub fn decode(reader: &mut Reader<'_>) -> Option<Self> {
-        let mut coins = BTreeMap::new();
+        let mut table = Self::default();
         for _ in 0..reader.read_u32().ok()? {
             let outpoint = read_outpoint(reader)?;
-            let is_next = coins
+            let is_next = table
+                .coins
                 .last_key_value()
                 .is_none_or(|(last, _)| *last < outpoint);
-            coins.insert(outpoint, read_coin(reader).filter(|_| is_next)?);
+            table.insert(outpoint, read_coin(reader).filter(|_| is_next)?);
         }
-        let mut guilty = BTreeMap::new();
         for _ in 0..reader.read_u32().ok()? {
             let delegate = DelegateHash(reader.read_array().ok()?);
-            let is_next = guilty
+            let is_next = table
+                .guilty
                 .last_key_value()
                 .is_none_or(|(last, _)| *last < delegate);
-            guilty.insert(delegate, reader.read_u32().ok().filter(|_| is_next)?);
+            table
+                .guilty
+                .insert(delegate, reader.read_u32().ok().filter(|_| is_next)?);
         }
-        Some(Self { coins, guilty })
+        Some(table)
     }
 }
 
@@ -75,7 +76,7 @@ fn put_coin(out: &mut Vec<u8>, coin: &StakeCoin) {
     out.extend_from_slice(&coin.program.delegate.0);
     out.extend_from_slice(&coin.amount.sat().to_le_bytes());
     out.extend_from_slice(&coin.height.0.to_le_bytes());
-    out.push(u8::from(coin.anchor.is_some()));
+    out.push(coin.anchor.map_or(0, |_| 1 + coin.commission_percent));
     out.extend_from_slice(coin.anchor.as_ref().map_or(&[], |it| it));
     out.push(u8::from(coin.candidate.is_some()));
     if let Some(name) = &coin.candidate {
@@ -98,9 +99,9 @@ fn read_coin(reader: &mut Reader<'_>) -> Option<StakeCoin> {
     };
     let amount = Amount::from_sat(i64::from_le_bytes(reader.read_array().ok()?));
     let height = Height(reader.read_u32().ok()?);
-    let anchor = match reader.read_u8().ok()? {
-        0 => None,
-        1 => Some(reader.read_array().ok()?),
+    let (anchor, commission_percent) = match reader.read_u8().ok()? {
+        0 => (None, 0),
+        marker @ 1..=101 => (Some(reader.read_array().ok()?), marker - 1),
         _ => return None,
     };
     let candidate = match reader.read_u8().ok()? {
@@ -118,6 +119,7 @@ fn read_coin(reader: &mut Reader<'_>) -> Option<StakeCoin> {
         height,
         anchor,
         candidate,
+        commission_percent,
     })
 }
 
@@ -139,6 +141,7 @@ mod tests {
             height: Height(7),
             anchor,
             candidate: name.map(str::to_owned),
+            commission_percent: anchor.map_or(0, |_| 100),
         }
     }
 

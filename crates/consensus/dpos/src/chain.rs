@@ -10,7 +10,7 @@ use synod_chainspec::Recovery;
 use synod_engine::{Connected, FinalBlock, HeaderError, StoredBlock};
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{
-    DelegateHash, Epoch, Mode, Reveal, RevealRule, Seal, Slot, StakeChange, find_seal,
+    DelegateHash, Epoch, Mode, Reveal, RevealRule, RewardShares, Seal, Slot, StakeChange, find_seal,
 };
 
 use crate::electorate::Electorate;
@@ -215,12 +215,29 @@ impl ActiveChain {
         }
     }
 
-    /// Checks the block above the tip: slot, seat, reveal, and what the seal states.
+    /// Checks the block above the tip: slot, seat, reveal, what the seal states, and rewards.
     pub(crate) fn check(&self, block: &StoredBlock) -> Result<(), HeaderError> {
         if block.height <= self.settings.bootstrap_height {
             return Ok(());
         }
-        self.check_entitled(block).map(|_| ())
+        match self.reward_shares(&self.check_entitled(block)?.seat) {
+            Some(shares) if !shares.is_paid_by(&block.coinbase) => Err(HeaderError::Rewards),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns who shares the reward of a delegate's block after the tip; `None` under rules version 1.
+    pub(crate) fn reward_shares(&self, seat: &ElectedDelegate) -> Option<RewardShares> {
+        let (table, height) = (self.tally.table(), self.tip.height.next());
+        (!self.settings.has_legacy_rules()).then(|| {
+            RewardShares::new(
+                table,
+                &seat.delegate,
+                height,
+                self.settings.seats,
+                &self.mix,
+            )
+        })
     }
 
     fn check_entitled(&self, block: &StoredBlock) -> Result<EntitledBlock, HeaderError> {

@@ -176,5 +176,6 @@ fn registration_bond(outpoint: OutPoint, coin: &StakeCoin) -> RegistrationBond {
         owner: coin.program.owner,
         amount: coin.amount,
         height: coin.height,
+        commission_percent: coin.commission_percent,
     }
 }

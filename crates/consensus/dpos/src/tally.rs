@@ -86,9 +86,7 @@ impl Tally {
         &self,
         delegate: &DelegateHash,
     ) -> Option<(&OutPoint, &StakeCoin)> {
-        let all = self.registrations.get(delegate)?;
-        let ((_, outpoint), _) = all.first_key_value()?;
-        Some((outpoint, self.table.coin(outpoint)?))
+        self.table.registration(delegate)
     }
 
     /// Iterates over all bonded outputs, in the order of their outpoints.

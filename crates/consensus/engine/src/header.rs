@@ -68,6 +68,9 @@ pub enum HeaderError {
     /// The reveal does not follow the one before.
     #[error("the revealed secret does not hash to the one before")]
     Reveal,
+    /// The coinbase does not start with the shares of the proposer's delegators.
+    #[error("the coinbase does not pay the delegators their share of the reward")]
+    Rewards,
     /// A number that the seal states contradicts the chain below it.
     #[error("the seal contradicts the chain below it")]
     SealStatement,
@@ -94,6 +97,7 @@ impl HeaderError {
             Self::SealSlot => "bad-seal-slot",
             Self::Proposer => "bad-seal-proposer",
             Self::Reveal => "bad-seal-reveal",
+            Self::Rewards => "bad-cb-rewards",
             Self::SealStatement => "bad-seal-statement",
             Self::SealSection => "bad-seal-section",
             Self::PriorToFinalized => "bad-fork-prior-to-finalized",

@@ -85,7 +85,7 @@ pub use validators::{
 
 use bytes::Bytes;
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Work};
-use synod_seal::{Certificate, DelegateHash, StakeCoin, Vote};
+use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, Vote};
 
 /// The record of [`Engine::state_at_final`]; no engine writes it by itself.
 pub const STATE_RECORD: RecordKey = RecordKey(u64::MAX);
@@ -244,6 +244,12 @@ pub trait Engine: Send + Sync {
     /// their outpoints.
     fn bonds_of(&self, _delegate: &DelegateHash) -> Vec<(OutPoint, StakeCoin)> {
         Vec::new()
+    }
+
+    /// Returns who shares the reward of a block with this header time on the block connected last; `None` if its
+    /// proposer keeps all. [`Engine::check_proposer`] enforces the shares.
+    fn reward_shares(&self, _time: u32) -> Option<RewardShares> {
+        None
     }
 
     /// Returns the message by which peers pass a vote on; `None` where there are no votes.

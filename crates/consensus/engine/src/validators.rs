@@ -89,6 +89,8 @@ pub struct RegistrationBond {
     pub amount: Amount,
     /// The height of its block.
     pub height: Height,
+    /// The commission that it declares, 0 to 100.
+    pub commission_percent: u8,
 }
 
 /// What a validator or candidate does at present.

@@ -7,8 +7,8 @@ use synod_engine::{
 };
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Target, Work};
 use synod_seal::{
-    Checkpoint, DelegateHash, Mode, SEALED_BITS, Seal, SealedHeader, Slot, StakeCoin, Vote,
-    find_seal,
+    Checkpoint, DelegateHash, Mode, RewardShares, SEALED_BITS, Seal, SealedHeader, Slot, StakeCoin,
+    Vote, find_seal,
 };
 
 use crate::ProofOfStake;
@@ -95,12 +95,36 @@ impl Engine for ProofOfStake {
         if self.reveal_rule().check(&seal, &expected).is_none() {
             return Err(HeaderError::Reveal);
         }
+        if self
+            .reward_shares(block.header.time)
+            .is_some_and(|shares| !shares.is_paid_by(&block.coinbase))
+        {
+            return Err(HeaderError::Rewards);
+        }
         let mut votes = seal.sections.votes();
         if votes.all(|vote| vote.is_signed(&self.rules.chain_id)) {
             Ok(())
         } else {
             Err(HeaderError::SealSection)
         }
+    }
+
+    fn reward_shares(&self, time: u32) -> Option<RewardShares> {
+        let (state, schedule) = (&self.active.state, &self.rules.schedule);
+        let height = state.tip.height.next();
+        if self.rules.settings.stake.has_legacy_rules() || self.is_bootstrap(height) {
+            return None;
+        }
+        let slot = schedule.slot_of_time(time)?;
+        let snapshot = self.snapshot(&state.tip.hash, schedule.epoch_of(slot))?;
+        let proposer = snapshot.leader(slot)?.delegate;
+        Some(RewardShares::new(
+            &state.table,
+            &proposer,
+            height,
+            schedule.epoch_slots,
+            &state.mix,
+        ))
     }
 
     fn required_bits(&self, _height: Height, _ancestry: &dyn Ancestry) -> CompactTarget {

@@ -33,6 +33,7 @@ impl Bonds {
             owner: coin.program.owner,
             amount: coin.amount,
             height: coin.height,
+            commission_percent: coin.commission_percent,
         };
         let order = |it: &RegistrationBond| (it.height, it.outpoint);
         if self.registration.is_none_or(|it| order(&bond) < order(&it)) {

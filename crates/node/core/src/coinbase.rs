@@ -37,7 +37,7 @@ pub(crate) fn coinbase_outputs(parts: &TemplateParts, value: Amount) -> Vec<TxOu
     let rest = fixed.and_then(|fixed| value.checked_sub(fixed));
     let mut outputs = parts.fixed_outputs.clone();
     outputs.push(TxOut {
-        value: rest.expect("a chain spec fixes less than the subsidy"),
+        value: rest.expect("bonds and shares are at most the reward"),
         script_pubkey: parts.payout.clone(),
     });
     if let Some(id) = parts.chain_id {

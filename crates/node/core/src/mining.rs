@@ -68,6 +68,14 @@ impl Node {
         let height = view.height.next();
         let fixed_time = engine.required_time(height);
         let min_time = min_time(&view, rules);
+        let reward = rules.subsidy(height).checked_add(chosen.fees);
+        let fixed_outputs = match engine.reward_shares(clock).zip(reward) {
+            Some((shares, reward)) => shares.outputs(reward),
+            None => rules
+                .stake
+                .as_ref()
+                .map_or_else(Vec::new, |stake| stake.bootstrap_outputs(height)),
+        };
         TemplateParts {
             height,
             previous_block_hash: view.hash,
@@ -77,10 +85,7 @@ impl Node {
             fixed_time,
             subsidy: rules.subsidy(height),
             payout,
-            fixed_outputs: rules
-                .stake
-                .as_ref()
-                .map_or_else(Vec::new, |stake| stake.bootstrap_outputs(height)),
+            fixed_outputs,
             chain_id: rules.chain_id_output.filter(|_| height.0 == 1),
             has_witness_commitment: self.has_segwit(height),
             chosen,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use synod_engine::{Input, Millis, Proposal};
 use synod_mempool::TemplateLimits;
 use synod_primitives::{Amount, Block, Height, OutPoint, Script, Transaction, Txid};
-use synod_seal::MAX_SEAL_SIZE;
+use synod_seal::{MAX_REWARD_OUTPUTS, MAX_SEAL_SIZE};
 use synod_storage::StorageError;
 
 use crate::node::Node;
@@ -19,6 +19,8 @@ use crate::verdict::Refusal;
 /// Weight units that are kept free for a seal with its push, four a byte: the longest, so that
 /// what is chosen for one serves the next.
 const SEAL_WEIGHT: u64 = 4 * (MAX_SEAL_SIZE as u64 + 16);
+/// Weight units that are kept free for the delegators' rewards, at 51 bytes an output.
+const REWARDS_WEIGHT: u64 = 4 * 51 * MAX_REWARD_OUTPUTS as u64;
 /// Signature operations that one input with evidence costs.
 const SLASHING_SIGOP_COST: u64 = 2;
 
@@ -79,7 +81,7 @@ impl Node {
             return None;
         }
         let mut limits = TemplateLimits::new(view.height.next(), view.median_time);
-        limits.reserved_weight += SEAL_WEIGHT;
+        limits.reserved_weight += SEAL_WEIGHT + REWARDS_WEIGHT;
         for slashing in &slashings {
             let inputs = u64::try_from(slashing.inputs().len()).ok()?;
             limits.reserved_weight += slashing.weight().0;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use synod_primitives::{Block, Height, OutPoint, Transaction};
 use synod_seal::{Candidacy, DelegateHash, StakeChange, StakeCoin, StakeKind, StakeProgram};
 
-use super::create::find_anchor;
+use super::create::{find_anchor, find_commission};
 use super::rules::{REGISTRATION_INDEX, StakeRules};
 use super::spend::{StakeTag, program_of};
 use crate::coin::Coin;
@@ -75,6 +75,7 @@ fn counting_outputs<'t>(
                 height,
                 anchor: anchor.map(|it| it.anchor),
                 candidate: candidate(transaction, program.delegate).filter(|_| registers),
+                commission_percent: anchor.map_or(0, |_| find_commission(transaction)),
             };
             (outpoint, coin)
         })

@@ -57,7 +57,8 @@ fn check_bonds(
     }
     let has_stake = rest
         .iter()
-        .any(|output| StakeProgram::of_script(output.script_pubkey.as_bytes()).is_some());
+        .filter_map(|output| StakeProgram::of_script(output.script_pubkey.as_bytes()))
+        .any(|program| rules.is_legacy || program != StakeProgram::reward(program.owner));
     if has_stake {
         return Err(SealRuleError::CoinbaseStake);
     }

@@ -1,7 +1,7 @@
 //! Rules for creating stake outputs.
 
 use synod_primitives::Transaction;
-use synod_seal::{Anchor, DelegateHash, StakeKind, StakeProgram};
+use synod_seal::{Anchor, DelegateHash, StakeKind, StakeProgram, commission_percent};
 
 use super::error::StakeError;
 use super::rules::{REGISTRATION_INDEX, StakeRules};
@@ -28,7 +28,8 @@ pub fn check_stake_outputs(
         if index == REGISTRATION_INDEX {
             let anchor = find_anchor(transaction);
             let is_registered = anchor.is_some_and(|it| it.delegate == program.delegate);
-            if !is_registered || output.value < rules.min_bond {
+            let is_supported = !rules.is_legacy || find_commission(transaction) == 0;
+            if !is_registered || !is_supported || output.value < rules.min_bond {
                 return Err(StakeError::Registration);
             }
         }
@@ -39,4 +40,11 @@ pub fn check_stake_outputs(
 /// Returns the anchor that a transaction registers.
 pub(super) fn find_anchor(transaction: &Transaction) -> Option<Anchor> {
     Anchor::of_script(transaction.outputs().first()?.script_pubkey.as_bytes())
+}
+
+/// Returns the commission that a transaction declares, in percent.
+pub(super) fn find_commission(transaction: &Transaction) -> u8 {
+    transaction.outputs().first().map_or(0, |output| {
+        commission_percent(output.script_pubkey.as_bytes())
+    })
 }

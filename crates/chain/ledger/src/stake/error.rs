@@ -45,7 +45,9 @@ pub enum StakeError {
     #[error("the remaining stake is not returned to its owner")]
     Rest,
     /// A registration has no anchor of its delegate before it, or too little coins.
-    #[error("a registration needs its delegate's anchor in output 0, and the minimum bond")]
+    #[error(
+        "a registration needs its delegate's anchor in output 0, and the minimum bond; a commission needs rules version 2"
+    )]
     Registration,
     /// A bonded output has no delegate.
     #[error("a bonded output has no delegate")]

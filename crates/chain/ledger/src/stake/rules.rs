@@ -2,7 +2,7 @@
 
 use synod_chainspec::{BootstrapBond, ChainSpec};
 use synod_primitives::{Amount, Height, OutPoint, TxOut};
-use synod_seal::{Anchor, Candidacy, DelegateHash, Mode, OwnerHash, Slot, StakeKind, StakeProgram};
+use synod_seal::{Anchor, DelegateHash, Mode, OwnerHash, Slot, StakeKind, StakeProgram};
 
 /// The index of a transaction's output that registers a validator or candidate; its anchor is
 /// the output before.
@@ -23,7 +23,7 @@ pub struct StakeRules {
     pub slot_s: u32,
     /// Slots of an epoch or round.
     pub epoch_slots: u32,
-    /// Rules version 1: blocks may slash stake of any age, and unbond votes.
+    /// Rules version 1: blocks may slash stake of any age, and unbond votes. Rewards are not shared.
     pub is_legacy: bool,
     /// The least amount of a registration.
     pub min_bond: Amount,
@@ -126,8 +126,7 @@ fn bond_outputs(bond: &BootstrapBond) -> Vec<TxOut> {
         delegate: DelegateHash(bond.delegate),
         anchor: bond.anchor,
     };
-    let candidacy = Candidacy::new(anchor, &bond.name);
-    let registration = candidacy.map_or_else(|| anchor.script(), |it| it.script());
+    let registration = anchor.registration_script(&bond.name, bond.commission_percent);
     let program = StakeProgram {
         kind: StakeKind::Bonded,
         owner: OwnerHash(bond.owner),

@@ -6,7 +6,9 @@ use synod_engine::{
     StoredBlock, ValidatorOverview,
 };
 use synod_primitives::{Block, CompactTarget, Header, Height, OutPoint, Target, Work};
-use synod_seal::{DelegateHash, Mode, SEALED_BITS, SealedHeader, Sections, Slot, StakeCoin};
+use synod_seal::{
+    DelegateHash, Mode, RewardShares, SEALED_BITS, SealedHeader, Sections, Slot, StakeCoin,
+};
 
 use super::{DelegatedStake, EARLY_TIMER, MAX_REPORTED_KEYS, SLOT_TIMER};
 
@@ -87,6 +89,12 @@ impl Engine for DelegatedStake {
 
     fn check_proposer(&self, block: &StoredBlock) -> Result<(), HeaderError> {
         self.chain.check(block)
+    }
+
+    fn reward_shares(&self, time: u32) -> Option<RewardShares> {
+        let slot = self.settings.slot_at(Millis::from_seconds(time.into()));
+        self.chain
+            .reward_shares(self.chain.round_at(slot)?.leader(slot)?)
     }
 
     fn required_bits(&self, _height: Height, _ancestry: &dyn Ancestry) -> CompactTarget {

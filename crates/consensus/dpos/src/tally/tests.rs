@@ -24,6 +24,7 @@ fn vote(number: u32, index: u8, sat: i64) -> (OutPoint, StakeCoin) {
         height: Height(number),
         anchor: None,
         candidate: None,
+        commission_percent: 0,
     };
     (outpoint(number), coin)
 }

@@ -35,6 +35,7 @@ fn bond(seed: u8, delegate: u8, coins: i64, registers: bool) -> (OutPoint, Stake
         height: Height(seed.into()),
         anchor: registers.then_some([seed; 32]),
         candidate: None,
+        commission_percent: 0,
     };
     (outpoint(seed), coin)
 }

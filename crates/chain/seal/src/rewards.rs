@@ -1,0 +1,110 @@
+//! Divides a block's reward between its proposer and the proposer's delegators (rules version 2, ADR 5).
+
+use std::collections::BTreeMap;
+
+use synod_primitives::{Amount, Height, Transaction, TxOut, tagged_hash};
+
+use crate::program::StakeProgram;
+use crate::quantity::{DelegateHash, OwnerHash};
+use crate::stake::StakeTable;
+
+/// The most outputs that a coinbase owes to delegators. More delegators draw lots.
+pub const MAX_REWARD_OUTPUTS: usize = 16;
+/// Only this many of a validator's largest bonded outputs earn rewards.
+pub const MAX_EARNING_OUTPUTS: usize = 4096;
+/// The smallest reward output. If a share is smaller, the delegators draw lots.
+const MIN_REWARD_SAT: u128 = 1000;
+/// Security: the schedule is known for two epochs, so younger votes could follow it from proposer to proposer.
+const WARMUP_EPOCHS: u32 = 2;
+
+/// The stake that shares the reward of one block.
+#[derive(Clone, Debug)]
+pub struct RewardShares {
+    /// The earning satoshis of each owner except the registration's.
+    delegators: BTreeMap<OwnerHash, u128>,
+    /// The earning satoshis of the registration's owner.
+    own_sat: u128,
+    commission_percent: u8,
+    seed: [u8; 32],
+}
+
+impl RewardShares {
+    /// Collects the stake behind the proposer of the block at `height`. `table` and the randomness `mix` are those of
+    /// its parent.
+    #[must_use]
+    pub fn new(
+        table: &StakeTable,
+        proposer: &DelegateHash,
+        height: Height,
+        epoch_slots: u32,
+        mix: &[u8; 32],
+    ) -> Self {
+        let warmup = epoch_slots.saturating_mul(WARMUP_EPOCHS);
+        let mut delegators: BTreeMap<OwnerHash, u128> = BTreeMap::new();
+        for coin in table.largest(proposer).take(MAX_EARNING_OUTPUTS) {
+            if coin.anchor.is_some() || height.0.saturating_sub(coin.height.0) >= warmup {
+                *delegators.entry(coin.program.owner).or_default() +=
+                    u128::from(coin.amount.to_sat_unsigned());
+            }
+        }
+        let registration = table.registration(proposer).map(|(_, coin)| coin);
+        let own_sat = registration.and_then(|coin| delegators.remove(&coin.program.owner));
+        Self {
+            delegators,
+            own_sat: own_sat.unwrap_or(0),
+            commission_percent: registration.map_or(0, |coin| coin.commission_percent),
+            seed: tagged_hash("synod/rewards/1", &[mix, &height.0.to_le_bytes()]),
+        }
+    }
+
+    /// Returns the outputs that a coinbase of `reward` in total must start with, ordered by owner. The rest, with all
+    /// rounding, is the proposer's.
+    #[must_use]
+    pub fn outputs(&self, reward: Amount) -> Vec<TxOut> {
+        let delegated: u128 = self.delegators.values().sum();
+        if delegated == 0 {
+            return Vec::new();
+        }
+        let percent = 100_u8.saturating_sub(self.commission_percent);
+        let shared = u128::from(reward.to_sat_unsigned()) * u128::from(percent) / 100;
+        let share = |stake: u128| shared * stake / (self.own_sat + delegated);
+        let mut amounts: Vec<u128> = self.delegators.values().copied().map(share).collect();
+        if amounts.len() > MAX_REWARD_OUTPUTS || amounts.iter().any(|sat| *sat < MIN_REWARD_SAT) {
+            amounts = self.draw_lots(share(delegated), delegated);
+        }
+        self.delegators
+            .keys()
+            .zip(amounts)
+            .filter(|(_, sat)| *sat > 0)
+            .map(|(owner, sat)| TxOut {
+                value: Amount::from_sat(i64::try_from(sat).expect("a share is at most the reward")),
+                script_pubkey: StakeProgram::reward(*owner).script(),
+            })
+            .collect()
+    }
+
+    /// Returns whether a coinbase starts with the outputs that it owes.
+    #[must_use]
+    pub fn is_paid_by(&self, coinbase: &Transaction) -> bool {
+        let outputs = coinbase.outputs();
+        let reward: Option<Amount> = outputs.iter().map(|output| output.value).sum();
+        reward.is_some_and(|reward| outputs.starts_with(&self.outputs(reward)))
+    }
+
+    /// Divides `pool` into equal lots and returns what each delegator wins, by systematic sampling: its expected
+    /// amount is its share, from which it deviates by less than one lot.
+    fn draw_lots(&self, pool: u128, delegated: u128) -> Vec<u128> {
+        let lots = (pool / MIN_REWARD_SAT).min(MAX_REWARD_OUTPUTS as u128);
+        let lot_sat = pool.checked_div(lots).unwrap_or(0);
+        let mut position = u128::from_le_bytes(std::array::from_fn(|i| self.seed[i])) % delegated;
+        self.delegators
+            .values()
+            .map(|stake| {
+                position += stake * lots;
+                let won = position / delegated;
+                position %= delegated;
+                won * lot_sat
+            })
+            .collect()
+    }
+}
