@@ -261,7 +261,7 @@ impl ActiveChain {
         let round = after.rounds.get(&number).ok_or(HeaderError::Proposer)?;
         let seat = *round.leader(seal.slot).ok_or(HeaderError::Proposer)?;
         let is_leader = seat.delegate == seal.key.delegate_hash();
-        if !is_leader || self.tally.is_guilty(&seat.delegate) {
+        if !is_leader || !self.may_seal(&seat.delegate, round) {
             return Err(HeaderError::Proposer);
         }
         let reveal = self

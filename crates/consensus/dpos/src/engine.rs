@@ -242,7 +242,7 @@ impl DelegatedStake {
         let round = self.chain.round_at(slot)?;
         let seat = round.leader(slot)?;
         let key = self.duties.key_of(&seat.delegate)?;
-        if self.chain.tally().is_guilty(&seat.delegate) {
+        if !self.chain.may_seal(&seat.delegate, &round) {
             return None;
         }
         if let Some(last) = self.chain.votes().last_sealed(&seat.delegate) {

@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use synod_chainspec::Recovery;
-use synod_primitives::{BlockHash, OutPoint, Reader, tagged_hash};
+use synod_primitives::{BlockHash, OutPoint, Reader, Txid, tagged_hash};
 use synod_seal::{DelegateHash, Epoch, Slot};
 
 use crate::fields::read_outpoint;
 use crate::spec::Pos;
 use crate::state::ChainState;
+
+/// A key counts as online if it proposed within this many epochs of the chain's last block.
+const ONLINE_EPOCHS: u64 = 8;
 
 /// A validator of an epoch.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,7 +21,7 @@ pub(crate) struct Validator {
     pub(crate) registration: OutPoint,
     /// The start of its hash chain.
     pub(crate) anchor: [u8; 32],
-    /// Satoshis of all its bonds: its weight in votes.
+    /// Satoshis of all its bonds: its weight in votes. 0 for a caretaker.
     pub(crate) amount: u64,
     /// Amount times age: its weight in the draw of leaders.
     weight: u128,
@@ -48,19 +51,20 @@ impl Snapshot {
         recoveries: &[Recovery],
     ) -> Self {
         let mut validators = candidates(state, epoch, settings);
-        for recovery in recoveries {
-            validators.retain(|it| !recovery.excludes(&it.delegate.0, state.tip.height));
-        }
+        validators.retain(|validator| !state.is_excluded(&validator.delegate, recoveries));
         // The greatest amounts stay; of equal ones the smaller hash.
         validators.sort_by_key(|it| (std::cmp::Reverse(it.amount), it.delegate));
         validators.truncate(settings.max_validators as usize);
-        validators.sort_by_key(|it| it.delegate);
         if validators.iter().all(|it| it.weight == 0) {
             // No bond is old enough: the chain continues by amounts alone.
             for validator in &mut validators {
                 validator.weight = u128::from(validator.amount);
             }
         }
+        if !settings.stake.has_legacy_rules() {
+            validators.extend(caretakers(state, &validators, settings, recoveries));
+        }
+        validators.sort_by_key(|validator| validator.delegate);
         let mix: &[u8] = if epoch.0 < 2 { &[] } else { &state.mix };
         Self {
             epoch,
@@ -153,6 +157,53 @@ impl Snapshot {
             .binary_search_by_key(delegate, |it| it.delegate);
         index.ok().map(|index| &self.validators[index])
     }
+}
+
+/// Returns the recent proposers if none of them is selected, so that blocks continue when all of them were unbonded,
+/// slashed or displaced. They lead half of the slots, or all if nobody is selected, and have no weight in votes.
+fn caretakers(
+    state: &ChainState,
+    selected: &[Validator],
+    settings: &Pos,
+    recoveries: &[Recovery],
+) -> Vec<Validator> {
+    let tip_epoch = state.slot.0.saturating_sub(1) / u64::from(settings.epoch_slots);
+    let is_online = |delegate: &DelegateHash| {
+        state
+            .proposed_in
+            .get(delegate)
+            .is_some_and(|epoch| tip_epoch.saturating_sub(epoch.0) < ONLINE_EPOCHS)
+    };
+    if selected
+        .iter()
+        .any(|validator| is_online(&validator.delegate))
+    {
+        return Vec::new();
+    }
+    let mut keys: Vec<DelegateHash> = state
+        .proposed_in
+        .keys()
+        .copied()
+        .filter(|key| is_online(key) && !state.is_excluded(key, recoveries))
+        .collect();
+    if keys.iter().any(|key| !state.table.is_guilty(key)) {
+        keys.retain(|key| !state.table.is_guilty(key));
+    }
+    keys.truncate(settings.max_validators as usize);
+    let selected_weight: u128 = selected.iter().map(|validator| validator.weight).sum();
+    keys.iter()
+        .map(|delegate| {
+            // Without a registration there is no anchor, so the key's first block renews its hash chain.
+            let placeholder = tagged_hash("synod/caretaker/1", &[&delegate.0]);
+            Validator {
+                delegate: *delegate,
+                registration: OutPoint::new(Txid::from_bytes(placeholder), 0),
+                anchor: placeholder,
+                amount: 0,
+                weight: (selected_weight / keys.len() as u128).max(1),
+            }
+        })
+        .collect()
 }
 
 /// Adds up the bonds of every delegate that is registered and not guilty.

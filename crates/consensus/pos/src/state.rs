@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_chainspec::Recovery;
 use synod_engine::{Connected, FinalBlock};
 use synod_primitives::{OutPoint, tagged_hash};
 use synod_seal::{
@@ -72,6 +73,13 @@ impl ChainState {
     /// Returns what the next reveal of a registration has to hash to.
     pub(crate) fn expected_reveal(&self, registration: &OutPoint, anchor: [u8; 32]) -> [u8; 32] {
         self.reveals.get(registration).copied().unwrap_or(anchor)
+    }
+
+    /// Returns whether a recovery leaves a key out of the validators that are selected at the tip.
+    pub(crate) fn is_excluded(&self, delegate: &DelegateHash, recoveries: &[Recovery]) -> bool {
+        recoveries
+            .iter()
+            .any(|recovery| recovery.excludes(&delegate.0, self.tip.height))
     }
 
     /// Connects a block on top of the tip; `proposer` is `None` in the bootstrap.

@@ -11,6 +11,9 @@ use crate::electorate::Electorate;
 use crate::jail::{EndedRound, Jail};
 use crate::round::{ElectedDelegate, Round, quorum, seed};
 
+/// With two full sets of delegates, a round's order still fits indices of one byte.
+const MAX_CARETAKERS: usize = 32;
+
 impl ActiveChain {
     /// Seats the first two rounds by the state at the bootstrap's end.
     pub(super) fn first_schedule(&self) -> RoundSchedule {
@@ -94,12 +97,10 @@ impl ActiveChain {
         elected: &[ElectedDelegate],
         before: &[ElectedDelegate],
     ) -> Arc<[ElectedDelegate]> {
-        let recent = Height(self.tip.height.0.saturating_sub(self.settings.reach()));
-        let is_online = |key: &DelegateHash| self.votes.last_sealed(key) > Some(recent);
         let mut seats = elected.to_vec();
         // Without any candidate, `elected` repeats the previous seats, which may be two sets.
         seats.truncate(self.settings.seats as usize);
-        electorate.propose(&seats, self.tip.height.next(), is_online);
+        electorate.propose(&seats, self.tip.height.next(), |key| self.is_online(key));
         seats.retain(|seat| !electorate.is_handing_over() || electorate.contains(&seat.delegate));
         for &ElectedDelegate { delegate, anchor } in before {
             if electorate.contains(&delegate) && seats.iter().all(|seat| seat.delegate != delegate)
@@ -109,14 +110,49 @@ impl ActiveChain {
                 seats.push(ElectedDelegate { delegate, anchor });
             }
         }
+        if self.needs_caretakers(&seats) {
+            let caretakers: Vec<ElectedDelegate> = before
+                .iter()
+                .filter(|seat| self.is_online(&seat.delegate) && !self.is_excluded(&seat.delegate))
+                .filter(|seat| seats.iter().all(|other| other.delegate != seat.delegate))
+                .take(MAX_CARETAKERS)
+                .copied()
+                .collect();
+            seats.extend(caretakers);
+        }
         seats.into()
+    }
+
+    /// Returns whether the leader of one of a round's slots may seal it. A slashed one may only as a caretaker.
+    pub(crate) fn may_seal(&self, leader: &DelegateHash, round: &Round) -> bool {
+        !self.tally.is_guilty(leader) || self.needs_caretakers(round.seats())
+    }
+
+    /// Returns whether all these delegates are expelled or offline. The previous ones then keep sealing, or no block
+    /// could ever register a successor.
+    fn needs_caretakers(&self, seats: &[ElectedDelegate]) -> bool {
+        !self.settings.has_legacy_rules()
+            && seats
+                .iter()
+                .all(|seat| self.is_expelled(&seat.delegate) || !self.is_online(&seat.delegate))
+    }
+
+    /// Returns whether a delegate has sealed a block within the reach of votes.
+    fn is_online(&self, delegate: &DelegateHash) -> bool {
+        let recent = Height(self.tip.height.0.saturating_sub(self.settings.reach()));
+        self.votes.last_sealed(delegate) > Some(recent)
     }
 
     /// Returns whether a delegate is slashed, or excluded by a recovery.
     fn is_expelled(&self, delegate: &DelegateHash) -> bool {
-        let mut recoveries = self.recoveries.iter();
-        self.tally.is_guilty(delegate)
-            || recoveries.any(|recovery| recovery.excludes(&delegate.0, self.tip.height))
+        self.tally.is_guilty(delegate) || self.is_excluded(delegate)
+    }
+
+    /// Returns whether a recovery leaves a delegate out of the elections at the tip.
+    pub(crate) fn is_excluded(&self, delegate: &DelegateHash) -> bool {
+        self.recoveries
+            .iter()
+            .any(|recovery| recovery.excludes(&delegate.0, self.tip.height))
     }
 
     /// Returns the turns of a round; `None` when too few delegates sealed, which indicates a
