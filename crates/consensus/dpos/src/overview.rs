@@ -72,7 +72,9 @@ impl DelegatedStake {
             registered.is_some_and(|it| !self.chain.jail().is_jailed(delegate, later, it))
         });
         let seats = usize::try_from(self.settings.seats).unwrap_or(usize::MAX);
-        free.take(seats).collect()
+        free.filter(|delegate| !self.chain.is_excluded(delegate))
+            .take(seats)
+            .collect()
     }
 
     /// Returns whose the slots of this round and the next are.
@@ -123,6 +125,8 @@ impl DelegatedStake {
             name: tally.registration(delegate).and_then(|it| it.name.clone()),
             state: if tally.is_guilty(delegate) {
                 ValidatorStatus::Slashed
+            } else if self.chain.is_excluded(delegate) {
+                ValidatorStatus::Excluded
             } else if let Some(jailed) = self.jailed(delegate, context.number) {
                 ValidatorStatus::Jailed(jailed.until)
             } else if seat.is_some() && registration.is_none() {

@@ -108,6 +108,8 @@ pub enum ValidatorStatus {
     Unbonding,
     /// Proven guilty.
     Slashed,
+    /// Never selected again after a recovery.
+    Excluded,
 }
 
 /// What is final, and how far the votes for more have come.

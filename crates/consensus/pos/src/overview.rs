@@ -151,6 +151,12 @@ impl ProofOfStake {
         let seen_key = self.recent.seen_key(delegate);
         let state = if self.active.state.table.is_guilty(delegate) {
             ValidatorStatus::Slashed
+        } else if self
+            .active
+            .state
+            .is_excluded(delegate, &self.rules.recoveries)
+        {
+            ValidatorStatus::Excluded
         } else if registration.is_none() && (seat.is_some() || self.is_in_electorate(delegate)) {
             ValidatorStatus::Unbonding
         } else if seat.is_some() {

@@ -143,7 +143,7 @@ fn validator(rank: u32, validator: &ValidatorSummary) -> ValidatorBody {
         status: match validator.state {
             ValidatorStatus::Pending => DelegateStatus::Pending,
             ValidatorStatus::Active => DelegateStatus::Active,
-            ValidatorStatus::Standby => DelegateStatus::Standby,
+            ValidatorStatus::Standby | ValidatorStatus::Excluded => DelegateStatus::Standby,
             ValidatorStatus::Jailed(_) => DelegateStatus::Benched,
             ValidatorStatus::Unbonding => DelegateStatus::Unbonding,
             ValidatorStatus::Slashed => DelegateStatus::Slashed,
