@@ -135,7 +135,9 @@ impl ChainState {
             self.mix = tagged_hash("synod/mix/1", &[&self.mix, &proposer.seal.reveal]);
         }
         for vote in proposer.seal.sections.votes() {
-            if self.included.insert((vote.link, vote.key)) {
+            // Security: entries are pruned when their target is final, so votes for the distant future would stay.
+            let is_due = vote.link.target.epoch.0 <= proposer.epoch.0.saturating_add(1);
+            if is_due && self.included.insert((vote.link, vote.key)) {
                 undo.included.push((vote.link, vote.key));
             }
         }
