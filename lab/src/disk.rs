@@ -1,9 +1,12 @@
 //! A simulated disk that survives restarts, loses unsynced writes in a power cut, and can be full or slow.
 
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use synod_node_core::{Batch, Durability, MemoryStorage, Storage, StorageError, StoredChain};
+use synod_node_core::{
+    Batch, Durability, HeaderRecord, MemoryStorage, Storage, StorageError, StoredChain,
+};
 use synod_primitives::{BlockHash, Height, OutPoint};
 use synod_storage::Coin;
 
@@ -121,6 +124,18 @@ pub(crate) fn unless_full<T>(result: Result<T, StorageError>) -> Option<T> {
 impl Storage for Disk {
     fn load(&mut self) -> Result<StoredChain, StorageError> {
         self.lock().written.load()
+    }
+
+    fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().written.load_subtree(root)
+    }
+
+    fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
+        self.lock().written.load_header(hash)
+    }
+
+    fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().written.load_active(heights)
     }
 
     fn load_block(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use synod_engine::contract::{Recorder, Recording};
 use synod_engine::{Input, MemberSigner, Millis, Proposal, Timer, TimerId};
-use synod_node_core::{MemberDuties, Node, engine_of};
+use synod_node_core::{MIN_FINAL_WINDOW, MemberDuties, Node, engine_of};
 use synod_primitives::{Block, BlockHash, Height, PeerId, Script};
 use synod_seal::{SealKey, UnsealedHeader};
 use synod_testkit::{Author, anyone_can_spend, settings};
@@ -139,7 +139,10 @@ impl Machine {
         }
         self.disk.set_full(false);
         let disk = Box::new(self.disk.clone());
-        let node = Node::open_with_engine(spec, engine, disk, settings(), now.seconds());
+        // Even short runs evict final blocks, and restart from a saved state.
+        let mut settings = settings();
+        settings.chain.final_window = MIN_FINAL_WINDOW;
+        let node = Node::open_with_engine(spec, engine, disk, settings, now.seconds());
         self.node = Some(node.expect("memory does not fail"));
     }
 

@@ -4,7 +4,8 @@ use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis, Output, Proposal, TimerId};
 use synod_mempool::Policy;
 use synod_node_core::{
-    ChainSettings, Durability, FoundWork, MemoryStorage, Node, Placement, Refusal, Settings,
+    ChainSettings, DEFAULT_FINAL_WINDOW, Durability, FoundWork, MemoryStorage, Node, Placement,
+    Refusal, Settings,
 };
 use synod_primitives::{Block, Height, Script};
 use synod_seal::{Mode, Seal, SealKey, Sections, Slot, Vote, VoteLink};
@@ -32,6 +33,7 @@ pub fn settings() -> Settings {
     Settings {
         chain: ChainSettings {
             coins_cache_bytes: 64 << 20,
+            final_window: DEFAULT_FINAL_WINDOW,
             threads: 1,
             hash_key: (1, 2),
         },

@@ -155,10 +155,14 @@ impl Network {
         let Some(node) = self.node(at) else {
             return Vec::new();
         };
-        let tree = node.chain().tree();
-        let ids = (from..=self.height(at)).filter_map(|it| tree.active_at(Height(it)));
-        let hashes = ids.map(|id| tree.entry(id).record.hash);
-        hashes.filter_map(|it| self.blocks.get(&it)).collect()
+        let records = node
+            .chain()
+            .active_headers(Height(from), u32::MAX)
+            .expect("memory does not fail");
+        records
+            .iter()
+            .filter_map(|record| self.blocks.get(&record.hash))
+            .collect()
     }
 
     /// Returns the whole chain of a node.

@@ -81,11 +81,14 @@ impl Network {
             .last_final
             .map_or(first, |(last, _)| last.next())
             .max(first);
-        let tree = node.chain().tree();
-        let heights = (from.0..=height.0).map(Height);
-        let blocks = heights.filter_map(|it| Some((it, tree.active_at(it)?)));
-        let blocks: Vec<_> = blocks
-            .map(|(it, id)| (it, tree.entry(id).record.hash))
+        let count = height.next().0.saturating_sub(from.0);
+        let records = node
+            .chain()
+            .active_headers(from, count)
+            .expect("memory does not fail");
+        let blocks: Vec<_> = records
+            .iter()
+            .map(|record| (record.height, record.hash))
             .collect();
         machine.last_final = blocks.last().copied().or(machine.last_final);
         if !is_byzantine {

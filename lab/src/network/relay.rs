@@ -189,11 +189,7 @@ impl Network {
         self.machines[at as usize]
             .node
             .as_ref()
-            .is_some_and(|node| {
-                let tree = node.chain().tree();
-                let entry = tree.find(hash).map(|id| tree.entry(id));
-                entry.is_some_and(|it| it.record.status.has_block())
-            })
+            .is_some_and(|node| node.chain().has_block(hash).expect("memory does not fail"))
     }
 
     /// Names blocks of a node's chain, ever fewer the older they are, so that another can see where the two
@@ -202,13 +198,15 @@ impl Network {
         let Some(node) = &self.machines[at as usize].node else {
             return Arc::new([]);
         };
-        let tree = node.chain().tree();
         let tip = node.view().height.0;
         let mut back = 0;
         let mut hashes = Vec::new();
         while back < tip {
-            let id = tree.active_at(Height(tip - back));
-            hashes.extend(id.map(|id| tree.entry(id).record.hash));
+            hashes.extend(
+                node.chain()
+                    .active_hash(Height(tip - back))
+                    .expect("memory does not fail"),
+            );
             back = if hashes.len() < 10 {
                 back + 1
             } else {

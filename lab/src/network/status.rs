@@ -94,10 +94,12 @@ impl Network {
 
     /// Counts the blocks up to a former tip that are not on the node's chain any more.
     fn reverted_since(&self, at: u32, former_tip: Option<BlockHash>) -> u32 {
-        let Some(tree) = self.node(at).map(|it| it.chain().tree()) else {
+        let Some(chain) = self.node(at).map(synod_node_core::Node::chain) else {
             return 0;
         };
-        let is_reverted = |hash: &BlockHash| tree.find(*hash).is_some_and(|id| !tree.is_active(id));
+        let is_reverted = |hash: &BlockHash| {
+            matches!(chain.header(*hash), Ok(Some(_))) && chain.active_height(*hash) == Ok(None)
+        };
         let branch = std::iter::successors(former_tip, |it| self.blocks.get(it)?.parent());
         branch.take_while(is_reverted).count() as u32
     }

@@ -139,6 +139,10 @@ pub struct NodeConfig {
     /// The size of the coins cache in bytes.
     #[serde(default = "default_coins_cache")]
     pub coins_cache_bytes: usize,
+    /// How many final headers stay in memory, at least 16. A start after a crash replays up to that
+    /// many final blocks.
+    #[serde(default = "default_final_window")]
+    pub final_window: u32,
     /// Seconds between two saves of the mempool, at least 1; it is also saved at shutdown.
     #[serde(default = "default_mempool_save")]
     pub mempool_save_s: u64,
@@ -169,6 +173,10 @@ fn default_upload() -> u64 {
 
 fn default_coins_cache() -> usize {
     DEFAULT_COINS_CACHE
+}
+
+fn default_final_window() -> u32 {
+    synod_node_core::DEFAULT_FINAL_WINDOW
 }
 
 fn default_mempool_save() -> u64 {
@@ -209,6 +217,7 @@ impl NodeConfig {
             accept_older: false,
             stop_at_height: None,
             coins_cache_bytes: default_coins_cache(),
+            final_window: default_final_window(),
             mempool_save_s: default_mempool_save(),
             policy: None,
             limits: RouteLimits::default(),

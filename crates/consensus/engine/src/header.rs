@@ -6,7 +6,7 @@ use synod_seal::SealError;
 /// The branch that a header would extend, as far as an engine may look at it.
 pub trait Ancestry {
     /// Returns the header at `height` of the branch that ends at the parent; `None` above
-    /// the parent.
+    /// the parent, and possibly more than ten blocks below the last final one.
     fn header_at(&self, height: Height) -> Option<Header>;
 }
 

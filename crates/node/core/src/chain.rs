@@ -6,7 +6,7 @@
 //!
 //! | type | what it keeps |
 //! |---|---|
-//! | [`BlockTree`] | all headers, and which of them are the active chain |
+//! | [`BlockTree`] | the headers except old final ones, and which of them are the active chain |
 //! | `TipCoins` | the coins at the tip |
 //! | `BufferedStorage` | storage, and what is not written to it yet |
 //! | `Consensus` | the engine, and what it asks for |
@@ -23,6 +23,7 @@ mod consensus;
 mod fork_warning;
 mod header_sync;
 mod headers;
+mod history;
 mod open;
 mod operator;
 mod orphans;
@@ -39,19 +40,20 @@ mod trust;
 mod unknown_rules;
 mod unverified;
 mod view;
+mod window;
 
 use std::sync::Arc;
 
 use synod_engine::Engine;
-use synod_ledger::{CheckedBlock, CoinsCache, ContextualBlock, MedianTimes, Rules};
-use synod_primitives::{Block, BlockHash, Height};
+use synod_ledger::{CheckedBlock, CoinsCache, ContextualBlock, Rules};
+use synod_primitives::{Block, BlockHash};
 use synod_storage::StorageError;
 
 pub use self::accept::Submission;
 use self::buffered_storage::BufferedStorage;
 pub use self::commit::TipChange;
 use self::consensus::Consensus;
-pub use self::consensus::{EngineStart, MAX_WAITING_OUTPUTS, STATE_INTERVAL};
+pub use self::consensus::{EngineStart, MAX_WAITING_OUTPUTS};
 pub use self::fork_warning::{FORK_WARNING_BLOCKS, HeavierInvalidChain};
 pub use self::header_sync::{
     COMMITMENT_PERIOD, HeaderSync, HeadersProgress, MAX_REDOWNLOAD_PROOF_BYTES, REDOWNLOAD_HEADERS,
@@ -72,6 +74,8 @@ use self::unknown_rules::VersionSignals;
 pub use self::unknown_rules::{SIGNAL_BITS, SIGNAL_PERIOD, SIGNAL_THRESHOLD, UnknownRules};
 use self::unverified::UnverifiedBlocks;
 pub use self::view::ChainView;
+use self::window::FinalWindow;
+pub use self::window::{DEFAULT_FINAL_WINDOW, MIN_FINAL_WINDOW};
 use crate::verdict::Placement;
 
 /// Bytes of blocks and undo data that wait for a commit, past which they are written before
@@ -83,6 +87,9 @@ pub const MAX_UNCOMMITTED_BYTES: usize = 64 << 20;
 pub struct ChainSettings {
     /// Bytes of coins held in memory, past which changes are flushed and clean coins dropped.
     pub coins_cache_bytes: usize,
+    /// Final blocks whose headers stay in memory, at least [`MIN_FINAL_WINDOW`]. The coins and the
+    /// engine's state are written at this interval, so a start replays about as many blocks at most.
+    pub final_window: u32,
     /// Threads that check scripts, at least 1.
     pub threads: usize,
     /// Key of the hash tables, drawn at random by the shell.
@@ -93,6 +100,7 @@ pub struct ChainSettings {
 pub struct Chain {
     rules: Rules,
     tree: BlockTree,
+    window: FinalWindow,
     consensus: Consensus,
     coins: TipCoins,
     storage: BufferedStorage,
@@ -135,7 +143,8 @@ impl ScriptThreads {
 }
 
 impl Chain {
-    /// Borrows the tree of headers.
+    /// Borrows the headers in memory. For a block that may be old, use [`Chain::header`] or
+    /// [`Chain::active_headers`].
     #[must_use]
     pub fn tree(&self) -> &BlockTree {
         &self.tree
@@ -219,11 +228,5 @@ impl Chain {
                     "block {hash} was valid when it was stored: {error}"
                 ))
             })
-    }
-}
-
-impl MedianTimes for Chain {
-    fn median_time_past(&self, height: Height) -> u32 {
-        self.tree.ancestry(self.tree.tip()).median_time_past(height)
     }
 }

@@ -15,7 +15,7 @@ use crate::row::Columns;
 use crate::state::ChainState;
 use crate::statement::{BulkStatement, chunks, value_rows};
 
-const TABLE: &str = "active_chain";
+pub(crate) const TABLE: &str = "active_chain";
 
 static INSERT: LazyLock<BulkStatement> = LazyLock::new(|| {
     BulkStatement::new(|rows| {
@@ -26,7 +26,7 @@ static INSERT: LazyLock<BulkStatement> = LazyLock::new(|| {
     })
 });
 
-fn checksum(height: i64, hash: &BlockHash) -> i64 {
+pub(crate) fn checksum(height: i64, hash: &BlockHash) -> i64 {
     row_sum(&[&height.to_le_bytes(), hash.as_bytes()])
 }
 

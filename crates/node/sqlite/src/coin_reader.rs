@@ -61,7 +61,8 @@ impl CoinReader {
     }
 }
 
-fn connect(path: &Path, options: &Options) -> Result<Connection, rusqlite::Error> {
+/// Opens a blocking, read-only connection.
+pub(crate) fn connect(path: &Path, options: &Options) -> Result<Connection, rusqlite::Error> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;

@@ -63,7 +63,11 @@ pub(crate) fn bind(query: Query, record: &HeaderRecord, proof: &[u8]) -> Query {
 
 /// Reads a row: the id, the header and its proof.
 pub(crate) fn decode(row: &SqliteRow) -> Result<(i64, HeaderRecord, &[u8]), StoreError> {
-    let row = Columns::new(row, TABLE);
+    decode_columns(Columns::new(row, TABLE))
+}
+
+/// Like [`decode`], for a row of either kind of connection.
+pub(crate) fn decode_columns(row: Columns<'_>) -> Result<(i64, HeaderRecord, &[u8]), StoreError> {
     let id = row.int(0)?;
     let damaged = |what| StoreError::corrupt(TABLE, id, what);
     let status = match row.int(5)? {

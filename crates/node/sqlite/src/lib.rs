@@ -24,6 +24,7 @@ mod coins;
 mod connection;
 mod directory;
 mod error;
+mod header_reader;
 mod header_row;
 mod headers;
 mod identity;

@@ -16,6 +16,7 @@ use crate::blocks::ActiveBlock;
 use crate::coin_reader::CoinReader;
 use crate::directory::DataDirectory;
 use crate::error::StoreError;
+use crate::header_reader::HeaderReader;
 use crate::keyed::COINS;
 use crate::options::Options;
 use crate::recent_transactions::RecentTransactions;
@@ -91,6 +92,10 @@ impl Reader {
         CoinReader::open(Arc::clone(&self.directory), &self.options)
     }
 
+    pub(crate) fn header_reader(&self) -> Result<HeaderReader, StoreError> {
+        HeaderReader::open(Arc::clone(&self.directory), &self.options)
+    }
+
     /// Returns the state of the database.
     ///
     /// # Errors
@@ -116,10 +121,23 @@ impl Reader {
     /// # Errors
     /// The database failed, a header is damaged or missing.
     pub async fn headers(&self) -> Result<Vec<HeaderRecord>, StoreError> {
+        self.headers_from_id(1).await
+    }
+
+    /// Reads a header and all that were inserted after it, which include its descendants.
+    pub(crate) async fn headers_since(
+        &self,
+        hash: BlockHash,
+    ) -> Result<Vec<HeaderRecord>, StoreError> {
+        let (id, _) = headers::find(&mut *self.pool.acquire().await?, hash).await?;
+        self.headers_from_id(id).await
+    }
+
+    async fn headers_from_id(&self, first: i64) -> Result<Vec<HeaderRecord>, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let count = ChainState::load(&mut snapshot).await?.headers;
         let mut records = Vec::new();
-        headers::scan(&mut snapshot, count, |_, record| {
+        headers::scan(&mut snapshot, first, count, |_, record| {
             records.push(record);
             Ok(())
         })

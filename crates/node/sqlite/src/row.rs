@@ -1,6 +1,7 @@
 //! Typed access to columns. An unexpected type or length is reported as corruption.
 
-use sqlx::sqlite::{SqliteRow, SqliteValueRef};
+use rusqlite::types::ValueRef;
+use sqlx::sqlite::SqliteRow;
 use sqlx::{Row as _, ValueRef as _};
 
 use crate::error::StoreError;
@@ -8,17 +9,26 @@ use crate::error::StoreError;
 /// A row of a known table.
 #[derive(Clone, Copy)]
 pub(crate) struct Columns<'r> {
-    row: &'r SqliteRow,
+    row: AnyRow<'r>,
     table: &'static str,
+}
+
+#[derive(Clone, Copy)]
+enum AnyRow<'r> {
+    Async(&'r SqliteRow),
+    Blocking(&'r [ValueRef<'r>]),
 }
 
 impl<'r> Columns<'r> {
     pub(crate) fn new(row: &'r SqliteRow, table: &'static str) -> Self {
+        let row = AnyRow::Async(row);
         Self { row, table }
     }
 
-    fn raw(&self, index: usize) -> Result<SqliteValueRef<'r>, StoreError> {
-        self.row.try_get_raw(index).map_err(StoreError::from)
+    /// Wraps the values of a row that a blocking connection has read.
+    pub(crate) fn from_values(values: &'r [ValueRef<'r>], table: &'static str) -> Self {
+        let row = AnyRow::Blocking(values);
+        Self { row, table }
     }
 
     fn wrong(&self, index: usize) -> StoreError {
@@ -27,14 +37,19 @@ impl<'r> Columns<'r> {
 
     /// Returns whether the column holds NULL.
     pub(crate) fn is_null(&self, index: usize) -> Result<bool, StoreError> {
-        Ok(self.raw(index)?.is_null())
+        Ok(match self.row {
+            AnyRow::Async(row) => row.try_get_raw(index)?.is_null(),
+            AnyRow::Blocking(values) => values[index] == ValueRef::Null,
+        })
     }
 
     /// Borrows a blob.
     pub(crate) fn blob(&self, index: usize) -> Result<&'r [u8], StoreError> {
-        self.row
-            .try_get::<&'r [u8], _>(index)
-            .map_err(|_| self.wrong(index))
+        match self.row {
+            AnyRow::Async(row) => row.try_get::<&'r [u8], _>(index).ok(),
+            AnyRow::Blocking(values) => values[index].as_blob().ok(),
+        }
+        .ok_or_else(|| self.wrong(index))
     }
 
     /// Reads a blob of a fixed length.
@@ -55,7 +70,11 @@ impl<'r> Columns<'r> {
 
     /// Reads a signed integer.
     pub(crate) fn int(&self, index: usize) -> Result<i64, StoreError> {
-        self.row.try_get(index).map_err(|_| self.wrong(index))
+        match self.row {
+            AnyRow::Async(row) => row.try_get(index).ok(),
+            AnyRow::Blocking(values) => values[index].as_i64().ok(),
+        }
+        .ok_or_else(|| self.wrong(index))
     }
 
     /// Reads an integer that was written from an unsigned type.
@@ -76,9 +95,11 @@ impl<'r> Columns<'r> {
 
     /// Borrows text.
     pub(crate) fn text(&self, index: usize) -> Result<&'r str, StoreError> {
-        self.row
-            .try_get::<&'r str, _>(index)
-            .map_err(|_| self.wrong(index))
+        match self.row {
+            AnyRow::Async(row) => row.try_get::<&'r str, _>(index).ok(),
+            AnyRow::Blocking(values) => values[index].as_str().ok(),
+        }
+        .ok_or_else(|| self.wrong(index))
     }
 
     /// Reads text, or NULL.

@@ -3,24 +3,31 @@
 mod transaction_index;
 mod write_behind;
 
+use std::cell::OnceCell;
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
 use synod_primitives::{BlockHash, Height, OutPoint};
-use synod_storage::{Batch, Coin, CoinsFlush, Durability, Storage, StorageError, StoredChain};
+use synod_storage::{
+    Batch, Coin, CoinsFlush, Durability, HeaderRecord, Storage, StorageError, StoredChain,
+};
 use tokio::runtime::Handle;
 
 use self::transaction_index::TransactionIndex;
 use self::write_behind::WriteBehind;
 use crate::coin_reader::CoinReader;
 use crate::error::StoreError;
+use crate::header_reader::HeaderReader;
 use crate::reader::Reader;
 use crate::writer::{ENGINE_RECORD, ENGINE_STATE_RECORD, Writer};
 
 /// The node core's storage. Reads and synced commits block the calling thread; deferred commits are
 /// written in the background, one at a time.
 pub struct SqliteStorage {
+    /// Opened on the first lookup. Dropped before the writer, so that it is not the last connection.
+    header_reader: OnceCell<HeaderReader>,
     writing: WriteBehind,
     reader: Reader,
     /// Opened on the first coin lookup.
@@ -39,6 +46,7 @@ impl SqliteStorage {
     pub fn new(writer: Writer, reader: Reader, runtime: Handle) -> std::io::Result<Self> {
         let index = TransactionIndex::new(reader.clone());
         Ok(Self {
+            header_reader: OnceCell::new(),
             writing: WriteBehind::start(writer, index, runtime.clone())?,
             reader,
             coin_reader: None,
@@ -47,24 +55,23 @@ impl SqliteStorage {
         })
     }
 
-    async fn load_all(&self) -> Result<StoredChain, StoreError> {
+    async fn load_state(&self) -> Result<StoredChain, StoreError> {
         let status = self.reader.status().await?;
-        let active = match status.tip {
-            Some((height, _)) => {
-                self.reader
-                    .active_chain(Height::GENESIS, height.0 as usize + 1)
-                    .await?
-            }
-            None => Vec::new(),
-        };
         Ok(StoredChain {
-            headers: self.reader.headers().await?,
-            active,
+            tip: status.tip,
             coins_tip: status.coins_tip,
             engine_records: self.reader.record(ENGINE_RECORD).await?,
             engine_state: self.reader.record(ENGINE_STATE_RECORD).await?,
             pruned_below: status.pruned_below,
         })
+    }
+
+    fn header_reader(&self) -> Result<&HeaderReader, StoreError> {
+        if let Some(reader) = self.header_reader.get() {
+            return Ok(reader);
+        }
+        let reader = self.reader.header_reader()?;
+        Ok(self.header_reader.get_or_init(|| reader))
     }
 
     /// Reads coins on this thread. The absence of a coin is proven, since it makes a block invalid.
@@ -164,7 +171,20 @@ impl Storage for SqliteStorage {
         // Bulk work may have left the index behind.
         self.finish_write()?;
         self.writing.catch_up()?;
-        Ok(self.runtime.block_on(self.load_all())?)
+        Ok(self.runtime.block_on(self.load_state())?)
+    }
+
+    fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.retry()?;
+        Ok(self.runtime.block_on(self.reader.headers_since(root))?)
+    }
+
+    fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
+        Ok(self.header_reader()?.find(hash)?)
+    }
+
+    fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError> {
+        Ok(self.header_reader()?.active(heights)?)
     }
 
     fn load_block(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {

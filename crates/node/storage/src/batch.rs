@@ -131,10 +131,8 @@ impl Batch {
 /// What a node loads at startup.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct StoredChain {
-    /// All headers, parents before children.
-    pub headers: Vec<HeaderRecord>,
-    /// The active chain from height 0; empty in a new store.
-    pub active: Vec<BlockHash>,
+    /// The last block of the active chain; `None` in a new store.
+    pub tip: Option<(Height, BlockHash)>,
     /// The block that the coins table is up to date with; `None` in a new store.
     pub coins_tip: Option<BlockHash>,
     /// The engine's records, as they were written last.

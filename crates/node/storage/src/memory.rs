@@ -1,6 +1,7 @@
 //! In-memory storage, for tests and simulations.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use bytes::Bytes;
 use synod_primitives::{BlockHash, Height, OutPoint};
@@ -46,16 +47,40 @@ impl MemoryStorage {
 
 impl Storage for MemoryStorage {
     fn load(&mut self) -> Result<StoredChain, StorageError> {
-        let mut headers: Vec<HeaderRecord> = self.headers.values().cloned().collect();
-        headers.sort_by_key(|record| (record.height, record.arrival));
+        let tip = self.active.last().and_then(|hash| self.headers.get(hash));
         Ok(StoredChain {
-            headers,
-            active: self.active.clone(),
+            tip: tip.map(|record| (record.height, record.hash)),
             coins_tip: self.coins_tip,
             engine_records: self.engine_records.clone(),
             engine_state: self.engine_state.clone(),
             pruned_below: self.pruned_below,
         })
+    }
+
+    fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
+        let Some(root) = self.headers.get(&root) else {
+            return Ok(Vec::new());
+        };
+        let above = self
+            .headers
+            .values()
+            .filter(|record| record.height > root.height);
+        let mut headers: Vec<HeaderRecord> = above.chain([root]).cloned().collect();
+        headers.sort_by_key(|record| (record.height, record.arrival));
+        Ok(headers)
+    }
+
+    fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
+        Ok(self.headers.get(&hash).cloned())
+    }
+
+    fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError> {
+        let header_at = |height: u32| {
+            let hash = self.active.get(height as usize);
+            hash.and_then(|hash| self.headers.get(hash).cloned())
+                .ok_or_else(|| StorageError::Corrupt(format!("no header at height {height}")))
+        };
+        heights.map(header_at).collect()
     }
 
     fn load_block(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {

@@ -1,10 +1,12 @@
 //! The synchronous `Storage` trait and its error.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use synod_primitives::{BlockHash, Height, OutPoint};
 
 use crate::Coin;
-use crate::batch::{Batch, StoredChain};
+use crate::batch::{Batch, HeaderRecord, StoredChain};
 
 /// A storage failure. The node can continue only after [`StorageError::Full`]; after the others it
 /// stops until it is opened again.
@@ -28,6 +30,26 @@ pub trait Storage: Send {
     /// # Errors
     /// Storage failed or is damaged.
     fn load(&mut self) -> Result<StoredChain, StorageError>;
+
+    /// Reads the header `root`, followed by its descendants, parents first. Other headers that are
+    /// newer than `root` may be among them.
+    ///
+    /// # Errors
+    /// Storage failed or is damaged.
+    fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError>;
+
+    /// Reads a header of any branch. Batches since the last [`Storage::retry`] need not be visible.
+    ///
+    /// # Errors
+    /// Storage failed or is damaged.
+    fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError>;
+
+    /// Reads the headers of the active chain at these heights, which are not above the tip. Batches
+    /// since the last [`Storage::retry`] need not be visible.
+    ///
+    /// # Errors
+    /// Storage failed, or a header is damaged or missing.
+    fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError>;
 
     /// Reads a block.
     ///

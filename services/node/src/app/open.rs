@@ -146,6 +146,10 @@ pub async fn open_node(
     if spec.consensus.engine.kind().has_members {
         options.page_size = MEMBER_PAGE_SIZE;
     }
+    if spec.consensus.engine.kind().is_sealed() {
+        // Mapped pages count as resident memory, which would then grow with the file.
+        options.mapped = 0;
+    }
     let Store {
         writer,
         reader,
@@ -179,6 +183,7 @@ fn core_settings(config: &NodeConfig, spec: &ChainSpec) -> Result<Settings> {
     Ok(Settings {
         chain: ChainSettings {
             coins_cache_bytes: config.coins_cache_bytes,
+            final_window: config.final_window,
             threads: config.thread_count(),
             hash_key: ((key >> 64) as u64, key as u64),
         },

@@ -62,10 +62,10 @@ pub(crate) async fn final_block(state: &AppState, up_to: u32) -> Option<BlockRef
             .view()
             .finalized
             .map_or(0, |last| last.height.0.min(up_to));
-        let tree = node.chain().tree();
-        Ok(tree.active_at(Height(height)).map(|id| BlockRef {
+        let hash = node.chain().active_hash(Height(height))?;
+        Ok(hash.map(|hash| BlockRef {
             height,
-            hash: HashHex::from_internal(tree.entry(id).record.hash.to_bytes()),
+            hash: HashHex::from_internal(hash.to_bytes()),
         }))
     });
     query.await.ok().flatten()

@@ -6,7 +6,7 @@ use synod_gossip::{
 };
 use synod_mempool::{Arrival, Options, Rejected, RejectionClass};
 use synod_node_core::{
-    Accepted, Admission, Blame, BlockTree, Durability, HeaderSync, Placement, Refusal,
+    Accepted, Admission, Blame, Chain, Durability, HeaderSync, Placement, Refusal,
     SubmittedTransaction,
 };
 use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
@@ -61,10 +61,7 @@ impl NodeBackend for GossipAdapter {
     }
 
     async fn locator(&self) -> Vec<BlockHash> {
-        let locator = self.chain.query(|node, _| {
-            let tree = node.chain().tree();
-            Ok(tree.locator(tree.tip()))
-        });
+        let locator = self.chain.query(|node, _| node.chain().locator());
         locator.await.unwrap_or_default()
     }
 
@@ -120,8 +117,7 @@ impl NodeBackend for GossipAdapter {
 
     async fn knows_block(&self, hash: BlockHash) -> bool {
         let known = self.chain.query(move |node, _| {
-            let tree = node.chain().tree();
-            let status = tree.find(hash).map(|id| &tree.entry(id).record.status);
+            let status = node.chain().header(hash)?.map(|record| record.status);
             Ok(status.is_some_and(|status| status.has_block() || status.is_failed()))
         });
         // While the chain thread is busy nothing should be fetched.
@@ -129,7 +125,7 @@ impl NodeBackend for GossipAdapter {
     }
 
     async fn headers_after(&self, after: BlockHash, limit: usize) -> Option<Vec<(Header, Bytes)>> {
-        let find = move |tree: &BlockTree| tree.find(after).filter(|id| tree.is_active(*id));
+        let find = move |chain: &Chain| chain.active_height(after);
         let page = headers_after(&self.chain, &self.reader, limit, None, find);
         page.await.ok().flatten()
     }

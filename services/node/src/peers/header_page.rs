@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synod_gossip::wire::{HEADERS_RESPONSE_BYTES, header_size};
-use synod_node_core::{BlockTree, EntryId};
+use synod_node_core::{Chain, StorageError};
 use synod_primitives::{BlockHash, Header, Height};
 use synod_sqlite::Reader;
 
@@ -17,7 +17,7 @@ struct FoundHeaders {
     has_proofs: bool,
 }
 
-/// Returns the headers of the active chain after the block that `find` returns, with their proofs:
+/// Returns the headers of the active chain above the height that `find` returns, with their proofs:
 /// at most `limit`, none after `stop`, and no further one after [`HEADERS_RESPONSE_BYTES`]. `None` if
 /// `find` returns none.
 ///
@@ -28,13 +28,13 @@ pub(crate) async fn headers_after(
     reader: &Reader,
     limit: usize,
     stop: Option<BlockHash>,
-    find: impl FnOnce(&BlockTree) -> Option<EntryId> + Send + 'static,
+    find: impl FnOnce(&Chain) -> Result<Option<Height>, StorageError> + Send + 'static,
 ) -> Result<Option<Vec<(Header, Bytes)>>, Unavailable> {
     let found = chain.query(move |node, _| {
-        let tree = node.chain().tree();
-        let has_proofs = node.chain().engine().has_proofs();
-        let headers = find(tree).map(|id| headers_above(tree, id, limit, stop));
-        Ok(headers.map(|headers| FoundHeaders {
+        let chain = node.chain();
+        let has_proofs = chain.engine().has_proofs();
+        let headers = find(chain)?.map(|height| headers_above(chain, height, limit, stop));
+        Ok(headers.transpose()?.map(|headers| FoundHeaders {
             headers,
             has_proofs,
         }))
@@ -52,22 +52,19 @@ pub(crate) async fn headers_after(
 }
 
 fn headers_above(
-    tree: &BlockTree,
-    id: EntryId,
+    chain: &Chain,
+    height: Height,
     limit: usize,
     stop: Option<BlockHash>,
-) -> Vec<(Header, BlockHash)> {
-    let first = tree.entry(id).record.height.0.saturating_add(1);
+) -> Result<Vec<(Header, BlockHash)>, StorageError> {
     let mut headers = Vec::new();
-    let ids = (first..).map_while(|height| tree.active_at(Height(height)));
-    for id in ids.take(limit) {
-        let record = &tree.entry(id).record;
+    for record in chain.active_headers(height.next(), u32::try_from(limit).unwrap_or(u32::MAX))? {
         headers.push((record.header, record.hash));
         if Some(record.hash) == stop {
             break;
         }
     }
-    headers
+    Ok(headers)
 }
 
 /// Reads the proofs of headers, up to the size limit of a page.

@@ -77,14 +77,11 @@ impl EngineDriver {
         let tip = node.view().height.0;
         let pruned = node.chain().pruned_below().0;
         let first = tip.saturating_sub(back).max(pruned).max(1);
-        for height in (first..=tip).map(Height) {
-            let tree = node.chain().tree();
-            let record = tree.active_at(height).map(|it| &tree.entry(it).record);
+        for record in node.chain().active_headers(Height(first), back + 1)? {
             // A node that started from a snapshot lacks the blocks below it.
-            let there = record.filter(|it| it.status.has_block());
-            if let Some(hash) = there.map(|it| it.hash) {
-                let block = node.chain_mut().block(hash)?;
-                self.stake.evidence.connect(&block, height);
+            if record.status.has_block() {
+                let block = node.chain_mut().block(record.hash)?;
+                self.stake.evidence.connect(&block, record.height);
             }
         }
         Ok(())

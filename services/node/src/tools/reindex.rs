@@ -219,8 +219,7 @@ impl Rebuild {
         let Some(header) = raw.first_chunk().map(Header::decode) else {
             return false;
         };
-        let tree = self.node.chain().tree();
-        let found = tree.find(header.block_hash());
-        found.is_some_and(|id| tree.entry(id).record.status.has_block())
+        // A failed read fails the next commit.
+        self.node.chain().has_block(header.block_hash()) == Ok(true)
     }
 }

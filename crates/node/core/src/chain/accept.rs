@@ -105,6 +105,9 @@ impl Chain {
                 return Ok(Ok(Outcome::Decided(known)));
             }
         }
+        if let Some(result) = self.check_below_root(&block)? {
+            return Ok(result.map(Outcome::Decided));
+        }
         let id = match self.store_block(candidate, now) {
             Ok(Some(id)) => id,
             Ok(None) => return Ok(Ok(Outcome::Decided(self.hold_orphan(&block)))),
@@ -119,6 +122,26 @@ impl Chain {
         } else {
             Outcome::Stored(id)
         }))
+    }
+
+    /// Returns the result for a block whose parent was evicted from the tree, and for the genesis
+    /// block; `None` for any other.
+    fn check_below_root(
+        &self,
+        block: &Block,
+    ) -> Result<Option<Result<Accepted, Refusal>>, StorageError> {
+        let (hash, parent) = (block.hash(), block.header().previous_block_hash);
+        if self.tree.find(parent).is_some() {
+            return Ok(None);
+        }
+        Ok(match self.header(hash)? {
+            Some(record) if record.status.has_block() => Some(Ok(Accepted {
+                hash,
+                placement: Placement::Duplicate,
+                height: Some(record.height),
+            })),
+            _ => self.header(parent)?.map(|_| Err(self.fork_below_final())),
+        })
     }
 
     fn duplicate(&self, hash: BlockHash) -> Option<Accepted> {

@@ -1,13 +1,10 @@
 //! Walks over the branches of the tree.
 
 use synod_engine::Ancestry;
-use synod_ledger::MedianTimes;
-use synod_primitives::{BlockHash, Header, Height};
+use synod_ledger::MEDIAN_TIME_SPAN;
+use synod_primitives::{Header, Height};
 
 use super::tree::{BlockTree, EntryId};
-
-/// How many headers a median time looks at (Core: `nMedianTimeSpan`).
-const MEDIAN_TIME_SPAN: usize = 11;
 
 impl BlockTree {
     /// Returns the entry and all its descendants, parents first.
@@ -23,6 +20,9 @@ impl BlockTree {
     }
 
     /// Returns the ancestor at a height, the entry itself at its own or a greater height.
+    ///
+    /// # Panics
+    /// The height is below the root.
     #[must_use]
     pub fn ancestor(&self, id: EntryId, height: Height) -> EntryId {
         if let Some(active) = self.active_at(height)
@@ -38,8 +38,14 @@ impl BlockTree {
                 return at;
             }
             at = match entry.skip {
-                Some(skip) if self.entry(skip).record.height >= height => skip,
-                _ => entry.parent.expect("an entry above height 0 has a parent"),
+                Some(skip)
+                    if self
+                        .get(skip)
+                        .is_some_and(|far| far.record.height >= height) =>
+                {
+                    skip
+                }
+                _ => entry.parent.expect("an entry above the root has a parent"),
             };
         }
     }
@@ -49,7 +55,7 @@ impl BlockTree {
     pub fn fork_point(&self, id: EntryId) -> EntryId {
         let mut at = self.ancestor(id, self.entry(self.tip()).record.height);
         while !self.is_active(at) {
-            at = self.entry(at).parent.expect("the genesis block is active");
+            at = self.entry(at).parent.expect("the root is active");
         }
         at
     }
@@ -80,37 +86,7 @@ impl BlockTree {
         times[times.len() / 2]
     }
 
-    /// Returns hashes of the branch up to `id`, dense at its end and ever sparser towards
-    /// the genesis block, which is the last (Core: `CBlockLocator`).
-    #[must_use]
-    pub fn locator(&self, id: EntryId) -> Vec<BlockHash> {
-        let mut hashes = Vec::with_capacity(32);
-        let mut height = self.entry(id).record.height.0;
-        let mut step = 1;
-        loop {
-            let at = self.ancestor(id, Height(height));
-            hashes.push(self.entry(at).record.hash);
-            if height == 0 {
-                return hashes;
-            }
-            if hashes.len() > 10 {
-                step *= 2;
-            }
-            height = height.saturating_sub(step);
-        }
-    }
-
-    /// Returns the first of the hashes that is on the active chain, else the genesis block.
-    #[must_use]
-    pub fn find_fork_of_locator(&self, locator: &[BlockHash]) -> EntryId {
-        let known = locator.iter().filter_map(|hash| self.find(*hash));
-        known
-            .into_iter()
-            .find(|id| self.is_active(*id))
-            .unwrap_or(self.genesis())
-    }
-
-    /// Looks at the branch that ends at `id` as the engine and the ledger may.
+    /// Looks at the branch that ends at `id` as the engine may.
     #[must_use]
     pub fn ancestry(&self, id: EntryId) -> BranchView<'_> {
         BranchView {
@@ -120,7 +96,7 @@ impl BlockTree {
     }
 }
 
-/// A branch as the engine and the ledger see it.
+/// A branch as the engine sees it.
 #[derive(Clone, Copy, Debug)]
 pub struct BranchView<'a> {
     tree: &'a BlockTree,
@@ -130,18 +106,13 @@ pub struct BranchView<'a> {
 impl Ancestry for BranchView<'_> {
     fn header_at(&self, height: Height) -> Option<Header> {
         let end = self.tree.entry(self.end);
-        (height <= end.record.height).then(|| {
-            self.tree
-                .entry(self.tree.ancestor(self.end, height))
-                .record
-                .header
-        })
-    }
-}
-
-impl MedianTimes for BranchView<'_> {
-    fn median_time_past(&self, height: Height) -> u32 {
-        self.tree
-            .median_time_past(self.tree.ancestor(self.end, height))
+        (self.tree.root_height()..=end.record.height)
+            .contains(&height)
+            .then(|| {
+                self.tree
+                    .entry(self.tree.ancestor(self.end, height))
+                    .record
+                    .header
+            })
     }
 }

@@ -1,12 +1,14 @@
 //! Storage with a buffer of uncommitted writes, which reads also see.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use synod_ledger::{BlockUndo, Coin};
 use synod_primitives::{Block, BlockHash, Height, OutPoint};
-use synod_storage::{Batch, Durability, Storage, StorageError};
+use synod_storage::{Batch, Durability, HeaderRecord, Storage, StorageError};
 
 use super::tree::{BlockTree, EntryId};
 
@@ -27,6 +29,8 @@ pub(crate) struct BufferedStorage {
     coins_tip: BlockHash,
     /// Blocks and undo data below this height are not in storage any more.
     pruned_below: Height,
+    /// The first failure to read a header.
+    read_failure: OnceCell<StorageError>,
 }
 
 impl BufferedStorage {
@@ -47,7 +51,42 @@ impl BufferedStorage {
             tip,
             coins_tip,
             pruned_below,
+            read_failure: OnceCell::new(),
         }
+    }
+
+    /// Borrows storage without the buffer.
+    pub(super) fn inner(&mut self) -> &mut dyn Storage {
+        &mut *self.storage
+    }
+
+    /// Reads a header that is not in the tree.
+    pub(super) fn header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
+        self.storage
+            .load_header(hash)
+            .map_err(|error| self.record_failure(error))
+    }
+
+    /// Reads active headers below the root of the tree.
+    pub(super) fn active_headers(
+        &self,
+        heights: Range<u32>,
+    ) -> Result<Vec<HeaderRecord>, StorageError> {
+        if heights.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.storage
+            .load_active(heights)
+            .map_err(|error| self.record_failure(error))
+    }
+
+    fn record_failure(&self, error: StorageError) -> StorageError {
+        self.read_failure.get_or_init(|| error).clone()
+    }
+
+    /// Fails if reading a header has ever failed, also for a caller that could not report it.
+    pub(super) fn check_reads(&self) -> Result<(), StorageError> {
+        self.read_failure.get().cloned().map_or(Ok(()), Err)
     }
 
     pub(super) fn tip(&self) -> EntryId {
@@ -193,6 +232,7 @@ impl BufferedStorage {
 
     /// Writes a batch, see [`Storage::commit`].
     pub(super) fn commit(&mut self, batch: Batch) -> Result<(), StorageError> {
+        self.check_reads()?;
         if let Some(flush) = &batch.coins {
             self.coins_tip = flush.tip;
         }

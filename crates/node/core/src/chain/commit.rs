@@ -44,19 +44,24 @@ impl Chain {
         let mut batch = self.take_batch()?;
         batch.durability = durability;
         if !change.is_empty() {
-            let fork = self.tree.active_hash(change.fork_height);
+            let fork = self.tree.fork_point(self.storage.tip());
             batch.chain = Some(ChainChange {
-                fork: Some((change.fork_height, fork)),
+                fork: Some((change.fork_height, self.tree.entry(fork).record.hash)),
                 connected: change.connected.clone(),
             });
         }
-        if self.coins.is_over_limit() {
+        if self.tree.find(self.storage.coins_tip()).is_none() {
+            // The coins table has fallen out of the window, and a start replays all blocks above it.
+            batch.coins = Some(self.take_coins());
+            self.coins.shrink();
+        } else if self.coins.is_over_limit() {
             batch.coins = Some(self.take_coins());
         }
         self.consensus.commit(&mut self.storage, batch)?;
         let tip = self.verified_tip();
         self.storage.set_tip(tip);
         self.signals.update(&self.tree, tip);
+        self.advance_window()?;
         Ok(change)
     }
 

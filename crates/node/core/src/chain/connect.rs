@@ -67,7 +67,7 @@ impl Chain {
         };
         let scripts = cache.map_or(Scripts::Skip, |cache| Scripts::Verify { workers, cache });
         let context = ConnectContext {
-            branch: self.tree.ancestry(self.tree.tip()),
+            tree: &self.tree,
             rules: &self.rules,
         };
         self.coins
@@ -87,7 +87,7 @@ impl Chain {
         };
         let scripts = Scripts::Verify { workers, cache };
         let context = ConnectContext {
-            branch: self.tree.ancestry(self.tree.tip()),
+            tree: &self.tree,
             rules: &self.rules,
         };
         self.coins
@@ -100,7 +100,7 @@ impl Chain {
         cache: &dyn SignatureCache,
     ) -> Result<(BlockUndo, PendingScripts), NodeError> {
         let context = ConnectContext {
-            branch: self.tree.ancestry(self.tree.tip()),
+            tree: &self.tree,
             rules: &self.rules,
         };
         let workers = (&*self.threads.pool, cache);

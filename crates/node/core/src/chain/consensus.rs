@@ -15,7 +15,7 @@ use synod_primitives::Height;
 use synod_storage::{Batch, Durability, StorageError};
 
 use self::records::EngineRecords;
-pub use self::state::{EngineStart, STATE_INTERVAL};
+pub use self::state::EngineStart;
 use super::buffered_storage::BufferedStorage;
 
 /// The maximum number of pending engine outputs.
@@ -33,6 +33,8 @@ pub(super) struct Consensus {
     records: EngineRecords,
     /// The block whose state storage has, or is about to have.
     state_height: Height,
+    /// How many blocks become final before the state is written again.
+    state_interval: u32,
     /// The records are not as storage has them.
     has_unwritten_records: bool,
     /// What was written since the last synced commit was promised to be on the disk.
@@ -44,7 +46,7 @@ pub(super) struct Consensus {
 }
 
 impl Consensus {
-    pub(super) fn new(engine: Box<dyn Engine>) -> Self {
+    pub(super) fn new(engine: Box<dyn Engine>, state_interval: u32) -> Self {
         Self {
             engine,
             now: Millis::default(),
@@ -52,6 +54,7 @@ impl Consensus {
             released: 0,
             records: EngineRecords::default(),
             state_height: Height::default(),
+            state_interval,
             has_unwritten_records: false,
             must_sync: false,
             wants_tip_update: false,

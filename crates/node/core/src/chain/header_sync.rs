@@ -137,6 +137,13 @@ impl Chain {
         has_more: bool,
         now: u64,
     ) -> Result<(Stage, HeadersProgress), Refusal> {
+        let best = page.last().map(|(header, _)| header.block_hash());
+        let next = best.filter(|_| has_more);
+        let stored = HeadersProgress { next, best };
+        let page = self.skip_evicted(page);
+        if page.is_empty() {
+            return Ok((Stage::Connected, stored));
+        }
         let known = |tree: &BlockTree, header: &Header| tree.find(header.block_hash());
         let news = page
             .iter()
@@ -148,29 +155,36 @@ impl Chain {
         })?;
         let unknown = news.map_or(&page[..0], |at| &page[at..]);
         let end = self.extended(self.tree.entry(parent).branch_end(), unknown);
-        let last = page.last().map(|(header, _)| header.block_hash());
         if unknown.is_empty() || self.is_worth_storing(&end) {
             // Known headers go through it too: they may be of a branch that failed.
             self.insert_headers(page, now)?;
-            let next = last.filter(|_| has_more);
-            return Ok((Stage::Connected, HeadersProgress { next, best: last }));
+            return Ok((Stage::Connected, stored));
         }
         if !has_more {
             return Ok((Stage::Connected, HeadersProgress::default()));
         }
-        let start = &self.tree.entry(parent).record;
+        let start = self.tree.entry(parent).branch_end();
         let median_time = u64::from(self.tree.median_time_past(parent));
         let seconds = now.saturating_add(MAX_FUTURE_S).saturating_sub(median_time);
         let reading = Presync {
-            start: parent,
-            start_hash: start.hash,
+            start,
             last: start.hash,
-            end: self.tree.entry(parent).branch_end(),
+            end: start,
             count: 0,
             limit: seconds.saturating_mul(MAX_BLOCKS_PER_SECOND),
             bits: Bits::default(),
         };
         self.presync(reading, unknown, has_more)
+    }
+
+    /// Skips the known headers whose parents were evicted from the tree. If storage fails, the page
+    /// is declined, and the next commit reports the failure.
+    fn skip_evicted<'p>(&self, page: &'p [(Header, Bytes)]) -> &'p [(Header, Bytes)] {
+        let evicted = page.iter().take_while(|(header, _)| {
+            self.tree.find(header.previous_block_hash).is_none()
+                && matches!(self.header(header.block_hash()), Ok(Some(known)) if known.height.0 > 0)
+        });
+        &page[evicted.count()..]
     }
 
     fn presync(
@@ -195,12 +209,12 @@ impl Chain {
         }
         if self.is_worth_storing(&reading.end) {
             let step = HeadersProgress {
-                next: Some(reading.start_hash),
+                next: Some(reading.start.hash),
                 best: None,
             };
             let second = Redownload {
-                last: reading.start_hash,
-                end: self.tree.entry(reading.start).branch_end(),
+                last: reading.start.hash,
+                end: reading.start,
                 count: 0,
                 bits: reading.bits,
                 waiting: VecDeque::new(),

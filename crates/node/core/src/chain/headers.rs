@@ -55,7 +55,9 @@ impl Chain {
     /// Rejects a header while too many headers are waiting for their blocks.
     fn check_header_capacity(&self, parent: EntryId) -> Result<(), Refusal> {
         let is_cheap = self.engine().has_proofs() && parent != self.tree.tip();
-        if is_cheap && self.tree.without_block() >= MAX_HEADERS_WITHOUT_BLOCK {
+        // No block is connected until the headers reach the trusted one, so all of those must fit.
+        let limit = MAX_HEADERS_WITHOUT_BLOCK + self.blocks_to_checkpoint() as usize;
+        if is_cheap && self.tree.without_block() >= limit {
             let detail = "too many headers are waiting for their blocks";
             return Err(Refusal::new("headers-too-many", detail, Blame::Nobody));
         }

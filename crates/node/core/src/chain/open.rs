@@ -3,8 +3,8 @@
 use synod_chainspec::{ChainSpec, genesis_block};
 use synod_engine::Engine;
 use synod_ledger::{HashKey, Rules};
-use synod_primitives::{Block, BlockHash};
-use synod_storage::{Batch, ChainChange, CoinsFlush, Storage, StorageError, StoredChain};
+use synod_primitives::{BlockHash, Height};
+use synod_storage::{Batch, ChainChange, CoinsFlush, Storage, StorageError};
 
 use super::buffered_storage::BufferedStorage;
 use super::consensus::Consensus;
@@ -13,6 +13,7 @@ use super::tree::{BlockTree, EntryId};
 use super::trust::Trust;
 use super::unknown_rules::VersionSignals;
 use super::unverified::UnverifiedBlocks;
+use super::window::{FinalWindow, load_tree};
 use super::{BlockCaches, Chain, ChainSettings, ScriptThreads};
 use crate::verdict::NodeError;
 
@@ -32,18 +33,26 @@ impl Chain {
     ) -> Result<Self, StorageError> {
         let genesis = genesis_block();
         let mut stored = storage.load()?;
-        if stored.active.is_empty() {
+        if stored.tip.is_none() {
             storage.commit(genesis_batch(&*engine))?;
             stored = storage.load()?;
         }
-        let tree = rebuild_tree(&genesis, &stored, &*engine)?;
+        let (height, tip) = stored.tip.unwrap_or((Height::GENESIS, genesis.hash()));
+        let window = FinalWindow::new(settings.final_window);
+        let root = if engine.has_finality() {
+            window.start(height)
+        } else {
+            Height::GENESIS
+        };
+        let tree = load_tree(&mut *storage, root, tip, &*engine)?;
         let (k0, k1) = settings.hash_key;
         let coins_tip = stored.coins_tip.unwrap_or(genesis.hash());
         let storage = BufferedStorage::new(storage, tree.tip(), coins_tip, stored.pruned_below);
         let mut chain = Self {
             rules: Rules::from(spec),
             tree,
-            consensus: Consensus::new(engine),
+            consensus: Consensus::new(engine, window.blocks),
+            window,
             coins: TipCoins::new(HashKey::new(k0, k1), settings.coins_cache_bytes),
             storage,
             unverified: UnverifiedBlocks::default(),
@@ -54,9 +63,19 @@ impl Chain {
             hash_key: settings.hash_key,
         };
         chain.start_engine(stored.engine_records.as_ref(), stored.engine_state.as_ref())?;
+        chain.extend_window(chain.lowest_needed_height(coins_tip)?)?;
         chain.replay_coins_from(coins_tip)?;
         chain.replay_to_engine()?;
         Ok(chain)
+    }
+
+    /// Returns the height above which blocks must be replayed, or may still be disconnected.
+    fn lowest_needed_height(&self, coins_tip: BlockHash) -> Result<Height, StorageError> {
+        let height = self
+            .fork_height(coins_tip)?
+            .min(self.active_final_height()?);
+        let connected = self.engine().last_connected();
+        Ok(connected.map_or(height, |block| block.height.min(height)))
     }
 
     /// Connects and disconnects the blocks between the tip of the coins table and the chain tip.
@@ -124,38 +143,4 @@ pub fn genesis_batch(engine: &dyn Engine) -> Batch {
         }),
         ..Batch::default()
     }
-}
-
-fn rebuild_tree(
-    genesis: &Block,
-    stored: &StoredChain,
-    engine: &dyn Engine,
-) -> Result<BlockTree, StorageError> {
-    let damaged = |why: String| StorageError::Corrupt(why);
-    if stored.active.first() != Some(&genesis.hash()) {
-        return Err(damaged(
-            "the stored chain starts at another genesis block".to_owned(),
-        ));
-    }
-    let mut tree = BlockTree::new(genesis.header(), engine);
-    for record in &stored.headers {
-        if record.header.block_hash() != record.hash {
-            return Err(damaged(format!("header {} has another hash", record.hash)));
-        }
-        if record.hash == genesis.hash() {
-            continue;
-        }
-        if tree.find(record.header.previous_block_hash).is_none() {
-            return Err(damaged(format!("header {} has no parent", record.hash)));
-        }
-        tree.insert(record.clone(), engine);
-    }
-    for hash in &stored.active[1..] {
-        let id = tree
-            .find(*hash)
-            .filter(|id| tree.entry(*id).parent == Some(tree.tip()));
-        let id = id.ok_or_else(|| damaged(format!("{hash} does not follow the chain below it")))?;
-        tree.extend_active(id);
-    }
-    Ok(tree)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use synod_ledger::NoSignatureCache;
-use synod_primitives::BlockHash;
+use synod_primitives::{BlockHash, Height};
 use synod_storage::{BlockStatus, StorageError};
 
 use super::{Chain, EntryId, TipChange};
@@ -19,8 +19,7 @@ impl Chain {
     /// The block is not known or is the genesis block; storage failed.
     pub fn invalidate(&mut self, hash: BlockHash) -> Result<TipChange, NodeError> {
         let id = self.known_block(hash)?;
-        let height = self.tree.entry(id).record.height;
-        if self.tree.is_active(id) {
+        if let Some(height) = self.active_height(hash)? {
             if self.is_final_height(height) {
                 let detail = "the block is final";
                 return Err(Refusal::new(BLOCK_IS_FINAL, detail, Blame::Nobody).into());
@@ -30,6 +29,9 @@ impl Chain {
                 return Err(Refusal::new("block-pruned", detail, Blame::Nobody).into());
             }
         }
+        let Some(id) = id else {
+            return Ok(TipChange::default());
+        };
         let refusal = Refusal::invalid("invalidated", "an operator marked the block as invalid");
         while self.tree.is_active(id) {
             self.disconnect_tip()?;
@@ -65,7 +67,9 @@ impl Chain {
     /// # Errors
     /// The block is not known or is the genesis block; storage failed.
     pub fn reconsider(&mut self, hash: BlockHash) -> Result<TipChange, NodeError> {
-        let id = self.known_block(hash)?;
+        let Some(id) = self.known_block(hash)? else {
+            return Ok(TipChange::default());
+        };
         self.caches.refused.clear();
         let mut lowest = id;
         let mut forgiven: BTreeSet<EntryId> = self.tree.subtree(id).into_iter().collect();
@@ -110,14 +114,15 @@ impl Chain {
         Ok(())
     }
 
-    fn known_block(&self, hash: BlockHash) -> Result<EntryId, Refusal> {
-        let id = self.tree.find(hash).ok_or_else(|| {
+    /// Returns the entry of a block; `None` if it was evicted, so that its status cannot matter.
+    fn known_block(&self, hash: BlockHash) -> Result<Option<EntryId>, NodeError> {
+        let record = self.header(hash)?.ok_or_else(|| {
             Refusal::new("block-not-found", "the block is not known", Blame::Nobody)
         })?;
-        if self.tree.entry(id).parent.is_none() {
+        if record.height == Height::GENESIS {
             let detail = "the genesis block cannot be invalidated or reconsidered";
-            return Err(Refusal::new("block-is-genesis", detail, Blame::Nobody));
+            return Err(Refusal::new("block-is-genesis", detail, Blame::Nobody).into());
         }
-        Ok(id)
+        Ok(self.tree.find(hash))
     }
 }

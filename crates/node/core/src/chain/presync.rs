@@ -6,14 +6,12 @@ use bytes::Bytes;
 use synod_engine::BranchEnd;
 use synod_primitives::{BlockHash, Header};
 
-use super::EntryId;
 use super::header_sync::{COMMITMENT_PERIOD, MAX_REDOWNLOAD_PROOF_BYTES, REDOWNLOAD_HEADERS};
 
 /// What the presync keeps: a few numbers and the bits.
 #[derive(Debug)]
 pub(super) struct Presync {
-    pub(super) start: EntryId,
-    pub(super) start_hash: BlockHash,
+    pub(super) start: BranchEnd,
     pub(super) last: BlockHash,
     pub(super) end: BranchEnd,
     pub(super) count: u64,

@@ -1,6 +1,7 @@
 //! Checking the last blocks once more, as Core's `verifychain` does on levels 3 and 4.
 
 use synod_ledger::NoSignatureCache;
+use synod_primitives::Height;
 use synod_storage::StorageError;
 
 use super::Chain;
@@ -15,6 +16,7 @@ impl Chain {
     /// # Errors
     /// Storage failed or is damaged; a block that is stored breaks a rule.
     pub fn recheck(&mut self, count: u32) -> Result<u32, StorageError> {
+        self.extend_window(Height(self.tree.tip_height().0.saturating_sub(count)))?;
         let mut again = Vec::new();
         while again.len() < count as usize {
             let tip = self.tree.tip();

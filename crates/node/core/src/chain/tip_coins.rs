@@ -11,13 +11,17 @@ use synod_ledger::{
 use synod_primitives::{Block, BlockHash, Height, OutPoint};
 use synod_storage::{CoinsFlush, StorageError};
 
-use super::branches::BranchView;
 use super::buffered_storage::BufferedStorage;
+use super::history::ActiveChain;
+use super::tree::BlockTree;
 use crate::verdict::{NodeError, Refusal};
 
 /// No coin that is expected takes more of the memory for coins than this; the rest is left for
 /// their scripts and for the table to grow.
 const MAX_BYTES_PER_EXPECTED_COIN: usize = 512;
+
+/// The bytes of coins that [`TipCoins::shrink`] keeps at most.
+const SHRUNK_BYTES: usize = 32 << 20;
 
 /// The coins at the tip, as far as they are in memory.
 pub(super) struct TipCoins {
@@ -31,8 +35,8 @@ pub(super) struct TipCoins {
 /// What connecting a block takes besides the coins.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectContext<'a> {
-    /// The branch that the block extends.
-    pub(super) branch: BranchView<'a>,
+    /// The block extends its tip.
+    pub(super) tree: &'a BlockTree,
     pub(super) rules: &'a Rules,
 }
 
@@ -108,10 +112,12 @@ impl TipCoins {
         scripts: &Scripts<'_>,
         storage: &mut BufferedStorage,
     ) -> Result<BlockUndo, NodeError> {
-        let ConnectContext { branch, rules } = context;
+        let ConnectContext { tree, rules } = context;
         let missing = self.cache.missing_outpoints(block.block(), rules);
         self.fetch_missing(missing, storage)?;
-        let connected = connect_block(block, &branch, &mut self.cache, rules, scripts);
+        let times = ActiveChain { tree, storage };
+        let connected = connect_block(block, &times, &mut self.cache, rules, scripts);
+        storage.check_reads()?;
         connected.map(|it| it.undo).map_err(refused)
     }
 
@@ -123,10 +129,12 @@ impl TipCoins {
         scripts: &Scripts<'_>,
         storage: &mut BufferedStorage,
     ) -> Result<(), NodeError> {
-        let ConnectContext { branch, rules } = context;
+        let ConnectContext { tree, rules } = context;
         let missing = self.cache.missing_outpoints(block.block(), rules);
         self.fetch_missing(missing, storage)?;
-        let checked = check_connects(block, &branch, &mut self.cache, rules, scripts);
+        let times = ActiveChain { tree, storage };
+        let checked = check_connects(block, &times, &mut self.cache, rules, scripts);
+        storage.check_reads()?;
         checked.map(drop).map_err(refused)
     }
 
@@ -138,15 +146,17 @@ impl TipCoins {
         (pool, cache): (&rayon::ThreadPool, &dyn SignatureCache),
         storage: &mut BufferedStorage,
     ) -> Result<(BlockUndo, PendingScripts), NodeError> {
-        let ConnectContext { branch, rules } = context;
-        let connect = |coins: &mut CoinsCache| {
-            let connected = connect_block_before_scripts(block, &branch, coins, rules, pool, cache);
+        let ConnectContext { tree, rules } = context;
+        let connect = |coins: &mut CoinsCache, storage: &BufferedStorage| {
+            // Scripts are deferred only without finality, where no header is read from storage.
+            let times = ActiveChain { tree, storage };
+            let connected = connect_block_before_scripts(block, &times, coins, rules, pool, cache);
             connected.map(|(connected, scripts)| (connected.undo, scripts))
         };
         // As long as blocks find all their coins in memory, the next one is tried without looking
         // for missing coins: an attempt that fails on a missing coin changes nothing.
         if self.had_all_coins {
-            match connect(&mut self.cache) {
+            match connect(&mut self.cache, storage) {
                 Err(ConnectError::NotFetched(_)) => {}
                 connected => return connected.map_err(refused),
             }
@@ -154,7 +164,7 @@ impl TipCoins {
         let missing = self.cache.missing_outpoints(block.block(), rules);
         self.had_all_coins = missing.is_empty();
         self.fetch_missing(missing, storage)?;
-        connect(&mut self.cache).map_err(refused)
+        connect(&mut self.cache, storage).map_err(refused)
     }
 
     /// Disconnects the block at the tip from the coins.
@@ -170,6 +180,11 @@ impl TipCoins {
         self.fetch_missing(missing, storage)?;
         disconnect_block(block, height, &undo, &mut self.cache)
             .map_err(|error| StorageError::Corrupt(format!("undo data of {hash}: {error}")))
+    }
+
+    /// Drops all but the newest written coins, so that block rewards do not fill the cache over time.
+    pub(super) fn shrink(&mut self) {
+        self.cache.evict_clean(SHRUNK_BYTES);
     }
 
     /// Takes all changes for a commit, as of the tip, and drops clean coins past the limit.

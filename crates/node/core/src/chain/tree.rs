@@ -1,9 +1,10 @@
-//! The tree of all known headers.
+//! The tree of the headers in memory: a root on the active chain, and all its known descendants.
+//! The root is the genesis block until final blocks are evicted.
 //!
 //! Invariant: a block that is [`BlockStatus::Stored`] or [`BlockStatus::Valid`] has a parent that is,
 //! and every descendant of a failed block is failed.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use synod_engine::{BranchEnd, Engine};
 use synod_primitives::{BlockHash, Header, Height, Work};
@@ -20,9 +21,9 @@ pub struct Entry {
     pub record: HeaderRecord,
     /// The work of this block alone.
     pub block_work: Work,
-    /// The parent; `None` for the genesis block.
+    /// The parent; `None` for the root.
     pub parent: Option<EntryId>,
-    /// An ancestor far below, which makes long walks short.
+    /// An ancestor far below, which makes long walks short; it may have been evicted.
     pub(super) skip: Option<EntryId>,
     pub(super) children: Vec<EntryId>,
 }
@@ -41,12 +42,16 @@ impl Entry {
     }
 }
 
-/// All known headers, the active chain, and the ends of branches that may become active.
+/// The headers from the root on, the active chain, and the ends of branches that may become active.
 #[derive(Debug)]
 pub struct BlockTree {
-    entries: Vec<Entry>,
+    /// By id, starting with the root's; `None` for an evicted entry of a side branch.
+    entries: VecDeque<Option<Entry>>,
+    root: EntryId,
+    root_height: Height,
     by_hash: HashMap<BlockHash, EntryId>,
-    active: Vec<EntryId>,
+    /// By height, starting with the root.
+    active: VecDeque<EntryId>,
     /// Entries with their block whose children have none: where a branch can end.
     leaves: BTreeSet<(Work, EntryId)>,
     /// Entries without children: where branches of headers end.
@@ -71,18 +76,26 @@ impl BlockTree {
             arrival: 0,
             transaction_count: 1,
         };
+        Self::with_root(record, engine)
+    }
+
+    /// Starts a tree at a block of the active chain.
+    pub(super) fn with_root(record: HeaderRecord, engine: &dyn Engine) -> Self {
         let mut tree = Self {
-            entries: Vec::new(),
+            entries: VecDeque::new(),
+            root: EntryId(0),
+            root_height: record.height,
             by_hash: HashMap::new(),
-            active: Vec::new(),
+            active: VecDeque::new(),
             leaves: BTreeSet::new(),
             ends: BTreeSet::new(),
             failed: BTreeSet::new(),
-            next_arrival: 1,
+            next_arrival: record.arrival + 1,
             without_block: 0,
         };
-        let id = tree.push(record, engine.work(genesis), None);
-        tree.active.push(id);
+        let work = engine.work(&record.header);
+        let id = tree.push(record, work, None);
+        tree.active.push_back(id);
         tree
     }
 
@@ -104,20 +117,24 @@ impl BlockTree {
     }
 
     fn push(&mut self, record: HeaderRecord, block_work: Work, parent: Option<EntryId>) -> EntryId {
-        let id = EntryId(u32::try_from(self.entries.len()).expect("fewer than 2^32 headers"));
-        let skip = parent.map(|parent| self.ancestor(parent, skip_height(record.height)));
+        let id = self.root.0 as usize + self.entries.len();
+        let id = EntryId(u32::try_from(id).expect("fewer than 2^32 headers"));
+        let skip_to = skip_height(record.height);
+        let skip = parent
+            .filter(|_| skip_to >= self.root_height)
+            .map(|parent| self.ancestor(parent, skip_to));
         let has_block = record.status.has_block();
         self.without_block += usize::from(record.status == BlockStatus::HeaderOnly);
         self.by_hash.insert(record.hash, id);
-        self.entries.push(Entry {
+        self.entries.push_back(Some(Entry {
             record,
             block_work,
             parent,
             skip,
             children: Vec::new(),
-        });
+        }));
         if let Some(parent) = parent {
-            self.entries[parent.0 as usize].children.push(id);
+            self.entry_mut(parent).children.push(id);
             self.ends.remove(&parent);
         }
         self.ends.insert(id);
@@ -157,24 +174,78 @@ impl BlockTree {
     }
 
     /// Borrows an entry.
+    ///
+    /// # Panics
+    /// The entry was evicted.
     #[must_use]
     pub fn entry(&self, id: EntryId) -> &Entry {
-        &self.entries[id.0 as usize]
+        self.get(id).expect("no id is kept past its eviction")
     }
 
-    /// Goes through all entries, parents before children.
-    pub fn ids(&self) -> impl Iterator<Item = EntryId> + use<> {
-        let count = u32::try_from(self.entries.len()).expect("fewer than 2^32 headers");
-        (0..count).map(EntryId)
+    /// Borrows an entry, unless it was evicted.
+    pub(super) fn get(&self, id: EntryId) -> Option<&Entry> {
+        self.entries[id.0.checked_sub(self.root.0)? as usize].as_ref()
+    }
+
+    fn slot(&mut self, id: EntryId) -> &mut Option<Entry> {
+        &mut self.entries[(id.0 - self.root.0) as usize]
+    }
+
+    fn entry_mut(&mut self, id: EntryId) -> &mut Entry {
+        self.slot(id)
+            .as_mut()
+            .expect("no id is kept past its eviction")
+    }
+
+    /// Returns all entries, parents before children.
+    pub(super) fn ids(&self) -> Vec<EntryId> {
+        let slots = self.entries.iter().zip(self.root.0..);
+        slots
+            .filter_map(|(slot, id)| slot.as_ref().map(|_| EntryId(id)))
+            .collect()
+    }
+
+    /// Makes the active block at `height` the root, and drops all that does not descend from it.
+    /// Does nothing for a height outside the tree.
+    pub fn evict_below(&mut self, height: Height) {
+        let Some(root) = self.active_at(height) else {
+            return;
+        };
+        let mut evicted = vec![self.root];
+        while let Some(id) = evicted.pop() {
+            let Some(Entry {
+                record, children, ..
+            }) = self.slot(id).take_if(|_| id != root)
+            else {
+                continue;
+            };
+            self.by_hash.remove(&record.hash);
+            self.leaves.remove(&(record.chainwork, id));
+            self.failed.remove(&(record.chainwork, id));
+            self.ends.remove(&id);
+            self.without_block -= usize::from(record.status == BlockStatus::HeaderOnly);
+            evicted.extend(children);
+        }
+        // A descendant of the new root has a greater id.
+        self.entries.drain(..(root.0 - self.root.0) as usize);
+        self.active
+            .drain(..(height.0 - self.root_height.0) as usize);
+        (self.root, self.root_height) = (root, height);
+        self.entry_mut(root).parent = None;
+        if self.entries.capacity() / 4 > self.entries.len() {
+            self.entries.shrink_to_fit();
+            self.active.shrink_to_fit();
+            self.by_hash.shrink_to_fit();
+        }
     }
 
     /// Returns the number of headers.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.entries.len()
+        self.by_hash.len()
     }
 
-    /// Never: a tree has its genesis block.
+    /// Never: a tree has its root.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
@@ -186,30 +257,29 @@ impl BlockTree {
         self.without_block
     }
 
-    /// Returns the hash of the active block at a height, the tip's above it.
-    pub(crate) fn active_hash(&self, height: Height) -> BlockHash {
-        let id = self.active_at(height).unwrap_or_else(|| self.tip());
-        self.entry(id).record.hash
-    }
-
-    /// Returns the genesis block.
-    pub(super) fn genesis(&self) -> EntryId {
-        self.active[0]
+    /// Returns the height of the root. Lower blocks are final, and only storage has them.
+    #[must_use]
+    pub fn root_height(&self) -> Height {
+        self.root_height
     }
 
     /// Returns the last block of the active chain.
     #[must_use]
     pub fn tip(&self) -> EntryId {
-        *self
-            .active
-            .last()
-            .expect("the genesis block is always active")
+        *self.active.back().expect("the root is always active")
     }
 
-    /// Returns the block of the active chain at a height.
+    /// Returns the height of the tip.
+    #[must_use]
+    pub fn tip_height(&self) -> Height {
+        self.entry(self.tip()).record.height
+    }
+
+    /// Returns the block of the active chain at a height; `None` below the root and above the tip.
     #[must_use]
     pub fn active_at(&self, height: Height) -> Option<EntryId> {
-        self.active.get(height.0 as usize).copied()
+        let index = height.0.checked_sub(self.root_height.0)?;
+        self.active.get(index as usize).copied()
     }
 
     /// Returns whether the entry is on the active chain.
@@ -221,30 +291,29 @@ impl BlockTree {
     /// Makes `id`, a child of the tip, the tip.
     pub fn extend_active(&mut self, id: EntryId) {
         debug_assert_eq!(self.entry(id).parent, Some(self.tip()));
-        self.active.push(id);
+        self.active.push_back(id);
     }
 
     /// Takes the tip off the active chain.
     pub fn shrink_active(&mut self) {
-        debug_assert!(self.active.len() > 1, "the genesis block stays");
-        self.active.pop();
+        debug_assert!(self.active.len() > 1, "the root stays");
+        self.active.pop_back();
     }
 
     /// Makes the branch that ends at `id` the active chain.
     pub fn set_active_end(&mut self, id: EntryId) {
         let fork = self.fork_point(id);
         let path = self.path(fork, id);
-        self.active
-            .truncate(self.entry(fork).record.height.0 as usize + 1);
+        let above_root = self.entry(fork).record.height.0 - self.root_height.0;
+        self.active.truncate(above_root as usize + 1);
         self.active.extend(path);
     }
 
     /// Sets what is known of a block and keeps the set of leaves true.
     pub fn set_status(&mut self, id: EntryId, status: BlockStatus) {
-        let before = &mut self.entries[id.0 as usize].record.status;
-        self.without_block -= usize::from(*before == BlockStatus::HeaderOnly);
         self.without_block += usize::from(status == BlockStatus::HeaderOnly);
-        *before = status;
+        let before = std::mem::replace(&mut self.entry_mut(id).record.status, status);
+        self.without_block -= usize::from(before == BlockStatus::HeaderOnly);
         self.note_failure(id);
         self.update_leaf(id);
         if let Some(parent) = self.entry(id).parent {
@@ -255,7 +324,7 @@ impl BlockTree {
     /// Notes a block's arrival: its count of transactions and its place in the order.
     pub fn set_stored(&mut self, id: EntryId, transaction_count: u32) {
         let arrival = self.take_arrival();
-        let record = &mut self.entries[id.0 as usize].record;
+        let record = &mut self.entry_mut(id).record;
         record.transaction_count = transaction_count;
         record.arrival = arrival;
         self.set_status(id, BlockStatus::Stored);

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_chainspec::ChainSpec;
+use synod_chainspec::{ChainSpec, genesis_block};
 use synod_engine::FinalBlock;
 use synod_primitives::{BlockHash, Height};
 use synod_storage::StorageError;
@@ -95,7 +95,7 @@ impl Chain {
         };
         let genesis = FinalBlock {
             height: Height::GENESIS,
-            hash: self.tree.active_hash(Height::GENESIS),
+            hash: genesis_block().hash(),
         };
         let (block, time) = match self.finality().map(|(block, _)| *block) {
             Some(block) => (block, self.time_of(&block).max(self.trust.start_time)),
@@ -117,13 +117,26 @@ impl Chain {
         id.map_or(0, |id| self.tree.entry(id).record.header.time.into())
     }
 
+    /// Returns the lowest active block that is in the place of a trusted one.
+    fn untrusted_block(&self) -> Result<Option<(Height, BlockHash)>, StorageError> {
+        for (height, trusted) in &self.trust.pinned {
+            if let Some(active) = self.active_hash(*height)?.filter(|hash| hash != trusted) {
+                return Ok(Some((*height, active)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns how far the highest trusted block is above the tip.
+    pub(super) fn blocks_to_checkpoint(&self) -> u32 {
+        let last = self.trust.checkpoints.last_key_value();
+        last.map_or(0, |(height, _)| {
+            height.0.saturating_sub(self.tree.tip_height().0)
+        })
+    }
+
     fn leave_untrusted_branch(&mut self) -> Result<(), StorageError> {
-        let wrong = self.trust.pinned.iter().find_map(|(height, hash)| {
-            let id = self.tree.active_at(*height)?;
-            let active = self.tree.entry(id).record.hash;
-            (active != *hash).then_some((*height, active))
-        });
-        let Some((height, active)) = wrong else {
+        let Some((height, active)) = self.untrusted_block()? else {
             return Ok(());
         };
         match self.invalidate(active) {
@@ -166,7 +179,7 @@ impl Chain {
         let Some((height, hash)) = self.trust.checkpoints.last_key_value() else {
             return true;
         };
-        let is_past = self.tree.active_at(*height).is_some();
+        let is_past = *height <= self.tree.tip_height();
         if !self.engine().has_finality() || is_past {
             return true;
         }

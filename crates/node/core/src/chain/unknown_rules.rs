@@ -98,6 +98,7 @@ impl Period {
 /// Looks for unknown rules, and remembers each period that was counted.
 ///
 /// Holds one period for each that ends on a branch that was active: 30 bytes for 144 headers.
+/// After a start, counting begins at the root of the tree.
 #[derive(Debug, Default)]
 pub(super) struct VersionSignals {
     /// By the last block before the period.
@@ -123,6 +124,9 @@ impl VersionSignals {
         let Some(last) = last_before_period(next) else {
             return UnknownRules::default();
         };
+        if last < tree.root_height() {
+            return self.unknown;
+        }
         let period = self.period_after(tree, tree.ancestor(tip, last));
         let set = |wanted: Stage| {
             let bits = (0..SIGNAL_BITS).filter(|bit| period.unknown[*bit] == wanted);
@@ -141,10 +145,17 @@ impl VersionSignals {
         while let Some(end) = at.filter(|end| !self.periods.contains_key(end)) {
             ends.push(end);
             let height = tree.entry(end).record.height.0;
-            at = last_before_period(u64::from(height)).map(|last| tree.ancestor(end, last));
+            at = last_before_period(u64::from(height))
+                .filter(|last| *last >= tree.root_height())
+                .map(|last| tree.ancestor(end, last));
         }
         let known = at.and_then(|end| self.periods.get(&end));
         let mut period = known.copied().unwrap_or_default();
+        while let Some(oldest) = self.periods.first_entry()
+            && tree.get(*oldest.key()).is_none()
+        {
+            oldest.remove();
+        }
         for end in ends.into_iter().rev() {
             period = period.after(&signals_up_to(tree, end));
             self.periods.insert(end, period);

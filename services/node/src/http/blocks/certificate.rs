@@ -49,11 +49,9 @@ pub(super) async fn find(
 }
 
 async fn next_block(state: &AppState, height: Height) -> Result<Option<Block>, ApiError> {
-    let next = state.chain.query(move |node, _| {
-        let tree = node.chain().tree();
-        let next = tree.active_at(height.next());
-        Ok(next.map(|id| tree.entry(id).record.hash))
-    });
+    let next = state
+        .chain
+        .query(move |node, _| node.chain().active_hash(height.next()));
     let Some(hash) = next.await.map_err(error::unavailable)? else {
         return Ok(None);
     };

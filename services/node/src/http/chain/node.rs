@@ -6,7 +6,6 @@ use axum::extract::State;
 use synod_api::node::status::{ActivationHeights, NodeStatus};
 use synod_ledger::Rules;
 use synod_node_core::{BlockStatus, BlockTree};
-use synod_primitives::BlockHash;
 use synod_service::{ApiError, Json};
 
 use crate::http::error;
@@ -26,7 +25,8 @@ pub(crate) async fn get_node(State(state): State<AppState>) -> Result<Json<NodeS
     let (stored_height, indexed) = (stored.tip.map_or(0, |it| it.0.0), stored.transactions_tip);
     let of_chain = state.chain.query(move |node, _| {
         let (tree, rules) = (node.chain().tree(), node.chain().rules());
-        let behind = stored_height.saturating_sub(fork_height(tree, indexed));
+        let fork = indexed.map(|hash| node.chain().fork_height(hash));
+        let behind = stored_height.saturating_sub(fork.transpose()?.unwrap_or_default().0);
         Ok((headers_ahead(tree), behind, activations(rules)))
     });
     let (headers_ahead, transaction_index_behind, activations) =
@@ -40,12 +40,6 @@ pub(crate) async fn get_node(State(state): State<AppState>) -> Result<Json<NodeS
         has_full_rbf: policy.full_rbf,
         activations,
     }))
-}
-
-/// Returns the height at which a block's branch leaves the active chain.
-fn fork_height(tree: &BlockTree, hash: Option<BlockHash>) -> u32 {
-    let id = hash.and_then(|it| tree.find(it));
-    id.map_or(0, |it| tree.entry(tree.fork_point(it)).record.height.0)
 }
 
 fn headers_ahead(tree: &BlockTree) -> u32 {

@@ -20,7 +20,8 @@ const MAX_TIPS: usize = 100;
     get, path = "/v1/chain/tips", tag = "chain", operation_id = "getTips",
     summary = "List the tips of all branches",
     description = "The tips of all branches, latest arrival first, at most 100. The active tip is \
-                   always included.",
+                   always included. Branches that fork more than `final_window` blocks below the \
+                   last final block are left out.",
     params(PageQuery),
     responses(
         (status = 200, description = "The tips", headers(("ETag" = String, description = "Changes with the response")), body = ChainTips, example = json!({"tips": [{

@@ -4,7 +4,6 @@ use axum::extract::State;
 use synod_api::HashHex;
 use synod_api::node::dev::MAX_DEV_BLOCKS;
 use synod_api::node::{DevMine, DevMined};
-use synod_primitives::Height;
 use synod_service::{ApiError, Json};
 
 use super::decide::decide_up_to;
@@ -65,11 +64,10 @@ async fn decide(state: &AppState, count: u32) -> Result<Vec<HashHex>, ApiError> 
     let first = state.chain.view().height;
     decide_up_to(state, first.0.saturating_add(count)).await?;
     let hashes = state.chain.query(move |node, _| {
-        let tree = node.chain().tree();
-        let heights = (1..=count).map(|above| Height(first.0.saturating_add(above)));
-        let ids = heights.filter_map(|height| tree.active_at(height));
-        Ok(ids
-            .map(|id| block_hash(tree.entry(id).record.hash))
+        let records = node.chain().active_headers(first.next(), count)?;
+        Ok(records
+            .iter()
+            .map(|record| block_hash(record.hash))
             .collect())
     });
     hashes.await.map_err(error::unavailable)

@@ -89,12 +89,10 @@ fn look(
     block: BlockHash,
     outpoint: OutPoint,
 ) -> Result<Option<ConfirmedOutput>, StorageError> {
-    let tree = node.chain().tree();
-    let Some(id) = tree.find(block).filter(|id| tree.is_active(*id)) else {
+    let Some(height) = node.chain().active_height(block)? else {
         return Ok(None);
     };
-    let height = tree.entry(id).record.height;
-    let tip = tree.entry(tree.tip()).record.height;
+    let tip = node.chain().tree().tip_height();
     let is_coin = node.coin(outpoint)?.is_some();
     let spender = spender(&read(&node.mempool()), outpoint);
     Ok(Some(ConfirmedOutput {

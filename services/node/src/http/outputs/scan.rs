@@ -6,7 +6,7 @@ use axum::extract::State;
 use synod_api::node::BlockRef;
 use synod_api::node::coins::{CoinScan, MAX_SCANNED_COINS, ScanCoins, ScannedCoin};
 use synod_ledger::Coin;
-use synod_node_core::BlockTree;
+use synod_node_core::{Chain, StorageError};
 use synod_primitives::{BlockHash, OutPoint};
 use synod_service::{ApiError, Json};
 use synod_sqlite::StoreError;
@@ -14,6 +14,9 @@ use synod_sqlite::StoreError;
 use crate::http::problems::ScanProblem;
 use crate::http::{error, render};
 use crate::state::AppState;
+
+/// The most coins whose blocks the chain thread looks up without serving other requests.
+const COINS_PER_QUERY: usize = 1_000;
 
 /// Searches the UTXO set for scripts.
 #[utoipa::path(
@@ -48,34 +51,51 @@ pub(crate) async fn scan_coins(
         let detail = format!("More than {MAX_SCANNED_COINS} coins match; scan for fewer scripts.");
         return Err(ScanProblem::TooMany.error(detail));
     }
-    let located = state.chain.query(move |node, _| {
-        Ok(tip.and_then(|tip| locate(node.chain().tree(), tip, scanned, &found)))
-    });
-    let scan = located.await.map_err(error::unavailable)?;
     let unknown = || ApiError::internal("the block of the coins table is not known");
-    scan.map(Json).ok_or_else(unknown)
+    let tip = tip.ok_or_else(unknown)?;
+    let mut coins = Vec::with_capacity(found.len());
+    for chunk in found.chunks(COINS_PER_QUERY).map(<[_]>::to_vec) {
+        let located = state
+            .chain
+            .query(move |node, _| locate(node.chain(), tip, &chunk));
+        coins.extend(
+            located
+                .await
+                .map_err(error::unavailable)?
+                .ok_or_else(unknown)?,
+        );
+    }
+    let header = state.reader.header(tip).await.map_err(error::store)?;
+    Ok(Json(CoinScan {
+        tip: BlockRef {
+            height: header.height.0,
+            hash: render::block_hash(tip),
+        },
+        scanned,
+        coins,
+    }))
 }
 
 /// Adds the blocks of the branch that was scanned, which may no longer be active.
 fn locate(
-    tree: &BlockTree,
+    chain: &Chain,
     tip: BlockHash,
-    scanned: u64,
     found: &[(OutPoint, Coin)],
-) -> Option<CoinScan> {
-    let id = tree.find(tip)?;
-    let coins = found.iter().map(|(outpoint, coin)| ScannedCoin {
-        txid: render::txid(outpoint.txid),
-        vout: outpoint.vout,
-        block_hash: render::block_hash(tree.entry(tree.ancestor(id, coin.height)).record.hash),
-        coin: render::coin(coin),
+) -> Result<Option<Vec<ScannedCoin>>, StorageError> {
+    let (tree, fork) = (chain.tree(), chain.fork_height(tip)?);
+    let coins = found.iter().map(|(outpoint, coin)| {
+        let block = if coin.height <= fork {
+            chain.active_hash(coin.height)?
+        } else {
+            tree.find(tip)
+                .map(|id| tree.entry(tree.ancestor(id, coin.height)).record.hash)
+        };
+        Ok(block.map(|block| ScannedCoin {
+            txid: render::txid(outpoint.txid),
+            vout: outpoint.vout,
+            block_hash: render::block_hash(block),
+            coin: render::coin(coin),
+        }))
     });
-    Some(CoinScan {
-        tip: BlockRef {
-            height: tree.entry(id).record.height.0,
-            hash: render::block_hash(tip),
-        },
-        scanned,
-        coins: coins.collect(),
-    })
+    coins.collect()
 }

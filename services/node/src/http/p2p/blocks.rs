@@ -75,12 +75,14 @@ pub(crate) async fn send_blocks(
 /// Returns the hashes before the first block that is not stored.
 async fn stored(state: &AppState, hashes: Vec<BlockHash>) -> Result<Vec<BlockHash>, ApiError> {
     let stored = state.chain.query(move |node, _| {
-        let tree = node.chain().tree();
-        let has_block = |hash: &BlockHash| {
-            tree.find(*hash)
-                .is_some_and(|id| tree.entry(id).record.status.has_block())
-        };
-        Ok(hashes.into_iter().take_while(has_block).collect())
+        let mut stored = Vec::new();
+        for hash in hashes {
+            if !node.chain().has_block(hash)? {
+                break;
+            }
+            stored.push(hash);
+        }
+        Ok(stored)
     });
     stored.await.map_err(error::unavailable)
 }

@@ -5,7 +5,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use synod_api::p2p::{HeadersRequest, MAX_HEADERS, MAX_LOCATOR};
 use synod_gossip::wire;
-use synod_node_core::BlockTree;
+use synod_node_core::Chain;
 use synod_primitives::BlockHash;
 use synod_service::{ApiError, Json};
 
@@ -40,7 +40,7 @@ pub(crate) async fn send_headers(
     let hash = |it: &synod_api::HashHex| BlockHash::from_bytes(it.to_internal());
     let locator: Vec<BlockHash> = request.locator.iter().map(hash).collect();
     let stop = request.stop.as_ref().map(hash);
-    let find = move |tree: &BlockTree| Some(tree.find_fork_of_locator(&locator));
+    let find = move |chain: &Chain| chain.locate(&locator).map(Some);
     let page = headers_after(&state.chain, &state.reader, MAX_HEADERS, stop, find).await;
     let page = page.map_err(error::unavailable)?.unwrap_or_default();
     let mut body = Vec::new();

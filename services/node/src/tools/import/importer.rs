@@ -153,11 +153,11 @@ impl<'n> BlockImporter<'n> {
             bail!("a block in the file is shorter than a header")
         };
         let (hash, parent) = (header.block_hash(), header.previous_block_hash);
-        if self.knows(hash) {
+        if self.knows(hash)? {
             self.done.rejected.knows_some |= hash != genesis_block().hash();
             return Ok(());
         }
-        if !self.knows(parent) {
+        if !self.knows(parent)? {
             if self.held_bytes + raw.len() > MAX_HELD_BYTES {
                 self.skipped = true;
                 return Ok(());
@@ -183,12 +183,8 @@ impl<'n> BlockImporter<'n> {
         Ok(())
     }
 
-    fn knows(&self, hash: BlockHash) -> bool {
-        let tree = self.row.chain().tree();
-        self.prepared.contains(&hash)
-            || tree
-                .find(hash)
-                .is_some_and(|id| tree.entry(id).record.status.has_block())
+    fn knows(&self, hash: BlockHash) -> Result<bool> {
+        Ok(self.prepared.contains(&hash) || self.row.chain().has_block(hash)?)
     }
 
     /// Submits the next prepared block; returns whether there was one.

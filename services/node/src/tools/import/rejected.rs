@@ -40,11 +40,10 @@ impl RejectedBlocks {
     /// Returns why the chain is shorter than the one in the file; `None` if it is not. Bitcoin
     /// Core's files also have old stale blocks, whose rejection does not matter.
     pub(super) fn reason(&self, chain: &Chain, has_imported_some: bool) -> Option<String> {
-        let tree = chain.tree();
-        let tip = tree.entry(tree.tip()).record.height;
+        let tip = chain.tree().tip_height();
         let is_relevant = |(link, _): &&(Option<BlockLink>, Refusal)| {
-            let parent = link.and_then(|it| tree.find(it.parent));
-            let is_old = parent.is_some_and(|id| tree.entry(id).record.height < tip);
+            let parent = link.and_then(|link| chain.header(link.parent).ok()?);
+            let is_old = parent.is_some_and(|record| record.height < tip);
             !is_old || !has_imported_some && !self.knows_some
         };
         if let Some((link, refusal)) = self.listed.iter().find(is_relevant) {

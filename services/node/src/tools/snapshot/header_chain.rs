@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow, ensure};
 use synod_chainspec::{ChainSpec, genesis_block};
 use synod_engine::Engine;
 use synod_ledger::{HeaderContext, Rules, check_header};
-use synod_node_core::{BlockStatus, BlockTree, HeaderRecord, engine_of};
+use synod_node_core::{BlockStatus, BlockTree, HeaderRecord, MIN_FINAL_WINDOW, engine_of};
 use synod_primitives::{BlockHash, Header, Height};
 
 /// A chain of headers from the genesis block on.
@@ -71,6 +71,10 @@ impl HeaderChain {
         let record = self.tree.record_on(tip, *header, &*self.engine);
         let id = self.tree.insert(record.clone(), &*self.engine);
         self.tree.extend_active(id);
+        if self.engine.has_finality() {
+            self.tree
+                .evict_below(Height(height.0.saturating_sub(MIN_FINAL_WINDOW)));
+        }
         Ok(HeaderRecord {
             // Valid if the snapshot is, which is validated later.
             status: BlockStatus::Valid,

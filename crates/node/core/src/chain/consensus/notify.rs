@@ -80,15 +80,14 @@ impl Chain {
         if is_above && self.tree.entry(ancestor).record.hash == block.hash {
             return Ok(());
         }
-        let detail = format!(
-            "the branch lacks the final block at height {}",
-            block.height
-        );
-        Err(Refusal::new(
-            "bad-fork-prior-to-finalized",
-            detail,
-            Blame::Nobody,
-        ))
+        Err(self.fork_below_final())
+    }
+
+    /// Returns the refusal of a block on a branch that lacks the final block.
+    pub(in crate::chain) fn fork_below_final(&self) -> Refusal {
+        let height = self.finality().map_or(0, |(block, _)| block.height.0);
+        let detail = format!("the branch lacks the final block at height {height}");
+        Refusal::new("bad-fork-prior-to-finalized", detail, Blame::Nobody)
     }
 
     pub(in crate::chain) fn notify_stored(&mut self, id: EntryId, block: &Block) {

@@ -40,7 +40,7 @@ impl Chain {
             self.consensus.records = decode_records(bytes)?;
         }
         let mut records = self.consensus.records.to_vec();
-        records.extend(self.stored_engine_state(state));
+        records.extend(self.stored_engine_state(state)?);
         self.notify_engine(Input::Restart { records });
         Ok(())
     }

@@ -7,14 +7,11 @@
 use bytes::Bytes;
 use synod_engine::{FinalBlock, Record, STATE_RECORD};
 use synod_primitives::{BlockHash, Height, Reader};
+use synod_storage::StorageError;
 
 use super::Consensus;
 use super::records::EngineRecords;
 use crate::chain::Chain;
-
-/// So many blocks become final before the state is kept again: a start after a kill replays
-/// about as many. An orderly stop keeps it too.
-pub const STATE_INTERVAL: u32 = 1024;
 
 /// What a new node needs for its engine to start at a final block, without the blocks up to it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,7 +55,7 @@ impl Consensus {
     /// Takes the state for a commit when enough has become final since the last.
     pub(super) fn take_due_state(&mut self) -> Option<Bytes> {
         let last = self.finality()?.0.height;
-        let is_due = last.0 >= self.state_height.0.saturating_add(STATE_INTERVAL);
+        let is_due = last.0 >= self.state_height.0.saturating_add(self.state_interval);
         if is_due { self.take_state() } else { None }
     }
 
@@ -83,17 +80,21 @@ impl Consensus {
 
 impl Chain {
     /// Returns the record that a start gives the engine, when its block is on the active chain.
-    pub(super) fn stored_engine_state(&mut self, stored: Option<&Bytes>) -> Option<Record> {
-        let (block, value) = decode(stored?)?;
-        let active = self.tree.active_at(block.height)?;
-        if self.tree.entry(active).record.hash != block.hash {
-            return None;
+    pub(super) fn stored_engine_state(
+        &mut self,
+        stored: Option<&Bytes>,
+    ) -> Result<Option<Record>, StorageError> {
+        let Some((block, value)) = stored.and_then(decode) else {
+            return Ok(None);
+        };
+        if self.active_hash(block.height)? != Some(block.hash) {
+            return Ok(None);
         }
         self.consensus.state_height = block.height;
-        Some(Record {
+        Ok(Some(Record {
             key: STATE_RECORD,
             value,
-        })
+        }))
     }
 
     /// Returns what a new node needs to start at the last final block; `None` before there is one, or

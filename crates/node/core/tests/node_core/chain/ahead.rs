@@ -268,12 +268,11 @@ fn a_row_gives_each_block_its_verdict_in_order_and_writes_only_what_is_verified(
     let history = disk.history.lock().expect("no panic").clone();
     assert!(history.len() > 2, "{} commits", history.len());
     for mut storage in history {
-        let stored = storage.load().expect("memory");
-        for hash in &stored.active[1..] {
-            let record = stored.headers.iter().find(|it| it.hash == *hash);
-            assert_eq!(record.expect("its header").status, BlockStatus::Valid);
-            assert!(storage.load_block(*hash).expect("memory").is_some());
-            assert!(storage.load_undo(*hash).expect("memory").is_some());
+        let (tip, _) = storage.load().expect("memory").tip.expect("a tip");
+        for record in storage.load_active(1..tip.0 + 1).expect("all headers") {
+            assert_eq!(record.status, BlockStatus::Valid);
+            assert!(storage.load_block(record.hash).expect("memory").is_some());
+            assert!(storage.load_undo(record.hash).expect("memory").is_some());
         }
         for block in &branch[2..] {
             assert_eq!(storage.load_block(block.hash()).expect("memory"), None);
@@ -375,5 +374,5 @@ fn a_branch_that_takes_over_within_a_row_has_its_verdict_when_its_own_scripts_ha
 
 fn stored_tip(disk: &Disk) -> BlockHash {
     let stored = disk.lock().load().expect("memory");
-    *stored.active.last().expect("the genesis block")
+    stored.tip.expect("the genesis block").1
 }

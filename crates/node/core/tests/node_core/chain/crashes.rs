@@ -1,12 +1,13 @@
 //! A reorganisation of 1,200 blocks that is cut off at each of its commits.
 
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use synod_ledger::{Coin, MuHash};
 use synod_node_core::{
-    Batch, Durability, MAX_UNCOMMITTED_BYTES, MemoryStorage, Node, Storage, StorageError,
-    StoredChain,
+    Batch, Durability, HeaderRecord, MAX_UNCOMMITTED_BYTES, MemoryStorage, Node, Storage,
+    StorageError, StoredChain,
 };
 use synod_primitives::{Amount, Block, BlockHash, OutPoint, Script, Transaction, TxOut};
 use synod_script::is_unspendable;
@@ -54,6 +55,18 @@ impl Fragile {
 impl Storage for Fragile {
     fn load(&mut self) -> Result<StoredChain, StorageError> {
         self.lock().load()
+    }
+
+    fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().load_subtree(root)
+    }
+
+    fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
+        self.lock().load_header(hash)
+    }
+
+    fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().load_active(heights)
     }
 
     fn load_block(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {

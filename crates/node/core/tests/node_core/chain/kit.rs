@@ -1,5 +1,6 @@
 //! Storage to look into, nodes on it, and blocks for them.
 
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -8,8 +9,8 @@ use synod_fixtures::{BlockBuilder, Payment, Spendable, solve, solve_header};
 use synod_ledger::Coin;
 use synod_mempool::Policy;
 use synod_node_core::{
-    Batch, BlockTemplate, ChainSettings, Durability, FoundWork, MemoryStorage, Node, Settings,
-    Storage, StorageError, StoredChain,
+    Batch, BlockTemplate, ChainSettings, Durability, FoundWork, HeaderRecord, MIN_FINAL_WINDOW,
+    MemoryStorage, Node, Settings, Storage, StorageError, StoredChain,
 };
 use synod_primitives::{Block, BlockHash, Header, Height, OutPoint, Transaction};
 
@@ -44,6 +45,18 @@ impl Disk {
 impl Storage for Disk {
     fn load(&mut self) -> Result<StoredChain, StorageError> {
         self.lock().load()
+    }
+
+    fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().load_subtree(root)
+    }
+
+    fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
+        self.lock().load_header(hash)
+    }
+
+    fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().load_active(heights)
     }
 
     fn load_block(&mut self, hash: BlockHash) -> Result<Option<Bytes>, StorageError> {
@@ -124,6 +137,7 @@ pub(crate) fn settings(coins_cache_bytes: usize) -> Settings {
     Settings {
         chain: ChainSettings {
             coins_cache_bytes,
+            final_window: MIN_FINAL_WINDOW,
             threads: 2,
             hash_key: (1, 2),
         },

@@ -1,0 +1,82 @@
+//! Synchronous header lookups on the calling thread, for final blocks that have left memory.
+//!
+//! The connection is not pooled, so clients that occupy the pool cannot delay or fail validation.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use rusqlite::{Connection, Row};
+use synod_primitives::BlockHash;
+use synod_storage::HeaderRecord;
+
+use crate::coin_reader::connect;
+use crate::directory::{DATABASE_FILE, DataDirectory};
+use crate::error::StoreError;
+use crate::options::Options;
+use crate::row::Columns;
+use crate::{chain, header_row};
+
+/// The number of columns of the `headers` table.
+const HEADER_COLUMNS: usize = 12;
+
+const BY_HASH: &str = "SELECT * FROM headers WHERE hash = ?";
+const BY_HEIGHTS: &str = "SELECT h.*, a.checksum FROM active_chain a \
+    JOIN headers h ON h.id = a.header_id WHERE a.height >= ? AND a.height < ? ORDER BY a.height";
+
+/// A blocking, single-threaded connection for header lookups.
+pub(crate) struct HeaderReader {
+    connection: Connection,
+    _directory: Arc<DataDirectory>,
+}
+
+impl HeaderReader {
+    pub(crate) fn open(
+        directory: Arc<DataDirectory>,
+        options: &Options,
+    ) -> Result<Self, StoreError> {
+        Ok(Self {
+            connection: connect(&directory.path().join(DATABASE_FILE), options)?,
+            _directory: directory,
+        })
+    }
+
+    /// Reads a header of any branch.
+    pub(crate) fn find(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StoreError> {
+        let mut statement = self.connection.prepare_cached(BY_HASH)?;
+        let mut rows = statement.query([hash.as_bytes().as_slice()])?;
+        let record = rows.next()?.map(decode).transpose()?;
+        if record.as_ref().is_some_and(|record| record.hash != hash) {
+            return Err(StoreError::corrupt(
+                header_row::TABLE,
+                hash,
+                "another row was found",
+            ));
+        }
+        Ok(record)
+    }
+
+    /// Reads the active headers at these heights, all of which must exist.
+    pub(crate) fn active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StoreError> {
+        let mut statement = self.connection.prepare_cached(BY_HEIGHTS)?;
+        let mut rows = statement.query([heights.start, heights.end])?;
+        let mut records = Vec::new();
+        for height in heights {
+            let damaged = |what| StoreError::corrupt(chain::TABLE, height, what);
+            let row = rows.next()?.ok_or_else(|| damaged("the row is missing"))?;
+            let record = decode(row)?;
+            let checksum = chain::checksum(height.into(), &record.hash);
+            if row.get::<_, i64>(HEADER_COLUMNS).ok() != Some(checksum) {
+                return Err(damaged("checksum differs"));
+            }
+            records.push(record);
+        }
+        Ok(records)
+    }
+}
+
+fn decode(row: &Row<'_>) -> Result<HeaderRecord, StoreError> {
+    let values = (0..HEADER_COLUMNS).map(|column| row.get_ref(column));
+    let values = values.collect::<Result<Vec<_>, _>>()?;
+    let columns = Columns::from_values(&values, header_row::TABLE);
+    Ok(header_row::decode_columns(columns)?.1)
+}
