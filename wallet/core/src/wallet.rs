@@ -3,10 +3,11 @@
 //! It holds no private keys and does no I/O: after each call the caller takes the staged [`ChangeSet`] and persists it before
 //! showing the result.
 //!
-//! Explorer responses go into BDK's transaction graph, with the hashes of the blocks that confirm them. All views come from one
-//! cached pass over that graph, so the cost depends on the wallet's transactions and not on the length of the chain.
+//! Explorer responses go into BDK's transaction graph, with the hashes of the blocks that confirm them. Balance, coins and
+//! history come from a cached view of that graph (`view`).
 
 mod ancestry;
+mod assemble;
 mod blocks;
 mod build;
 mod builder_wallet;
@@ -36,10 +37,7 @@ mod sync;
 mod view;
 mod views;
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, OnceLock},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use bdk_wallet::{
     KeychainKind,
@@ -68,7 +66,10 @@ pub use self::{
     sync::{ScriptQuery, ScriptUpdate, SyncPosition, SyncRun},
     views::{Balance, CoinView, HistoryEntry, TransactionHeights, TransactionState},
 };
-use self::{blocks::KnownBlocks, view::CanonicalView};
+use self::{
+    blocks::KnownBlocks,
+    view::{CanonicalView, ViewCache},
+};
 use crate::{NETWORK, descriptors::Descriptors};
 
 pub use bdk_wallet::ChangeSet;
@@ -120,6 +121,8 @@ pub struct Wallet {
     descriptors: Descriptors,
     graph: Graph,
     blocks: KnownBlocks,
+    /// The heights of all blocks that ever confirmed a transaction; a reorganization can return to any of them.
+    anchor_heights: BTreeSet<u32>,
     position: SyncPosition,
     /// Signed transactions that have not reached the network yet, oldest first.
     unsent: Vec<Txid>,
@@ -134,7 +137,7 @@ pub struct Wallet {
     /// The costs of unconfirmed transactions that spend coins of others, as the explorer reported them.
     foreign_costs: Package,
     staged: ChangeSet,
-    view: OnceLock<CanonicalView>,
+    view: ViewCache,
 }
 
 impl Wallet {
@@ -191,8 +194,11 @@ impl Wallet {
         blocks: KnownBlocks,
         staged: ChangeSet,
     ) -> Self {
+        let anchors = graph.graph().all_anchors().values().flatten();
+        let anchor_heights = anchors.map(|anchor| anchor.block_id.height).collect();
         Self {
             descriptors: descriptors.clone(),
+            anchor_heights,
             graph,
             blocks,
             position: SyncPosition::default(),
@@ -203,7 +209,7 @@ impl Wallet {
             conflicts: Conflicts::default(),
             foreign_costs: Package::new(),
             staged,
-            view: OnceLock::new(),
+            view: ViewCache::default(),
         }
     }
 
@@ -310,7 +316,7 @@ impl Wallet {
         self.insert(transaction);
         if !self.unsent.contains(&txid) {
             self.unsent.push(txid);
-            self.view.take();
+            self.view.mark_changed(txid);
         }
     }
 
@@ -342,10 +348,7 @@ impl Wallet {
 
     /// Returns whether a coin is this wallet's and unspent.
     pub fn has_coin(&self, outpoint: OutPoint) -> bool {
-        let view = self.view();
-        self.graph.index.txout(outpoint).is_some()
-            && view.get(outpoint.txid).is_some()
-            && !view.spent.contains(&outpoint)
+        self.view().coins.contains_key(&outpoint)
     }
 
     /// Returns whether a payment is signed and has not reached the network.
@@ -373,15 +376,24 @@ impl Wallet {
     }
 
     fn view(&self) -> &CanonicalView {
-        self.view
-            .get_or_init(|| CanonicalView::new(&self.graph, &self.blocks, &self.counted_unsent()))
+        self.view.get(self)
     }
 
-    /// Stages a change; what was worked out from the transactions before is forgotten when they changed.
+    /// Stages a change, and marks its transactions for the next update of the view.
     fn record(&mut self, changes: impl Into<ChangeSet>) {
-        let changes = changes.into();
-        if !changes.tx_graph.is_empty() {
-            self.view.take();
+        let changes: ChangeSet = changes.into();
+        let graph = &changes.tx_graph;
+        for transaction in &graph.txs {
+            self.view.mark_changed(transaction.compute_txid());
+        }
+        for (anchor, txid) in &graph.anchors {
+            self.anchor_heights.insert(anchor.block_id.height);
+            self.view.mark_changed(*txid);
+        }
+        for times in [&graph.first_seen, &graph.last_seen, &graph.last_evicted] {
+            for txid in times.keys() {
+                self.view.mark_changed(*txid);
+            }
         }
         self.staged.merge(changes);
     }
@@ -394,7 +406,7 @@ impl Wallet {
         let outputs = self.graph.index.outpoints().len();
         let changes = self.graph.index.index_tx(&transaction);
         if self.graph.index.outpoints().len() != outputs {
-            self.view.take();
+            self.view.mark_changed(transaction.compute_txid());
         }
         self.record(changes);
     }
@@ -405,7 +417,7 @@ impl Wallet {
         self.unsent.retain(|unsent| *unsent != txid);
         self.missing.retain(|missing| *missing != txid);
         if self.unsent.len() != before {
-            self.view.take();
+            self.view.mark_changed(txid);
         }
     }
 

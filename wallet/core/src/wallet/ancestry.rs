@@ -223,11 +223,7 @@ impl Wallet {
     pub(super) fn ancestry(&self) -> Ancestry {
         let mut package = self.foreign_costs.clone();
         package.retain(|txid, _| !self.is_in_block(*txid));
-        let unconfirmed = self
-            .view()
-            .transactions
-            .iter()
-            .filter(|known| known.height.is_none());
+        let unconfirmed = self.view().unconfirmed().into_iter();
         package.extend(unconfirmed.filter_map(|known| Some((known.txid, self.cost(known.txid)?))));
         Ancestry(package)
     }

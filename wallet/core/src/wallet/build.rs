@@ -8,7 +8,12 @@ use bdk_wallet::{
 
 use crate::{amount::format_rate, psbt::MAX_PSBT_BYTES, text::counted};
 
-use super::{Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Wallet, view::Coin};
+use super::{
+    Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Wallet,
+    assemble::{Fee, Parts, in_key_order},
+    funding::output,
+    view::Coin,
+};
 
 /// Most recipients of one payment.
 pub const MAX_RECIPIENTS: usize = 1000;
@@ -352,26 +357,30 @@ impl Wallet {
     }
 
     fn build_from(&self, payment: &Payment, coins: &[&Coin]) -> Result<Psbt, BuildError> {
-        let mut wallet_to_build = self.builder_wallet(coins, None)?;
-        let mut builder = wallet_to_build.wallet.build_tx();
-        builder
-            .fee_rate(payment.fee_rate)
-            .unspendable(wallet_to_build.excluded)
-            .drain_to(wallet_to_build.change);
-        if !payment.funding.from.is_empty() {
-            builder
-                .add_utxos(&payment.funding.from)
-                .map_err(|error| BuildError::Other(error.to_string()))?
-                .manually_selected_only();
+        let mut parts = Parts {
+            required: Vec::new(),
+            optional: Vec::new(),
+            outputs: Vec::new(),
+            change: self.change_address()?.1,
+            fee: Fee::Rate(payment.fee_rate),
+        };
+        let named = &payment.funding.from;
+        if named.is_empty() && !payment.sends_everything() {
+            parts.optional = coins.to_vec();
+        } else {
+            parts.required = in_key_order(coins);
+            parts.required.sort_by_cached_key(|coin| {
+                named.iter().position(|outpoint| *outpoint == coin.outpoint)
+            });
         }
         for recipient in &payment.recipients {
             let script = recipient.address.script_pubkey();
             match recipient.amount {
-                Some(amount) => builder.add_recipient(script, amount),
-                None => builder.drain_wallet().drain_to(script),
-            };
+                Some(amount) => parts.outputs.push(output(amount, script)),
+                None => parts.change = script,
+            }
         }
-        payment.funding.finish(builder, self)
+        self.assemble(parts, &payment.funding)
     }
 }
 

@@ -1,7 +1,5 @@
-//! A temporary BDK wallet that builds one transaction.
-//!
-//! It contains only the spendable coins, marked as confirmed, so the cost of BDK's builder (coin selection, fees, PSBT fields)
-//! does not depend on the wallet's history.
+//! A temporary BDK wallet that builds one replacement or stake transaction. It contains only the offered coins, marked as
+//! confirmed, but a copy of all scripts.
 
 use std::{collections::BTreeSet, sync::Arc};
 

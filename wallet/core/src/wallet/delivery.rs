@@ -2,7 +2,10 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use bdk_wallet::bitcoin::{OutPoint, Transaction, TxOut, Txid};
+use bdk_wallet::{
+    bitcoin::{OutPoint, Transaction, TxOut, Txid},
+    chain::ConfirmationBlockTime,
+};
 
 use super::Wallet;
 
@@ -176,8 +179,12 @@ impl Wallet {
 
     /// Returns whether a transaction is in a known block. This does not use the view, which depends on it.
     fn is_anchored(&self, txid: Txid) -> bool {
-        let anchors = self.graph.graph().all_anchors().get(&txid);
-        let mut blocks = anchors.into_iter().flatten().map(|anchor| anchor.block_id);
-        blocks.any(|block| self.blocks.at(block.height) == Some(block.hash))
+        self.anchor(txid).is_some()
+    }
+
+    /// Returns the known block that has a transaction.
+    pub(super) fn anchor(&self, txid: Txid) -> Option<&ConfirmationBlockTime> {
+        let mut anchors = self.graph.graph().all_anchors().get(&txid)?.iter();
+        anchors.find(|anchor| self.blocks.at(anchor.block_id.height) == Some(anchor.block_id.hash))
     }
 }

@@ -93,16 +93,22 @@ impl<A: CoinSelectionAlgorithm> CoinSelectionAlgorithm for WithAncestors<A> {
                 }
             }
         };
+        let fits_mempool = |result: &CoinSelectionResult| {
+            result
+                .selected
+                .iter()
+                .all(|coin| self.ancestry.count(coin.outpoint().txid) < MAX_CHAIN)
+        };
         let from_all = select(&optional);
         if from_all
             .as_ref()
-            .is_ok_and(|result| ancestor_fee(result) == Amount::ZERO)
+            .is_ok_and(|result| fits_mempool(result) && ancestor_fee(result) == Amount::ZERO)
         {
             return from_all;
         }
         optional.retain(|coin| self.ancestry.is_free(coin.utxo.outpoint().txid, rate));
         match (from_all, select(&optional)) {
-            (Ok(all), Ok(free)) if outflow(&all) < outflow(&free) => Ok(all),
+            (Ok(all), Ok(free)) if fits_mempool(&all) && outflow(&all) < outflow(&free) => Ok(all),
             (_, Ok(free)) => Ok(free),
             (from_all, Err(_)) => from_all,
         }

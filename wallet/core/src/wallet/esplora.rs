@@ -12,7 +12,7 @@ use bdk_wallet::{
     },
 };
 
-use super::{Wallet, WalletError};
+use super::{LOOKAHEAD, Wallet, WalletError};
 
 impl Wallet {
     /// Builds a request for everything from the first address on.
@@ -26,17 +26,16 @@ impl Wallet {
     /// Builds a request for updates on the watched addresses, the own coins and the unconfirmed transactions.
     pub fn sync_request(&self, now_unix: u64) -> SyncRequest<(KeychainKind, u32)> {
         // The looked-ahead addresses are requested too, so that another copy of this wallet may reveal.
-        let scripts = self.graph.index.inner().all_spks().iter();
+        let scripts = self.graph.index.inner().all_spks();
+        // Each script costs a request, so the change scripts that batch syncs watch in advance are left out.
+        let end = (KeychainKind::Internal, self.revealed().internal + LOOKAHEAD);
         let scripts: Vec<_> = scripts
+            .range(..end)
             .map(|(place, script)| (*place, script.clone()))
             .collect();
-        let expected = self
-            .graph
-            .list_expected_spk_txids(&self.blocks, self.blocks.tip(), ..);
         SyncRequest::builder_at(now_unix)
             .chain_tip(self.blocks.checkpoint())
             .spks_with_indexes(scripts)
-            .expected_spk_txids(expected)
             .build()
     }
 
@@ -64,10 +63,11 @@ impl Wallet {
         }
         self.record(changes);
         self.reconcile_mempool(&seen, now_unix);
+        self.thin_blocks();
         Ok(())
     }
 
-    /// Takes over the blocks of an explorer from the highest one on that both know.
+    /// Forgets the blocks above the highest common one, and adds the explorer's.
     fn follow(&mut self, tip: &CheckPoint) -> Result<(), WalletError> {
         let common = tip
             .iter()
@@ -75,8 +75,8 @@ impl Wallet {
         let common = common.ok_or(WalletError::CannotConnect)?.height();
         let changes = &mut self.staged.local_chain;
         self.blocks.truncate(common, changes);
-        self.view.take();
-        for block in tip.iter().take_while(|block| block.height() > common) {
+        self.view.clear();
+        for block in tip.iter() {
             self.blocks.insert(block.block_id(), changes);
         }
         self.forget_position();

@@ -3,17 +3,16 @@
 use std::{collections::BTreeSet, num::NonZeroUsize};
 
 use bdk_wallet::{
-    IsDust as _, KeychainKind, TxBuilder, TxOrdering,
+    IsDust as _, KeychainKind,
     bitcoin::{
         Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, TxIn, TxOut, Weight,
         absolute::LockTime, transaction::Version,
     },
-    coin_selection::{DefaultCoinSelectionAlgorithm, LargestFirstCoinSelection},
 };
 
 use super::{
     BuildError, Payment, Wallet,
-    build::{create_error, tip_lock},
+    assemble::{Fee, Parts},
     view::Coin,
 };
 
@@ -37,28 +36,6 @@ pub struct Funding {
     pub recovery_path: Option<NonZeroUsize>,
 }
 
-impl Funding {
-    /// Gives a payment its lock time, lets the builder choose what is still open, and builds it.
-    pub(super) fn finish(
-        &self,
-        mut builder: TxBuilder<'_, DefaultCoinSelectionAlgorithm>,
-        wallet: &Wallet,
-    ) -> Result<Psbt, BuildError> {
-        let tip = wallet.height();
-        builder.set_condition(wallet.timelock(self.recovery_path)?.condition());
-        if !self.is_repeatable {
-            builder.nlocktime(tip_lock(tip));
-            let builder = builder.coin_selection(wallet.ancestry().selection(wallet.least_waste()));
-            return builder.finish().map_err(create_error);
-        }
-        let lock = LockTime::from_height(tip).unwrap_or(LockTime::ZERO);
-        builder.nlocktime(lock).ordering(TxOrdering::Untouched);
-        let builder =
-            builder.coin_selection(wallet.ancestry().selection(LargestFirstCoinSelection));
-        builder.finish().map_err(create_error)
-    }
-}
-
 impl Wallet {
     /// Returns the coins that a payment may choose from, the largest first.
     pub(super) fn spendable_coins(&self, reserved: &[OutPoint]) -> Vec<&Coin> {
@@ -68,7 +45,7 @@ impl Wallet {
     /// As `spendable_coins`; with unconfirmed ones from others, where that is wanted.
     pub(super) fn usable_coins(&self, reserved: &[OutPoint], unconfirmed: bool) -> Vec<&Coin> {
         let reserved: BTreeSet<&OutPoint> = reserved.iter().collect();
-        let coins = self.view().coins.iter();
+        let coins = self.view().coins.values();
         let mut coins: Vec<&Coin> = coins
             .filter(|coin| self.is_usable(coin, unconfirmed) && !reserved.contains(&coin.outpoint))
             .collect();
@@ -84,7 +61,7 @@ impl Wallet {
 
     /// Adds to a lack of funds what others have paid to the wallet and is not confirmed yet.
     pub(super) fn with_incoming(&self, error: BuildError) -> BuildError {
-        let coins = self.view().coins.iter();
+        let coins = self.view().coins.values();
         let incoming = coins.filter(|coin| self.is_usable(coin, true) && !self.is_spendable(coin));
         let incoming_sat = incoming.map(|coin| coin.output.value.to_sat()).sum();
         match error {
@@ -106,7 +83,7 @@ impl Wallet {
             return Err(BuildError::NamedCoins);
         }
         let mut left: BTreeSet<OutPoint> = named.iter().copied().collect();
-        let coins = self.view().coins.iter();
+        let coins = self.view().coins.values();
         let mut coins: Vec<&Coin> = coins.filter(|coin| left.remove(&coin.outpoint)).collect();
         if let Some(unknown) = left.first() {
             return Err(BuildError::UnknownCoin(*unknown));
@@ -181,19 +158,26 @@ impl Wallet {
         fee: Amount,
         funding: &Funding,
     ) -> Result<Psbt, BuildError> {
-        let mut wallet_to_build = self.builder_wallet(coins, None)?;
-        let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-        let mut builder = wallet_to_build.wallet.build_tx();
-        builder
-            .add_utxos(&coins)
-            .map_err(|error| BuildError::Other(error.to_string()))?
-            .manually_selected_only()
-            .fee_absolute(fee)
-            .drain_to(wallet_to_build.change);
-        for payment in payments {
-            builder.add_recipient(payment.script_pubkey, payment.value);
+        if coins.is_empty() {
+            return Err(BuildError::NothingToSpend);
         }
-        funding.finish(builder, self)
+        let parts = Parts {
+            required: coins.to_vec(),
+            optional: Vec::new(),
+            outputs: payments,
+            change: self.change_address()?.1,
+            fee: Fee::Exact(fee),
+        };
+        self.assemble(parts, funding)
+    }
+
+    /// Returns the most weight that signing adds to an input.
+    pub(super) fn satisfaction_weight(&self) -> Result<Weight, BuildError> {
+        self.graph
+            .index
+            .get_descriptor(KeychainKind::Internal)
+            .and_then(|descriptor| descriptor.max_weight_to_satisfy().ok())
+            .ok_or_else(|| BuildError::Other("cannot estimate the signature size".to_owned()))
     }
 
     /// Returns the size of a signed transaction that spends so many coins of this wallet, in virtual bytes.
@@ -204,10 +188,7 @@ impl Wallet {
 
     /// Returns the weight that a builder pays for: all but marker and flag.
     pub(super) fn signed_weight(&self, coins: usize, outputs: &[TxOut]) -> Result<u64, BuildError> {
-        let descriptor = self.graph.index.get_descriptor(KeychainKind::Internal);
-        let signature = descriptor.and_then(|it| it.max_weight_to_satisfy().ok());
-        let signature = signature
-            .ok_or_else(|| BuildError::Other("cannot estimate the signature size".to_owned()))?;
+        let signature = self.satisfaction_weight()?;
         let unsigned = Transaction {
             version: Version::TWO,
             lock_time: LockTime::ZERO,

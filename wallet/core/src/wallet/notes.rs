@@ -13,7 +13,7 @@ impl Wallet {
     pub fn notes(&self, unsigned: &Transaction, instead_of: Option<Txid>) -> Vec<String> {
         let inputs = unsigned.input.iter().map(|input| input.previous_output);
         let inputs: HashSet<OutPoint> = inputs.collect();
-        let coins = self.view().coins.iter();
+        let coins = self.view().coins.values();
         let spent: Vec<&Coin> = coins
             .filter(|coin| inputs.contains(&coin.outpoint))
             .collect();

@@ -25,7 +25,7 @@ impl Wallet {
     pub fn preconditions(&self, unsigned: &Transaction, instead_of: Option<Txid>) -> Preconditions {
         let inputs = unsigned.input.iter().map(|input| input.previous_output);
         let inputs: HashSet<OutPoint> = inputs.collect();
-        let coins = self.view().coins.iter();
+        let coins = self.view().coins.values();
         let coins = coins.filter(|coin| inputs.contains(&coin.outpoint));
         let coins = coins.map(|coin| {
             let is_frozen = self.frozen.contains(&coin.outpoint);

@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 
 use bdk_wallet::{
-    IsDust as _, LocalOutput, Utxo, WeightedUtxo,
+    IsDust as _, Utxo,
     bitcoin::{
-        Amount, FeeRate, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Weight, Witness,
+        Amount, FeeRate, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Witness,
         key::Secp256k1, psbt::PsbtSighashType, secp256k1::rand::rngs::OsRng,
     },
-    chain::ChainPosition,
     coin_selection::CoinSelectionAlgorithm as _,
     miniscript::psbt::PsbtExt as _,
 };
@@ -16,6 +15,7 @@ use bdk_wallet::{
 use super::{
     BuildError, Wallet,
     ancestry::parents,
+    assemble::weighted,
     funding::{fee_of, output, take_shares},
     view::Coin,
 };
@@ -158,8 +158,7 @@ impl Wallet {
         let base_fee = fee_of(rate, self.signed_size(0, &transaction.output)?);
         let target = paid.checked_add(base_fee);
         let target = target.ok_or_else(|| invalid("the fee rate is too high"))?;
-        let input_weight = self.signed_weight(1, &[])? - self.signed_weight(0, &[])?;
-        let satisfaction = Weight::from_wu(input_weight) - TxIn::default().segwit_weight();
+        let satisfaction = self.satisfaction_weight()?;
         let weighted = |coins: Vec<&Coin>| {
             let coins = coins.into_iter();
             coins.map(|coin| weighted(coin, satisfaction)).collect()
@@ -255,7 +254,7 @@ impl Wallet {
     }
 }
 
-fn invalid(reason: impl std::fmt::Display) -> BuildError {
+pub(super) fn invalid(reason: impl std::fmt::Display) -> BuildError {
     BuildError::Other(reason.to_string())
 }
 
@@ -287,22 +286,4 @@ fn share_fee(
         outputs[*at] = share;
     }
     Ok(())
-}
-
-/// Describes a coin for coin selection, which reads only its outpoint, value and weight.
-fn weighted(coin: &Coin, satisfaction_weight: Weight) -> WeightedUtxo {
-    WeightedUtxo {
-        satisfaction_weight,
-        utxo: Utxo::Local(LocalOutput {
-            outpoint: coin.outpoint,
-            txout: coin.output.clone(),
-            keychain: coin.keychain,
-            is_spent: false,
-            derivation_index: coin.index,
-            chain_position: ChainPosition::Unconfirmed {
-                first_seen: None,
-                last_seen: None,
-            },
-        }),
-    }
 }

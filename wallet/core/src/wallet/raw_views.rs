@@ -69,7 +69,7 @@ impl Wallet {
 
     /// Returns the unspent outputs, oldest first.
     pub fn raw_coins(&self) -> Vec<RawCoin> {
-        let coins = self.view().coins.iter().map(|coin| RawCoin {
+        let coins = self.view().coins.values().map(|coin| RawCoin {
             outpoint: coin.outpoint,
             output: coin.output.clone(),
             key: KeychainPosition {

@@ -7,7 +7,13 @@ use bdk_wallet::{
 };
 use synod_records::Payload;
 
-use super::{BuildError, Funding, Wallet, build::OFFERED, view::Coin};
+use super::{
+    BuildError, Funding, Wallet,
+    assemble::{Fee, Parts},
+    build::OFFERED,
+    funding::output,
+    view::Coin,
+};
 
 /// The amount of a marker: above the dust limit of every address type.
 const MARKER_AMOUNT: Amount = Amount::from_sat(1000);
@@ -23,7 +29,11 @@ pub(super) fn is_record(transaction: &Transaction) -> bool {
 impl Wallet {
     /// Returns the coin that the next write spends; `None` until a [`Payload::Marker`] has created one.
     pub fn record_marker(&self) -> Option<OutPoint> {
-        let markers = self.view().coins.iter().filter(|coin| self.is_marker(coin));
+        let markers = self
+            .view()
+            .coins
+            .values()
+            .filter(|coin| self.is_marker(coin));
         let newest = markers.max_by_key(|coin| (coin.height.unwrap_or(u32::MAX), coin.outpoint));
         newest.map(|coin| coin.outpoint)
     }
@@ -67,18 +77,17 @@ impl Wallet {
             ..Funding::default()
         };
         let build = |offered: usize| {
-            let coins = named.iter().chain(spendable.iter().take(offered));
-            let mut parts = self.builder_wallet(&Vec::from_iter(coins.copied()), None)?;
-            let mut builder = parts.wallet.build_tx();
-            builder
-                .add_utxos(marker)
-                .map_err(|error| other(&error))?
-                .unspendable(parts.excluded)
-                .add_recipient(payload.to_owned(), Amount::ZERO)
-                .add_recipient(writer.clone(), MARKER_AMOUNT)
-                .drain_to(change.clone())
-                .fee_rate(fee_rate);
-            funding.finish(builder, self)
+            let parts = Parts {
+                required: named.clone(),
+                optional: spendable.iter().take(offered).copied().collect(),
+                outputs: vec![
+                    output(Amount::ZERO, payload.to_owned()),
+                    output(MARKER_AMOUNT, writer.clone()),
+                ],
+                change: change.clone(),
+                fee: Fee::Rate(fee_rate),
+            };
+            self.assemble(parts, &funding)
         };
         let built = build(1).or_else(|_| build(OFFERED));
         built.map_err(|error| self.with_incoming(error))

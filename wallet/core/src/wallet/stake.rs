@@ -284,16 +284,20 @@ impl Wallet {
 
     /// Returns the scripts of the owner's stake in the transactions that the wallet knows.
     pub fn stake_scripts(&self, owner: &StakeOwner) -> BTreeSet<ScriptBuf> {
-        let known = self.view().transactions.iter();
-        known
-            .flat_map(|known| own_scripts(&known.transaction, owner))
+        self.view()
+            .stake_scripts
+            .iter()
+            .filter(|script| {
+                StakeProgram::of_script(script).is_some_and(|program| program.owner == owner.hash())
+            })
+            .cloned()
             .collect()
     }
 
     /// Returns what blocks that were sealed or mined for this wallet paid it, in satoshis.
     pub fn earned_sat(&self) -> u64 {
         let index = &self.graph.index;
-        let known = self.view().transactions.iter();
+        let known = self.view().transactions.values();
         let coinbases = known.filter(|known| known.transaction.is_coinbase());
         coinbases
             .map(|known| index.sent_and_received(&known.transaction, ..).1.to_sat())

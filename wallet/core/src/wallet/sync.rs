@@ -5,7 +5,10 @@
 //! newly derived scripts, then the changes of all scripts. It may stop, and other operations may store their changes, between
 //! any two responses.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use bdk_wallet::{
     KeychainKind,
@@ -19,6 +22,9 @@ use super::{LOOKAHEAD, Wallet, WalletError};
 const MAX_SCRIPTS: usize = 20_000;
 /// The most scripts of one keychain whose history is queried at once.
 const MAX_NEW_SCRIPTS: u32 = 10_000;
+/// Change scripts are watched in steps of this many, so that few payments need a query for new scripts.
+const CHANGE_STEP: u32 = 100;
+const KEYCHAINS: [KeychainKind; 2] = [KeychainKind::External, KeychainKind::Internal];
 /// The most unconfirmed transactions that are named as known.
 const MAX_KNOWN: usize = 5_000;
 /// Known blocks that are named one by one below the last one; further back the gaps double.
@@ -74,6 +80,8 @@ pub struct SyncRun {
     gap: u32,
     starts_over: bool,
     takes_new_network: bool,
+    /// Whether it ends after the new scripts; cleared when one of them has a transaction.
+    skips_watched: bool,
     /// Whether the blocks that were known before a full scan have been compared with the explorer's chain.
     has_checked_blocks: bool,
     stage: Stage,
@@ -111,6 +119,7 @@ impl SyncRun {
             gap: LOOKAHEAD,
             starts_over: false,
             takes_new_network: false,
+            skips_watched: false,
             has_checked_blocks: false,
             stage: Stage::NewScripts(BTreeMap::new()),
             page: None,
@@ -121,6 +130,15 @@ impl SyncRun {
             common: None,
             synced: None,
             reached: None,
+        }
+    }
+
+    /// Begins a sync that queries only new scripts, unless one of them was used. The caller follows the others by other means.
+    #[must_use]
+    pub fn new_scripts_only() -> Self {
+        Self {
+            skips_watched: true,
+            ..Self::new()
         }
     }
 
@@ -179,6 +197,25 @@ impl Wallet {
             height: position.height.filter(|height| is_known(*height)),
             ..position
         };
+        if self.position.height.is_some() {
+            self.derive_up_to(LOOKAHEAD);
+        }
+    }
+
+    /// Returns whether the history of some scripts has yet to be queried.
+    pub fn needs_history(&self) -> bool {
+        self.position.height.is_none()
+            || KEYCHAINS
+                .into_iter()
+                .any(|keychain| self.watched(keychain) < self.scripts_end(keychain, LOOKAHEAD))
+    }
+
+    /// Forgets the blocks that neither confirm a transaction nor are near the tip.
+    pub(super) fn thin_blocks(&mut self) {
+        self.blocks.thin(
+            self.anchor_heights.iter().rev().copied(),
+            &mut self.staged.local_chain,
+        );
     }
 
     /// Returns the next query of a sync; `None` when it is done.
@@ -209,9 +246,9 @@ impl Wallet {
                 });
                 *asked = ends.collect();
             }
-            let scripts = self.scripts(|keychain, index| {
+            let scripts = self.scripts(|keychain| {
                 let end = asked.get(&keychain).copied().unwrap_or(0);
-                (self.watched(keychain)..end).contains(&index)
+                self.watched(keychain).min(end)..end
             });
             if !scripts.is_empty() {
                 return Some(ScriptQuery {
@@ -220,13 +257,16 @@ impl Wallet {
                     known_txids: Vec::new(),
                 });
             }
+            if run.skips_watched && self.position.height.is_some() {
+                return None;
+            }
             run.stage = Stage::Incremental;
             run.restart_queries();
         }
         if run.stage == Stage::Done {
             return None;
         }
-        let scripts = self.scripts(|keychain, index| index < self.watched(keychain));
+        let scripts = self.scripts(|keychain| 0..self.watched(keychain));
         let scripts = scripts.into_iter().skip(run.start).take(MAX_SCRIPTS);
         let unconfirmed = self.view().unconfirmed();
         let known_txids = unconfirmed.iter().map(|known| known.txid).take(MAX_KNOWN);
@@ -335,7 +375,7 @@ impl Wallet {
     ) -> Result<(), WalletError> {
         let common = common.ok_or(WalletError::CannotConnect)?.height;
         if self.blocks.truncate(common, &mut self.staged.local_chain) {
-            self.view.take();
+            self.view.clear();
             self.forget_position();
         }
         run.has_checked_blocks = true;
@@ -343,11 +383,7 @@ impl Wallet {
     }
 
     fn expected_in_mempool(&self) -> BTreeSet<Txid> {
-        let unconfirmed = self
-            .view()
-            .transactions
-            .iter()
-            .filter(|known| known.height.is_none());
+        let unconfirmed = self.view().unconfirmed().into_iter();
         unconfirmed
             .map(|known| known.txid)
             .filter(|txid| !self.is_undelivered(*txid))
@@ -385,11 +421,7 @@ impl Wallet {
     fn finish(&mut self, run: &mut SyncRun, now: u64) {
         self.reconcile_mempool(&run.pending, now);
         self.position.height = run.synced;
-        // Every anchor counts: a reorganization can move a transaction to a block below its highest one.
-        let anchors = self.graph.graph().all_anchors().values().flatten();
-        let occupied: BTreeSet<u32> = anchors.map(|anchor| anchor.block_id.height).collect();
-        self.blocks
-            .thin(occupied.into_iter().rev(), &mut self.staged.local_chain);
+        self.thin_blocks();
         // Payments may have revealed further addresses, whose past is not known yet.
         let more = self.derive_up_to(run.gap);
         let is_done = more
@@ -408,13 +440,13 @@ impl Wallet {
         let synced = self.position.height.unwrap_or(0);
         if common < synced && !run.takes_new_network {
             let settled = synced.saturating_sub(MAX_REORGANISATION);
-            let mut confirmed = self.view().transactions.iter().filter_map(|it| it.height);
+            let mut confirmed = self.view().transactions.values().filter_map(|it| it.height);
             if confirmed.any(|height| height > common && height <= settled) {
                 return Err(WalletError::CannotConnect);
             }
         }
         if self.blocks.truncate(common, &mut self.staged.local_chain) {
-            self.view.take();
+            self.view.clear();
         }
         self.position.height = self.position.height.map(|height| height.min(common));
         Ok(())
@@ -422,6 +454,7 @@ impl Wallet {
 
     /// Applies the history of scripts that are queried for the first time.
     fn accept_past(&mut self, run: &mut SyncRun, news: ScriptUpdate) {
+        run.skips_watched &= news.confirmed.is_empty() && news.pending.is_empty();
         if let Some(synced) = self.position.height {
             // What is later comes with the updates of all scripts.
             let mut heights = news.confirmed.iter().map(|(_, it)| it.block_id.height);
@@ -450,19 +483,25 @@ impl Wallet {
     }
 
     /// Applies confirmed transactions with their blocks.
-    fn accept_confirmed(&mut self, confirmed: Vec<(Transaction, ConfirmationBlockTime)>) {
-        if confirmed.is_empty() {
-            return;
-        }
-        self.view.take();
+    pub(super) fn accept_confirmed(
+        &mut self,
+        confirmed: Vec<(Transaction, ConfirmationBlockTime)>,
+    ) {
         for (transaction, anchor) in confirmed {
-            let txid = transaction.compute_txid();
+            let (txid, block) = (transaction.compute_txid(), anchor.block_id);
+            let is_reorganized = match self.blocks.at(block.height) {
+                Some(hash) => hash != block.hash,
+                None => self.anchor_heights.contains(&block.height),
+            };
+            if is_reorganized {
+                self.view.clear();
+            }
+            self.view.mark_changed(txid);
             self.mark_confirmed(&transaction, anchor.confirmation_time);
             self.insert(transaction);
             let changes = self.graph.insert_anchor(txid, anchor);
             self.record(changes);
-            self.blocks
-                .insert(anchor.block_id, &mut self.staged.local_chain);
+            self.blocks.insert(block, &mut self.staged.local_chain);
         }
     }
 
@@ -492,21 +531,31 @@ impl Wallet {
     /// Derives the scripts past the last used one that a sync looks at; returns where they end.
     fn derive_up_to(&mut self, gap: u32) -> BTreeMap<KeychainKind, u32> {
         let mut ends = BTreeMap::new();
-        for keychain in [KeychainKind::External, KeychainKind::Internal] {
-            let index = &mut self.graph.index;
-            let last = index.last_revealed_index(keychain);
-            let end = last.map_or(0, |last| last + 1) + gap.max(LOOKAHEAD);
-            let changes = index.lookahead_to_target(keychain, end - 1);
+        for keychain in KEYCHAINS {
+            let end = self.scripts_end(keychain, gap);
+            let changes = self.graph.index.lookahead_to_target(keychain, end - 1);
             self.record(changes);
             ends.insert(keychain, end);
         }
         ends
     }
 
-    fn scripts(&self, wanted: impl Fn(KeychainKind, u32) -> bool) -> Vec<ScriptBuf> {
-        let scripts = self.graph.index.inner().all_spks().iter();
-        scripts
-            .filter(|((keychain, index), _)| wanted(*keychain, *index))
+    fn scripts_end(&self, keychain: KeychainKind, gap: u32) -> u32 {
+        let revealed = match keychain {
+            KeychainKind::External => self.revealed().external,
+            KeychainKind::Internal => self.revealed().internal.next_multiple_of(CHANGE_STEP),
+        };
+        revealed + gap.max(LOOKAHEAD)
+    }
+
+    fn scripts(&self, wanted: impl Fn(KeychainKind) -> Range<u32>) -> Vec<ScriptBuf> {
+        let scripts = self.graph.index.inner().all_spks();
+        KEYCHAINS
+            .into_iter()
+            .flat_map(|keychain| {
+                let Range { start, end } = wanted(keychain);
+                scripts.range((keychain, start)..(keychain, end))
+            })
             .map(|(_, script)| script.clone())
             .collect()
     }

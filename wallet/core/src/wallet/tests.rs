@@ -408,3 +408,21 @@ fn raw_data_and_record_transactions_pay_for_their_unconfirmed_parent() {
     wallet.apply_unconfirmed(parent.unsigned_tx, 1);
     assert_eq!(fees(&wallet), alone.map(|fee| fee + missing));
 }
+
+#[test]
+fn known_blocks_do_not_grow_with_the_chain() {
+    let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
+    for height in 20..500 {
+        confirm(&mut wallet, Vec::new(), height, height + 1);
+    }
+    assert_eq!(wallet.balance().confirmed_sat, 50_000);
+    assert!(wallet.blocks.down_from(u32::MAX).count() < 50);
+}
+
+#[test]
+fn a_scan_confirms_a_transaction_below_the_known_tip() {
+    let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
+    let script = wallet.new_address().address.script_pubkey();
+    confirm(&mut wallet, vec![payment_to(&script, &[7_000], 2)], 15, 20);
+    assert_eq!(wallet.balance().confirmed_sat, 57_000);
+}

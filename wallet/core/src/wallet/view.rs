@@ -1,20 +1,27 @@
 //! The canonical transactions and unspent coins of the wallet's transaction graph.
+//!
+//! BDK decides which transactions count, in one pass over the graph. The result is then updated in place while transactions
+//! only arrive, are sent and confirm. After a conflict, an eviction or a reorganization BDK decides again.
+
+#[cfg(test)]
+mod tests;
 
 use std::{
-    collections::{HashMap, HashSet},
-    sync::Arc,
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
+    sync::{Arc, Mutex, OnceLock},
 };
 
 use bdk_wallet::{
     KeychainKind,
-    bitcoin::{OutPoint, Transaction, TxOut, Txid},
+    bitcoin::{OutPoint, ScriptBuf, Transaction, TxOut, Txid},
     chain::{CanonicalizationParams, ChainPosition},
 };
 
-use super::{Graph, blocks::KnownBlocks};
+use super::{Wallet, ancestry::parents};
+use crate::stake::StakeProgram;
 
 /// A transaction that counts: confirmed, in the mempool, or signed and unsent.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(super) struct CanonicalTransaction {
     pub(super) txid: Txid,
     pub(super) transaction: Arc<Transaction>,
@@ -29,7 +36,7 @@ pub(super) struct CanonicalTransaction {
 }
 
 /// An unspent output of the wallet.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(super) struct Coin {
     pub(super) outpoint: OutPoint,
     pub(super) output: TxOut,
@@ -43,24 +50,68 @@ pub(super) struct Coin {
     pub(super) is_unsent: bool,
 }
 
-/// One pass over the graph.
+/// A wallet's view, brought up to date when it is read.
 #[derive(Debug, Default)]
+pub(super) struct ViewCache {
+    current: OnceLock<CanonicalView>,
+    /// The previous view, and the transactions that have changed since.
+    outdated: Mutex<Option<(CanonicalView, BTreeSet<Txid>)>>,
+}
+
+impl ViewCache {
+    pub(super) fn get(&self, wallet: &Wallet) -> &CanonicalView {
+        self.current.get_or_init(|| {
+            self.outdated
+                .lock()
+                .ok()
+                .and_then(|mut outdated| outdated.take())
+                .and_then(|(view, changed)| view.updated(wallet, changed))
+                .unwrap_or_else(|| CanonicalView::new(wallet))
+        })
+    }
+
+    /// Records that a transaction is new or has another state.
+    pub(super) fn mark_changed(&mut self, txid: Txid) {
+        if let Some(view) = self.current.take() {
+            self.outdated = Mutex::new(Some((view, BTreeSet::new())));
+        }
+        if let Ok(Some((_, changed))) = self.outdated.get_mut() {
+            changed.insert(txid);
+        }
+    }
+
+    /// Discards the view; needed when blocks have left the chain.
+    pub(super) fn clear(&mut self) {
+        *self = Self::default();
+    }
+}
+
+/// The transactions that count, and their unspent outputs.
+#[derive(Debug, Default, PartialEq)]
 pub(super) struct CanonicalView {
-    pub(super) transactions: Vec<CanonicalTransaction>,
-    pub(super) coins: Vec<Coin>,
-    pub(super) spent: HashSet<OutPoint>,
-    places: HashMap<Txid, usize>,
+    pub(super) transactions: HashMap<Txid, CanonicalTransaction>,
+    pub(super) coins: BTreeMap<OutPoint, Coin>,
+    /// The confirmed transactions by height.
+    pub(super) confirmed: BTreeSet<(u32, Txid)>,
+    /// The stake scripts that the transactions pay, of any owner.
+    pub(super) stake_scripts: BTreeSet<ScriptBuf>,
+    /// Parents before children.
+    unconfirmed: Vec<Txid>,
+    /// The unsent transactions that were assumed to count.
+    unsent: Vec<Txid>,
 }
 
 impl CanonicalView {
-    pub(super) fn new(graph: &Graph, blocks: &KnownBlocks, unsent: &[Txid]) -> Self {
-        let params = CanonicalizationParams {
-            assume_canonical: unsent.to_vec(),
+    fn new(wallet: &Wallet) -> Self {
+        let mut view = Self {
+            unsent: wallet.counted_unsent(),
+            ..Self::default()
         };
-        let counted = graph
-            .graph()
-            .list_canonical_txs(blocks, blocks.tip(), params);
-        let transactions = counted.map(|known| {
+        let params = CanonicalizationParams {
+            assume_canonical: view.unsent.clone(),
+        };
+        let (graph, blocks) = (wallet.graph.graph(), &wallet.blocks);
+        for known in graph.list_canonical_txs(blocks, blocks.tip(), params) {
             let (height, time) = match known.chain_position {
                 ChainPosition::Confirmed { anchor, .. } => {
                     (Some(anchor.block_id.height), Some(anchor.confirmation_time))
@@ -70,57 +121,66 @@ impl CanonicalView {
                     last_seen,
                 } => (None, first_seen.or(last_seen)),
             };
-            CanonicalTransaction {
-                txid: known.tx_node.txid,
-                transaction: known.tx_node.tx,
-                height,
-                time,
-                is_unsent: height.is_none() && unsent.contains(&known.tx_node.txid),
-                is_own: false,
-            }
-        });
-        let transactions: Vec<CanonicalTransaction> = transactions.collect();
-        let places = (0..).zip(&transactions);
-        let places = places.map(|(place, known)| (known.txid, place)).collect();
-        let mut view = Self {
-            transactions,
-            coins: Vec::new(),
-            spent: HashSet::new(),
-            places,
-        };
-        view.find_own(graph);
-        view.find_coins(graph);
+            view.insert(known.tx_node.txid, known.tx_node.tx, height, time);
+        }
+        let all = view.transactions.keys().copied().collect();
+        view.index(wallet, all);
         view
+    }
+
+    /// Applies the changes of some transactions; `None` if they could affect which others count.
+    fn updated(mut self, wallet: &Wallet, mut changed: BTreeSet<Txid>) -> Option<Self> {
+        let graph = wallet.graph.graph();
+        changed.extend(std::mem::replace(&mut self.unsent, wallet.counted_unsent()));
+        changed.extend(&self.unsent);
+        for &txid in &changed {
+            let node = graph.get_tx_node(txid)?;
+            let is_pending = self.unsent.contains(&txid)
+                || (node.last_seen.is_some() && !wallet.is_evicted(txid));
+            let (height, time) = match wallet.anchor(txid) {
+                _ if graph.direct_conflicts(&node.tx).next().is_some() => return None,
+                Some(anchor) => (Some(anchor.block_id.height), Some(anchor.confirmation_time)),
+                None if is_pending => (None, node.first_seen.or(node.last_seen)),
+                None => return None,
+            };
+            if self
+                .height(txid)
+                .is_some_and(|before| Some(before) != height)
+            {
+                return None;
+            }
+            self.insert(txid, node.tx, height, time);
+        }
+        // For BDK, the ancestors of a transaction count and are confirmed with it.
+        let is_consistent = |parent: Txid, child: Txid| {
+            self.get(parent).is_some()
+                && (self.height(parent).is_some() || self.height(child).is_none())
+        };
+        for &txid in &changed {
+            let mut known_parents = parents(&self.get(txid)?.transaction)
+                .filter(|parent| graph.get_tx(*parent).is_some());
+            let mut children = graph.tx_spends(txid).flat_map(|(_, children)| children);
+            if !known_parents.all(|parent| is_consistent(parent, txid))
+                || !children.all(|child| is_consistent(txid, *child))
+            {
+                return None;
+            }
+        }
+        self.index(wallet, changed);
+        Some(self)
     }
 
     /// Returns a transaction that counts.
     pub(super) fn get(&self, txid: Txid) -> Option<&CanonicalTransaction> {
-        Some(&self.transactions[*self.places.get(&txid)?])
+        self.transactions.get(&txid)
     }
 
     /// Returns the unconfirmed transactions, parents before children.
     pub(super) fn unconfirmed(&self) -> Vec<&CanonicalTransaction> {
-        let mut waiting: Vec<&CanonicalTransaction> = self.transactions.iter().collect();
-        waiting.retain(|known| known.height.is_none());
-        let mut left: HashSet<Txid> = waiting.iter().map(|known| known.txid).collect();
-        let mut ordered = Vec::with_capacity(waiting.len());
-        while !waiting.is_empty() {
-            let before = waiting.len();
-            waiting.retain(|known| {
-                let mut inputs = known.transaction.input.iter();
-                if inputs.any(|input| left.contains(&input.previous_output.txid)) {
-                    return true;
-                }
-                ordered.push(*known);
-                false
-            });
-            if waiting.len() == before {
-                // Transactions cannot build on each other in a circle.
-                break;
-            }
-            left = waiting.iter().map(|known| known.txid).collect();
-        }
-        ordered
+        self.unconfirmed
+            .iter()
+            .map(|txid| &self.transactions[txid])
+            .collect()
     }
 
     /// Returns the unconfirmed transactions that build on one, parents before children.
@@ -135,42 +195,102 @@ impl CanonicalView {
         found
     }
 
-    fn find_own(&mut self, graph: &Graph) {
-        let order: Vec<Txid> = self.unconfirmed().iter().map(|it| it.txid).collect();
-        for txid in order {
-            let place = self.places[&txid];
-            let is_own = |input: &bdk_wallet::bitcoin::TxIn| {
-                let parent = self.get(input.previous_output.txid);
-                graph.index.txout(input.previous_output).is_some()
-                    && parent.is_some_and(|parent| parent.height.is_some() || parent.is_own)
-            };
-            self.transactions[place].is_own = {
-                let transaction = &self.transactions[place].transaction;
-                transaction.input.iter().all(is_own)
-            };
+    fn height(&self, txid: Txid) -> Option<u32> {
+        self.get(txid)?.height
+    }
+
+    fn insert(
+        &mut self,
+        txid: Txid,
+        transaction: Arc<Transaction>,
+        height: Option<u32>,
+        time: Option<u64>,
+    ) {
+        let scripts = transaction
+            .output
+            .iter()
+            .map(|output| &output.script_pubkey);
+        self.stake_scripts.extend(
+            scripts
+                .filter(|script| StakeProgram::of_script(script).is_some())
+                .cloned(),
+        );
+        self.confirmed.extend(height.map(|height| (height, txid)));
+        let known = CanonicalTransaction {
+            txid,
+            transaction,
+            height,
+            time,
+            is_unsent: height.is_none() && self.unsent.contains(&txid),
+            is_own: false,
+        };
+        self.transactions.insert(txid, known);
+    }
+
+    /// Derives the order, `is_own` and the coins after some transactions were inserted.
+    fn index(&mut self, wallet: &Wallet, mut changed: BTreeSet<Txid>) {
+        let candidates = changed.iter().chain(&self.unconfirmed).copied();
+        self.unconfirmed = self.parents_first(
+            candidates
+                .filter(|txid| self.height(*txid).is_none())
+                .collect(),
+        );
+        for txid in &self.unconfirmed {
+            let is_own = self.transactions[txid]
+                .transaction
+                .input
+                .iter()
+                .all(|input| {
+                    let parent = self.get(input.previous_output.txid);
+                    wallet.graph.index.txout(input.previous_output).is_some()
+                        && parent.is_some_and(|parent| parent.height.is_some() || parent.is_own)
+                });
+            if let Some(known) = self.transactions.get_mut(txid)
+                && known.is_own != is_own
+            {
+                known.is_own = is_own;
+                changed.insert(*txid);
+            }
+        }
+        for txid in changed {
+            self.index_coins(wallet, txid);
         }
     }
 
-    fn find_coins(&mut self, graph: &Graph) {
-        let inputs = self.transactions.iter();
-        let inputs = inputs.flat_map(|known| &known.transaction.input);
-        self.spent = inputs.map(|input| input.previous_output).collect();
-        let coins = graph.index.txouts();
-        let coins = coins.filter(|(_, (outpoint, _))| !self.spent.contains(outpoint));
-        self.coins = coins
-            .filter_map(|((keychain, index), (outpoint, output))| {
-                let known = self.get(outpoint.txid)?;
-                Some(Coin {
-                    outpoint,
-                    output: output.clone(),
-                    keychain,
-                    index,
-                    height: known.height,
-                    is_coinbase: known.transaction.is_coinbase(),
-                    is_own: known.is_own,
-                    is_unsent: known.is_unsent,
-                })
-            })
-            .collect();
+    fn parents_first(&self, mut remaining: BTreeSet<Txid>) -> Vec<Txid> {
+        let (mut ordered, mut path) = (Vec::new(), Vec::new());
+        while let Some(txid) = path.pop().or_else(|| remaining.pop_first()) {
+            match parents(&self.transactions[&txid].transaction)
+                .find(|parent| remaining.remove(parent))
+            {
+                Some(parent) => path.extend([txid, parent]),
+                None => ordered.push(txid),
+            }
+        }
+        ordered
+    }
+
+    fn index_coins(&mut self, wallet: &Wallet, txid: Txid) {
+        let known = &self.transactions[&txid];
+        for input in &known.transaction.input {
+            self.coins.remove(&input.previous_output);
+        }
+        for ((keychain, index), (outpoint, output)) in wallet.graph.index.txouts_in_tx(txid) {
+            let mut spenders = wallet.graph.graph().outspends(outpoint).iter();
+            if spenders.any(|spender| self.transactions.contains_key(spender)) {
+                continue;
+            }
+            let coin = Coin {
+                outpoint,
+                output: output.clone(),
+                keychain,
+                index,
+                height: known.height,
+                is_coinbase: known.transaction.is_coinbase(),
+                is_own: known.is_own,
+                is_unsent: known.is_unsent,
+            };
+            self.coins.insert(outpoint, coin);
+        }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bdk_wallet::{
     KeychainKind,
-    bitcoin::{Address, Amount, OutPoint, Txid},
+    bitcoin::{Address, Amount, OutPoint, Txid, hashes::Hash as _},
 };
 use serde::Serialize;
 
@@ -99,7 +99,7 @@ impl Wallet {
     /// Returns the balance.
     pub fn balance(&self) -> Balance {
         let mut balance = Balance::default();
-        for coin in &self.view().coins {
+        for coin in self.view().coins.values() {
             let sat = coin.output.value.to_sat();
             balance.total_sat += sat;
             let part = match coin.height {
@@ -129,7 +129,7 @@ impl Wallet {
 
     /// Returns the unspent outputs, oldest first.
     pub fn coins(&self) -> Vec<CoinView> {
-        let coins = self.view().coins.iter();
+        let coins = self.view().coins.values();
         let mut coins: Vec<_> = coins.map(|coin| self.coin_view(coin)).collect();
         coins.sort_by(|a, b| {
             b.confirmations
@@ -141,7 +141,7 @@ impl Wallet {
 
     /// Returns the transactions, newest first.
     pub fn history(&self) -> Vec<HistoryEntry> {
-        let known = self.view().transactions.iter();
+        let known = self.view().transactions.values();
         let mut entries: Vec<_> = known.map(|known| self.history_entry(known)).collect();
         entries.sort_by(|a, b| {
             (a.confirmations, b.time, b.txid).cmp(&(b.confirmations, a.time, a.txid))
@@ -151,17 +151,28 @@ impl Wallet {
 
     /// Returns the heights of the transactions.
     pub fn heights(&self) -> TransactionHeights {
-        let known = self.view().transactions.iter();
+        let known = self.view().transactions.values();
         known.map(|known| (known.txid, known.height)).collect()
     }
 
     /// Returns the transactions that are new since an earlier look, or at another height, the lowest first.
     pub fn history_since(&self, before: &TransactionHeights) -> Vec<HistoryEntry> {
-        let known = self.view().transactions.iter();
+        let known = self.view().transactions.values();
         let changed = known.filter(|known| before.get(&known.txid) != Some(&known.height));
         let mut entries: Vec<_> = changed.map(|known| self.history_entry(known)).collect();
-        entries.sort_by_key(|entry| (entry.height.unwrap_or(u32::MAX), entry.time));
+        entries.sort_by_key(|entry| (entry.height.unwrap_or(u32::MAX), entry.time, entry.txid));
         entries
+    }
+
+    /// Returns one transaction of the history.
+    pub fn find_history_entry(&self, txid: Txid) -> Option<HistoryEntry> {
+        self.view().get(txid).map(|known| self.history_entry(known))
+    }
+
+    /// Returns the height and id of the newest transaction that is confirmed at or below a height.
+    pub fn last_confirmed(&self, height: u32) -> Option<(u32, Txid)> {
+        let end = (height, Txid::from_byte_array([u8::MAX; 32]));
+        self.view().confirmed.range(..=end).next_back().copied()
     }
 
     fn history_entry(&self, known: &CanonicalTransaction) -> HistoryEntry {

@@ -1,0 +1,263 @@
+//! Assembles a payment from the result of BDK's coin selection.
+//!
+//! Speed: BDK's transaction builder needs an index of all revealed scripts, so its cost would grow with the history.
+
+use bdk_wallet::{
+    IsDust as _, LocalOutput, Utxo, WeightedUtxo,
+    bitcoin::{
+        Amount, FeeRate, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Weight,
+        absolute::LockTime,
+        secp256k1::rand::{rngs::OsRng, seq::SliceRandom as _},
+        transaction::Version,
+    },
+    chain::ChainPosition,
+    coin_selection::{
+        CoinSelectionAlgorithm as _, CoinSelectionResult, Excess, LargestFirstCoinSelection,
+    },
+    miniscript::psbt::PsbtExt as _,
+};
+
+use super::{
+    BuildError, Funding, Wallet, build::tip_lock, funding::output, raw::invalid, view::Coin,
+};
+use crate::keys::ScriptKind;
+
+/// What a transaction is made of.
+pub(super) struct Parts<'w> {
+    /// Coins that it spends, in this order.
+    pub(super) required: Vec<&'w Coin>,
+    /// Coins that it may spend.
+    pub(super) optional: Vec<&'w Coin>,
+    pub(super) outputs: Vec<TxOut>,
+    /// The script that gets the rest.
+    pub(super) change: ScriptBuf,
+    pub(super) fee: Fee,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Fee {
+    Rate(FeeRate),
+    Exact(Amount),
+}
+
+impl Wallet {
+    /// Selects the coins of a transaction, adds its change, and returns its PSBT.
+    pub(super) fn assemble(&self, parts: Parts<'_>, funding: &Funding) -> Result<Psbt, BuildError> {
+        let is_dust = |output: &TxOut| {
+            output.value.is_dust(&output.script_pubkey) && !output.script_pubkey.is_op_return()
+        };
+        if let Some(index) = parts.outputs.iter().position(is_dust) {
+            return Err(BuildError::Dust(index));
+        }
+        let mut transaction = Transaction {
+            version: Version::TWO,
+            lock_time: LockTime::from_height(self.height()).unwrap_or(LockTime::ZERO),
+            input: Vec::new(),
+            output: parts.outputs.clone(),
+        };
+        let selection = self.select(&parts, transaction.weight(), funding)?;
+        let timelock = self.timelock(funding.recovery_path)?.condition().csv;
+        transaction
+            .input
+            .extend(selection.selected.iter().map(|coin| TxIn {
+                previous_output: coin.outpoint(),
+                sequence: timelock.unwrap_or(Sequence::ENABLE_RBF_NO_LOCKTIME),
+                ..TxIn::default()
+            }));
+        match selection.excess {
+            Excess::Change { amount, .. } => transaction.output.push(output(amount, parts.change)),
+            Excess::NoChange {
+                dust_threshold,
+                remaining_amount,
+                change_fee,
+            } if parts.outputs.is_empty() => {
+                return Err(BuildError::InsufficientFunds {
+                    needed_sat: dust_threshold.to_sat(),
+                    available_sat: remaining_amount
+                        .to_sat()
+                        .saturating_sub(change_fee.to_sat()),
+                });
+            }
+            Excess::NoChange { .. } => {}
+        }
+        if !funding.is_repeatable {
+            transaction.lock_time = tip_lock(self.height());
+            transaction.input.shuffle(&mut OsRng);
+            transaction.output.shuffle(&mut OsRng);
+        }
+        self.describe(transaction)
+    }
+
+    /// Selects coins for a transaction that has `weight` without inputs and change.
+    fn select(
+        &self,
+        parts: &Parts<'_>,
+        weight: Weight,
+        funding: &Funding,
+    ) -> Result<CoinSelectionResult, BuildError> {
+        let (rate, fee) = match parts.fee {
+            Fee::Rate(rate) => (rate, rate * weight),
+            Fee::Exact(fee) => (FeeRate::ZERO, fee),
+        };
+        let target = parts
+            .outputs
+            .iter()
+            .try_fold(fee, |sum, output| sum.checked_add(output.value))
+            .ok_or(BuildError::Recipients)?;
+        let satisfaction = self.satisfaction_weight()?;
+        let candidates =
+            |coins: &[&Coin]| Vec::from_iter(coins.iter().map(|coin| weighted(coin, satisfaction)));
+        let (required, optional) = (
+            candidates(&parts.required),
+            candidates(&in_key_order(&parts.optional)),
+        );
+        let (ancestry, change) = (self.ancestry(), &parts.change);
+        if funding.is_repeatable {
+            ancestry
+                .selection(LargestFirstCoinSelection)
+                .coin_select(required, optional, rate, target, change, &mut OsRng)
+        } else {
+            ancestry
+                .selection(self.least_waste())
+                .coin_select(required, optional, rate, target, change, &mut OsRng)
+        }
+        .map_err(|lack| BuildError::InsufficientFunds {
+            needed_sat: lack.needed.to_sat(),
+            available_sat: lack.available.to_sat(),
+        })
+    }
+
+    /// Returns the PSBT of a transaction, with the fields that BDK's builder would give it.
+    fn describe(&self, transaction: Transaction) -> Result<Psbt, BuildError> {
+        let mut psbt = Psbt::from_unsigned_tx(transaction).map_err(invalid)?;
+        for input in 0..psbt.inputs.len() {
+            let outpoint = psbt.unsigned_tx.input[input].previous_output;
+            let ((keychain, index), spent) = self
+                .graph
+                .index
+                .txout(outpoint)
+                .ok_or(BuildError::UnknownCoin(outpoint))?;
+            if self.descriptors.kind() != ScriptKind::Pkh {
+                psbt.inputs[input].witness_utxo = Some(spent.clone());
+            }
+            if self.descriptors.kind() != ScriptKind::Tr {
+                psbt.inputs[input].non_witness_utxo = self.transaction(outpoint.txid);
+            }
+            let descriptor = self.descriptors.at(keychain, index).map_err(invalid)?;
+            psbt.update_input_with_descriptor(input, &descriptor)
+                .map_err(invalid)?;
+        }
+        self.describe_own_outputs(&mut psbt)?;
+        Ok(psbt)
+    }
+}
+
+/// Sorts coins by their keys. This order breaks ties in the transactions of seeded wallets, so it must not change.
+pub(super) fn in_key_order<'w>(coins: &[&'w Coin]) -> Vec<&'w Coin> {
+    let mut coins = coins.to_vec();
+    coins.sort_by_key(|coin| (coin.keychain, coin.index, coin.outpoint));
+    coins
+}
+
+/// Describes a coin for coin selection, which reads only its outpoint, value and weight.
+pub(super) fn weighted(coin: &Coin, satisfaction_weight: Weight) -> WeightedUtxo {
+    WeightedUtxo {
+        satisfaction_weight,
+        utxo: Utxo::Local(LocalOutput {
+            outpoint: coin.outpoint,
+            txout: coin.output.clone(),
+            keychain: coin.keychain,
+            is_spent: false,
+            derivation_index: coin.index,
+            chain_position: ChainPosition::Unconfirmed {
+                first_seen: None,
+                last_seen: None,
+            },
+        }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bdk_wallet::TxOrdering;
+
+    use super::*;
+    use crate::wallet::{
+        Payment, Recipient,
+        tests::{foreign_address, funded},
+    };
+
+    fn seeded(sat: Option<u64>) -> Payment {
+        Payment {
+            recipients: vec![Recipient {
+                address: foreign_address(9),
+                amount: sat.map(Amount::from_sat),
+            }],
+            fee_rate: FeeRate::from_sat_per_kwu(777),
+            reserved: Vec::new(),
+            funding: Funding {
+                is_repeatable: true,
+                ..Funding::default()
+            },
+        }
+    }
+
+    #[test]
+    fn a_seeded_payment_equals_that_of_bdks_builder() {
+        for kind in [
+            ScriptKind::Wpkh,
+            ScriptKind::Tr,
+            ScriptKind::ShWpkh,
+            ScriptKind::Pkh,
+        ] {
+            let wallet = funded(kind, &[20_000, 50_000, 50_000, 30_000, 50_000]);
+            for sat in [
+                Some(1),
+                Some(1_000),
+                Some(49_500),
+                Some(120_000),
+                Some(200_000),
+                None,
+            ] {
+                let (payment, script) = (seeded(sat), foreign_address(9).script_pubkey());
+                let mut reference = wallet
+                    .builder_wallet(&wallet.spendable_coins(&[]), None)
+                    .expect("a wallet");
+                let mut builder = reference
+                    .wallet
+                    .build_tx()
+                    .coin_selection(LargestFirstCoinSelection);
+                builder
+                    .fee_rate(payment.fee_rate)
+                    .nlocktime(LockTime::from_consensus(wallet.height()))
+                    .ordering(TxOrdering::Untouched);
+                match sat {
+                    Some(sat) => builder.add_recipient(script, Amount::from_sat(sat)),
+                    None => builder.drain_wallet().drain_to(script),
+                };
+                assert_eq!(
+                    wallet.build_payment(&payment).ok(),
+                    builder.finish().ok(),
+                    "{kind:?}, {sat:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_seeded_wallet_leaves_a_full_chain_for_a_smaller_coin() {
+        let mut wallet = funded(ScriptKind::Wpkh, &[9_000_000, 100_000]);
+        for count in 0..=25 {
+            let transaction = wallet
+                .build_payment(&seeded(Some(1_000)))
+                .expect("funds")
+                .unsigned_tx;
+            assert_eq!(
+                wallet.is_in_block(transaction.input[0].previous_output.txid),
+                count % 25 == 0,
+                "payment {count}"
+            );
+            wallet.apply_unconfirmed(transaction, 1);
+        }
+    }
+}
