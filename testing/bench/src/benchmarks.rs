@@ -3,6 +3,7 @@
 mod bitcoind;
 mod contention;
 mod explorer;
+mod finality;
 mod import;
 mod members;
 mod network;
@@ -42,6 +43,8 @@ pub(crate) enum Benchmark {
     Explorer,
     /// Finality under bft, raft and paxos.
     Members,
+    /// Latency of one payment at leader and follower, and with --etcd of a put to etcd.
+    Finality,
     /// Writes and reads of key-value records, and with --etcd writes to etcd.
     Records,
     /// Startup, faucet and snapshots of `synod up`.
@@ -62,6 +65,7 @@ impl Benchmark {
             Self::Peers => ("Startup, sync and relay", peers::METHOD),
             Self::Explorer => ("Explorer", explorer::METHOD),
             Self::Members => ("Permissioned networks", members::METHOD),
+            Self::Finality => ("Time to finality", finality::METHOD),
             Self::Records => ("Records", records::METHOD),
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
@@ -79,6 +83,7 @@ impl Benchmark {
             Self::Peers => peers::run,
             Self::Explorer => explorer::run,
             Self::Members => members::run,
+            Self::Finality => finality::run,
             Self::Records => records::run,
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
@@ -151,7 +156,7 @@ pub(crate) struct Workload {
     size: Size,
     /// The program that the test loop is compared with.
     anvil: Option<PathBuf>,
-    /// The program that records are compared with.
+    /// The program that finality and records are compared with.
     etcd: Option<PathBuf>,
     folder: TempDir,
     shortened: OnceCell<Shortened>,

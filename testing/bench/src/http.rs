@@ -11,6 +11,7 @@ use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use http_body_util::{BodyExt as _, Collected, Full};
+use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue};
 use hyper::{Request, StatusCode, Uri};
@@ -150,6 +151,27 @@ impl Client {
         Ok(serde_json::from_slice(&self.send(&Call::get(path))?)?)
     }
 
+    /// Turns the connection into a stream of server-sent events.
+    pub(crate) fn subscribe(mut self, path: &str) -> Result<Events> {
+        let request = Request::get(path)
+            .header(HOST, &self.connection.host)
+            .body(Full::default())?;
+        let response = self.runtime.block_on(async {
+            self.connection.sender.ready().await?;
+            self.connection.sender.send_request(request).await
+        })?;
+        ensure!(
+            response.status().is_success(),
+            "{path} returned {}",
+            response.status()
+        );
+        Ok(Events {
+            body: response.into_body(),
+            buffer: Vec::new(),
+            client: self,
+        })
+    }
+
     /// Calls a method of JSON-RPC, and returns its result.
     pub(crate) fn rpc(
         &mut self,
@@ -178,6 +200,38 @@ impl Client {
             let (status, body) = self.runtime.block_on(self.connection.send(&call))?;
             Ok(status.is_success() && condition(&serde_json::from_slice(&body.to_bytes())?))
         })
+    }
+}
+
+/// A stream of server-sent events with JSON data.
+pub(crate) struct Events {
+    body: Incoming,
+    buffer: Vec<u8>,
+    client: Client,
+}
+
+impl Events {
+    /// Reads events until one satisfies `condition`.
+    pub(crate) fn wait_for(&mut self, condition: impl Fn(&Value) -> bool) -> Result<()> {
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
+        loop {
+            while let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = self.buffer.drain(..=end).collect();
+                if let Some(data) = line.strip_prefix(b"data:")
+                    && condition(&serde_json::from_slice(data)?)
+                {
+                    return Ok(());
+                }
+            }
+            let next = async { tokio::time::timeout_at(deadline, self.body.frame()).await };
+            let frame = self
+                .client
+                .runtime
+                .block_on(next)
+                .context("timed out waiting for an event")?
+                .context("the event stream ended")??;
+            self.buffer.extend(frame.into_data().unwrap_or_default());
+        }
     }
 }
 

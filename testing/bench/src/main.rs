@@ -64,7 +64,7 @@ struct Options {
     /// The program of Foundry's Anvil, to compare the test loop with.
     #[arg(long, value_name = "FILE")]
     anvil: Option<PathBuf>,
-    /// The program etcd, version 3.4 or later, to compare records with.
+    /// The program etcd, version 3.4 or later, to compare finality and records with.
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,
     /// How often each benchmark runs [default: 3, with --quick 1].

@@ -19,15 +19,15 @@ pub(super) const METHOD: &str = "Four members, each a process. Latency counts fr
 const MEMBERS: usize = 4;
 const CONNECTIONS: usize = 16;
 const FEE_SAT: i64 = 500;
-/// The pause before each timed payment. Bitcoin's timestamp rules allow six blocks per second in
-/// the long run, so faster payments would wait for the clock.
+/// The pause before each timed payment. Networks of earlier releases make at most six blocks per
+/// second, so faster payments would wait for the clock.
 pub(super) const REST: Duration = Duration::from_millis(230);
 
 pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -> Result<()> {
     let key = Key::from_seed(0);
     for engine in ["bft", "raft", "paxos"] {
         let folder = scratch()?;
-        let nodes = start(programs, engine, folder.path(), key).context(engine)?;
+        let nodes = start(programs, engine, MEMBERS, folder.path(), key).context(engine)?;
         let payments = payments(&nodes, key, workload.size.splits).context(engine)?;
         let (single, many) = payments.split_at(workload.size.repeats);
         let idle = single
@@ -60,7 +60,13 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
 }
 
 /// Creates a network whose first blocks pay `key`, and starts its members.
-fn start(programs: &Programs, engine: &str, folder: &Path, key: Key) -> Result<Vec<Service>> {
+pub(super) fn start(
+    programs: &Programs,
+    engine: &str,
+    count: usize,
+    folder: &Path,
+    key: Key,
+) -> Result<Vec<Service>> {
     let data = |index: usize| folder.join(format!("member-{index}"));
     let spec = folder.join("network.toml");
     let payout = Address::from_script(key.script_pubkey(Form::P2wpkh).as_bytes());
@@ -69,16 +75,14 @@ fn start(programs: &Programs, engine: &str, folder: &Path, key: Key) -> Result<V
         .format(Network::Regtest);
     let mut create = programs.command("synod-node");
     create.args(["create-network", "--engine", engine, "--payout", &payout]);
-    for index in 0..MEMBERS {
+    for index in 0..count {
         let mut member = programs.command("synod-node");
         create
             .arg("--member")
             .arg(output(member.args(["member", "--data"]).arg(data(index)))?);
     }
     output(create.arg("--data").arg(data(0)).arg(&spec))?;
-    let ports: Vec<Port> = (0..MEMBERS)
-        .map(|_| Port::reserve())
-        .collect::<Result<_>>()?;
+    let ports: Vec<Port> = (0..count).map(|_| Port::reserve()).collect::<Result<_>>()?;
     let urls: Vec<String> = ports.iter().map(Port::url).collect();
     let members = ports.into_iter().enumerate().map(|(index, port)| {
         let mut command = programs.command("synod-node");
@@ -94,7 +98,11 @@ fn start(programs: &Programs, engine: &str, folder: &Path, key: Key) -> Result<V
 }
 
 /// Splits the first coinbases on the network, and signs a payment from each resulting coin.
-fn payments(nodes: &[Service], key: Key, (splits, coins): (u32, u32)) -> Result<Vec<Transaction>> {
+pub(super) fn payments(
+    nodes: &[Service],
+    key: Key,
+    (splits, coins): (u32, u32),
+) -> Result<Vec<Transaction>> {
     let spend = |coin: &Spendable, outputs: u32| {
         let value = coin.value() / i64::from(outputs) - FEE_SAT;
         let payment = Payment::new().spend_signed(coin, key, Form::P2wpkh);

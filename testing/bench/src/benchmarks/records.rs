@@ -173,7 +173,7 @@ fn measure_reads(
 }
 
 /// Starts a cluster and waits until it has a leader; returns each member with its client and peer ports.
-fn start_etcd(program: &Path, folder: &Path) -> Result<Vec<(Process, Port, Port)>> {
+pub(super) fn start_etcd(program: &Path, folder: &Path) -> Result<Vec<(Process, Port, Port)>> {
     let ports = (0..ETCD_MEMBERS).map(|_| Ok((Port::reserve()?, Port::reserve()?)));
     let ports: Vec<(Port, Port)> = ports.collect::<Result<_>>()?;
     let peers = ports.iter().enumerate();
