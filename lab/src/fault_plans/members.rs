@@ -41,6 +41,12 @@ impl Drawer {
         };
         let at = self.time(earliest, END * 2 / 3);
         let (later, node) = (self.time(at + SECOND, at + 5 * SECOND), self.survivor(None));
+        // Earlier faults mostly cost the quorum, or put a payment between the full blocks. So of four runs, this many
+        // are healthy until here.
+        let healthy_runs = if fault == Fault::FullBlocks { 3 } else { 1 };
+        if self.random.below(4) < healthy_runs {
+            self.steps.retain(|(time, _)| *time > later);
+        }
         match fault {
             Fault::FullDisk => {
                 self.steps.extend([
