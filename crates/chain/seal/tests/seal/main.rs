@@ -4,4 +4,6 @@ mod contradictions;
 mod evidence;
 mod formats;
 mod kit;
+mod renewal;
+mod rewards;
 mod sealing;
