@@ -26,17 +26,32 @@ pub(crate) async fn wallet_body(wallet: &OpenWallet) -> Result<WalletBody, ApiEr
     let hot = wallet.hot();
     let synced = hot.synced_at().await.map_err(super::error::of_hot)?;
     let height = hot.height().await.map_err(super::error::of_hot)?;
-    let first = hot.descriptors().address_at(KeychainKind::External, 0);
-    let first = first.map_err(WalletsError::from)?;
+    describe_wallet(
+        hot.name(),
+        hot.descriptors(),
+        wallet.is_watch_only(),
+        synced.map(|_| height),
+    )
+}
+
+pub(crate) fn describe_wallet(
+    name: &str,
+    descriptors: &Descriptors,
+    watch_only: bool,
+    height: Option<u32>,
+) -> Result<WalletBody, ApiError> {
+    let first = descriptors
+        .address_at(KeychainKind::External, 0)
+        .map_err(WalletsError::from)?;
     Ok(WalletBody {
-        name: hot.name().to_owned(),
+        name: name.to_owned(),
         network: synod_wallet_core::NETWORK.to_string(),
-        watch_only: wallet.is_watch_only(),
-        external_descriptor: hot.descriptors().external(),
-        internal_descriptor: hot.descriptors().internal(),
-        height: synced.map(|_| height),
+        watch_only,
+        external_descriptor: descriptors.external(),
+        internal_descriptor: descriptors.internal(),
+        height,
         first_address: first.to_string(),
-        multisig: multisig_body(hot.descriptors())?,
+        multisig: multisig_body(descriptors)?,
     })
 }
 

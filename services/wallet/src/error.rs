@@ -56,7 +56,7 @@ impl From<WalletsError> for ApiError {
                     .with_retry_after(wait)
                     .with_hint("Retry after the time in Retry-After. The command line is not rate-limited.")
             }
-            WalletsError::TooMany => Self::overloaded("Too many wallets are open."),
+            WalletsError::TooMany => Self::overloaded("Too many wallets are in use at once."),
             WalletsError::Background(reason) => Self::internal(reason),
         }
     }

@@ -30,11 +30,12 @@ use synod_service::{
     AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
 use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError};
+use synod_wallet_hot::store::Work;
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
 
 pub use self::wallets::{
-    CreatedWallet, MAX_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
+    CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
     restart::SuspendedWallets,
 };
 
@@ -56,6 +57,8 @@ pub struct Config {
     pub sync_interval: Duration,
     /// Wallets that are unlocked at the start: name and password file.
     pub unlock: Vec<(String, PathBuf)>,
+    /// The number of open wallets beyond which idle ones are closed.
+    pub keep_open: usize,
     /// The accepted hosts and origins.
     pub access: AccessPolicy,
     /// Limits of the listener.
@@ -74,6 +77,7 @@ impl Config {
             explorer_timeout: Duration::from_secs(20),
             sync_interval: Duration::from_secs(5),
             unlock: Vec::new(),
+            keep_open: KEEP_OPEN,
             access: AccessPolicy {
                 is_publicly_readable: false,
                 ..AccessPolicy::default()
@@ -150,7 +154,11 @@ pub fn open_wallets(config: &Config) -> ServiceFuture<'_, Result<Arc<Wallets>, S
 
 async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> {
     let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?;
-    let wallets = Arc::new(Wallets::new(config.wallet_dir.clone(), explorer));
+    let wallets = Arc::new(Wallets::new(
+        config.wallet_dir.clone(),
+        explorer,
+        config.keep_open,
+    ));
     wallets.finish_moves();
     wallets.open_test_wallets().await?;
     for (name, file) in &config.unlock {
@@ -198,7 +206,8 @@ async fn sync_and_serve(
         device: Arc::default(),
     };
     let app = router(config.clone(), state, token, (health, metrics));
-    wallets.open_for_delivery().await;
+    let maintenance =
+        tokio::spawn(Arc::clone(&wallets).maintain(config.sync_interval, shutdown.clone()));
     let follow = tokio::spawn(follow::follow(
         Arc::clone(&wallets),
         config.sync_interval,
@@ -214,6 +223,7 @@ async fn sync_and_serve(
     // The tasks end with the shutdown that ended the listener; their panic would be a bug to show.
     sync.await.map_err(std::io::Error::other)?;
     follow.await.map_err(std::io::Error::other)?;
+    maintenance.await.map_err(std::io::Error::other)?;
     Ok(served?)
 }
 
@@ -267,9 +277,13 @@ async fn sync_all(wallets: Arc<Wallets>, pause: Duration, explorer: Check, shutd
                 explorer.pass();
                 shown = state;
                 // A wallet that has all of it, and nothing left to send, makes no further requests.
-                let open = wallets.open_ones().await;
-                if !sync_open(open, wallets.explorer(), &shutdown).await {
-                    shown = None;
+                let mut round = wallets.round(Work::Sync).await;
+                while !shutdown.is_stopping()
+                    && let Some(wallet) = round.next().await
+                {
+                    if !sync_open(vec![wallet], wallets.explorer(), &shutdown).await {
+                        shown = None;
+                    }
                 }
             }
             Err(error) => {

@@ -1,7 +1,9 @@
 //! The wallets that a service has open, with their keys where they are unlocked.
 
 mod attempts;
+mod background;
 mod backup;
+mod closed;
 mod double_spend;
 mod error;
 mod events;
@@ -10,12 +12,12 @@ mod manage;
 mod messages;
 mod open_wallet;
 mod psbts;
+mod registry;
 pub(super) mod restart;
 mod test_wallets;
 mod unlocked;
 
 use std::{
-    collections::BTreeMap,
     path::PathBuf,
     sync::{Arc, OnceLock},
     time::{Duration, Instant},
@@ -25,30 +27,27 @@ use synod_service::{RateLimiter, Shutdown};
 use synod_wallet_core::{
     contract::ContractFile, descriptors::Descriptors, keystore::Keystore, wallet::Balance,
 };
-use synod_wallet_hot::{
-    explorer::Explorer,
-    holdings::Holdings,
-    hot::{HotError, HotWallet},
-    store::Store,
-};
+use synod_wallet_hot::{explorer::Explorer, holdings::Holdings, hot::HotWallet};
 use synod_wallet_offline::{
-    commands::read_public_wallet,
     exit::{Exit, Failure},
     home::{Home, WalletKind, WalletName},
 };
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
-use self::{attempts::PASSPHRASE_ATTEMPTS, listeners::Listeners, unlocked::UnlockedKeys};
+use self::{
+    attempts::PASSPHRASE_ATTEMPTS,
+    listeners::Listeners,
+    registry::{Entry, Registry},
+    unlocked::UnlockedKeys,
+};
 pub use self::{
     error::WalletsError,
     manage::{CreatedWallet, NewKeys},
     open_wallet::{OpenWallet, SYNC_AGE},
+    registry::KEEP_OPEN,
     unlocked::MAX_UNLOCKED,
 };
-
-/// Most wallets that are open at a time.
-pub const MAX_OPEN: usize = 256;
 
 /// How often a balance is read while stake or contracts keep changing; then the request gets 503.
 const MAX_BALANCE_READS: usize = 10;
@@ -58,21 +57,23 @@ const MAX_BALANCE_READS: usize = 10;
 pub struct Wallets {
     home: Home,
     explorer: Explorer,
-    open: Mutex<BTreeMap<String, Arc<OpenWallet>>>,
+    keep_open: usize,
+    registry: Mutex<Registry>,
     /// Passphrase attempts by wallet. Locked during an attempt, so that attempts run one at a time.
     attempts: Mutex<RateLimiter<String>>,
     listeners: Listeners,
-    /// Locked before `open`.
+    /// Locked before `registry`.
     test_wallets: Mutex<test_wallets::TestWallets>,
 }
 
 impl Wallets {
-    /// Takes the wallet directory and the explorer.
-    pub fn new(wallet_dir: PathBuf, explorer: Explorer) -> Self {
+    /// Takes the wallet directory, the explorer, and the number of wallets to keep open.
+    pub fn new(wallet_dir: PathBuf, explorer: Explorer, keep_open: usize) -> Self {
         Self {
             home: Home::new(wallet_dir),
             explorer,
-            open: Mutex::default(),
+            keep_open,
+            registry: Mutex::default(),
             attempts: Mutex::new(RateLimiter::new(PASSPHRASE_ATTEMPTS)),
             listeners: Listeners::default(),
             test_wallets: Mutex::default(),
@@ -86,7 +87,12 @@ impl Wallets {
 
     /// Returns the wallets that are open.
     pub async fn open_ones(&self) -> Vec<Arc<OpenWallet>> {
-        self.open.lock().await.values().cloned().collect()
+        let registry = self.registry.lock().await;
+        registry
+            .open
+            .values()
+            .map(|entry| Arc::clone(&entry.wallet))
+            .collect()
     }
 
     /// Returns every wallet by name, those in memory and those in the directory.
@@ -94,42 +100,17 @@ impl Wallets {
     /// # Errors
     /// When the directory cannot be read.
     pub async fn names(&self) -> Result<Vec<String>, WalletsError> {
-        let mut names: Vec<String> = self.open.lock().await.keys().cloned().collect();
-        names.extend(
-            self.home
-                .wallets()?
-                .into_iter()
-                .map(|(name, _)| name.as_str().to_owned()),
-        );
+        let home = self.home.clone();
+        let stored = blocking(move || Ok(home.wallets()?)).await?;
+        let mut names: Vec<String> = stored
+            .iter()
+            .map(|(name, _)| name.as_str().to_owned())
+            .collect();
+        let registry = self.registry.lock().await;
+        names.extend(registry.open.keys().chain(registry.seeded()).cloned());
         names.sort();
         names.dedup();
         Ok(names)
-    }
-
-    /// Opens the wallets that have payments to deliver, without their keys. Half of [`MAX_OPEN`] is left for requests.
-    pub(super) async fn open_for_delivery(&self) {
-        let names = self.names().await.unwrap_or_default();
-        for name in names {
-            if let Err(error) = self.open_if_unconfirmed(&name).await {
-                tracing::warn!(wallet = name, %error, "stored payments are not sent until the wallet is used");
-            }
-        }
-    }
-
-    async fn open_if_unconfirmed(&self, name: &str) -> Result<(), WalletsError> {
-        let path = Store::path(self.home.dir(), name);
-        let is_open = self.open.lock().await.contains_key(name);
-        if is_open
-            || !Store::has_unconfirmed_payments(&path)
-                .await
-                .map_err(HotError::from)?
-        {
-            return Ok(());
-        }
-        if self.open.lock().await.len() >= MAX_OPEN / 2 {
-            return Err(WalletsError::TooMany);
-        }
-        self.find(name).await.map(drop)
     }
 
     /// Finds a wallet's files.
@@ -177,30 +158,18 @@ impl Wallets {
 
     /// Closes the databases of all open wallets. When it returns, their files no longer change.
     pub async fn close(&self) {
-        let mut open = self.open.lock().await;
-        for name in Vec::from_iter(open.keys().cloned()) {
-            manage::close(&mut open, &name).await;
+        let mut registry = self.registry.lock().await;
+        for name in Vec::from_iter(registry.open.keys().cloned()) {
+            registry.remove(&name).await;
         }
     }
 
-    /// Returns a wallet; opens it, locked, when it is not open.
+    /// Returns a wallet; opens it if necessary. It is not closed for idleness while the caller holds it.
     ///
     /// # Errors
     /// When there is no such wallet or its files are broken.
     pub async fn find(&self, name: &str) -> Result<Arc<OpenWallet>, WalletsError> {
-        let mut open = self.open.lock().await;
-        if let Some(wallet) = open.get(name) {
-            return Ok(Arc::clone(wallet));
-        }
-        let (name, wallet_kind) = self.locate(name)?;
-        let public = read_public_wallet(&self.home, name, wallet_kind)?;
-        let opening = WalletAccess {
-            descriptors: public.descriptors,
-            birthday: public.birthday,
-            wallet_kind,
-            unlocked: None,
-        };
-        self.insert(&mut open, public.name.as_str(), opening).await
+        self.find_in(&mut *self.registry.lock().await, name).await
     }
 
     /// Opens a wallet of the directory with its keys, for a time or until the service stops. The last call counts.
@@ -218,8 +187,8 @@ impl Wallets {
         if let Some(unlocked) = &mut opening.unlocked {
             unlocked.until = timeout.map(|timeout| Instant::now() + timeout.min(MAX_UNLOCKED));
         }
-        let mut open = self.open.lock().await;
-        let wallet = self.insert(&mut open, name, opening).await?;
+        let mut registry = self.registry.lock().await;
+        let wallet = self.insert(&mut registry, name, opening).await?;
         if let Err(error) = wallet.hot.take_sealed_labels(&mut keystore).await {
             tracing::warn!(wallet = name, %error, "labels of the keystore could not be moved to the database");
         }
@@ -248,12 +217,12 @@ impl Wallets {
 
     async fn insert(
         &self,
-        open: &mut BTreeMap<String, Arc<OpenWallet>>,
+        registry: &mut Registry,
         name: &str,
         opening: WalletAccess,
     ) -> Result<Arc<OpenWallet>, WalletsError> {
         // Unlocking keeps the instance, with its queue of spends and its subscribers.
-        if let Some(wallet) = open.get(name)
+        if let Some(Entry { wallet, .. }) = registry.open.get(name)
             && *wallet.hot.descriptors() == opening.descriptors
             && (wallet.wallet_kind, wallet.is_repeatable)
                 == (opening.wallet_kind, opening.is_seeded())
@@ -262,8 +231,8 @@ impl Wallets {
             wallet.lock_in_time();
             return Ok(Arc::clone(wallet));
         }
-        if open.len() >= MAX_OPEN && !open.contains_key(name) {
-            return Err(WalletsError::TooMany);
+        if !registry.open.contains_key(name) {
+            self.free_place(registry).await?;
         }
         let hot = HotWallet::open(
             self.home.dir(),
@@ -272,12 +241,23 @@ impl Wallets {
             opening.birthday,
         )
         .await?;
+        registry.closed.remove(name);
+        let has_new_keys = opening.unlocked.is_some();
+        // While the wallet was closed, the command line may have given its name to another.
+        let retained = registry.retained.remove(name).filter(|retained| {
+            !has_new_keys
+                && opening.wallet_kind == WalletKind::Keys
+                && retained.descriptors == opening.descriptors
+        });
         let wallet = OpenWallet {
             hot,
             birthday: opening.birthday,
             wallet_kind: opening.wallet_kind,
             is_repeatable: opening.is_seeded(),
-            unlocked: std::sync::Mutex::new(opening.unlocked),
+            unlocked: match retained {
+                Some(retained) => retained.keys,
+                None => Arc::new(opening.unlocked.into()),
+            },
             synced: Mutex::new(None),
             needs_sync: false.into(),
             outputs: Default::default(),
@@ -286,11 +266,14 @@ impl Wallets {
             closed: Shutdown::new(),
         };
         let wallet = Arc::new(wallet);
-        if let Some(replaced) = open.insert(name.to_owned(), Arc::clone(&wallet)) {
+        let entry = Entry::new(Arc::clone(&wallet));
+        if let Some(replaced) = registry.open.insert(name.to_owned(), entry) {
             // A subscriber may still hold the old instance, whose keys must not outlive the new timeout.
-            replaced.set_keys(None);
+            replaced.wallet.set_keys(None);
         }
-        wallet.lock_in_time();
+        if has_new_keys {
+            wallet.lock_in_time();
+        }
         Ok(wallet)
     }
 }

@@ -15,6 +15,7 @@ mod row;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod work;
 
 use std::{
     path::{Path, PathBuf},
@@ -35,6 +36,7 @@ pub use self::{
     contracts::StoredSpend,
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
+    work::{Summary, Work},
 };
 pub(crate) use self::{delivery::Settlement, labels::OnExisting};
 

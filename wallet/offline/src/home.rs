@@ -174,19 +174,37 @@ impl Home {
         Ok(wallets)
     }
 
+    /// Returns the kind of the wallet with this name, if there is one, without listing the directory.
+    ///
+    /// # Errors
+    /// When the directory cannot be read.
+    pub fn kind(&self, name: &WalletName) -> Result<Option<WalletKind>, Failure> {
+        for (path, kind) in [
+            (self.keystore(name), WalletKind::Keys),
+            (self.watch_only(name), WalletKind::WatchOnly),
+        ] {
+            match path.symlink_metadata() {
+                Ok(_) => return Ok(Some(kind)),
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                Err(error) => return Err(self.broken(&error)),
+            }
+        }
+        Ok(None)
+    }
+
     /// Finds the selected wallet: the named one, else the only one.
     ///
     /// # Errors
     /// [`Exit::NotFound`] when it does not exist, [`Exit::Usage`] when there are several.
     pub fn find(&self, name: Option<&str>) -> Result<(WalletName, WalletKind), Failure> {
-        let wallets = self.wallets()?;
         if let Some(name) = name {
             let name = WalletName::parse(name)?;
-            let found = wallets.into_iter().find(|(known, _)| *known == name);
-            return found
-                .ok_or_else(|| self.not_found(&format!("wallet '{}' not found", name.as_str())));
+            return match self.kind(&name)? {
+                Some(kind) => Ok((name, kind)),
+                None => Err(self.not_found(&format!("wallet '{}' not found", name.as_str()))),
+            };
         }
-        match wallets.as_slice() {
+        match self.wallets()?.as_slice() {
             [only] => Ok(only.clone()),
             [] => Err(self.not_found("no wallet found")),
             _ => Err(
@@ -202,7 +220,7 @@ impl Home {
     /// [`Exit::Refused`] when there is a wallet of that name, [`Exit::Usage`] when it cannot be a name.
     pub fn free_name(&self, name: &str) -> Result<WalletName, Failure> {
         let name = WalletName::parse(name)?;
-        if self.wallets()?.iter().any(|(known, _)| *known == name) {
+        if self.kind(&name)?.is_some() {
             let message = format!("wallet '{}' already exists", name.as_str());
             return Err(Failure::new(Exit::Refused, "wallet-exists", message));
         }

@@ -41,7 +41,7 @@ pub enum WalletsError {
     /// The passphrase was wrong too often of late; with the time until it may be tried again.
     #[error("too many wrong passphrases")]
     TooManyAttempts(Duration),
-    /// [`MAX_OPEN`](super::MAX_OPEN) wallets are open.
+    /// The limit of open wallets is reached, and all are in use.
     #[error("too many wallets are open")]
     TooMany,
     /// The wallet holds what would be lost for good.

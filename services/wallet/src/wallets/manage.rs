@@ -1,6 +1,6 @@
 //! Creating, renaming and deleting the wallets of a service.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use synod_wallet_core::{
     descriptors::Descriptors,
@@ -19,7 +19,10 @@ use synod_wallet_offline::{
 };
 use zeroize::Zeroizing;
 
-use super::{OpenWallet, WalletAccess, Wallets, WalletsError, blocking, unlocked::UnlockedKeys};
+use super::{
+    OpenWallet, WalletAccess, Wallets, WalletsError, blocking, registry::Registry,
+    unlocked::UnlockedKeys,
+};
 
 /// What a wallet with keys is made of.
 #[derive(Default)]
@@ -89,9 +92,9 @@ impl Wallets {
         let path = self.home.keystore(&name);
         let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;
         let opening = WalletAccess::of(&keystore)?;
-        let mut open = self.open.lock().await;
-        let wallet = self.insert(&mut open, name.as_str(), opening).await?;
-        drop(open);
+        let mut registry = self.registry.lock().await;
+        let wallet = self.insert(&mut registry, name.as_str(), opening).await?;
+        drop(registry);
         if !is_new && let Err(error) = scan(&self.explorer, wallet.hot()).await {
             // With a given type or account the wallet is made without the explorer too.
             if found.is_some() {
@@ -130,7 +133,7 @@ impl Wallets {
                 until: None,
             }),
         };
-        self.insert(&mut *self.open.lock().await, name.as_str(), opening)
+        self.insert(&mut *self.registry.lock().await, name.as_str(), opening)
             .await
     }
 
@@ -172,23 +175,25 @@ impl Wallets {
             wallet_kind: WalletKind::WatchOnly,
             unlocked: None,
         };
-        self.insert(&mut *self.open.lock().await, name.as_str(), opening)
+        self.insert(&mut *self.registry.lock().await, name.as_str(), opening)
             .await
     }
 
     pub(super) async fn free_name(&self, name: &str) -> Result<WalletName, WalletsError> {
         let name = WalletName::parse(name)?;
         self.home.make()?;
-        if self
-            .names()
-            .await?
-            .iter()
-            .any(|known| known == name.as_str())
+        self.check_free(&*self.registry.lock().await, &name)?;
+        Ok(name)
+    }
+
+    fn check_free(&self, registry: &Registry, name: &WalletName) -> Result<(), WalletsError> {
+        if self.home.kind(name)?.is_some()
+            || registry.contains(name.as_str())
             || self.test_file(name.as_str()).exists()
         {
-            return Err(WalletsError::NameTaken(name));
+            return Err(WalletsError::NameTaken(name.clone()));
         }
-        Ok(name)
+        Ok(())
     }
 
     /// Gives a wallet another name; it stays unlocked.
@@ -196,21 +201,18 @@ impl Wallets {
     /// # Errors
     /// When there is no such wallet, the name is taken, or another program uses the wallet.
     pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
-        let mut open = self.open.lock().await;
+        let mut registry = self.registry.lock().await;
         let (old, _) = self.locate(name)?;
         let new = WalletName::parse(new)?;
-        let is_taken = self.home.wallets()?.iter().any(|(known, _)| *known == new);
-        if is_taken || open.contains_key(new.as_str()) || self.test_file(new.as_str()).exists() {
-            return Err(WalletsError::NameTaken(new));
-        }
-        let closed = close(&mut open, name).await;
+        self.check_free(&registry, &new)?;
+        let closed = self.take(&mut registry, name).await;
         let moved = self.move_files(&old, &new).await;
         let name = if moved.is_ok() { &new } else { &old };
         if let Some(opening) = closed {
-            self.insert(&mut open, name.as_str(), opening).await?;
+            self.insert(&mut registry, name.as_str(), opening).await?;
         }
         moved?;
-        drop(open);
+        drop(registry);
         self.find(new.as_str()).await
     }
 
@@ -228,14 +230,14 @@ impl Wallets {
                 return Err(WalletsError::Unconfirmed(lost));
             }
         }
-        let mut open = self.open.lock().await;
-        let closed = close(&mut open, name).await;
+        let mut registry = self.registry.lock().await;
+        let closed = self.take(&mut registry, name).await;
         let deleted = match hold(&self.home, &known).await {
             Ok(held) => self.home.delete(&held),
             Err(failure) => Err(failure),
         };
         if let (Err(_), Some(opening)) = (&deleted, closed) {
-            self.insert(&mut open, name, opening).await?;
+            self.insert(&mut registry, name, opening).await?;
         }
         Ok(deleted?)
     }
@@ -251,20 +253,4 @@ impl Wallets {
         let (old, new) = (hold(&self.home, old).await?, hold(&self.home, new).await?);
         Ok(self.home.rename(&old, &new)?)
     }
-}
-
-/// Closes a wallet that is open and returns what it can be opened with again.
-pub(super) async fn close(
-    open: &mut BTreeMap<String, Arc<OpenWallet>>,
-    name: &str,
-) -> Option<WalletAccess> {
-    let wallet = open.remove(name)?;
-    wallet.closed.begin();
-    wallet.hot.close().await;
-    Some(WalletAccess {
-        descriptors: wallet.hot.descriptors().clone(),
-        birthday: wallet.birthday,
-        wallet_kind: wallet.wallet_kind,
-        unlocked: wallet.unlocked().ok(),
-    })
 }

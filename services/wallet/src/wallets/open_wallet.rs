@@ -22,7 +22,7 @@ use synod_wallet_hot::{
 use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
 
-use super::{WalletsError, events::WalletEvents, unlocked::UnlockedKeys};
+use super::{WalletsError, events::WalletEvents, unlocked::KeySlot};
 use crate::listings::Listings;
 
 /// With an explorer that does not notify of changes, a wallet that was synced this recently is not synced
@@ -37,7 +37,7 @@ pub struct OpenWallet {
     pub(super) wallet_kind: WalletKind,
     /// Whether its payments leave nothing to chance.
     pub(super) is_repeatable: bool,
-    pub(super) unlocked: std::sync::Mutex<Option<UnlockedKeys>>,
+    pub(super) unlocked: KeySlot,
     pub(super) synced: Mutex<Option<LastSync>>,
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.

@@ -5,7 +5,10 @@ use std::sync::PoisonError;
 use synod_service::EventLog;
 use synod_wallet_core::descriptors::Descriptors;
 
-use super::{Wallets, unlocked::UnlockedKeys};
+use super::{
+    Wallets,
+    unlocked::{UnlockedKeys, current_keys},
+};
 
 /// The wallets that were unlocked or had subscribers when a service stopped.
 #[derive(Default)]
@@ -33,6 +36,7 @@ impl Wallets {
     /// Returns what [`Self::resume`] needs. Call it after the last request, and before [`Self::close`].
     pub async fn suspend(&self) -> SuspendedWallets {
         let open = self.open_ones().await;
+        let registry = self.registry.lock().await;
         let suspended = open.iter().map(|wallet| SuspendedWallet {
             name: wallet.hot().name().to_owned(),
             descriptors: wallet.hot().descriptors().clone(),
@@ -43,7 +47,19 @@ impl Wallets {
                 .filter(|keys| keys.keystore.is_some()),
             events: wallet.watch.get().map(|events| events.log.clone()),
         });
-        let needed = suspended.filter(|wallet| wallet.keys.is_some() || wallet.events.is_some());
+        let closed = registry
+            .retained
+            .iter()
+            .map(|(name, retained)| SuspendedWallet {
+                name: name.clone(),
+                descriptors: retained.descriptors.clone(),
+                keys: current_keys(&retained.keys).filter(|_| !retained.is_seeded),
+                events: None,
+            });
+        // The open wallets resume last, so that they are the ones that stay open.
+        let needed = closed
+            .chain(suspended)
+            .filter(|wallet| wallet.keys.is_some() || wallet.events.is_some());
         SuspendedWallets(needed.collect())
     }
 

@@ -23,7 +23,7 @@ use synod_wallet_offline::{
 };
 use zeroize::Zeroizing;
 
-use super::{OpenWallet, Wallets, WalletsError, blocking, manage::close};
+use super::{OpenWallet, Wallets, WalletsError, blocking};
 
 /// The longest alias in bytes, as for a file name.
 const MAX_ALIAS_BYTES: usize = 255;
@@ -89,8 +89,9 @@ impl Wallets {
 
     async fn list_test_wallets(&self, wallets: &TestWallets) -> Vec<TestWallet> {
         let mut names = wallets.names.clone();
-        for (name, wallet) in self.open.lock().await.iter() {
-            if wallet.is_repeatable && !wallets.names.values().any(|it| it == name) {
+        let aliased: BTreeSet<&String> = wallets.names.values().collect();
+        for name in self.registry.lock().await.seeded() {
+            if !aliased.contains(name) {
                 names.insert(name.clone(), name.clone());
             }
         }
@@ -178,7 +179,7 @@ impl Wallets {
             if loaded {
                 self.open_test_file(&wallet.name).await?;
             } else {
-                close(&mut *self.open.lock().await, &wallet.name).await;
+                self.registry.lock().await.remove(&wallet.name).await;
             }
         }
         set(&mut wallets.loaded, alias, loaded);

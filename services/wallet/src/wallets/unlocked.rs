@@ -1,7 +1,7 @@
 //! The keys of an unlocked wallet, and the timeout that locks it again.
 
 use std::{
-    sync::{Arc, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -23,18 +23,23 @@ pub(super) struct UnlockedKeys {
     pub(super) until: Option<Instant>,
 }
 
+/// Where a wallet's keys are kept. It outlives a wallet that is closed for idleness.
+pub(super) type KeySlot = Arc<Mutex<Option<UnlockedKeys>>>;
+
+/// Returns the keys, or erases them if their deadline has passed.
+pub(super) fn current_keys(slot: &KeySlot) -> Option<UnlockedKeys> {
+    let mut keys = slot.lock().unwrap_or_else(PoisonError::into_inner);
+    keys.take_if(|keys| keys.until.is_some_and(|until| until <= Instant::now()));
+    keys.clone()
+}
+
 impl OpenWallet {
     /// Returns the unlocked keys.
     ///
     /// # Errors
     /// [`WalletsError::Locked`] without keys, and when their time is over.
     pub(super) fn unlocked(&self) -> Result<UnlockedKeys, WalletsError> {
-        let mut unlocked = self.unlocked.lock().unwrap_or_else(PoisonError::into_inner);
-        let until = unlocked.as_ref().and_then(|keys| keys.until);
-        if until.is_some_and(|until| until <= Instant::now()) {
-            *unlocked = None;
-        }
-        unlocked.clone().ok_or(WalletsError::Locked)
+        current_keys(&self.unlocked).ok_or(WalletsError::Locked)
     }
 
     /// Replaces or forgets the keys.
@@ -43,19 +48,18 @@ impl OpenWallet {
     }
 
     /// Forgets the keys as soon as their time is over.
-    pub(super) fn lock_in_time(self: &Arc<Self>) {
+    pub(super) fn lock_in_time(&self) {
         let Ok(UnlockedKeys {
             until: Some(until), ..
         }) = self.unlocked()
         else {
             return;
         };
-        let wallet = Arc::downgrade(self);
+        let slot = Arc::downgrade(&self.unlocked);
         tokio::spawn(async move {
             tokio::time::sleep_until(until.into()).await;
-            if let Some(wallet) = wallet.upgrade() {
-                // It looks at the time.
-                let _ = wallet.unlocked();
+            if let Some(slot) = slot.upgrade() {
+                current_keys(&slot);
             }
         });
     }

@@ -25,6 +25,9 @@ pub(crate) struct ServeArgs {
     /// Unlock a wallet with the password in a file; can be repeated
     #[arg(long, value_name = "NAME=FILE", value_parser = parse_unlock)]
     unlock: Vec<(String, PathBuf)>,
+    /// Number of wallets to keep open; beyond it, idle ones are closed and stay unlocked
+    #[arg(long, value_name = "N", default_value_t = synod_wallet_service::KEEP_OPEN)]
+    keep_open: usize,
     /// Additional host name to accept in requests (for example in a container)
     #[arg(long, value_name = "HOST")]
     allowed_host: Vec<String>,
@@ -56,6 +59,7 @@ pub(crate) async fn run(
     let mut config = Config {
         explorer,
         explorer_timeout,
+        keep_open: args.keep_open,
         ..Config::new(wallet_dir, data_dir)
     };
     config.unlock.clone_from(&args.unlock);

@@ -1,8 +1,6 @@
 //! The results of delivering signed payments.
 
-use std::path::Path;
-
-use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
+use sqlx::Row;
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::serialize, hashes::Hash},
     wallet::ChangeSet,
@@ -40,24 +38,6 @@ impl PaymentRow {
 }
 
 impl Store {
-    /// Returns whether a database has a payment that it has not seen in a block. This neither loads nor migrates it.
-    pub async fn has_unconfirmed_payments(path: &Path) -> Result<bool, StoreError> {
-        if !path.exists() {
-            return Ok(false);
-        }
-        // A PSBT stays a draft, or is released, when its transaction reaches the network.
-        let query = "SELECT 1 FROM payments LEFT JOIN transactions USING (txid) WHERE state = 'signed' \
-             OR (last_seen > coalesce(last_evicted, 0) AND txid NOT IN (SELECT txid FROM anchors)) LIMIT 1";
-        let options = SqliteConnectOptions::new().filename(path);
-        let mut connection = SqliteConnection::connect_with(&options).await?;
-        let found = sqlx::query(query)
-            .fetch_optional(&mut connection)
-            .await?
-            .is_some();
-        connection.close().await?;
-        Ok(found)
-    }
-
     /// Ends deliveries, frees their coins and stores the wallet's changes. Returns the new revision.
     pub async fn settle(
         &self,

@@ -198,7 +198,7 @@ impl Home {
         self.dir.join(format!(".{}{ending}", name.as_str()))
     }
 
-    fn broken(&self, error: &io::Error) -> Failure {
+    pub(super) fn broken(&self, error: &io::Error) -> Failure {
         let message = format!("{}: {error}", self.dir.display());
         Failure::new(Exit::Internal, "wallet-dir", message)
     }

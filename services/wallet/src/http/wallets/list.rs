@@ -1,17 +1,17 @@
 //! `GET /v1/wallets`.
 
-use axum::extract::State;
+use axum::{extract::State, http::StatusCode};
 use synod_api::wallet::WalletList;
 use synod_service::{
     ApiError, Json, Query,
     page::{ALL, CursorGone, PageQuery, Paged},
 };
 
-use crate::{AppState, bodies::wallet_body};
+use crate::AppState;
 
 /// List the wallets
 ///
-/// All wallets of the directory by name, including locked ones.
+/// All wallets of the directory by name, including locked ones. Listing does not sync them: `height` is that of each wallet's last sync.
 #[utoipa::path(
     get,
     path = "/v1/wallets",
@@ -31,7 +31,11 @@ pub(crate) async fn list(
     let names = query.select(state.wallets.names().await?, ALL, String::clone)?;
     let mut wallets = Vec::new();
     for name in &names.items {
-        wallets.push(wallet_body(&*state.wallets.find(name).await?).await?);
+        match state.wallets.describe(name).await {
+            // It was renamed or deleted meanwhile.
+            Err(error) if error.status() == StatusCode::NOT_FOUND => {}
+            wallet => wallets.push(wallet?),
+        }
     }
     Ok(Json(names.into_body(|_| WalletList { wallets })))
 }

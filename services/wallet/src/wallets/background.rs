@@ -1,0 +1,151 @@
+//! Background work for all wallets, including those that are closed or were not opened since the start.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use synod_service::Shutdown;
+use synod_wallet_hot::store::Work;
+
+use super::{OpenWallet, Wallets, WalletsError, unlocked::current_keys};
+
+/// The pause between two scans of the wallet directory.
+const SCAN_INTERVAL: Duration = Duration::from_secs(30);
+
+/// One pass of a background task over the wallets. It holds none of them, so the others can be closed meanwhile.
+pub(crate) struct Round<'a> {
+    wallets: &'a Wallets,
+    work: Work,
+    names: std::vec::IntoIter<String>,
+}
+
+impl Round<'_> {
+    /// Returns the next wallet, which stays open until it is dropped.
+    pub(crate) async fn next(&mut self) -> Option<Arc<OpenWallet>> {
+        loop {
+            let name = self.names.next()?;
+            match self.wallets.find_for(self.work, &name).await {
+                Ok(Some(wallet)) => return Some(wallet),
+                Ok(None) => {}
+                Err(error) => {
+                    tracing::warn!(wallet = name, %error, "cannot open the wallet for background work");
+                }
+            }
+        }
+    }
+}
+
+impl Wallets {
+    /// Starts a pass over the open wallets, followed by the closed ones that have this work.
+    pub(crate) async fn round(&self, work: Work) -> Round<'_> {
+        let registry = self.registry.lock().await;
+        let closed = registry
+            .closed
+            .iter()
+            .filter(|(_, closed)| closed.work.contains(&work))
+            .map(|(name, _)| name);
+        let names: Vec<String> = registry.open.keys().chain(closed).cloned().collect();
+        Round {
+            wallets: self,
+            work,
+            names: names.into_iter(),
+        }
+    }
+
+    /// Returns a wallet that is open or has this work, without counting that as a use.
+    async fn find_for(
+        &self,
+        work: Work,
+        name: &str,
+    ) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
+        let mut registry = self.registry.lock().await;
+        if let Some(entry) = registry.open.get(name) {
+            return Ok(Some(Arc::clone(&entry.wallet)));
+        }
+        if !registry
+            .closed
+            .get(name)
+            .is_some_and(|closed| closed.work.contains(&work))
+        {
+            return Ok(None);
+        }
+        let opened = self.find_in(&mut registry, name).await;
+        // After a failure, rounds skip the wallet until the next scan discovers it again.
+        registry.closed.remove(name);
+        if let Some(entry) = registry.open.get_mut(name) {
+            entry.is_background = true;
+        }
+        opened.map(Some)
+    }
+
+    /// Until shutdown, closes expired wallets and discovers the work of closed ones. A discovered wallet that must follow the
+    /// chain is synced without waiting for a change; `retry` is the pause after that fails.
+    pub(crate) async fn maintain(self: Arc<Self>, retry: Duration, shutdown: Shutdown) {
+        let (mut unsynced, mut reported) = (BTreeSet::new(), BTreeSet::new());
+        while !shutdown.is_stopping() {
+            match self.scan(&mut reported, &shutdown).await {
+                Ok(discovered) => unsynced.extend(discovered),
+                Err(error) => tracing::warn!(%error, "cannot read the wallet directory"),
+            }
+            for name in std::mem::take(&mut unsynced) {
+                if !shutdown.is_stopping()
+                    && let Err(error) = self.sync_discovered(&name).await
+                {
+                    tracing::warn!(wallet = name, %error, "sync failed");
+                    unsynced.insert(name);
+                }
+            }
+            let pause = if unsynced.is_empty() {
+                SCAN_INTERVAL
+            } else {
+                retry
+            };
+            let _ = tokio::time::timeout(pause, shutdown.stopping()).await;
+        }
+    }
+
+    async fn sync_discovered(&self, name: &str) -> Result<(), WalletsError> {
+        if let Some(wallet) = self.find_for(Work::Sync, name).await? {
+            wallet.refresh(&self.explorer).await?;
+        }
+        Ok(())
+    }
+
+    /// Brings the registry up to date with the directory, and returns the discovered wallets that need a sync. `reported` has
+    /// the unreadable wallets that were logged.
+    async fn scan(
+        &self,
+        reported: &mut BTreeSet<String>,
+        shutdown: &Shutdown,
+    ) -> Result<Vec<String>, WalletsError> {
+        let names = self.names().await?;
+        let mut discovered = Vec::new();
+        for name in &names {
+            if shutdown.is_stopping() {
+                break;
+            }
+            let mut registry = self.registry.lock().await;
+            if registry.open.contains_key(name) {
+                self.close_if_expired(&mut registry, name).await;
+                continue;
+            }
+            match self.inspect(&mut registry, name).await {
+                Ok(closed) if closed.is_discovered && closed.work.contains(&Work::Sync) => {
+                    discovered.push(name.clone())
+                }
+                Err(error) if reported.insert(name.clone()) => {
+                    tracing::warn!(wallet = name, %error, "the wallet is unreadable; its stored payments are not sent");
+                }
+                _ => {}
+            }
+        }
+        // The command line may have deleted wallets, and requests may have created others since they were listed.
+        let exists = |name: &String| {
+            names.binary_search(name).is_ok() || self.file_version(name).iter().any(Option::is_some)
+        };
+        let mut registry = self.registry.lock().await;
+        registry.closed.retain(|name, _| exists(name));
+        registry
+            .retained
+            .retain(|name, retained| exists(name) && current_keys(&retained.keys).is_some());
+        Ok(discovered)
+    }
+}

@@ -1,0 +1,70 @@
+//! What a service needs to know about a wallet that it has not opened.
+
+use std::path::Path;
+
+use sqlx::{Connection, SqliteConnection, sqlite::SqliteConnectOptions};
+
+use super::{Store, StoreError};
+
+/// What a wallet needs done even if no request uses it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Work {
+    /// It must follow the chain, for example because a payment is not in a block yet.
+    Sync,
+}
+
+/// A wallet has a kind of work if one of that kind's queries returns a row.
+const QUERIES: &[(Work, &str)] = &[
+    // A PSBT stays a draft, or is released, when its transaction reaches the network.
+    (
+        Work::Sync,
+        "SELECT 1 FROM payments LEFT JOIN transactions USING (txid) WHERE state = 'signed' \
+         OR (last_seen > coalesce(last_evicted, 0) AND txid NOT IN (SELECT txid FROM anchors)) LIMIT 1",
+    ),
+];
+
+/// The state of a wallet's database.
+#[derive(Debug, Default)]
+pub struct Summary {
+    /// The height of the chain at the last sync; `None` before the first.
+    pub height: Option<u32>,
+    /// The pending background work.
+    pub work: Vec<Work>,
+}
+
+impl Store {
+    /// Reads the summary of a database without loading, creating or migrating it.
+    ///
+    /// # Errors
+    /// When SQLite fails.
+    pub async fn summary(path: &Path) -> Result<Summary, StoreError> {
+        if !path.exists() {
+            return Ok(Summary::default());
+        }
+        let options = SqliteConnectOptions::new().filename(path);
+        let mut connection = SqliteConnection::connect_with(&options).await?;
+        let height = "SELECT (SELECT coalesce(max(height), 0) FROM blocks) FROM wallet WHERE synced_at IS NOT NULL";
+        let height = find_number(&mut connection, height).await?;
+        let mut work = Vec::new();
+        for &(kind, query) in QUERIES {
+            if find_number(&mut connection, query).await?.is_some() {
+                work.push(kind);
+            }
+        }
+        connection.close().await?;
+        Ok(Summary { height, work })
+    }
+}
+
+/// Runs a query. A table that an older schema lacks counts as empty.
+async fn find_number(
+    connection: &mut SqliteConnection,
+    query: &'static str,
+) -> Result<Option<u32>, sqlx::Error> {
+    match sqlx::query_scalar(query).fetch_optional(connection).await {
+        Err(sqlx::Error::Database(error)) if error.message().starts_with("no such table") => {
+            Ok(None)
+        }
+        result => result,
+    }
+}
