@@ -12,6 +12,7 @@ mod records;
 mod reserves;
 mod signers;
 mod stake;
+mod tokens;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -52,6 +53,7 @@ pub use self::stake::{
     BondStake, DelegateStake, UnbondStake, WalletSlashedStake, WalletStake, WalletStakeOutput,
     WalletStakeReport, WalletStakeTerms, WithdrawStake,
 };
+pub use self::tokens::{CreateWalletToken, TokenScope, WalletToken, WalletTokenList};
 use crate::{AmountSat, HashHex};
 
 /// The most recipients of one payment.

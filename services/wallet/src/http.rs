@@ -16,6 +16,7 @@ mod signers;
 mod stake;
 mod stores;
 mod sweep;
+mod tokens;
 mod wallets;
 
 use synod_service::{body_limit, idempotent, routes};
@@ -31,6 +32,8 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(wallets::unlock))
         .routes(routes!(wallets::backup))
         .routes(routes!(wallets::signer_key))
+        .routes(routes!(tokens::list, tokens::create))
+        .routes(routes!(tokens::revoke))
         .routes(routes!(addresses::list, addresses::create))
         .routes(routes!(balance::show))
         .routes(routes!(coins::list))

@@ -1,4 +1,4 @@
-//! The wallet service: wallets over REST, for programs on the same machine.
+//! The wallet service: wallets over REST.
 //!
 //! Routes:
 //! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/stake|/stores|/reserves|/contracts|/signers]]`,
@@ -7,6 +7,7 @@
 //! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
 //! each finishes its current wallet; payments that are signed and not yet sent are durable and sent at the next start.
 
+mod auth;
 mod bodies;
 mod coins;
 mod contracts;
@@ -127,7 +128,8 @@ pub(crate) struct AppState {
 #[openapi(
     info(
         title = "Synod wallet service",
-        description = "Wallets for applications on the same machine. All routes under `/v1` require the bearer token. The examples use the \
+        description = "Wallets for applications. All routes under `/v1` require the operator's bearer token or, where they name a scope, \
+            a token of that wallet. The examples use the \
             wallet `faucet` of `synod up`, and the wallet `shop` that the example of `POST /v1/wallets` creates from public seed words.",
         license(name = "MIT OR Apache-2.0", identifier = "MIT OR Apache-2.0")
     ),
@@ -242,8 +244,8 @@ fn router(
         let routes = examples::add(http::routes()).with_state(state.clone());
         let streams = examples::add(http::streams()).with_state(state.clone());
         App::new(Document::openapi(), &config.limits)
-            .routes(token.protect(routes))
-            .streams(token.protect(streams))
+            .routes(auth::protect(routes, &token, &state.wallets))
+            .streams(auth::protect(streams, &token, &state.wallets))
             .access(config.access.clone())
             .idempotency_keys(&config.idempotency_keys)
             .health(&health)
@@ -254,7 +256,7 @@ fn router(
 /// Returns the service's OpenAPI document.
 pub fn openapi() -> utoipa::openapi::OpenApi {
     let routes = examples::add(http::routes().merge(http::streams()));
-    let (_, routes) = routes.split_for_parts();
+    let (_, routes) = auth::scopes::document(routes).split_for_parts();
     let mut document = Document::openapi();
     document.merge(routes);
     synod_service::docs::complete(document)

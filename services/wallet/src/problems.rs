@@ -23,6 +23,20 @@ synod_service::problems! {
         BadAccount = 422 => "account-out-of-range",
     }
 
+    /// Why a wallet token is not created or revoked.
+    TokenProblem {
+        /// The wallet has no token with this id
+        NotFound = 404 => "token-not-found",
+        /// The wallet has the maximum number of tokens
+        TooMany = 409 => "too-many-tokens",
+    }
+
+    /// Why a valid wallet token is refused.
+    ScopeProblem {
+        /// The wallet token's scope does not include this route
+        Insufficient = 403 => "insufficient-scope",
+    }
+
     /// Why a backup is not restored.
     BackupProblem {
         /// The file is not a backup, or is damaged

@@ -15,6 +15,7 @@ mod psbts;
 mod registry;
 pub(super) mod restart;
 mod test_wallets;
+pub(crate) mod tokens;
 mod unlocked;
 
 use std::{

@@ -29,7 +29,8 @@ const NODE: [&str; 10] = [
     "snapshot",
     "background",
 ];
-const WALLET_ENDINGS: [&str; 6] = [
+const WALLET_ENDINGS: [&str; 7] = [
+    ".tokens.json",
     ".wallet",
     ".watch.json",
     ".contracts",

@@ -25,6 +25,8 @@ pub const KEYSTORE_ENDING: &str = ".wallet";
 pub const WATCH_ONLY_ENDING: &str = ".watch.json";
 /// Ending of the file with a wallet's contracts.
 pub const CONTRACTS_ENDING: &str = ".contracts";
+/// Ending of the file with the hashes of a wallet's tokens for the wallet service.
+pub const TOKENS_ENDING: &str = ".tokens.json";
 /// Ending of the hot wallet's database.
 pub const DATABASE_ENDING: &str = ".sqlite";
 

@@ -11,6 +11,7 @@ mod records;
 mod signers;
 mod stake;
 mod stores;
+mod tokens;
 
 use reqwest::RequestBuilder;
 

@@ -178,15 +178,7 @@ impl Token {
     /// # Errors
     /// 401 without the token.
     pub fn check(&self, headers: &HeaderMap) -> Result<(), ApiError> {
-        let mut values = headers.get_all(header::AUTHORIZATION).iter();
-        let sent = match (values.next(), values.next()) {
-            (Some(value), None) => value.as_bytes(),
-            _ => b"",
-        };
-        let secret = match sent.split_at_checked(7) {
-            Some((scheme, rest)) if scheme.eq_ignore_ascii_case(b"bearer ") => rest,
-            _ => b"",
-        };
+        let secret = bearer(headers);
         let mut accepted = std::iter::once(&self.secret).chain(&self.shared);
         if accepted.any(|it| secret.ct_eq(it.as_bytes()).into()) {
             return Ok(());
@@ -219,6 +211,20 @@ impl Token {
     }
 }
 
+/// Returns the bearer token of a request; empty unless it has exactly one.
+#[must_use]
+pub fn bearer(headers: &HeaderMap) -> &[u8] {
+    let mut values = headers.get_all(header::AUTHORIZATION).iter();
+    let sent = match (values.next(), values.next()) {
+        (Some(value), None) => value.as_bytes(),
+        _ => b"",
+    };
+    match sent.split_at_checked(7) {
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case(b"bearer ") => rest,
+        _ => b"",
+    }
+}
+
 fn shared_file(token_file: &Path) -> PathBuf {
     let mut path = token_file.as_os_str().to_owned();
     path.push(".shared");
@@ -237,7 +243,7 @@ async fn guard(State(token): State<Token>, request: Request, next: Next) -> Resp
 
 /// Logs a request without the operator's token: once per address for a missing token, and once for a
 /// wrong one.
-fn log_refusal(request: &Request) {
+pub fn log_refusal(request: &Request) {
     static LOGGED: LogOnce<(Option<IpAddr>, bool)> = LogOnce::new();
     let address = request.extensions().get::<ConnectInfo<SocketAddr>>();
     let address = address.map(|it| subscriber(it.0.ip()));

@@ -98,7 +98,11 @@ async fn run_once(request: Request, next: Next) -> Result<Response, ApiError> {
     let keys =
         keys.ok_or_else(|| ApiError::internal("an idempotent route is outside of an App"))?;
     let body = read_body(Request::from_parts(parts.clone(), body)).await?;
-    let key = parse_key(parts.headers.get(HEADER))?;
+    let mut key = parse_key(parts.headers.get(HEADER))?;
+    if let Some(IdempotencyNamespace(namespace)) = parts.extensions.get() {
+        // No header value contains a line break.
+        key = format!("{namespace}\n{key}");
+    }
     let fingerprint = keys.fingerprint(&parts.uri, &body);
     let request = Request::from_parts(parts, body.into());
     let work = execute(request, next, RequestContext::current()).in_current_span();
@@ -137,6 +141,10 @@ async fn execute(request: Request, next: Next, context: Option<RequestContext>) 
 
 /// The response to a request, once there is one.
 type Outcome = Option<Response<Bytes>>;
+
+/// A request extension that gives a caller its own keys, so that it can neither replay nor occupy those of others.
+#[derive(Debug, Clone)]
+pub struct IdempotencyNamespace(pub String);
 
 /// The idempotency keys of a service, in the extensions of each request.
 #[derive(Clone, Default)]

@@ -6,7 +6,8 @@ use crate::{running::Running, support::address};
 
 /// Operations that need the caller's own device, transaction, backup or taproot coins, or never end. Those on stores need a real
 /// explorer, and run in the tests of `synod`.
-const NEED_OWN_DATA: [&str; 7] = [
+const NEED_OWN_DATA: [&str; 8] = [
+    "{token_id}",
     "{name}/reserves/private",
     "{txid}",
     "{payment}",

@@ -14,12 +14,14 @@ use std::{
 use synod_wallet_core::keystore::create_private_file;
 
 use super::{
-    CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, WATCH_ONLY_ENDING, WalletName,
+    CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, TOKENS_ENDING, WATCH_ONLY_ENDING,
+    WalletName,
 };
 use crate::exit::{Exit, Failure};
 
 /// What the names of a wallet's files end in.
-const ENDINGS: [&str; 7] = [
+const ENDINGS: [&str; 8] = [
+    TOKENS_ENDING,
     KEYSTORE_ENDING,
     WATCH_ONLY_ENDING,
     CONTRACTS_ENDING,

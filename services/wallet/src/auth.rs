@@ -1,0 +1,94 @@
+//! Authorization: the operator's token permits everything, and a wallet's token the routes of its scope on that wallet.
+
+pub(crate) mod scopes;
+
+use std::sync::Arc;
+
+use axum::{
+    RequestExt as _,
+    body::{Body, HttpBody as _},
+    extract::{MatchedPath, RawPathParams, Request, State},
+    http::StatusCode,
+    middleware::{Next, from_fn_with_state},
+    response::Response,
+};
+use futures_util::StreamExt as _;
+use synod_api::problem::code;
+use synod_service::{
+    ApiError, IdempotencyNamespace, Shutdown, Token,
+    auth::{bearer, log_refusal},
+};
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::{Wallets, wallets::tokens::PREFIX};
+
+/// Lets only authorized requests through to some routes.
+pub(crate) fn protect(
+    routes: OpenApiRouter,
+    operator: &Token,
+    wallets: &Arc<Wallets>,
+) -> OpenApiRouter {
+    let state = (operator.clone(), Arc::clone(wallets));
+    scopes::document(routes).route_layer(from_fn_with_state(state, authorize))
+}
+
+async fn authorize(
+    State((operator, wallets)): State<(Token, Arc<Wallets>)>,
+    route: MatchedPath,
+    mut request: Request,
+    next: Next,
+) -> Result<Response, ApiError> {
+    let Err(refusal) = operator.check(request.headers()) else {
+        return Ok(next.run(request).await);
+    };
+    let secret = bearer(request.headers()).to_vec();
+    if !secret.starts_with(PREFIX.as_bytes()) {
+        log_refusal(&request);
+        return Err(refusal);
+    }
+    let grant = match wallet_name(&mut request).await {
+        Some(name) => wallets.authenticate(&name, &secret).await?,
+        None => None,
+    };
+    let Some(grant) = grant else {
+        log_refusal(&request);
+        let detail =
+            "The wallet token is unknown or revoked, or this is not a route of its wallet.";
+        return Err(ApiError::new(
+            StatusCode::UNAUTHORIZED,
+            code::UNAUTHORIZED,
+            detail,
+        ));
+    };
+    scopes::check(grant.scope, request.method(), route.as_str())?;
+    request
+        .extensions_mut()
+        .insert(IdempotencyNamespace(grant.token_id));
+    run_until(&grant.ended, request, next).await
+}
+
+/// Returns the wallet in the path, decoded as the handler will see it.
+async fn wallet_name(request: &mut Request) -> Option<String> {
+    let parameters = request.extract_parts::<RawPathParams>().await.ok()?;
+    let (_, name) = parameters.iter().find(|(key, _)| *key == "name")?;
+    Some(name.to_owned())
+}
+
+/// Runs a request, and the stream that it may return, only while its grant lasts.
+///
+/// Security: otherwise a request whose body is held back could act after a revocation, or on the next wallet of that name.
+async fn run_until(ended: &Shutdown, request: Request, next: Next) -> Result<Response, ApiError> {
+    let response = tokio::select! {
+        biased;
+        // Not 401, which would claim that the request had no effect.
+        () = ended.stopping() => return Err(ApiError::unavailable(
+            "The token was revoked, or its wallet renamed or deleted, during the request, which may have taken effect.",
+        )),
+        response = next.run(request) => response,
+    };
+    if response.body().size_hint().exact().is_some() {
+        return Ok(response);
+    }
+    Ok(response
+        .map(|body| Body::from_stream(body.into_data_stream().take_until(ended.stopping_owned()))))
+}

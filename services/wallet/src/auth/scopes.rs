@@ -1,0 +1,118 @@
+//! The routes that wallet tokens may use. A route that is not listed here requires the operator's token.
+
+use axum::http::Method;
+use synod_api::wallet::TokenScope::{self, Read, Receive, Spend};
+use synod_service::ApiError;
+use utoipa::IntoResponses as _;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::problems::ScopeProblem;
+
+const WALLET: &str = "/v1/wallets/{name}";
+
+/// The lowest scope for each method and path below [`WALLET`].
+///
+/// Security: `psbts/sign` is left out on purpose, because it also signs for multisig wallets that share this wallet's keys.
+const ROUTES: &[(TokenScope, &str, &str)] = &[
+    (Read, "GET", ""),
+    (Read, "GET", "/addresses"),
+    (Read, "GET", "/addresses/{address}"),
+    (Read, "GET", "/balance"),
+    (Read, "GET", "/coins"),
+    (Read, "GET", "/events"),
+    (Read, "GET", "/history"),
+    (Read, "GET", "/history/export"),
+    (Read, "GET", "/labels"),
+    (Read, "GET", "/labels/export"),
+    (Read, "GET", "/outputs"),
+    (Read, "GET", "/payments"),
+    (Read, "GET", "/payments/{txid}"),
+    (Read, "GET", "/payout-queue"),
+    (Read, "GET", "/payouts"),
+    (Read, "GET", "/payouts/{payout}"),
+    (Read, "GET", "/stake"),
+    (Read, "GET", "/transactions"),
+    (Read, "GET", "/transactions/{txid}"),
+    (Receive, "POST", "/addresses"),
+    (Spend, "POST", "/coins/freeze"),
+    (Spend, "POST", "/coins/unfreeze"),
+    (Spend, "PUT", "/labels"),
+    (Spend, "POST", "/payments"),
+    (Spend, "DELETE", "/payments/{txid}"),
+    (Spend, "POST", "/payments/{txid}/{mending}"),
+    (Spend, "POST", "/payments/{txid}/{mending}/psbt"),
+    (Spend, "PUT", "/payout-queue"),
+    (Spend, "POST", "/payout-queue/flush"),
+    (Spend, "POST", "/payouts"),
+    (Spend, "DELETE", "/payouts/{payout}"),
+    (Spend, "POST", "/payouts/{payout}/retry"),
+    (Spend, "POST", "/psbts"),
+    (Spend, "DELETE", "/psbts/{payment}"),
+];
+
+fn required(method: &str, route: &str) -> Option<TokenScope> {
+    let method = if method == "HEAD" { "GET" } else { method };
+    let wanted = (method, route.strip_prefix(WALLET)?);
+    ROUTES
+        .iter()
+        .find_map(|&(scope, method, path)| ((method, path) == wanted).then_some(scope))
+}
+
+/// Refuses a route that a scope does not include.
+pub(super) fn check(scope: TokenScope, method: &Method, route: &str) -> Result<(), ApiError> {
+    let detail = match required(method.as_str(), route) {
+        Some(needed) if needed <= scope => return Ok(()),
+        Some(needed) => {
+            format!("This route requires the scope `{needed}`; the token has `{scope}`.")
+        }
+        None => "This route requires the operator's token.".to_owned(),
+    };
+    Err(ScopeProblem::Insufficient.error(detail))
+}
+
+/// Adds the scopes to the documentation of some routes.
+pub(crate) fn document<S: Clone + Send + Sync + 'static>(
+    mut routes: OpenApiRouter<S>,
+) -> OpenApiRouter<S> {
+    let paths = routes.get_openapi_mut().paths.paths.iter_mut();
+    for (path, item) in paths.filter(|(path, _)| path.starts_with(WALLET)) {
+        for (method, operation) in [
+            ("GET", &mut item.get),
+            ("POST", &mut item.post),
+            ("PUT", &mut item.put),
+            ("PATCH", &mut item.patch),
+            ("DELETE", &mut item.delete),
+        ] {
+            let Some(operation) = operation else { continue };
+            let scope = required(method, path);
+            if let Some(scope) = scope {
+                let note = format!("\n\nA wallet token needs the scope `{scope}`.");
+                operation
+                    .description
+                    .get_or_insert_default()
+                    .push_str(&note);
+            }
+            if scope != Some(Read) {
+                operation
+                    .responses
+                    .responses
+                    .extend(ScopeProblem::responses());
+            }
+        }
+    }
+    routes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_listed_route_exists() {
+        let document = serde_json::json!(crate::openapi());
+        for (_, method, path) in ROUTES {
+            let operation = &document["paths"][format!("{WALLET}{path}")][method.to_lowercase()];
+            assert!(operation.is_object(), "{method} {path}");
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! The tokens of a wallet, stored as hashes in `NAME.tokens.json`.
+//!
+//! The file is renamed and deleted with the wallet. It is separate from the database so that a wrong token opens no wallet,
+//! and so that restoring a backup revives no revoked token. Every access holds the registry's lock, which orders it with
+//! renames, deletions and revocations.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use synod_api::wallet::{TokenScope, WalletToken};
+use synod_service::{ApiError, Shutdown, Token};
+use synod_wallet_core::{
+    bitcoin::hashes::{Hash as _, sha256},
+    keystore::{PrivateFileError, read_private_file, replace_private_file},
+};
+use synod_wallet_hot::hot::now_unix;
+use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
+
+use super::{Wallets, WalletsError, registry::Registry};
+use crate::problems::TokenProblem;
+
+/// Distinguishes wallet tokens from the operator's, also for secret scanners.
+pub(crate) const PREFIX: &str = "synod_wallet_";
+/// The most tokens of one wallet.
+const MAX_TOKENS: usize = 100;
+const MAX_FILE_BYTES: u64 = 1 << 20;
+/// How many hex digits of a token's hash are its id.
+const ID_DIGITS: usize = 16;
+
+#[derive(Default, Serialize, Deserialize)]
+struct TokenFile {
+    /// The checksum of the wallet's descriptors. A file left behind by a manual deletion grants nothing on another wallet.
+    wallet: String,
+    tokens: Vec<StoredToken>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct StoredToken {
+    sha256: String,
+    scope: TokenScope,
+    label: Option<String>,
+    created_at: u64,
+}
+
+impl StoredToken {
+    fn id(&self) -> String {
+        self.sha256.chars().take(ID_DIGITS).collect()
+    }
+
+    fn body(&self) -> WalletToken {
+        WalletToken::new(self.id(), self.scope, self.label.clone(), self.created_at)
+    }
+}
+
+/// What a valid token permits.
+pub(crate) struct Grant {
+    pub(crate) token_id: String,
+    pub(crate) scope: TokenScope,
+    /// Fires when the token is revoked, or the wallet gives up its name.
+    pub(crate) ended: Shutdown,
+}
+
+impl Wallets {
+    /// Creates a token; the result is the only place that has its secret.
+    pub(crate) async fn create_token(
+        &self,
+        name: &str,
+        scope: TokenScope,
+        label: Option<String>,
+    ) -> Result<WalletToken, ApiError> {
+        let registry = self.registry.lock().await;
+        let mut file = self.current_tokens(&registry, name)?;
+        if file.tokens.len() >= MAX_TOKENS {
+            let detail = format!("A wallet has at most {MAX_TOKENS} tokens; revoke one first.");
+            return Err(TokenProblem::TooMany.error(detail));
+        }
+        let random = Token::generate().map_err(ApiError::internal)?;
+        let secret = format!("{PREFIX}{}", random.reveal());
+        let stored = StoredToken {
+            sha256: hash(secret.as_bytes()),
+            scope,
+            label,
+            created_at: now_unix(),
+        };
+        let mut body = stored.body();
+        body.token = Some(secret);
+        file.tokens.push(stored);
+        self.write_tokens(name, &file)?;
+        Ok(body)
+    }
+
+    /// Lists a wallet's tokens, oldest first.
+    pub(crate) async fn tokens(&self, name: &str) -> Result<Vec<WalletToken>, ApiError> {
+        let registry = self.registry.lock().await;
+        let file = self.current_tokens(&registry, name)?;
+        Ok(file.tokens.iter().map(StoredToken::body).collect())
+    }
+
+    /// Revokes a token, and ends its running requests.
+    pub(crate) async fn revoke_token(&self, name: &str, id: &str) -> Result<(), ApiError> {
+        let mut registry = self.registry.lock().await;
+        let mut file = self.current_tokens(&registry, name)?;
+        let Some(index) = file.tokens.iter().position(|token| token.id() == id) else {
+            return Err(TokenProblem::NotFound.error("The wallet has no token with this id."));
+        };
+        file.tokens.remove(index);
+        self.write_tokens(name, &file)?;
+        if let Some(ended) = registry
+            .grants
+            .get_mut(name)
+            .and_then(|grants| grants.remove(id))
+        {
+            ended.begin();
+        }
+        Ok(())
+    }
+
+    /// Looks up a bearer token; `None` unless the wallet exists and the token is one of its own.
+    pub(crate) async fn authenticate(
+        &self,
+        name: &str,
+        secret: &[u8],
+    ) -> Result<Option<Grant>, ApiError> {
+        if WalletName::parse(name).is_err() {
+            return Ok(None);
+        }
+        let sent = hash(secret);
+        let mut registry = self.registry.lock().await;
+        let file = self.read_tokens(name)?;
+        // Security: timing could reveal only a hash, and a token has 256 random bits.
+        let Some(token) = file.tokens.iter().find(|token| token.sha256 == sent) else {
+            return Ok(None);
+        };
+        match self.checksum(&registry, name) {
+            Ok(checksum) if checksum == file.wallet => {}
+            Ok(_) | Err(WalletsError::NotFound(_)) => return Ok(None),
+            Err(error) => return Err(error.into()),
+        }
+        let grants = registry.grants.entry(name.to_owned()).or_default();
+        Ok(Some(Grant {
+            token_id: token.id(),
+            scope: token.scope,
+            ended: grants.entry(token.id()).or_default().clone(),
+        }))
+    }
+
+    fn checksum(&self, registry: &Registry, name: &str) -> Result<String, WalletsError> {
+        Ok(match registry.open.get(name) {
+            Some(entry) => entry.wallet.hot.descriptors().checksum(),
+            None => self.read_access(registry, name)?.descriptors.checksum(),
+        })
+    }
+
+    /// Reads the tokens of the wallet that has this name now.
+    fn current_tokens(&self, registry: &Registry, name: &str) -> Result<TokenFile, ApiError> {
+        let wallet = self.checksum(registry, name)?;
+        let file = self.read_tokens(name)?;
+        let tokens = if file.wallet == wallet {
+            file.tokens
+        } else {
+            Vec::new()
+        };
+        Ok(TokenFile { wallet, tokens })
+    }
+
+    fn read_tokens(&self, name: &str) -> Result<TokenFile, ApiError> {
+        let path = self.tokens_path(name);
+        match read_private_file(&path, MAX_FILE_BYTES) {
+            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
+                ApiError::internal(format!(
+                    "{} is damaged ({error}); delete it and create new tokens",
+                    path.display()
+                ))
+            }),
+            Err(PrivateFileError::NotFound(_)) => Ok(TokenFile::default()),
+            Err(error) => Err(ApiError::internal(error)),
+        }
+    }
+
+    /// Correctness: this blocks. On another thread the write could outlast a dropped request's lock, and undo a revocation.
+    fn write_tokens(&self, name: &str, file: &TokenFile) -> Result<(), ApiError> {
+        let bytes = serde_json::to_vec_pretty(file).map_err(ApiError::internal)?;
+        replace_private_file(&self.tokens_path(name), &bytes).map_err(ApiError::internal)
+    }
+
+    fn tokens_path(&self, name: &str) -> PathBuf {
+        self.home.dir().join(format!("{name}{TOKENS_ENDING}"))
+    }
+}
+
+fn hash(secret: &[u8]) -> String {
+    sha256::Hash::hash(secret).to_string()
+}
