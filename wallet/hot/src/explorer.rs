@@ -71,7 +71,7 @@ pub enum ExplorerError {
     #[error("the explorer is not contacted in offline mode")]
     Offline,
     /// The address is not of the form `http://host:port/path`.
-    #[error("invalid explorer URL '{0}' (expected http://HOST:PORT/PATH)")]
+    #[error("invalid explorer URL '{0}' (expected http://HOST:PORT/PATH, or the same with https)")]
     Url(String),
 }
 
@@ -105,7 +105,7 @@ impl Explorer {
     /// Creates a client from the URL of an Esplora API, with or without `/api`, and the timeout of each request.
     ///
     /// # Errors
-    /// [`ExplorerError::Url`] unless it begins with `http://`.
+    /// [`ExplorerError::Url`] unless it begins with `http://` or `https://`.
     pub fn new(url: &str, timeout: Duration) -> Result<Self, ExplorerError> {
         Ok(Self {
             http: http::Http::new(
@@ -129,7 +129,14 @@ impl Explorer {
     /// [`ExplorerError::Rejected`] with the network's words when it is refused.
     pub async fn broadcast(&self, transaction: &Transaction) -> Result<(), ExplorerError> {
         let body = ("text/plain", serialize_hex(transaction));
-        self.http.send("/tx", Some(body)).await?.success().map(drop)
+        let response = self.http.send("/tx", Some(body)).await?;
+        match response.success() {
+            // Correctness: a node may have accepted the first copy, so this refusal is not definite.
+            Err(ExplorerError::Rejected(reason)) if response.is_resent => {
+                Err(ExplorerError::Deferred(reason))
+            }
+            result => result.map(drop),
+        }
     }
 
     /// Returns the confirmation status of a transaction; `None` when it is unknown.
@@ -185,6 +192,23 @@ impl Explorer {
         script: &ScriptBuf,
         limit: usize,
     ) -> Result<Vec<(Transaction, Option<u32>)>, ExplorerError> {
+        let history = self.script_history(script, limit).await?;
+        Ok(history
+            .iter()
+            .map(|tx| {
+                (
+                    tx.to_tx(),
+                    tx.status.block_height.filter(|_| tx.status.confirmed),
+                )
+            })
+            .collect())
+    }
+
+    async fn script_history(
+        &self,
+        script: &Script,
+        limit: usize,
+    ) -> Result<Vec<Tx>, ExplorerError> {
         let mut found = Vec::new();
         let (base, mut last) = (script_path(script), None);
         loop {
@@ -196,10 +220,7 @@ impl Explorer {
             let mut confirmed = page.iter().filter(|tx| tx.status.confirmed);
             let is_last = confirmed.clone().count() < CHAIN_PAGE;
             last = confirmed.next_back().map(|tx| tx.txid);
-            found.extend(page.iter().map(|tx| {
-                let height = tx.status.block_height.filter(|_| tx.status.confirmed);
-                (tx.to_tx(), height)
-            }));
+            found.extend(page);
             if found.len() > limit {
                 let message = format!("more than {limit} transactions of one address");
                 return Err(ExplorerError::Invalid(message));
@@ -264,14 +285,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_plain_http_addresses_are_taken() {
-        for good in ["http://127.0.0.1:9332/api", "http://explorer:9332/api/"] {
+    fn only_http_and_https_urls_are_accepted() {
+        for good in [
+            "http://127.0.0.1:9332/api",
+            "http://explorer:9332/api/",
+            "https://x",
+        ] {
             assert!(
                 Explorer::new(good, Duration::from_secs(1)).is_ok(),
                 "{good}"
             );
         }
-        for bad in ["", "http://", "https://x", "127.0.0.1:9332", "http://a b"] {
+        for bad in ["", "http://", "ftp://x", "127.0.0.1:9332", "http://a b"] {
             assert_eq!(
                 Explorer::new(bad, Duration::from_secs(1))
                     .map(|_| ())

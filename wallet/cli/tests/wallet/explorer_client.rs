@@ -24,3 +24,15 @@ fn a_local_explorer_is_not_reached_through_the_proxy_of_the_environment() {
     command.env("http_proxy", proxy.url().trim_end_matches("/api"));
     assert_eq!(synod_wallet_testing::ok(command)["total_sat"], 500_000);
 }
+
+#[test]
+fn a_broadcast_that_loses_its_connection_is_resent_and_a_refusal_is_then_undecided() {
+    let program = HotProgram::funded(&[500_000]);
+    let send = ["send", "--to", &format!("{ELSEWHERE}:50000"), "--yes"];
+    program.mock.chain().drops_next_broadcast = true;
+    let paid = program.ok(&send);
+    assert_eq!(program.mock.chain().posted, [txid(&paid)]);
+    program.mock.chain().drops_next_broadcast = true;
+    program.mock.chain().rejects = Some("mempool full");
+    program.command(&send).assert().code(11);
+}

@@ -71,6 +71,8 @@ pub(crate) struct Chain {
     pub(crate) checks_lock_time: bool,
     /// Drops the connection after a post was taken in, before it is answered.
     pub(crate) silent_posts: bool,
+    /// Closes the connection of the next broadcast without a response.
+    pub(crate) drops_next_broadcast: bool,
     /// Tells when a transaction is posted, and never answers; says whether it takes the transaction in.
     pub(crate) hangs: Option<(Sender<()>, bool)>,
     /// Redirects every request to the API at this URL, with status 301.
@@ -210,7 +212,7 @@ impl Chain {
         })
     }
 
-    /// Mempool first, then the chain from its tip; pages of 25 as Esplora's.
+    /// Mempool first, then the chain from its tip; pages of 25 confirmed ones as Esplora's.
     fn script_transactions(&self, hash: &str, after: Option<&str>) -> Value {
         let is = |script: &ScriptBuf| sha256::Hash::hash(script.as_bytes()).to_string() == hash;
         let touches = |tx: &Transaction| {
@@ -237,9 +239,10 @@ impl Chain {
                 .position(|(tx, _)| tx.compute_txid().to_string() == after);
             found = at.map_or(Vec::new(), |at| found.split_off(at + 1));
         }
+        let unconfirmed = found.partition_point(|(_, height)| height.is_none());
         found
             .iter()
-            .take(25)
+            .take(unconfirmed + 25)
             .map(|(tx, height)| self.transaction_json(tx, *height))
             .collect()
     }
@@ -599,6 +602,9 @@ fn serve(mut stream: TcpStream, chain: &Mutex<Chain>) {
         let mut chain = chain
             .lock()
             .expect("no test panics while it holds the chain");
+        if path == "/tx" && std::mem::take(&mut chain.drops_next_broadcast) {
+            return;
+        }
         let answer = chain.respond(method, path, &String::from_utf8_lossy(&body));
         if method == "POST" && chain.silent_posts {
             return;

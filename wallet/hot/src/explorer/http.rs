@@ -22,9 +22,11 @@ use super::ExplorerError;
 /// The largest response body, in bytes. The explorer ends a sync response after 4 MiB of transactions and the rest of the
 /// current block, in hex.
 const MAX_BODY_BYTES: usize = 64 * 1024 * 1024;
+/// How long an unused connection is kept; the explorer closes it after 5 seconds.
+const POOL_IDLE: Duration = Duration::from_secs(4);
 const MAX_REDIRECTS: usize = 10;
 /// Retries of a read after status 429, 500 or 503.
-pub(super) const MAX_RETRIES: usize = 4;
+const MAX_RETRIES: usize = 4;
 /// The delay before the first retry; it doubles each time.
 const RETRY_DELAY: Duration = Duration::from_millis(256);
 pub(super) const TIP_HEIGHT: &str = "/blocks/tip/height";
@@ -45,6 +47,8 @@ pub(super) struct Http {
 /// A complete response.
 pub(super) struct Response {
     pub(super) status: u16,
+    /// Whether the request was sent twice; the explorer may have processed both.
+    pub(super) is_resent: bool,
     body: Vec<u8>,
     /// The explorer's URL, for error messages.
     url: String,
@@ -53,14 +57,14 @@ pub(super) struct Response {
 impl Http {
     pub(super) fn new(url: &str, timeout: Duration) -> Result<Self, ExplorerError> {
         let invalid = || ExplorerError::Url(displayable(url));
-        let is_http = url.starts_with("http://") && !url.contains(char::is_whitespace);
+        let is_http = (url.starts_with("http://") || url.starts_with("https://"))
+            && !url.contains(char::is_whitespace);
         let parsed = Url::parse(url).ok().filter(|_| is_http);
         let parsed = parsed.ok_or_else(invalid)?;
         let mut client = synod_api::client::http_builder()
             .timeout(timeout)
             .redirect(Policy::none())
-            // A broadcast on a connection that the explorer is just closing would have an unknown result.
-            .pool_max_idle_per_host(0)
+            .pool_idle_timeout(POOL_IDLE)
             .no_proxy();
         if let Some(proxy) = proxy_for(&parsed) {
             client = client.proxy(proxy);
@@ -99,7 +103,7 @@ impl Http {
         self.get_url(&format!("{}{path}", self.root().await)).await
     }
 
-    /// Sends a request once: POST with a body, else GET.
+    /// Sends a POST with a body, else a GET. It is repeated only if the connection is lost, once.
     pub(super) async fn send(
         &self,
         path: &str,
@@ -123,7 +127,7 @@ impl Http {
     /// Correctness: redirects are followed here because reqwest repeats a POST as a GET after 301 and 302, and the success of
     /// that would be taken for a broadcast.
     async fn send_url(&self, url: &str, post: Option<Post>) -> Result<Response, ExplorerError> {
-        let mut url = url.to_owned();
+        let (mut url, mut is_resent) = (url.to_owned(), false);
         for _ in 0..=MAX_REDIRECTS {
             let mut request = match post.clone() {
                 Some((kind, body)) => self.client.post(&url).header(CONTENT_TYPE, kind).body(body),
@@ -133,10 +137,18 @@ impl Http {
             for (name, value) in context.flat_map(RequestContext::into_headers) {
                 request = request.header(name, value);
             }
-            let response = request.send().await.map_err(|e| self.failed(&e))?;
+            let response = match request.send().await {
+                Ok(response) => response,
+                // The explorer may just have closed a pooled connection.
+                Err(error) if !(is_resent || error.is_connect() || error.is_timeout()) => {
+                    is_resent = true;
+                    continue;
+                }
+                Err(error) => return Err(self.failed(&error)),
+            };
             match redirect_of(&response) {
                 Some(target) => url = target.into(),
-                None => return self.read(response).await,
+                None => return self.read(response, is_resent).await,
             }
         }
         Err(ExplorerError::Unreachable {
@@ -145,7 +157,11 @@ impl Http {
         })
     }
 
-    async fn read(&self, mut response: reqwest::Response) -> Result<Response, ExplorerError> {
+    async fn read(
+        &self,
+        mut response: reqwest::Response,
+        is_resent: bool,
+    ) -> Result<Response, ExplorerError> {
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|e| self.failed(&e))? {
             if body.len() + chunk.len() > MAX_BODY_BYTES {
@@ -156,6 +172,7 @@ impl Http {
         }
         Ok(Response {
             status: response.status().as_u16(),
+            is_resent,
             body,
             url: self.url.clone(),
         })
@@ -190,28 +207,33 @@ impl Response {
     }
 }
 
-/// Returns the proxy that `http_proxy` or `all_proxy` names, the variables that BDK's client reads too. A local explorer
+/// Returns the proxy that `http_proxy`, `https_proxy` or `all_proxy` names. A local explorer
 /// and the hosts in `no_proxy` are reached directly.
 fn proxy_for(url: &Url) -> Option<Proxy> {
     let host = url.host_str()?.trim_matches(['[', ']']);
     if host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()) {
         return None;
     }
-    let mut variables = ["http_proxy", "all_proxy", "ALL_PROXY"].into_iter();
+    let for_scheme = format!("{}_proxy", url.scheme());
+    let mut variables = [for_scheme.as_str(), "all_proxy", "ALL_PROXY"].into_iter();
     let proxy = variables.find_map(|name| std::env::var(name).ok())?;
     let is_http = proxy.starts_with("http://") || !proxy.contains("://");
-    let proxy = Proxy::http(proxy).ok().filter(|_| is_http)?;
+    let proxy = Proxy::all(proxy).ok().filter(|_| is_http)?;
     Some(proxy.no_proxy(NoProxy::from_env()))
 }
 
 fn redirect_of(response: &reqwest::Response) -> Option<Url> {
     let location = response.headers().get(LOCATION)?.to_str().ok()?;
     let target = response.url().join(location).ok();
-    target.filter(|_| response.status().is_redirection())
+    // Security: a redirect never leaves TLS.
+    target.filter(|target| {
+        response.status().is_redirection()
+            && (target.scheme() == "https" || response.url().scheme() == "http")
+    })
 }
 
 /// Maps an error status: 400 and 422 are how Esplora rejects a transaction.
-pub(super) fn status_error(url: &str, status: u16, body: &str) -> ExplorerError {
+fn status_error(url: &str, status: u16, body: &str) -> ExplorerError {
     match status {
         400 | 422 => ExplorerError::Rejected(displayable(body)),
         _ => ExplorerError::Unreachable {

@@ -118,7 +118,10 @@ impl Explorer {
     ) -> Result<(), ExplorerError> {
         let delivered = async {
             let sent = self.broadcast(transaction).await;
-            let is_rejected = matches!(sent, Err(ExplorerError::Rejected(_)));
+            let is_rejected = matches!(
+                sent,
+                Err(ExplorerError::Rejected(_) | ExplorerError::Deferred(_))
+            );
             if is_rejected && self.status(transaction.compute_txid()).await?.is_some() {
                 return Ok(());
             }
