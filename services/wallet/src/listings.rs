@@ -1,18 +1,41 @@
-//! Lists whose pages all come from one state of a wallet, so that JSON-RPC can add them up.
+//! Paged lists: by position, or with all pages from one state of a wallet, so that JSON-RPC can add them up.
 
 use std::collections::BTreeMap;
 
+use axum::http::StatusCode;
 use synod_service::{
     ApiError,
     page::{Page, PageQuery},
 };
-use synod_wallet_hot::hot::{HotError, HotWallet};
+use synod_wallet_hot::hot::{HotError, HotWallet, PageRange};
 use tokio::sync::Mutex;
 
 use super::{bodies::PAGE, error::of_hot};
 
 /// The most versions of a list that are kept; the cursor of an older one gets 410.
 const MAX_VERSIONS: usize = 16;
+
+/// Reads the query of a list whose cursors are positions.
+pub(crate) async fn page_range(
+    wallet: &HotWallet,
+    query: &PageQuery,
+) -> Result<PageRange, ApiError> {
+    let from = query.parse_cursor::<u64>()?.map(u64::cast_signed);
+    if let Some(position) = from
+        && !wallet.has_position(position).await.map_err(of_hot)?
+    {
+        return Err(ApiError::new(
+            StatusCode::GONE,
+            "cursor-gone",
+            "The item of the cursor is no longer listed.",
+        )
+        .with_hint("Read the list from the start, without `cursor`."));
+    }
+    Ok(PageRange {
+        from,
+        limit: query.limit.unwrap_or(PAGE),
+    })
+}
 
 /// The recent versions of a list with several pages, each with a header, by the wallet's revision.
 #[derive(Debug)]

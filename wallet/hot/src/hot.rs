@@ -17,6 +17,7 @@ mod labels;
 mod locks;
 mod order;
 mod outcomes;
+mod pages;
 mod pay;
 mod payment_id;
 mod payments;
@@ -52,6 +53,7 @@ pub use self::{
     coins::{HeldCoin, Holds},
     labels::Labels,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
+    pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
     payments::PaymentFilter,
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},

@@ -19,6 +19,10 @@ mod work;
 
 use std::{
     path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -28,6 +32,7 @@ use sqlx::{
 };
 use synod_schema::Schema;
 use synod_wallet_core::{
+    bitcoin::Txid,
     descriptors::Descriptors,
     wallet::{ChangeSet, SyncPosition, WalletError},
 };
@@ -38,7 +43,10 @@ pub use self::{
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
     work::{Summary, Work},
 };
-pub(crate) use self::{delivery::Settlement, labels::OnExisting};
+pub(crate) use self::{delivery::Settlement, labels::OnExisting, payment_list::Listed};
+
+/// A sync that finds nothing stores its time only if the stored one is this old, in seconds.
+const SYNC_TIME_INTERVAL: u32 = 60;
 
 static SCHEMA: Schema = Schema::new(
     "wallet database",
@@ -157,6 +165,8 @@ impl StoreError {
 #[derive(Debug, Clone)]
 pub struct Store {
     pool: SqlitePool,
+    /// The time of the last sync that found nothing, which may not be stored.
+    checked_at: Arc<AtomicU64>,
 }
 
 impl Store {
@@ -193,7 +203,10 @@ impl Store {
             .connect_with(options)
             .await?;
         SCHEMA.update(&mut *pool.acquire().await?).await?;
-        let store = Self { pool };
+        let store = Self {
+            pool,
+            checked_at: Arc::default(),
+        };
         store.claim(descriptors, birthday).await?;
         Ok(store)
     }
@@ -239,9 +252,10 @@ impl Store {
             .fetch_one(&self.pool)
             .await?;
         let synced: Option<i64> = row.try_get("synced_at")?;
-        synced
+        let stored: Option<u64> = synced
             .map(|time| row::unsigned("wallet", "synced_at", time))
-            .transpose()
+            .transpose()?;
+        Ok(stored.map(|time| time.max(self.checked_at.load(Ordering::Relaxed))))
     }
 
     /// Loads everything that BDK needs; `None` for a new wallet.
@@ -285,7 +299,7 @@ impl Store {
     }
 
     /// Stores what a sync found, how far it got, and when it was. Returns the new revision; `None` when the sync found
-    /// nothing.
+    /// nothing. `arrived` are unsent payments that the network has.
     ///
     /// Correctness: a sync restarts when another process has written meanwhile. One that found nothing must not count as a
     /// write, or concurrent syncs would restart each other forever.
@@ -296,16 +310,26 @@ impl Store {
         &self,
         changes: Option<&ChangeSet>,
         position: SyncPosition,
+        arrived: &[Txid],
         now: u64,
     ) -> Result<Option<i64>, StoreError> {
         let now = row::signed("wallet", "synced_at", now)?;
-        if changes.is_none() && self.position().await? == position {
-            let update = sqlx::query("UPDATE wallet SET synced_at = ? WHERE id = 1");
-            update.bind(now).execute(&self.pool).await?;
+        if changes.is_none() && arrived.is_empty() && self.position().await? == position {
+            let update = sqlx::query(
+                "UPDATE wallet SET synced_at = ?1 WHERE abs(coalesce(synced_at, 0) - ?1) >= ?2",
+            );
+            update
+                .bind(now)
+                .bind(SYNC_TIME_INTERVAL)
+                .execute(&self.pool)
+                .await?;
+            self.checked_at.store(now.unsigned_abs(), Ordering::Relaxed);
             return Ok(None);
         }
+        let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Settlement::Accepted)));
         let revision = self.write(async |connection| {
             save_changes(connection, changes).await?;
+            delivery::end_deliveries(connection, &accepted).await?;
             let update = "UPDATE wallet SET synced_at = ?, synced_height = ?, watched_external = ?, \
                  watched_internal = ?, coinbase_maturity = ? WHERE id = 1";
             sqlx::query(update)

@@ -31,13 +31,9 @@ impl HotWallet {
         mut explorer: Option<&Explorer>,
     ) -> Result<(), HotError> {
         fees.retain(|(_, fee)| fee.is_none());
-        if fees.is_empty() {
-            return Ok(());
-        }
-        let stored = self.store.reported_fees().await?;
         let mut new = Vec::new();
         for (txid, fee) in fees {
-            *fee = stored.get(&txid).copied();
+            *fee = self.store.reported_fee(txid).await?;
             let (None, Some(source)) = (*fee, explorer) else {
                 continue;
             };
@@ -60,16 +56,21 @@ impl HotWallet {
             Some(explorer) => explorer.final_height().await,
             None => None,
         };
-        let heights = self.lock().await?.state.wallet.heights();
         let stored = self.store.last_final().await?;
-        if reported.is_none() {
-            let valid = stored.filter(|(height, txid)| heights.get(txid) == Some(&Some(*height)));
-            return Ok(valid.map(|(height, _)| height));
-        }
-        let confirmed = heights
-            .iter()
-            .filter_map(|(txid, at)| Some(((*at)?, *txid)));
-        let newest = confirmed.filter(|(at, _)| Some(*at) <= reported).max();
+        let Some(final_height) = reported else {
+            return self
+                .read(|wallet| {
+                    let (height, txid) = stored?;
+                    wallet
+                        .find_history_entry(txid)?
+                        .height
+                        .filter(|current| *current == height)
+                })
+                .await;
+        };
+        let newest = self
+            .read(|wallet| wallet.last_confirmed(final_height))
+            .await?;
         if let Some((height, txid)) = newest.filter(|_| newest != stored) {
             self.store.set_last_final(height, txid).await?;
         }

@@ -79,19 +79,35 @@ impl HotWallet {
         Ok(self.store.label(reference).await?)
     }
 
-    /// Returns the labels for a list of addresses or coins, or of these transactions.
+    /// Returns the labels of these transactions; without any, all labels, for a list of addresses or coins.
     ///
     /// # Errors
     /// When the database fails.
     pub async fn labels_for(&self, transactions: &[HistoryEntry]) -> Result<Labels, HotError> {
-        let by_reference = self.store.labels().await?;
+        if transactions.is_empty() {
+            return Ok(Labels {
+                by_reference: self.store.labels().await?,
+                ..Labels::default()
+            });
+        }
+        let (mut references, mut paid) = (Vec::new(), Vec::new());
+        self.read(|wallet| {
+            for entry in transactions {
+                references.push(entry.txid.to_string());
+                paid.extend(
+                    wallet
+                        .paid_addresses(entry.txid)
+                        .map(|address| (entry.txid, address.to_string())),
+                );
+            }
+        })
+        .await?;
+        references.extend(paid.iter().map(|(_, address)| address.clone()));
+        let by_reference = self.store.find_labels(&references).await?;
         let mut of_paid_address = BTreeMap::new();
-        if !by_reference.is_empty() && !transactions.is_empty() {
-            let locked = self.lock().await?;
-            for txid in transactions.iter().map(|entry| entry.txid) {
-                let paid = locked.state.wallet.paid_addresses(txid);
-                let mut labels = paid.filter_map(|it| by_reference.get(&it.to_string()));
-                of_paid_address.extend(labels.next().map(|label| (txid, label.clone())));
+        for (txid, address) in paid {
+            if let Some(label) = by_reference.get(&address) {
+                of_paid_address.entry(txid).or_insert_with(|| label.clone());
             }
         }
         Ok(Labels {

@@ -152,11 +152,8 @@ impl Ready<'_> {
         } = self;
         let fee_sat = preview.review.fee_sat;
         let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
-        wallet
-            .store_label(transaction.compute_txid(), preview.label.as_deref())
-            .await;
         let paid = wallet
-            .store_signed(locked, preview.intent, transaction)
+            .store_signed(locked, preview.intent, preview.label, transaction)
             .await?;
         wallet
             .deliver_new(
@@ -264,6 +261,7 @@ impl HotWallet {
             request: order.request.clone(),
             options: order.options.clone(),
             is_tracked: false,
+            label: order.label.clone(),
             txid: review.txid,
             raw: None,
             unsigned: Some(review.psbt().unsigned_tx.clone()),
@@ -271,7 +269,6 @@ impl HotWallet {
             created_at: now,
             expires_at: Some(now + DRAFT_HOLD_SECONDS),
         };
-        self.store_label(review.txid, order.label.as_deref()).await;
         let id = self.store_payment(&mut locked, &draft).await?;
         let row = self.store.find_payment(id).await?;
         let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;
@@ -357,20 +354,12 @@ impl HotWallet {
         })
     }
 
-    /// Stores a label before its payment, so that no reader sees the payment without it. A failure does not stop the payment.
-    async fn store_label(&self, txid: Txid, label: Option<&str>) {
-        if let Some(label) = label
-            && let Err(error) = self.set_label(&txid.to_string(), label).await
-        {
-            tracing::warn!(wallet = self.name, %txid, %error, "the label of a payment was not stored");
-        }
-    }
-
     /// Stores a signed transaction as an unsent payment.
     pub(super) async fn store_signed(
         &self,
         mut locked: LockedWallet<'_>,
         intent: Intent,
+        label: Option<String>,
         transaction: Transaction,
     ) -> Result<Paid, HotError> {
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
@@ -378,6 +367,7 @@ impl HotWallet {
             request_id: intent.id,
             request: intent.request,
             options: intent.options,
+            label,
             is_tracked: !wallet.spends_own_coins(&transaction),
             txid,
             raw: Some(serialize(&transaction)),

@@ -210,7 +210,7 @@ impl HotWallet {
             return Ok(paid);
         }
         let paid = self
-            .store_signed(self.lock().await?, Intent::default(), transaction)
+            .store_signed(self.lock().await?, Intent::default(), None, transaction)
             .await?;
         self.deliver_new(turn, Some(explorer), paid, deadline).await
     }

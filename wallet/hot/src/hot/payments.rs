@@ -12,7 +12,7 @@ use synod_wallet_core::{
     wallet::Direction,
 };
 
-use super::{HotError, HotWallet, outcomes::Outcome};
+use super::{HotError, HotWallet, ListPage, PageRange, outcomes::Outcome};
 use crate::{
     explorer::{Explorer, ExplorerError},
     responses::{OutOfRange, amount, count, txid_hex},
@@ -36,34 +36,27 @@ struct Found {
 }
 
 impl HotWallet {
-    /// Returns the order in which the wallet learned of its transactions. Pages follow it, because blocks do not change it.
-    pub async fn positions(&self) -> Result<BTreeMap<Txid, i64>, HotError> {
-        let listed = self.store.payment_list().await?.into_iter();
-        Ok(listed.map(|entry| (entry.txid, entry.position)).collect())
-    }
-
-    /// Returns the ids of the payments that pass a filter, the one that the wallet learned of last first.
-    pub async fn payment_ids(&self, filter: &PaymentFilter) -> Result<Vec<Txid>, HotError> {
+    /// Returns a page of the ids of the payments that pass a filter.
+    pub async fn payment_ids(
+        &self,
+        filter: &PaymentFilter,
+        range: PageRange,
+    ) -> Result<ListPage<Txid>, HotError> {
         let owner = self.descriptors.stake_owner().ok();
-        let locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
-        let mut all = self.store.payment_list().await?;
-        if filter.direction.is_some() || filter.recipient.is_some() {
-            all.retain_mut(|listed| {
-                let Some(transaction) = wallet.transaction(listed.txid).or(listed.draft.take())
-                else {
-                    return false;
-                };
-                let (direction, paid) = wallet.recipients(&transaction, owner.as_ref());
-                let is_paid =
-                    |script: &ScriptBuf| paid.iter().any(|(_, it)| it.script_pubkey == *script);
-                filter
-                    .direction
-                    .is_none_or(|it| it == direction_body(direction))
-                    && filter.recipient.as_ref().is_none_or(is_paid)
-            });
-        }
-        Ok(all.into_iter().map(|listed| listed.txid).collect())
+        self.page(range, |wallet, listed| {
+            let transaction = wallet.transaction(listed.txid).or(listed.draft)?;
+            let (direction, paid) = wallet.recipients(&transaction, owner.as_ref());
+            let is_paid = |script: &ScriptBuf| {
+                paid.iter()
+                    .any(|(_, output)| output.script_pubkey == *script)
+            };
+            let passes = filter
+                .direction
+                .is_none_or(|wanted| wanted == direction_body(direction))
+                && filter.recipient.as_ref().is_none_or(is_paid);
+            passes.then_some(listed.txid)
+        })
+        .await
     }
 
     /// Describes payments, leaving out unknown ones. Without an explorer, fees and finality are as they were last seen.
@@ -90,7 +83,14 @@ impl HotWallet {
         if found.iter().any(|it| it.outcome.state == State::Confirmed) {
             final_height = self.final_height(explorer).await?;
         }
-        let labels = self.store.labels().await?;
+        let references: Vec<String> = found
+            .iter()
+            .flat_map(|payment| &payment.recipients)
+            .filter_map(|(_, output)| Address::from_script(&output.script_pubkey, NETWORK).ok())
+            .map(|address| address.to_string())
+            .chain(txids.iter().map(Txid::to_string))
+            .collect();
+        let labels = self.store.find_labels(&references).await?;
         let described = found
             .into_iter()
             .map(|it| it.body(&labels, tip, final_height));

@@ -4,10 +4,7 @@ use futures_util::future::BoxFuture;
 use synod_wallet_core::{bitcoin::OutPoint, wallet::SyncRun};
 
 use super::{HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
-use crate::{
-    explorer::Explorer,
-    store::{PaymentState, Settlement},
-};
+use crate::{explorer::Explorer, store::PaymentState};
 
 /// The most notices that wait to be shown; later ones are only logged.
 const MAX_NOTICES: usize = 100;
@@ -110,25 +107,17 @@ impl HotWallet {
         self.save_sync(&mut locked).await
     }
 
-    async fn save_sync(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
+    pub(super) async fn save_sync(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
         let changes = self.take_changes(locked).await?;
         let position = locked.state.wallet.position();
+        // The network has these, although no response to their broadcast said so.
         let mut arrived = self.unsent().await?;
         arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
         let revision = self
             .store
-            .save_sync(changes.as_ref(), position, now_unix())
+            .save_sync(changes.as_ref(), position, &arrived, now_unix())
             .await?;
         locked.committed(revision);
-        // The network has these, although no response to their broadcast said so.
-        for txid in arrived {
-            locked.edit();
-            let revision = self
-                .store
-                .settle(&[(txid, Settlement::Accepted)], None)
-                .await?;
-            locked.committed(Some(revision));
-        }
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! The results of delivering signed payments.
 
-use sqlx::Row;
+use sqlx::{Row, SqliteConnection};
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::serialize, hashes::Hash},
     wallet::ChangeSet,
@@ -39,39 +39,14 @@ impl PaymentRow {
 
 impl Store {
     /// Ends deliveries, frees their coins and stores the wallet's changes. Returns the new revision.
-    pub async fn settle(
+    pub(crate) async fn settle(
         &self,
         settlements: &[(Txid, Settlement<'_>)],
         changes: Option<&ChangeSet>,
     ) -> Result<i64, StoreError> {
-        let free = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ? AND state = 'signed')";
-        let update = "UPDATE payments SET state = ?, error = ? WHERE txid = ? AND state IN ('signed', 'broadcast')";
         self.write(async |connection| {
             save_changes(connection, changes).await?;
-            for &(txid, settlement) in settlements {
-                let (state, error) = match settlement {
-                    Settlement::Accepted => (PaymentState::Broadcast, None),
-                    Settlement::Rejected(reason) => (PaymentState::Failed, Some(reason)),
-                    Settlement::Replaced => (PaymentState::Replaced, None),
-                    Settlement::Lost => (PaymentState::Failed, Some(LOST)),
-                    Settlement::Abandoned => (PaymentState::Released, None),
-                };
-                let key = txid.to_byte_array().to_vec();
-                sqlx::query(free)
-                    .bind(&key)
-                    .execute(&mut *connection)
-                    .await?;
-                sqlx::query(update)
-                    .bind(state.as_str())
-                    .bind(error)
-                    .bind(&key)
-                    .execute(&mut *connection)
-                    .await?;
-                if settlement == Settlement::Lost {
-                    record_loss(connection, txid, LOST).await?;
-                }
-            }
-            Ok(())
+            end_deliveries(connection, settlements).await
         })
         .await
     }
@@ -140,4 +115,36 @@ impl Store {
             .await?;
         Ok(())
     }
+}
+
+pub(super) async fn end_deliveries(
+    connection: &mut SqliteConnection,
+    settlements: &[(Txid, Settlement<'_>)],
+) -> Result<(), StoreError> {
+    let free = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ? AND state = 'signed')";
+    let update = "UPDATE payments SET state = ?, error = ? WHERE txid = ? AND state IN ('signed', 'broadcast')";
+    for &(txid, settlement) in settlements {
+        let (state, error) = match settlement {
+            Settlement::Accepted => (PaymentState::Broadcast, None),
+            Settlement::Rejected(reason) => (PaymentState::Failed, Some(reason)),
+            Settlement::Replaced => (PaymentState::Replaced, None),
+            Settlement::Lost => (PaymentState::Failed, Some(LOST)),
+            Settlement::Abandoned => (PaymentState::Released, None),
+        };
+        let key = txid.to_byte_array().to_vec();
+        sqlx::query(free)
+            .bind(&key)
+            .execute(&mut *connection)
+            .await?;
+        sqlx::query(update)
+            .bind(state.as_str())
+            .bind(error)
+            .bind(&key)
+            .execute(&mut *connection)
+            .await?;
+        if settlement == Settlement::Lost {
+            record_loss(connection, txid, LOST).await?;
+        }
+    }
+    Ok(())
 }

@@ -1,7 +1,5 @@
 //! Fees and finality as the explorer reported them.
 
-use std::collections::HashMap;
-
 use sqlx::Row;
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
 
@@ -12,16 +10,15 @@ use super::{
 
 // These tables are not part of the loaded wallet, so a write leaves the revision as it is.
 impl Store {
-    /// Returns the stored fees in satoshis.
-    pub(crate) async fn reported_fees(&self) -> Result<HashMap<Txid, u64>, StoreError> {
-        let rows = sqlx::query("SELECT txid, fee_sat FROM reported_fees");
-        let rows = rows.fetch_all(&self.pool).await?;
-        let fees = rows.iter().map(|row| {
-            let txid = hash("reported_fees", "txid", row.try_get("txid")?)?;
-            let fee = unsigned("reported_fees", "fee_sat", row.try_get("fee_sat")?)?;
-            Ok((txid, fee))
-        });
-        fees.collect()
+    /// Returns a stored fee in satoshis.
+    pub(crate) async fn reported_fee(&self, txid: Txid) -> Result<Option<u64>, StoreError> {
+        let fee: Option<i64> =
+            sqlx::query_scalar("SELECT fee_sat FROM reported_fees WHERE txid = ?")
+                .bind(txid.to_byte_array().to_vec())
+                .fetch_optional(&self.pool)
+                .await?;
+        fee.map(|fee| unsigned("reported_fees", "fee_sat", fee))
+            .transpose()
     }
 
     pub(crate) async fn insert_reported_fees(

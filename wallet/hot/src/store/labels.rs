@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sqlx::{Row, SqliteConnection};
 use synod_wallet_core::{
-    bitcoin::ScriptBuf,
+    bitcoin::{ScriptBuf, Txid},
     labels::{Label, LabelKind, normal_reference},
     wallet::ChangeSet,
 };
@@ -41,6 +41,22 @@ pub(super) async fn inherit_from_drafts(
             .execute(&mut *connection)
             .await?;
     }
+    Ok(())
+}
+
+/// Labels a payment that is being stored. Neither an invalid label nor [`MAX_LABELS`] stops the payment.
+pub(super) async fn label_payment(
+    connection: &mut SqliteConnection,
+    txid: Txid,
+    label: &str,
+) -> Result<(), StoreError> {
+    let upsert = "INSERT OR IGNORE INTO labels (kind, reference, label) VALUES ('tx', ?, ?) \
+         ON CONFLICT (kind, reference) DO UPDATE SET label = excluded.label";
+    sqlx::query(upsert)
+        .bind(txid.to_string())
+        .bind(label)
+        .execute(connection)
+        .await?;
     Ok(())
 }
 
@@ -131,6 +147,20 @@ impl Store {
         rows.iter()
             .map(|row| Ok((row.try_get("reference")?, row.try_get("label")?)))
             .collect()
+    }
+
+    /// Returns the labels of some addresses and transactions.
+    pub(crate) async fn find_labels(
+        &self,
+        references: &[String],
+    ) -> Result<BTreeMap<String, String>, StoreError> {
+        let query = "SELECT reference, label FROM labels \
+             WHERE kind IN ('addr', 'tx') AND reference IN (SELECT value FROM json_each(?))";
+        let rows: Vec<(String, String)> = sqlx::query_as(query)
+            .bind(serde_json::json!(references).to_string())
+            .fetch_all(&self.pool)
+            .await?;
+        Ok(rows.into_iter().collect())
     }
 
     /// Returns the labels of every kind.

@@ -8,6 +8,7 @@ use synod_wallet_core::{
         Transaction, Txid,
         consensus::{deserialize, serialize},
         hashes::Hash,
+        hex::DisplayHex as _,
     },
     wallet::ChangeSet,
 };
@@ -27,10 +28,32 @@ pub(crate) struct Listed {
 }
 
 impl Store {
-    /// Returns all entries, newest first.
-    pub(crate) async fn payment_list(&self) -> Result<Vec<Listed>, StoreError> {
-        let query = "SELECT position, txid, draft FROM payment_list ORDER BY position DESC";
-        let rows = sqlx::query(query).fetch_all(&self.pool).await?;
+    /// Returns up to `limit` entries from a position downwards.
+    pub(crate) async fn payment_list(
+        &self,
+        from: i64,
+        limit: u32,
+    ) -> Result<Vec<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list WHERE position <= ? ORDER BY position DESC LIMIT ?";
+        let rows = sqlx::query(query)
+            .bind(from)
+            .bind(limit)
+            .fetch_all(&self.pool)
+            .await?;
+        rows.iter().map(read).collect()
+    }
+
+    /// Returns the entries of some transactions.
+    pub(crate) async fn find_all_listed(&self, txids: &[Txid]) -> Result<Vec<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list WHERE txid IN (SELECT unhex(value) FROM json_each(?))";
+        let keys: serde_json::Value = txids
+            .iter()
+            .map(|txid| txid.as_byte_array().to_lower_hex_string())
+            .collect();
+        let rows = sqlx::query(query)
+            .bind(keys.to_string())
+            .fetch_all(&self.pool)
+            .await?;
         rows.iter().map(read).collect()
     }
 

@@ -78,6 +78,8 @@ pub struct NewPayment {
     pub options: String,
     /// Whether it spends none of the wallet's coins, so that syncs do not notice its loss.
     pub is_tracked: bool,
+    /// The label of the transaction.
+    pub label: Option<String>,
     /// The transaction's id.
     pub txid: Txid,
     /// The signed transaction; `None` while it is a draft.
@@ -145,6 +147,9 @@ impl Store {
                 save_changes(connection, changes).await?;
                 id = insert(connection, draft).await?;
                 payment_list::append(connection, draft.txid, draft.unsigned.as_ref()).await?;
+                if let Some(label) = &draft.label {
+                    super::labels::label_payment(connection, draft.txid, label).await?;
+                }
                 for coin in &draft.coins {
                     hold(connection, id, *coin).await?;
                 }

@@ -176,6 +176,7 @@ fn draft(n: u8, coins: &[u32], request_id: Option<&str>) -> NewPayment {
         request: "[]".to_owned(),
         options: String::new(),
         is_tracked: false,
+        label: None,
         txid: Txid::hash(&[n]),
         raw: None,
         unsigned: None,
@@ -292,7 +293,7 @@ async fn the_migration_lists_existing_transactions_by_time() {
             .await
             .expect("runs");
     }
-    let listed = store.payment_list().await.expect("readable");
+    let listed = store.payment_list(i64::MAX, 100).await.expect("readable");
     let last_bytes: Vec<u8> = listed
         .iter()
         .map(|it| it.txid.to_byte_array()[31])

@@ -34,7 +34,8 @@ pub(crate) async fn list(
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let mut coins = wallet.hot().coins().await.map_err(of_hot)?;
-    let positions = wallet.hot().positions().await.map_err(of_hot)?;
+    let txids = Vec::from_iter(coins.iter().map(|(coin, _)| coin.outpoint.txid));
+    let positions = wallet.hot().positions(&txids).await.map_err(of_hot)?;
     coins.sort_by_cached_key(|(coin, _)| (positions.get(&coin.outpoint.txid), coin.outpoint));
     let Page { items, next_cursor } = query.select(coins, PAGE, |(coin, _)| coin.outpoint)?;
     let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;

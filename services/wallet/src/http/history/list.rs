@@ -4,11 +4,11 @@ use axum::extract::State;
 use synod_api::wallet::HistoryPage;
 use synod_service::{
     ApiError, Json, Path, Query,
-    page::{CursorGone, Page, PageQuery},
+    page::{CursorGone, PageQuery},
 };
 use synod_wallet_hot::responses::history_entry;
 
-use crate::{AppState, bodies::PAGE, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, listings::page_range, problems::WalletProblem};
 
 /// List a wallet's transactions
 ///
@@ -33,13 +33,9 @@ pub(crate) async fn list(
 ) -> Result<Json<HistoryPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
-    let mut history = wallet.hot().history().await.map_err(of_hot)?;
-    let positions = wallet.hot().positions().await.map_err(of_hot)?;
-    history.sort_by_cached_key(|entry| std::cmp::Reverse(positions.get(&entry.txid)));
-    let Page {
-        mut items,
-        next_cursor,
-    } = query.select(history, PAGE, |entry| entry.txid)?;
+    let range = page_range(wallet.hot(), &query).await?;
+    let page = wallet.hot().history_page(range).await.map_err(of_hot)?;
+    let (mut items, next_cursor) = (page.items, page.next.map(|position| position.to_string()));
     let labels = wallet.hot().labels_for(&items).await.map_err(of_hot)?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
     hot.add_fees(&mut items, explorer).await.map_err(of_hot)?;

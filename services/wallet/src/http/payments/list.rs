@@ -11,7 +11,7 @@ use synod_wallet_hot::hot::PaymentFilter;
 use synod_wallet_offline::commands::address::parse_address;
 use utoipa::IntoParams;
 
-use crate::{AppState, bodies::PAGE, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, listings::page_range, problems::WalletProblem};
 
 /// Which payments are listed.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -56,9 +56,16 @@ pub(crate) async fn list(
     };
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     wallet.refresh(explorer).await?;
-    let txids = wallet.hot().payment_ids(&filter).await.map_err(of_hot)?;
-    let page = page.select(txids, PAGE, |txid| *txid)?;
+    let range = page_range(wallet.hot(), &page).await?;
+    let page = wallet
+        .hot()
+        .payment_ids(&filter, range)
+        .await
+        .map_err(of_hot)?;
     let items = wallet.hot().describe_payments(&page.items, Some(explorer));
     let items = items.await.map_err(of_hot)?;
-    Ok(Json(FullWalletPaymentPage::new(items, page.next_cursor)))
+    Ok(Json(FullWalletPaymentPage::new(
+        items,
+        page.next.map(|position| position.to_string()),
+    )))
 }
