@@ -5,7 +5,7 @@ use synod_service::ApiError;
 use synod_wallet_core::{NETWORK, bitcoin::Address};
 use synod_wallet_hot::{
     explorer::{Explorer, ExplorerError},
-    hot::HotError,
+    hot::{HotError, append_fee_rate},
     responses::{amount, count, txid_hex},
     store::StoredSpend,
     sweep::{PreparedSweep, public_identity},
@@ -14,7 +14,7 @@ use synod_wallet_offline::commands::psbt::check_unattended;
 
 use super::{
     OpenWallet,
-    bodies::fee_rate_or_estimate,
+    bodies::{fee_rate_or_estimate, given_fee_rate},
     error::{of_failure, of_hot},
 };
 
@@ -40,6 +40,7 @@ impl SweepRequest<'_> {
         deadline: tokio::time::Sleep,
     ) -> Result<SweepBody, ApiError> {
         let request = public_identity(self.keys).map_err(|e| of_failure(&e))?;
+        let request = append_fee_rate(request, given_fee_rate(self.fee_rate_sat_vb)?);
         let sweep = match id {
             Some(id) => self.sign_once(id, &request).await?,
             None => self.sign(&request).await?,

@@ -11,7 +11,7 @@ use synod_wallet_hot::{
     contract::{ContractParty, ContractSpender, UnsignedSpend},
     explorer::Explorer,
     failure::explorer_failure,
-    hot::{HotError, HotWallet},
+    hot::{HotError, HotWallet, append_fee_rate},
     store::StoredSpend,
 };
 use synod_wallet_offline::commands::psbt::approve_unattended;
@@ -19,7 +19,7 @@ use synod_wallet_offline::commands::psbt::approve_unattended;
 use super::refusal;
 use crate::{
     AppState, OpenWallet, WalletsError,
-    bodies::{broadcast_deadline, fee_rate_or_estimate},
+    bodies::{broadcast_deadline, fee_rate_or_estimate, given_fee_rate},
     error::of_hot,
 };
 
@@ -99,7 +99,8 @@ impl SpendRequest {
                 is_new: true,
             });
         };
-        let (hot, request) = (wallet.hot(), self.canonical());
+        let hot = wallet.hot();
+        let request = append_fee_rate(self.canonical(), given_fee_rate(self.fee_rate_sat_vb)?);
         let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
         let (mut kept, is_new) = match kept {
             Some(kept) => (kept, false),

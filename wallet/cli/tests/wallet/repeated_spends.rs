@@ -24,7 +24,11 @@ async fn what_others_sign_too_is_the_same_each_time_while_the_chain_goes_on() {
     running.mock.fund(&address(&escrow.address), &[100_000]);
     let mut dearer = wanted.clone();
     dearer.fee_rate_sat_vb = Some(3.0);
-    for request in [&wanted, &dearer] {
+    let changed = client.spend_contract_once("buyer", &dearer, "k-1").await;
+    assert_eq!(code(changed), (409, "request-id-taken".to_owned()));
+    let mut estimated = wanted.clone();
+    estimated.fee_rate_sat_vb = None;
+    for request in [&wanted, &estimated] {
         let again = client.spend_contract_once("buyer", request, "k-1").await;
         assert_eq!(again.expect("the same"), half);
     }

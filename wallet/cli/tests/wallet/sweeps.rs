@@ -203,6 +203,10 @@ async fn the_service_sweeps_after_the_same_review_and_once_per_key() {
     let repeated = client.sweep_once("faucet", &at(2.0), "key").await;
     assert_eq!(repeated.expect("repeated"), swept);
     assert_eq!(
+        code(client.sweep_once("faucet", &at(3.0), "key").await).0,
+        409
+    );
+    assert_eq!(
         code(client.sweep("faucet", &at(2.0)).await).1,
         "nothing-to-sweep"
     );

@@ -5,7 +5,7 @@ use synod_wallet_core::{
     contract::{Branch, Contract},
 };
 
-use super::{HotError, HotWallet, now_unix};
+use super::{HotError, HotWallet, attempts::is_same_request, now_unix};
 use crate::store::StoredSpend;
 
 impl HotWallet {
@@ -37,7 +37,9 @@ impl HotWallet {
         request: &str,
     ) -> Result<Option<StoredSpend>, HotError> {
         match self.store.find_spend(request_id).await? {
-            Some(kept) if kept.request != request => Err(HotError::RequestMismatch),
+            Some(kept) if !is_same_request(&kept.request, request) => {
+                Err(HotError::RequestMismatch)
+            }
             None if self.store.find_request(request_id).await?.is_some() => {
                 Err(HotError::RequestMismatch)
             }
