@@ -46,3 +46,44 @@ impl<S> PeerRegistry<S> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::clock::Clock;
+    use crate::outbox::Outbox;
+    use crate::registry::{NewPeer, Origin};
+
+    #[test]
+    fn only_members_are_forwarded_transactions_and_not_those_of_other_members() {
+        let stop = CancellationToken::new();
+        let registry = PeerRegistry::<()>::new(Clock::start(|| 0), stop.clone(), 0, Vec::new());
+        let [first, second, observer] = std::array::from_fn(|_| {
+            let peer = NewPeer {
+                url: None,
+                address: None,
+                origin: Origin::Configured,
+                session: None,
+            };
+            let id = registry.lock().insert(peer, 0, stop.clone());
+            registry.update(id, |state| state.is_connected = true);
+            id
+        });
+        registry.set_member_peers(vec![first, second]);
+        let wtxids = [1, 2, 3].map(|byte| Wtxid::from_bytes([byte; 32]));
+        registry.mark_known(observer, |outbox| outbox.mark_transaction_known(wtxids[1]));
+        registry.mark_known(first, |outbox| outbox.mark_transaction_known(wtxids[2]));
+
+        registry.forward_to_members(&wtxids);
+        registry.announce(&[], |outbox| outbox.push_transaction(wtxids[0]));
+
+        for (peer, count) in [(first, 2), (second, 2), (observer, 0)] {
+            let forwarded = registry.with_outbox(peer, Outbox::take_forwarded);
+            assert_eq!(forwarded.as_deref(), Some(&wtxids[..count]));
+            let is_due = registry.with_outbox(peer, |outbox| outbox.resume_announcements(0));
+            assert_eq!(is_due, Some(peer == observer));
+        }
+    }
+}

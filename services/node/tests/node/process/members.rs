@@ -5,6 +5,8 @@ use std::path::Path;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use synod_faults::{FaultyDisk, NO_SPACE};
+use synod_fixtures::Draft;
+use synod_primitives::Block;
 
 use crate::process::operate::damage;
 use crate::process::recovery::{Deployment, grow};
@@ -185,4 +187,34 @@ async fn elections_and_disk_syncs_are_reported() {
             "{name}"
         );
     }
+}
+
+/// A member that ignored a forwarded payment would request it again, at least when it is the next proposer.
+#[tokio::test]
+async fn a_forwarded_payment_is_posted_only_once() {
+    const PAYMENTS: u32 = 8;
+    let (_deployment, nodes) = network("bft", &["a", "b"]).await;
+    let (receiver, sender) = (&nodes[0], &nodes[1]);
+    for height in 1..=PAYMENTS {
+        let raw = sender.raw(sender.hash_at(height).await).await;
+        let block = Block::decode(&raw).expect("a block");
+        let coinbase = &block.transactions()[0];
+        let value = coinbase.outputs()[0].value.sat() - 1_000;
+        let payment = Draft::new(&[coinbase.outpoint(0)], &[value]).build();
+        sender.submit(&payment).await;
+        sender
+            .wait_for("/v1/mempool", |mempool| mempool["transactions"] == 0)
+            .await;
+    }
+    let response = receiver
+        .http
+        .get(format!("{}/metrics", receiver.url))
+        .send()
+        .await;
+    let metrics = response.expect("a response").text().await.expect("text");
+    let series =
+        r#"http_requests_total{method="POST",route="/p2p/v1/push/transactions",status="200"} "#;
+    let posts = metrics.lines().find_map(|line| line.strip_prefix(series));
+    let posts: u32 = posts.expect("some posts").parse().expect("a number");
+    assert!(posts <= PAYMENTS, "{posts}");
 }

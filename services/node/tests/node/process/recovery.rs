@@ -4,8 +4,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use reqwest::StatusCode;
+use synod_fixtures::{address_of, anyone};
 
-use crate::process::support::{Data, PAYOUT, Process, program, stderr};
+use crate::process::support::{Data, Process, program, stderr};
 
 /// The height at which members begin to decide.
 const BOOTSTRAP: u32 = 143;
@@ -53,7 +54,8 @@ impl Deployment {
         let keys: Vec<String> = members.iter().map(|name| self.key(name)).collect();
         let spec = self.path("old.toml");
         let mut create = vec!["create-network", "--engine", engine, "--block-time", "1"];
-        create.extend(["--payout", PAYOUT, &spec]);
+        let payout = address_of(&anyone());
+        create.extend(["--payout", &payout, &spec]);
         create.extend(keys.iter().flat_map(|key| ["--member", key]));
         self.tool(members[0], &create).expect("a network");
     }
