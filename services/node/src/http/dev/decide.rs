@@ -62,7 +62,7 @@ pub(super) async fn decide_up_to(state: &AppState, height: u32) -> Result<(), Ap
                 return Ok(());
             }
             if moves_clock {
-                // Block times must rise by a second every six blocks, which members would wait for.
+                // Block times may have to rise by a second every six blocks, which members would wait for.
                 clock::forward_to(view.median_time.into());
             }
             node.notify_engine(Millis(clock::now_ms()), Input::Transactions(true))

@@ -21,7 +21,7 @@ use crate::state::AppState;
     description = "Mines blocks on the tip with the transactions of the mempool; all are durable \
                    when the response comes. On a network with real difficulty this takes long, \
                    since only one thread is used. In a permissioned network this node proposes that many \
-                   blocks without waiting, about six a second; send the request to all members. `payout` is ignored there. \
+                   blocks without waiting; send the request to all members. `payout` is ignored there. \
                    Does not exist under `pos` and `dpos`.",
     request_body = DevMine,
     responses(
