@@ -18,3 +18,4 @@ mod staking;
 mod storage;
 mod trust;
 mod unknown_rules;
+mod window;

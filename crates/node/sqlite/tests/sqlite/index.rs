@@ -1,11 +1,11 @@
-//! The transaction index as a node keeps it: its newest part in memory, the rest in the database.
+//! Lookups as a node makes them: old headers, and the transaction index, whose newest part is in memory.
 
 use std::path::Path;
 
 use crate::chain::{blocks, connect, extend, locations, open};
-use synod_primitives::Block;
-use synod_sqlite::{Maintenance, Reader, SqliteStorage, Store};
-use synod_storage::{Batch, Storage as _};
+use synod_primitives::{Block, BlockHash};
+use synod_sqlite::{DATABASE_FILE, Maintenance, Reader, SqliteStorage, Store};
+use synod_storage::{Batch, Storage as _, StorageError};
 use tokio::runtime::Runtime;
 
 /// A store as a node has it.
@@ -106,4 +106,32 @@ fn what_was_only_in_memory_is_found_again_at_the_next_start() {
         .block_on(node.maintenance.backup(&copy))
         .expect("copies");
     Node::start(&copy).assert_found(&chain, true);
+}
+
+#[test]
+fn old_headers_are_read_by_hash_and_height_and_damage_is_reported() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let chain = blocks(5, 2);
+    let hashes: Vec<_> = chain.iter().map(Block::hash).collect();
+    let mut node = Node::start(directory.path());
+    node.connect(&chain, 0);
+    let storage = &mut node.storage;
+    let active = storage.load_active(2..chain.len() as u32).expect("reads");
+    assert!(active.iter().map(|record| &record.hash).eq(&hashes[2..]));
+    assert_eq!(storage.load_subtree(hashes[2]).expect("reads"), active);
+    assert_eq!(storage.load_header(hashes[2]), Ok(Some(active[0].clone())));
+    assert_eq!(storage.load_header(BlockHash::ZERO), Ok(None));
+
+    let database = rusqlite::Connection::open(directory.path().join(DATABASE_FILE)).expect("opens");
+    let damage = "DELETE FROM active_chain WHERE height = 1;
+        UPDATE active_chain SET header_id = 1 WHERE height = 2;
+        UPDATE headers SET arrival = 99 WHERE height = 3";
+    database.execute_batch(damage).expect("writes");
+    for height in 1..=3 {
+        let result = storage.load_active(height..height + 1);
+        assert!(
+            matches!(result, Err(StorageError::Corrupt(_))),
+            "{result:?}"
+        );
+    }
 }

@@ -26,6 +26,8 @@ pub(crate) struct Disk {
     pub(crate) history: Arc<Mutex<Vec<MemoryStorage>>>,
     /// While this is set there is no room; the batch that met it waits here.
     pub(crate) is_full: Arc<Mutex<bool>>,
+    /// While this is set, headers cannot be read by height.
+    pub(crate) has_damaged_headers: Arc<Mutex<bool>>,
     waiting: Arc<Mutex<Option<Batch>>>,
 }
 
@@ -56,6 +58,9 @@ impl Storage for Disk {
     }
 
     fn load_active(&self, heights: Range<u32>) -> Result<Vec<HeaderRecord>, StorageError> {
+        if *self.has_damaged_headers.lock().expect("no panic") {
+            return Err(StorageError::Corrupt("a test".to_owned()));
+        }
         self.lock().load_active(heights)
     }
 
