@@ -304,6 +304,9 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-bench",
         &[
+            "synod-seal",
+            "synod-node-core",
+            "synod-testkit",
             "synod-primitives",
             "synod-sigcheck",
             "synod-script",

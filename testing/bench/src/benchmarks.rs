@@ -4,6 +4,7 @@ mod bitcoind;
 mod contention;
 mod explorer;
 mod finality;
+mod history;
 mod import;
 mod members;
 mod network;
@@ -53,6 +54,8 @@ pub(crate) enum Benchmark {
     TestLoop,
     /// Startup, mining and memory of the program bitcoind.
     Bitcoind,
+    /// Memory, startup and disk use of node and explorer on a long chain of final blocks.
+    History,
 }
 
 impl Benchmark {
@@ -70,6 +73,7 @@ impl Benchmark {
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
             Self::Bitcoind => ("Drop-in bitcoind", bitcoind::METHOD),
+            Self::History => ("Long chains", history::METHOD),
         }
     }
 
@@ -88,6 +92,7 @@ impl Benchmark {
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
             Self::Bitcoind => bitcoind::run,
+            Self::History => history::run,
         };
         let mut tables: Vec<Table> = builds.iter().map(|_| Table::default()).collect();
         let mut order: Vec<usize> = (0..builds.len()).collect();
@@ -116,6 +121,8 @@ pub(crate) struct Size {
     networks: &'static [(u16, u32)],
     /// The sizes of the store at which reads are measured.
     record_keys: &'static [usize],
+    /// The lengths of the chains of final blocks.
+    pub(crate) final_blocks: Vec<u32>,
 }
 
 impl Size {
@@ -128,6 +135,7 @@ impl Size {
             splits: (4, 2_500),
             networks: &[(1, 0), (3, 0), (10, 0), (3, 10_000)],
             record_keys: &[10_000, 100_000],
+            final_blocks: vec![100_000],
         }
     }
 
@@ -147,6 +155,7 @@ impl Size {
             splits: (1, 20),
             networks: &[(1, 5)],
             record_keys: &[20],
+            final_blocks: vec![50],
         }
     }
 }

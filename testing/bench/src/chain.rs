@@ -21,7 +21,7 @@ pub(crate) fn write(plan: &Plan, path: &Path) -> Result<()> {
     Ok(writer.finish()?.flush()?)
 }
 
-fn create(path: &Path) -> Result<BlockFileWriter<BufWriter<File>>> {
+pub(crate) fn create(path: &Path) -> Result<BlockFileWriter<BufWriter<File>>> {
     let file =
         File::create_new(path).with_context(|| format!("cannot create {}", path.display()))?;
     Ok(BlockFileWriter::new(BufWriter::new(file), None))

@@ -74,6 +74,9 @@ struct Options {
     // In a shorter chain, the held-back payments would depend on each other.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(16..=1_000))]
     full_blocks: Option<u32>,
+    /// The chain lengths for the benchmark `history`, separated by commas [default: 100000].
+    #[arg(long, value_name = "N", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(10..=10_000_000))]
+    final_blocks: Option<Vec<u32>>,
     /// Use tiny workloads, to check that the benchmarks work.
     #[arg(long)]
     quick: bool,
@@ -138,6 +141,7 @@ impl Options {
         };
         size.rounds = self.rounds.unwrap_or(size.rounds);
         size.plan.payment_blocks = self.full_blocks.unwrap_or(size.plan.payment_blocks);
+        size.final_blocks = self.final_blocks.unwrap_or(size.final_blocks);
         let mut results = report::introduction(&programs, &size)?;
         for other in self.anvil.iter().chain(&self.etcd) {
             let version = programs::output(std::process::Command::new(other).arg("--version"))?;

@@ -79,6 +79,8 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
         "read, 20 keys",
         "1 node, 5 blocks",
         "bitcoind",
+        "node, 50 blocks",
+        "explorer, 50 blocks",
     ] {
         assert!(is_positive(cells(&report, row)[0]), "{row}: {report}");
     }
