@@ -8,6 +8,7 @@
 //! May depend on: none of our crates. Must never know: ledger types, how a service works inside.
 
 pub mod amount;
+pub mod changes;
 pub mod client;
 pub mod control;
 pub mod endpoints;

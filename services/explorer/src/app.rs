@@ -125,6 +125,7 @@ async fn follow_and_serve(
         lightning: Arc::new(Lightning::new(Arc::clone(&config.lightning))?),
         shutdown: shutdown.child(),
         records,
+        webhook_positions: webhooks::FeedPositions::default(),
     };
     explorer.names.set_given(explorer.records.names().await?);
     let stop = explorer.shutdown.clone();

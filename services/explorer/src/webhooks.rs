@@ -1,12 +1,13 @@
 //! Webhooks: a durable outbox between the index and other programs.
 //!
-//! The scanner ([`scan`]) compares a snapshot with what each webhook was last sent, and queues the difference. It needs
-//! no events of the node, so restarts and reorganizations lose nothing. Delivery ([`deliver`]) posts each webhook's
+//! The scanner ([`scan`]) queues what each entry of the change feed means for a webhook. It then compares a snapshot with
+//! what the webhook was last sent, which covers gaps in the feed. Delivery ([`deliver`]) posts each webhook's
 //! messages in order, at least once. Where explorers share a database, each of the two jobs is done by one of them.
 
 mod deliver;
 mod messages;
 mod payments;
+mod positions;
 mod revert;
 mod scan;
 pub(crate) mod signature;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+pub(crate) use self::positions::FeedPositions;
 use crate::handle::ExplorerHandle;
 use crate::http::state::Explorer;
 

@@ -10,7 +10,7 @@ mod standalone;
 pub use audit::{Audit, MissingTx};
 pub(crate) use batch::Batch;
 pub use batch::HistoryRow;
-pub(crate) use indexer::Adoption;
+pub(crate) use indexer::{Adoption, PoolUpdate};
 pub use indexer::{BranchSwitch, IndexError, Indexer};
 pub use records::Records;
 pub use standalone::Index;

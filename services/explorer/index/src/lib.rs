@@ -9,6 +9,7 @@
 
 pub mod clock;
 pub mod explore;
+pub mod feed;
 pub mod follow;
 pub mod index;
 pub mod kv;

@@ -69,6 +69,15 @@ pub struct Node {
 /// The node's mempool status and when it was fetched; `None` if that failed.
 type CachedMempool = (Instant, Option<MempoolStatus>);
 
+/// Where the node looks for a transaction.
+#[derive(Clone, Copy)]
+enum Source {
+    /// In the mempool and the chain.
+    Current,
+    /// Among the last ones that entered the mempool.
+    Recent,
+}
+
 fn block_hash(hash: HashHex) -> BlockHash {
     BlockHash::from_bytes(hash.to_internal())
 }
@@ -243,18 +252,38 @@ impl Node {
     /// Reads transactions, several at once, in the order asked for; those that the node does not
     /// have any more are left out.
     pub async fn transactions(&self, txids: &[Txid]) -> Result<Vec<Transaction>, NodeError> {
+        self.read_transactions(txids, Source::Current).await
+    }
+
+    /// As [`Self::transactions`], for those that were in the mempool recently.
+    pub(crate) async fn recent_transactions(
+        &self,
+        txids: &[Txid],
+    ) -> Result<Vec<Transaction>, NodeError> {
+        self.read_transactions(txids, Source::Recent).await
+    }
+
+    async fn read_transactions(
+        &self,
+        txids: &[Txid],
+        source: Source,
+    ) -> Result<Vec<Transaction>, NodeError> {
         let node = self.clone();
         let found: Vec<Option<Transaction>> = stream::iter(txids.to_vec())
-            .map(move |txid| node.clone().transaction(txid))
+            .map(move |txid| node.clone().transaction(txid, source))
             .buffered(PARALLEL)
             .try_collect()
             .await?;
         Ok(found.into_iter().flatten().collect())
     }
 
-    async fn transaction(self, id: Txid) -> Result<Option<Transaction>, NodeError> {
+    async fn transaction(self, id: Txid, source: Source) -> Result<Option<Transaction>, NodeError> {
         let name = HashHex::from_internal(id.to_bytes());
-        match self.client().transaction_raw(name).await {
+        let response = match source {
+            Source::Current => self.client().transaction_raw(name).await,
+            Source::Recent => self.client().recent_transaction(name).await,
+        };
+        match response {
             Ok(raw) => {
                 let transaction = Transaction::decode(&raw).ok().filter(|tx| tx.txid() == id);
                 transaction.map(Some).ok_or(NodeError::WrongBytes(name))

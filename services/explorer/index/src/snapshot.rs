@@ -5,13 +5,14 @@
 //! A reader that the writer overtakes in between retries, after a few attempts while commits are held off.
 
 use std::hash::{BuildHasher, RandomState};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use tokio::sync::{Notify, RwLock, watch};
 use tokio::time::timeout;
 
+use crate::feed::{Feed, FeedEntry};
 use crate::pool::PoolView;
 use crate::store::{Reader, Store, StoreError, Tip, WriteTx};
 
@@ -50,6 +51,8 @@ struct Views {
 pub struct Snapshots {
     store: Store,
     views: Arc<ArcSwap<Views>>,
+    /// Locked while the settled view is replaced, so that it always ends at that view.
+    feed: Arc<Mutex<Feed>>,
     /// Held by the writer while it commits, and by readers that it has overtaken too often.
     commit: Arc<RwLock<()>>,
     /// The number of the newest view.
@@ -85,6 +88,7 @@ impl Snapshots {
         Self {
             store,
             views: Arc::new(ArcSwap::from_pointee(views)),
+            feed: Arc::default(),
             commit: Arc::default(),
             newest: Arc::default(),
             // Every hasher of the standard library has random keys.
@@ -96,11 +100,28 @@ impl Snapshots {
     /// Names what readers see now; `None` while the index is empty.
     pub fn state(&self) -> Option<String> {
         let pool = self.pool();
-        pool.tip.map(|_| self.name(&pool))
+        pool.tip.map(|_| self.state_at(pool.sequence))
     }
 
-    fn name(&self, view: &PoolView) -> String {
-        format!("{:016x}-{}", self.run, view.sequence)
+    /// Returns the state token of the view with a sequence number.
+    pub fn state_at(&self, sequence: u64) -> String {
+        format!("{:016x}-{sequence}", self.run)
+    }
+
+    /// Returns the changes after a state, oldest first; `None` if the state is unknown or too old.
+    pub fn feed_after(&self, state: &str) -> Option<Vec<Arc<FeedEntry>>> {
+        let sequence: u64 = state.split_once('-')?.1.parse().ok()?;
+        // Readers can see a staged view just before it is settled.
+        let views = self.views.load();
+        let newest = views.staged.as_ref().unwrap_or(&views.settled).sequence;
+        if sequence > newest || self.state_at(sequence) != state {
+            return None;
+        }
+        self.feed().after(sequence)
+    }
+
+    pub(crate) fn feed(&self) -> MutexGuard<'_, Feed> {
+        self.feed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Watches for changes of what readers see.
@@ -174,7 +195,7 @@ impl Snapshots {
     fn snapshot(&self, tip: Tip, pool: Arc<PoolView>, reader: Reader) -> Snapshot {
         Snapshot {
             tip,
-            state: self.name(&pool),
+            state: self.state_at(pool.sequence),
             pool,
             reader,
         }
@@ -213,7 +234,10 @@ impl Snapshots {
 
     fn show(&self, views: Views) {
         let newest = views.settled.sequence;
+        let mut feed = self.feed();
+        feed.append(&self.pool(), &views.settled);
         self.views.store(Arc::new(views));
+        drop(feed);
         self.newest
             .send_if_modified(|known| std::mem::replace(known, newest) != newest);
     }

@@ -14,6 +14,7 @@ mod block_txs;
 pub(crate) mod blocks;
 pub(crate) mod body;
 pub(crate) mod broadcast;
+mod changes;
 mod fee_estimates;
 mod mempool;
 pub(crate) mod mempool_recent;
@@ -130,7 +131,9 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 
 /// Routes beside the Esplora API that may wait.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
-    OpenApiRouter::new().routes(routes!(state::state))
+    OpenApiRouter::new()
+        .routes(routes!(state::state))
+        .routes(routes!(changes::changes))
 }
 
 /// Rejects a path that the API does not have, as electrs does.

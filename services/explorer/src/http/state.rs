@@ -23,6 +23,7 @@ use crate::console::Console;
 use crate::faucet::Faucet;
 use crate::fees::FeeCache;
 use crate::proxy;
+use crate::webhooks::FeedPositions;
 
 /// The service as its handlers see it.
 #[derive(Clone)]
@@ -44,6 +45,7 @@ pub(crate) struct Explorer {
     pub(crate) names: Arc<Names>,
     /// Writes what visitors ask for.
     pub(crate) records: Records,
+    pub(crate) webhook_positions: FeedPositions,
     /// Whether visitors may change anything.
     pub(crate) is_editable: bool,
     /// Whether that holds for visitors who come through a reverse proxy too.

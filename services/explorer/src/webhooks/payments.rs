@@ -1,13 +1,18 @@
 //! Finds the transactions of an address whose state is not what its webhook was last sent.
 
-use std::collections::HashSet;
+mod replay;
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 use synod_explorer_index::explore::{ExploreError, TxStatus, TxView};
+use synod_explorer_index::feed::FeedEntry;
 use synod_explorer_index::pool::script_key;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{PaymentState, TrackedPayment, TxNumber, Webhook};
-use synod_primitives::{BlockHash, TxOut, Txid};
+use synod_primitives::{BlockHash, Script, TxOut, Txid};
 
+use self::replay::Replay;
 use super::scan::Fork;
 
 /// The depth in blocks down to which a payment is tracked.
@@ -16,6 +21,8 @@ pub(super) const TRACKED_BLOCKS: u32 = 1_000;
 const MAX_NEW: usize = 5_000;
 /// The seconds that a replacement or a block has to show up in the index after a transaction left the mempool.
 const DROP_DELAY_S: i64 = 3;
+
+type Tracked = BTreeMap<Txid, TrackedPayment>;
 
 /// A payment whose state changed.
 pub(super) struct Change {
@@ -34,9 +41,25 @@ pub(super) fn received_and_sent(view: &TxView, script: &[u8; 32]) -> (i64, i64) 
     (received, view.prevouts.iter().flatten().map(sat).sum())
 }
 
+fn is_changed(old: &TrackedPayment, new: &TrackedPayment) -> bool {
+    let settled_at = |payment: &TrackedPayment| payment.is_settled.then_some(payment.height);
+    new.state != old.state || settled_at(new) != settled_at(old)
+}
+
+fn unconfirmed(view: TxView, tip: u32) -> TrackedPayment {
+    TrackedPayment {
+        view,
+        state: PaymentState::Mempool,
+        height: tip + 1,
+        is_settled: false,
+    }
+}
+
 /// One scan for the address of a webhook.
 pub(super) struct PaymentScan<'a> {
     pub(super) webhook: &'a Webhook,
+    pub(super) script_pubkey: &'a Script,
+    /// The hash of that script.
     pub(super) script: [u8; 32],
     pub(super) fork: &'a Fork,
     /// The height of the last final block; `None` if finality is not reported.
@@ -48,31 +71,68 @@ pub(super) struct PaymentScan<'a> {
 }
 
 impl PaymentScan<'_> {
-    /// Returns the height that was scanned up to, and the changes by height.
+    /// Replays the feed's entries since the last scan, and compares the result with the snapshot. Returns the height that was
+    /// scanned up to, and the changes of each step.
     pub(super) async fn run(
         &self,
         snapshot: &mut Snapshot,
-    ) -> Result<(u32, Vec<Change>), ExploreError> {
-        let unchanged = if self.fork.is_exact {
+        entries: &[Arc<FeedEntry>],
+    ) -> Result<(u32, Vec<Vec<Change>>), ExploreError> {
+        let fork_height = if self.fork.is_exact {
             self.fork.height
         } else {
             0
         };
+        let unchanged = entries
+            .iter()
+            .filter_map(|entry| entry.delta.fork_height)
+            .fold(fork_height, u32::min);
         // A reorganization to a shorter chain takes confirmations from blocks below the fork too.
-        let deep = snapshot
-            .tip
-            .height
-            .saturating_sub(self.webhook.subscription.confirmations);
-        let tracked = snapshot
+        let lowest_tip = entries
+            .iter()
+            .map(|entry| entry.tip.height)
+            .fold(snapshot.tip.height, u32::min);
+        let deep = lowest_tip.saturating_sub(self.webhook.subscription.confirmations);
+        let stored = snapshot
             .reader
             .tracked_payments(self.webhook.id, unchanged.min(deep))
             .await?;
-        let known = tracked
-            .iter()
-            .map(|it| it.view.transaction.txid())
+        let mut tracked: Tracked = stored
+            .into_iter()
+            .map(|payment| (payment.view.transaction.txid(), payment))
             .collect();
+        let mut steps = Vec::new();
+        for entry in entries {
+            let final_height = self
+                .final_height
+                .map(|height| height.min(entry.final_height.unwrap_or(0)));
+            let replay = Replay {
+                scan: PaymentScan {
+                    final_height,
+                    ..*self
+                },
+                entry,
+                snapshot: &mut *snapshot,
+                tracked: &mut tracked,
+            };
+            steps.extend(replay.run().await?);
+        }
+        let (scanned, changes) = self.compare(snapshot, tracked, unchanged).await?;
+        steps.push(changes);
+        Ok((scanned, steps))
+    }
+
+    /// Returns the height that was scanned up to, and the differences to the snapshot by height. No block up to the height
+    /// `unchanged` was disconnected.
+    async fn compare(
+        &self,
+        snapshot: &mut Snapshot,
+        tracked: Tracked,
+        unchanged: u32,
+    ) -> Result<(u32, Vec<Change>), ExploreError> {
+        let known = tracked.keys().copied().collect();
         let mut changes = Vec::new();
-        for old in tracked {
+        for old in tracked.into_values() {
             let mut view = old.view.clone();
             let payment = match old.state {
                 PaymentState::Confirmed { block, .. } if old.height <= unchanged => {
@@ -84,8 +144,7 @@ impl PaymentScan<'_> {
                     self.observe(snapshot, view, Some(&old)).await?
                 }
             };
-            let settled_at = |it: &TrackedPayment| it.is_settled.then_some(it.height);
-            if payment.state != old.state || settled_at(&payment) != settled_at(&old) {
+            if is_changed(&old, &payment) {
                 let old = Some(old.state);
                 changes.push(Change { old, payment });
             }
@@ -137,12 +196,7 @@ impl PaymentScan<'_> {
             TxStatus::Confirmed { number, block, .. } => {
                 self.confirmed(view, old, (number.height(), block), tip)
             }
-            TxStatus::Mempool { .. } => TrackedPayment {
-                view,
-                state: PaymentState::Mempool,
-                height: tip + 1,
-                is_settled: false,
-            },
+            TxStatus::Mempool { .. } => unconfirmed(view, tip),
             TxStatus::Stale | TxStatus::Left { .. } => {
                 let conflict = snapshot.conflict(&view.transaction).await?;
                 self.gone(view, old, conflict.as_ref(), tip)

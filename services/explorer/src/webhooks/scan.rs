@@ -1,10 +1,13 @@
-//! Compares the chain and the mempool with what each webhook was last sent, and queues the difference.
+//! Queues the messages for what has changed since each webhook was last scanned.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::feed::FeedEntry;
+use synod_explorer_index::pool::script_key;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{Cursor, Role, ScanResult, Tip, Webhook, WebhookFormat};
 use tokio::sync::Notify;
@@ -14,7 +17,7 @@ use super::messages::Messages;
 use super::payments::{PaymentScan, TRACKED_BLOCKS};
 use super::{FailureLog, POLL};
 use crate::handle::WebhookControl;
-use crate::http::esplora::parse::Subject;
+use crate::http::esplora::parse;
 use crate::http::state::Explorer;
 use crate::http::v1::block_messages;
 
@@ -100,7 +103,9 @@ impl Scanner<'_> {
         let mut snapshot = explorer.snapshots.take().await?;
         let final_height = self.final_height(&mut snapshot).await?;
         let mut result = Ok(());
-        for webhook in snapshot.reader.webhooks().await? {
+        let webhooks = snapshot.reader.webhooks().await?;
+        explorer.webhook_positions.retain(&webhooks);
+        for webhook in webhooks {
             if webhook.pending() < MAX_PENDING {
                 let id = webhook.id;
                 let scanned = self.scan(&mut snapshot, webhook, final_height).await;
@@ -137,23 +142,30 @@ impl Scanner<'_> {
         }
         let (subscription, now) = (&webhook.subscription, self.explorer.clock.now());
         let mut messages = Messages::new(&webhook, now);
-        let (scanned, changes) = if subscription.subject.is_empty() {
+        let (scanned, steps) = if subscription.subject.is_empty() {
             let scanned = self.scan_blocks(snapshot, &webhook, &fork, &mut messages);
             (scanned.await?, Vec::new())
         } else {
-            let script = Subject::Address.key(&subscription.subject);
-            let script = script.map_err(|refusal| anyhow!(refusal.text))?;
+            let script_pubkey =
+                parse::address(&subscription.subject).map_err(|refusal| anyhow!(refusal.text))?;
+            let script = script_key(&script_pubkey);
             let scan = PaymentScan {
                 webhook: &webhook,
                 script,
+                script_pubkey: &script_pubkey,
                 fork: &fork,
                 final_height: final_height.filter(|_| subscription.format == WebhookFormat::Events),
                 now,
                 has_evicted: self.has_evicted,
             };
-            let (scanned, changes) = scan.run(snapshot).await?;
-            messages.add_payments(&script, &changes)?;
-            (scanned, changes)
+            let entries = self
+                .entries(&webhook, snapshot.pool.sequence)
+                .unwrap_or_default();
+            let (scanned, steps) = scan.run(snapshot, &entries).await?;
+            for changes in &steps {
+                messages.add_payments(&script, changes)?;
+            }
+            (scanned, steps)
         };
         let floor_height = webhook.cursor.floor_height.min(fork.height);
         let scan = ScanResult {
@@ -161,13 +173,45 @@ impl Scanner<'_> {
                 tip: block_at(snapshot, scanned).await?,
                 floor_height: floor_height.max(scanned.saturating_sub(TRACKED_BLOCKS)),
             },
-            payments: changes.into_iter().map(|it| it.payment).collect(),
+            payments: steps
+                .into_iter()
+                .flatten()
+                .map(|change| change.payment)
+                .collect(),
             messages: messages.into_list(),
         };
+        self.store(
+            webhook,
+            scan,
+            (scanned == snapshot.tip.height).then(|| snapshot.state.clone()),
+        )
+        .await
+    }
+
+    /// Returns the feed's entries from a webhook's last scan up to a view; `None` if there is a gap.
+    fn entries(&self, webhook: &Webhook, sequence: u64) -> Option<Vec<Arc<FeedEntry>>> {
+        let position = self.explorer.webhook_positions.get(webhook)?;
+        let mut entries = self.explorer.snapshots.feed_after(&position)?;
+        entries.retain(|entry| entry.sequence <= sequence);
+        (entries.first()?.previous_tip == webhook.cursor.tip).then_some(entries)
+    }
+
+    /// Stores a scan; `state` is the one that it has reached, unless it ended early.
+    async fn store(
+        &self,
+        webhook: Webhook,
+        scan: ScanResult,
+        state: Option<String>,
+    ) -> anyhow::Result<()> {
+        let (id, mut revision) = (webhook.id, webhook.revision);
         self.control.note_sequence(&webhook, scan.messages.len());
         if scan.cursor != webhook.cursor || !scan.payments.is_empty() {
             self.explorer.records.store_scan(webhook, scan).await?;
             self.queued.notify_one();
+            revision += 1;
+        }
+        if let Some(state) = state {
+            self.explorer.webhook_positions.set(id, revision, state);
         }
         Ok(())
     }

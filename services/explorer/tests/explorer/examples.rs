@@ -102,7 +102,7 @@ async fn the_examples_of_the_openapi_document_are_answers() {
         let operation = &methods["get"];
         let value = if path.starts_with("/api/v1/lightning/") {
             example(&channels.explorer, path, operation).await
-        } else if path.starts_with("/api/") && path != "/api/state" {
+        } else if path.starts_with("/api/") && path != "/api/state" && path != "/api/changes" {
             let mut value = example(&explorer, path, operation).await;
             value.iter_mut().for_each(settle);
             value

@@ -1,8 +1,12 @@
 //! Changes of the node's mempool that the view does not show yet.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
-use synod_primitives::Txid;
+use synod_primitives::{Transaction, Txid};
+
+use crate::index::PoolUpdate;
+use crate::node::{Node, NodeError};
+use crate::pool::PoolView;
 
 /// Changes that wait at most; past it the whole mempool is compared.
 const MAX_UPDATES: usize = 100_000;
@@ -28,6 +32,34 @@ pub(super) struct PendingChanges {
     /// Parents before their children.
     pub(super) added: Vec<Txid>,
     pub(super) removed: Vec<Txid>,
+    /// Those that were added and then removed, in the order of arrival.
+    pub(super) short_lived: Vec<Txid>,
+}
+
+impl PendingChanges {
+    /// Fetches the transactions that a view lacks; `None` if the view already reflects all changes.
+    pub(super) async fn fetch(
+        mut self,
+        node: &Node,
+        pool: &PoolView,
+    ) -> Result<Option<PoolUpdate>, NodeError> {
+        self.added.retain(|txid| pool.get(txid).is_none());
+        self.short_lived.retain(|txid| pool.get(txid).is_none());
+        self.removed.retain(|txid| pool.get(txid).is_some());
+        if self == Self::default() {
+            return Ok(None);
+        }
+        let added = node.transactions(&self.added).await?;
+        // The others have left the node's mempool since their event.
+        let found: HashSet<Txid> = added.iter().map(Transaction::txid).collect();
+        self.short_lived
+            .extend(self.added.iter().filter(|txid| !found.contains(*txid)));
+        Ok(Some(PoolUpdate {
+            added,
+            removed: self.removed,
+            short_lived: node.recent_transactions(&self.short_lived).await?,
+        }))
+    }
 }
 
 impl MempoolUpdates {
@@ -45,11 +77,7 @@ impl MempoolUpdates {
         self.0.is_empty()
     }
 
-    pub(super) fn clear(&mut self) {
-        self.0.clear();
-    }
-
-    /// Takes out what is to be done, of each transaction by its last event alone.
+    /// Takes out what is to be done, for each transaction by its last event.
     pub(super) fn take(&mut self) -> PendingChanges {
         let updates = std::mem::take(&mut self.0);
         let last: HashMap<Txid, usize> = (0..)
@@ -57,7 +85,12 @@ impl MempoolUpdates {
             .map(|(index, (txid, _))| (*txid, index))
             .collect();
         let mut changes = PendingChanges::default();
-        for (index, (txid, change)) in updates.into_iter().enumerate() {
+        let mut arrived = HashSet::new();
+        for (index, &(txid, change)) in updates.iter().enumerate() {
+            let is_gone = updates[last[&txid]].1 == MempoolChange::Removed;
+            if change == MempoolChange::Added && is_gone && arrived.insert(txid) {
+                changes.short_lived.push(txid);
+            }
             match change {
                 _ if last.get(&txid) != Some(&index) => {}
                 MempoolChange::Added => changes.added.push(txid),
@@ -91,6 +124,7 @@ mod tests {
         let changes = PendingChanges {
             added: vec![new, back],
             removed: vec![gone],
+            short_lived: vec![gone],
         };
         assert_eq!(updates.take(), changes);
         assert!(updates.is_empty());

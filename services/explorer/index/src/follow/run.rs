@@ -14,9 +14,9 @@ use super::events::{self, Change, NodeUpdate};
 use super::handle::{FollowerHandle, Progress, Shared, Submitted};
 use super::identity::{self, FollowError, Network};
 use super::live::{Live, LiveEvent};
-use super::mempool_updates::{MempoolChange, MempoolUpdates};
+use super::mempool_updates::{MempoolChange, MempoolUpdates, PendingChanges};
 use crate::clock::Clock;
-use crate::index::{Adoption, IndexError, Indexer};
+use crate::index::{Adoption, IndexError, Indexer, PoolUpdate};
 use crate::node::{Node, NodeChain};
 
 /// How often the node is asked although its events say nothing.
@@ -255,7 +255,8 @@ impl Follower {
         } else if self.mempool_updates.is_empty() {
             self.check_pool().await
         } else {
-            self.follow_pool().await
+            let changes = self.mempool_updates.take();
+            self.update_pool(changes).await
         }
     }
 
@@ -369,8 +370,6 @@ impl Follower {
 
     /// Makes the view of the mempool equal to the node's.
     async fn reconcile(&mut self) -> Result<(), FollowError> {
-        // All changes reported so far are in the list that is read now.
-        self.mempool_updates.clear();
         let pool = self.indexer.pool();
         let theirs = self.node.mempool().await?;
         let wanted: HashSet<Txid> = theirs.iter().copied().collect();
@@ -382,18 +381,16 @@ impl Follower {
         if !gone.is_empty() && self.has_new_block_first().await? {
             return Ok(());
         }
-        let missing: Vec<Txid> = theirs
-            .into_iter()
-            .filter(|txid| pool.get(txid).is_none())
-            .collect();
         (self.is_pool_stale, self.was_reconcile_put_off) = (false, false);
-        if gone.is_empty() && missing.is_empty() {
-            return Ok(());
-        }
-        self.indexer
-            .remove_from_pool(&gone, self.clock.now())
-            .await?;
-        self.fetch(&missing).await
+        // The list has the result of all events so far, but not the transactions that came and went.
+        let mut short_lived = self.mempool_updates.take().short_lived;
+        short_lived.retain(|txid| !wanted.contains(txid));
+        self.update_pool(PendingChanges {
+            added: theirs,
+            removed: gone,
+            short_lived,
+        })
+        .await
     }
 
     /// Returns whether a block has to be indexed first: what it took from the mempool would else count as dropped, and be
@@ -408,18 +405,16 @@ impl Follower {
         Ok(is_new)
     }
 
-    async fn fetch(&mut self, missing: &[Txid]) -> Result<(), FollowError> {
-        if !missing.is_empty() {
-            let transactions = self.node.transactions(missing).await?;
-            let unknown = self
-                .indexer
-                .add_to_pool(transactions, self.clock.now())
-                .await?;
-            if !unknown.is_empty() {
-                // Their inputs are in a block that the index does not have yet.
-                self.is_behind = true;
-                self.is_pool_stale = true;
-            }
+    /// Fetches the transactions that the view lacks, and applies all changes at once.
+    async fn update_pool(&mut self, changes: PendingChanges) -> Result<(), FollowError> {
+        let Some(update) = changes.fetch(&self.node, &self.indexer.pool()).await? else {
+            return Ok(());
+        };
+        let unknown = self.indexer.update_pool(update, self.clock.now()).await?;
+        if !unknown.is_empty() {
+            // Their inputs are in a block that the index does not have yet.
+            self.is_behind = true;
+            self.is_pool_stale = true;
         }
         self.announce_pool();
         Ok(())
@@ -458,34 +453,20 @@ impl Follower {
         self.is_pool_stale |= !is_recorded;
     }
 
-    /// Changes the view of the mempool as the events said. Blocks come first: what they confirm has
-    /// left the view together with them.
-    async fn follow_pool(&mut self) -> Result<(), FollowError> {
-        let changes = self.mempool_updates.take();
-        let now = self.clock.now();
-        self.indexer.remove_from_pool(&changes.removed, now).await?;
-        let pool = self.indexer.pool();
-        let is_new = |txid: &Txid| pool.get(txid).is_none();
-        let missing: Vec<Txid> = changes.added.into_iter().filter(is_new).collect();
-        if missing.is_empty() && changes.removed.is_empty() {
-            return Ok(());
-        }
-        self.fetch(&missing).await
-    }
-
     /// Shows a transaction that the node accepted through this explorer.
     async fn show(&mut self, submitted: Submitted) -> Result<(), FollowError> {
         let Submitted { transaction, shown } = submitted;
         let now = self.clock.now();
-        let mut unknown = self
-            .indexer
-            .add_to_pool(vec![transaction.clone()], now)
-            .await?;
+        let update = || PoolUpdate {
+            added: vec![transaction.clone()],
+            ..PoolUpdate::default()
+        };
+        let mut unknown = self.indexer.update_pool(update(), now).await?;
         if !unknown.is_empty() {
             // Its parents came to the node by another way: bring blocks and mempool up to date.
             self.advance().await?;
             self.reconcile().await?;
-            unknown = self.indexer.add_to_pool(vec![transaction], now).await?;
+            unknown = self.indexer.update_pool(update(), now).await?;
         }
         if unknown.is_empty() {
             self.announce_pool();

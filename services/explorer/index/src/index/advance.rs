@@ -1,11 +1,11 @@
 //! One atomic index update: disconnected blocks, connected blocks, and the resulting mempool.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 use synod_primitives::{Block, BlockHash, OutPoint, Target, Transaction, TxOut, Txid, Work};
 
-use super::IndexError;
 use super::batch::{Batch, BlockStamp};
+use super::{IndexError, PoolUpdate};
 use crate::pool::{PoolEntry, PoolView};
 use crate::snapshot::Snapshots;
 use crate::store::{BlockEnd, Fork, SeenBlock, StoreError, Tip, WriteTx};
@@ -121,6 +121,8 @@ impl Advance {
         {
             view.finalize(Some(last.height));
         }
+        view.delta.fork_height = self.fork.map(|fork| fork.height);
+        view.delta.blocks = self.blocks.into_iter().map(|(block, _)| block).collect();
         snapshots.commit(view, tx)?;
         Ok(Some(end))
     }
@@ -163,6 +165,10 @@ fn follow(
         let mut returned = dropped;
         returned.retain(|transaction| !confirmed.contains(&transaction.txid()));
         insert_all(tx, view, &returned, now)?;
+        returned.retain(|transaction| view.get(&transaction.txid()).is_none());
+        view.delta
+            .removed
+            .extend(returned.iter().map(Transaction::txid));
     }
     Ok(())
 }
@@ -203,6 +209,37 @@ pub(super) fn insert_all(
         }
     }
     Ok(unknown)
+}
+
+/// Records the short-lived transactions, parents first, whose inputs are known.
+pub(super) fn record_short_lived(
+    tx: &WriteTx<'_>,
+    view: &mut PoolView,
+    update: &PoolUpdate,
+    now: i64,
+) -> Result<(), StoreError> {
+    if update.short_lived.is_empty() {
+        return Ok(());
+    }
+    let inputs = update.short_lived.iter().flat_map(Transaction::inputs);
+    let coins = tx.coins(&inputs.map(|input| input.prevout).collect::<Vec<_>>())?;
+    let new = update.short_lived.iter().chain(&update.added);
+    let parents: HashMap<Txid, &Transaction> = new.map(|parent| (parent.txid(), parent)).collect();
+    for transaction in &update.short_lived {
+        let prevouts = transaction.inputs().iter().map(|input| {
+            let outpoint = &input.prevout;
+            match (coins.get(outpoint), parents.get(&outpoint.txid)) {
+                (Some(coin), _) => Some(coin.output.clone()),
+                (None, Some(parent)) => parent.outputs().get(outpoint.vout as usize).cloned(),
+                (None, None) => pool_output(view, outpoint),
+            }
+        });
+        let prevouts: Option<Vec<TxOut>> = prevouts.collect();
+        if let Some(prevouts) = prevouts {
+            view.record_short_lived(PoolEntry::new(transaction, prevouts, now));
+        }
+    }
+    Ok(())
 }
 
 fn pool_output(view: &PoolView, outpoint: &OutPoint) -> Option<TxOut> {

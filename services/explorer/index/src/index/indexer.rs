@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
 
 use super::BATCH_BYTES;
-use super::advance::{Advance, End, MEDIAN_SPAN, insert_all};
+use super::advance::{Advance, End, MEDIAN_SPAN, insert_all, record_short_lived};
 use super::audit::Audit;
 use super::records::Records;
 use crate::pool::PoolView;
@@ -63,6 +63,16 @@ pub struct BranchSwitch {
     pub new_tip: Tip,
     /// The chainwork of that tip.
     pub new_work: Work,
+}
+
+/// Changes of the node's mempool that become one view.
+#[derive(Debug, Default)]
+pub(crate) struct PoolUpdate {
+    /// Parents before children.
+    pub(crate) added: Vec<Transaction>,
+    pub(crate) removed: Vec<Txid>,
+    /// Transactions that the node no longer has, and that the current view lacks.
+    pub(crate) short_lived: Vec<Transaction>,
 }
 
 impl Indexer {
@@ -122,7 +132,9 @@ impl Indexer {
             for height in (lowest..=end.tip.height).rev() {
                 let block = tx.read_block(height)?;
                 block.transactions().iter().for_each(|it| view.confirm(it));
-                if known.is_some_and(|tip| tip.hash == block.header().previous_block_hash) {
+                let parent = block.header().previous_block_hash;
+                view.delta.blocks.insert(0, block);
+                if known.is_some_and(|tip| tip.hash == parent) {
                     adoption = Adoption::Advanced;
                     break;
                 }
@@ -130,6 +142,7 @@ impl Indexer {
             view.move_to(end.tip);
             if adoption == Adoption::Moved {
                 view.finalize(None);
+                view.delta.is_incomplete = true;
             }
             Ok(Some((end, view, adoption)))
         });
@@ -353,51 +366,36 @@ impl Indexer {
         }
     }
 
-    /// Adds transactions to the mempool's view, parents first; returns those whose inputs are
-    /// unknown.
-    ///
-    /// # Errors
-    /// The database failed.
-    pub(crate) async fn add_to_pool(
-        &mut self,
-        transactions: Vec<Transaction>,
-        now: i64,
-    ) -> Result<Vec<Txid>, IndexError> {
-        let mut view = PoolView::clone(&self.snapshots.pool());
-        let added = self.write(move |writer| {
-            let tx = writer.begin()?;
-            let unknown = insert_all(&tx, &mut view, &transactions, now)?;
-            keep_left(tx, &mut view, now)?;
-            Ok::<_, StoreError>((view, unknown))
-        });
-        let (view, unknown) = added.await?;
-        self.snapshots.publish(Arc::new(view));
-        Ok(unknown)
-    }
-
-    /// Takes transactions out of the mempool's view, and keeps them among those that left.
+    /// Publishes the next view of the mempool; returns the added transactions whose inputs are unknown.
     ///
     /// # Errors
     /// The database failed; nothing is changed then.
-    pub(crate) async fn remove_from_pool(
+    pub(crate) async fn update_pool(
         &mut self,
-        txids: &[Txid],
+        mut update: PoolUpdate,
         now: i64,
-    ) -> Result<(), IndexError> {
+    ) -> Result<Vec<Txid>, IndexError> {
+        if !update.short_lived.is_empty() {
+            // Broadcasts through this explorer and reorganizations overtake the node's events.
+            let reported = self.snapshots.feed().recently_removed();
+            update
+                .short_lived
+                .retain(|transaction| !reported.contains(&transaction.txid()));
+        }
         let mut view = PoolView::clone(&self.snapshots.pool());
-        let mut is_changed = false;
-        for txid in txids {
-            is_changed |= view.remove(txid);
-        }
-        if !is_changed {
-            return Ok(());
-        }
-        let kept = self.write(move |writer| {
-            keep_left(writer.begin()?, &mut view, now)?;
-            Ok::<_, StoreError>(view)
+        let updated = self.write(move |writer| {
+            let tx = writer.begin()?;
+            record_short_lived(&tx, &mut view, &update, now)?;
+            for txid in &update.removed {
+                view.remove(txid);
+            }
+            let unknown = insert_all(&tx, &mut view, &update.added, now)?;
+            keep_left(tx, &mut view, now)?;
+            Ok::<_, StoreError>((view, unknown))
         });
-        self.snapshots.publish(Arc::new(kept.await?));
-        Ok(())
+        let (view, unknown) = updated.await?;
+        self.snapshots.publish(Arc::new(view));
+        Ok(unknown)
     }
 
     /// The mempool's view as it is now.

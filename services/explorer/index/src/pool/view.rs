@@ -9,6 +9,7 @@ use super::entry::PoolEntry;
 use super::project::Projection;
 use super::sharded::SharedMap;
 use super::writes::PoolWrites;
+use crate::feed::Delta;
 use crate::store::Tip;
 
 /// Transactions that [`PoolView::recent`] remembers.
@@ -23,6 +24,8 @@ pub struct PoolView {
     pub final_height: Option<u32>,
     /// Grows with every change.
     pub sequence: u64,
+    /// The changes since this view was copied.
+    pub(crate) delta: Delta,
     entries: SharedMap<Txid, Arc<PoolEntry>>,
     by_script: SharedMap<[u8; 32], Arc<BTreeSet<(u64, Txid)>>>,
     spenders: SharedMap<OutPoint, (Txid, u32)>,
@@ -45,6 +48,7 @@ impl Clone for PoolView {
             tip: self.tip,
             final_height: self.final_height,
             sequence: self.sequence,
+            delta: Delta::default(),
             entries: self.entries.clone(),
             by_script: self.by_script.clone(),
             spenders: self.spenders.clone(),
@@ -160,7 +164,9 @@ impl PoolView {
         self.vsize += entry.vsize();
         self.arrived_vsize += entry.vsize();
         self.fees_sat += entry.fee_sat;
-        self.entries.insert(txid, Arc::new(entry));
+        let entry = Arc::new(entry);
+        self.delta.added.push(Arc::clone(&entry));
+        self.entries.insert(txid, entry);
         self.recent.retain(|known| *known != txid);
         self.recent.push(txid);
         if self.recent.len() > RECENT {
@@ -176,7 +182,16 @@ impl PoolView {
             return false;
         };
         self.left.push(entry);
+        self.delta.removed.push(*txid);
         true
+    }
+
+    /// Records a transaction that has already left the node's mempool again.
+    pub(crate) fn record_short_lived(&mut self, entry: PoolEntry) {
+        let entry = Arc::new(entry);
+        self.delta.short_lived.push(Arc::clone(&entry));
+        self.left.push(entry);
+        self.changed();
     }
 
     fn take_out(&mut self, txid: &Txid) -> Option<Arc<PoolEntry>> {

@@ -30,22 +30,30 @@ pub(crate) async fn state(
     State(explorer): State<Explorer>,
     Query(query): Query<StateQuery>,
 ) -> Result<impl IntoResponse, ApiError> {
+    let state = await_state(&explorer, &query).await?;
+    let no_store = [(CACHE_CONTROL, "no-store")];
+    Ok((no_store, axum::Json(ExplorerState { state })))
+}
+
+/// Waits for another state if the query asks for that, and otherwise for the node; returns the state then.
+pub(super) async fn await_state(
+    explorer: &Explorer,
+    query: &StateQuery,
+) -> Result<String, ApiError> {
     let wait_ms = query.wait_ms.unwrap_or(0);
     if wait_ms > MAX_STATE_WAIT_MS {
         let detail = format!("`wait_ms` must be at most {MAX_STATE_WAIT_MS}.");
         return Err(ApiError::bad_request(detail));
     }
-    match query.after {
+    match &query.after {
         // What the node has and the index lacks ends the wait when it comes.
         Some(after) if wait_ms > 0 => {
-            wait_for_other(&explorer, &after, Duration::from_millis(wait_ms)).await;
+            wait_for_other(explorer, after, Duration::from_millis(wait_ms)).await;
         }
         _ => explorer.follower.catch_up().await,
     }
     let state = explorer.snapshots.state();
-    let state = state.ok_or(SnapshotError::Empty).map_err(Refusal::from)?;
-    let no_store = [(CACHE_CONTROL, "no-store")];
-    Ok((no_store, axum::Json(ExplorerState { state })))
+    Ok(state.ok_or(SnapshotError::Empty).map_err(Refusal::from)?)
 }
 
 /// Waits until readers see another state than this one.

@@ -180,18 +180,28 @@ pub(crate) async fn add(explorer: &Explorer, mut asked: AddBody) -> Result<Webho
         asked.secret = generate_secret().map_err(ApiError::internal)?;
     }
     let subscription = asked.validate().map_err(bad)?;
-    let tip = match explorer.snapshot().await.map(|it| it.tip) {
-        Err(SnapshotError::Empty) => Tip {
-            height: 0,
-            hash: BlockHash::ZERO,
-        },
-        tip => tip.map_err(Refusal::from)?,
+    let current = explorer
+        .snapshot()
+        .await
+        .map(|snapshot| (snapshot.tip, Some(snapshot.state)));
+    let (tip, state) = match current {
+        Err(SnapshotError::Empty) => (
+            Tip {
+                height: 0,
+                hash: BlockHash::ZERO,
+            },
+            None,
+        ),
+        current => current.map_err(Refusal::from)?,
     };
     let added = explorer
         .records
         .add_webhook(subscription.clone(), tip, MAX_WEBHOOKS);
     let id = added.await.map_err(Refusal::from)?;
     let id = id.ok_or_else(|| bad("The limit of 100 webhooks is reached; remove one first."))?;
+    if let Some(state) = state {
+        explorer.webhook_positions.set(id, 0, state);
+    }
     Ok(WebhookBody {
         secret: is_generated.then(|| subscription.secret.clone()),
         ..WebhookBody::new(id, subscription, 0)
