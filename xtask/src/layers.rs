@@ -137,6 +137,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         "synod-service",
         &["synod-atomic-file", "synod-time", "synod-api"],
     ),
+    ("synod-webhooks", &["synod-api", "synod-service"]),
     (
         "synod-node",
         &[
@@ -178,6 +179,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-explorer-index",
         &[
+            "synod-webhooks",
             "synod-records",
             "synod-schema",
             "synod-primitives",
@@ -190,6 +192,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-explorer",
         &[
+            "synod-webhooks",
             "synod-records",
             "synod-explorer-index",
             "synod-primitives",

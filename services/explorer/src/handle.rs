@@ -1,16 +1,13 @@
 //! The explorer as `synod up` controls it, across the restarts for snapshots.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use synod_explorer_index::follow::Live;
 use synod_explorer_index::store::Webhook;
 use synod_service::{IdempotencyKeys, Shutdown};
+use synod_webhooks::UsedSequences;
 use tokio::sync::watch;
-
-/// The most webhooks whose sequence numbers are remembered; beyond it the oldest is forgotten.
-const MAX_SEQUENCES: usize = 10_000;
 
 /// The state of an explorer that outlives one run. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -33,27 +30,16 @@ pub(crate) struct WebhookControl {
     pub(crate) has_evicted: AtomicBool,
     /// Whether the next run starts on an earlier copy of the database.
     pub(crate) is_reverted: AtomicBool,
-    sequences: Mutex<BTreeMap<i64, i64>>,
+    pub(crate) sequences: UsedSequences,
 }
 
 impl WebhookControl {
     /// Remembers how far a webhook's sequence numbers are used once some more messages are queued.
     pub(crate) fn note_sequence(&self, webhook: &Webhook, more: usize) {
-        let mut sequences = self.sequences();
-        sequences.insert(
+        self.sequences.record(
             webhook.id,
             webhook.queued.saturating_add_unsigned(more as u64),
         );
-        if sequences.len() > MAX_SEQUENCES {
-            sequences.pop_first();
-        }
-    }
-
-    /// Returns the last sequence number that each webhook has used, by id.
-    pub(crate) fn sequences(&self) -> MutexGuard<'_, BTreeMap<i64, i64>> {
-        self.sequences
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -10,12 +10,12 @@ mod payments;
 mod positions;
 mod revert;
 mod scan;
-pub(crate) mod signature;
 
 use std::time::Duration;
 
 use tokio::sync::Notify;
 
+pub(crate) use self::deliver::{IndexOutbox, new_sender};
 pub(crate) use self::positions::FeedPositions;
 use crate::handle::ExplorerHandle;
 use crate::http::state::Explorer;

@@ -13,7 +13,7 @@ CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,re
 # Routes that make a node connect to an address of the request, that wait, that mine for minutes, or that need HWI.
 # Webhooks would post to addresses that are made up.
 NOT_ASKED = (
-    r"/p2p/|/v1/signers|/v1/peers|/v1/webhooks|events|/api/state|/api/changes|/api/v1/ws|/v1/duties|/mining/template"
+    r"/p2p/|/v1/signers|/v1/peers|/webhooks|events|/api/state|/api/changes|/api/v1/ws|/v1/duties|/mining/template"
     r"|/v1/mine$|/dev/v1/(mine|time)$|/control/v1/(load|wait)$"
 )
 SCHEMATHESIS = pathlib.Path(sys.executable).with_name("schemathesis")

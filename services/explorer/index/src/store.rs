@@ -62,7 +62,6 @@ pub use read_taproot_coins::{TaprootOutput, UnspentCursor};
 pub(crate) use read_transactions::StoredTransaction;
 pub(crate) use recent::UnspentOutput;
 pub use records::NamedRef;
-pub use webhook_messages::{Attempt, NewMessage, WebhookMessage};
 pub use webhook_payments::{PaymentState, TrackedPayment};
 pub use webhooks::{Cursor, ScanResult, Subscription, Webhook, WebhookFormat};
 pub(crate) use write::SpentOutput;

@@ -27,6 +27,8 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(webhooks::list, webhooks::create))
         .routes(routes!(webhooks::delete))
         .routes(routes!(webhook_deliveries::list))
+        .routes(routes!(webhook_deliveries::resend))
+        .routes(routes!(webhook_deliveries::skip))
         .merge(wallet_routes())
 }
 

@@ -1,10 +1,10 @@
 //! The bodies of messages, in both formats.
 
-use anyhow::{Result, anyhow};
+use std::io::Result;
+
 use serde_json::{Map, Value, json};
-use synod_explorer_index::store::{NewMessage, PaymentState, Tip, Webhook, WebhookFormat};
-use synod_explorer_index::text::iso_time;
-use synod_primitives::hex;
+use synod_explorer_index::store::{PaymentState, Tip, Webhook, WebhookFormat};
+use synod_webhooks::Batch;
 
 use super::payments::{Change, received_and_sent};
 use crate::http::esplora::body::TxBody;
@@ -15,41 +15,19 @@ const PAGE: usize = 50;
 /// The messages of one scan for one webhook.
 pub(super) struct Messages<'a> {
     webhook: &'a Webhook,
-    /// Unix seconds.
-    now: i64,
-    list: Vec<NewMessage>,
+    pub(super) batch: Batch,
 }
 
 impl<'a> Messages<'a> {
     pub(super) fn new(webhook: &'a Webhook, now: i64) -> Self {
-        let list = Vec::new();
-        Self { webhook, now, list }
-    }
-
-    pub(super) fn into_list(self) -> Vec<NewMessage> {
-        self.list
-    }
-
-    /// Adds a message of the format `mempool`.
-    pub(super) fn add_plain(&mut self, body: &Value) -> Result<()> {
-        self.push(new_id()?, body);
-        Ok(())
-    }
-
-    /// Adds a message that was queued before, with its id and the next sequence number.
-    pub(super) fn add_again(&mut self, message: NewMessage) -> Result<()> {
-        let mut body: Value = serde_json::from_str(&message.body)?;
-        if let Some(sequence) = body.get_mut("sequence") {
-            *sequence = self.next_sequence()?.into();
-        }
-        self.push(message.id, &body);
-        Ok(())
+        let batch = Batch::new(webhook.id, webhook.queued, now);
+        Self { webhook, batch }
     }
 
     /// Adds an event about a block.
     pub(super) fn add_block(&mut self, kind: &str, block: Tip) -> Result<()> {
         let data = json!({ "block_height": block.height, "block_hash": block.hash });
-        self.add_event(kind, &data)
+        self.batch.add_event(kind, &data)
     }
 
     /// Adds what the webhook's format reports of changed payments.
@@ -92,7 +70,7 @@ impl<'a> Messages<'a> {
         if body.is_empty() {
             return Ok(());
         }
-        self.add_plain(&Value::Object(body))
+        self.batch.add_plain(&Value::Object(body))
     }
 
     fn add_payment(&mut self, kind: &str, script: &[u8; 32], change: &Change) -> Result<()> {
@@ -121,41 +99,8 @@ impl<'a> Messages<'a> {
             }
             PaymentState::Mempool | PaymentState::Missing { .. } | PaymentState::Dropped => {}
         }
-        self.add_event(kind, &data)
+        self.batch.add_event(kind, &data)
     }
-
-    fn add_event(&mut self, kind: &str, data: &Value) -> Result<()> {
-        let id = new_id()?;
-        let body = json!({
-            "id": id,
-            "type": kind,
-            "timestamp": iso_time(self.now),
-            "webhook_id": self.webhook.id,
-            "sequence": self.next_sequence()?,
-            "data": data,
-        });
-        self.push(id, &body);
-        Ok(())
-    }
-
-    fn next_sequence(&self) -> Result<i64> {
-        Ok(self.webhook.queued + i64::try_from(self.list.len())? + 1)
-    }
-
-    fn push(&mut self, id: String, body: &Value) {
-        self.list.push(NewMessage {
-            id,
-            created_at: self.now,
-            body: body.to_string(),
-        });
-    }
-}
-
-/// Returns a random id: unlike a counter it does not repeat when a database is restored from a backup.
-fn new_id() -> Result<String> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|error| anyhow!("no randomness: {error}"))?;
-    Ok(format!("msg_{}", hex::encode(bytes)))
 }
 
 /// Returns whether the payment is no longer in the block that it was reported in.

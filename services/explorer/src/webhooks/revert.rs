@@ -15,7 +15,8 @@ pub(super) async fn resume(explorer: &Explorer, control: &WebhookControl) -> Res
         return Ok(());
     }
     // Receivers tell messages apart by webhook id and sequence number.
-    let last_id = control.sequences().keys().next_back().copied();
+    let sequences = control.sequences.to_map();
+    let last_id = sequences.keys().next_back().copied();
     if let Some(id) = last_id {
         explorer.records.skip_webhook_ids(id).await?;
     }
@@ -23,19 +24,19 @@ pub(super) async fn resume(explorer: &Explorer, control: &WebhookControl) -> Res
     for mut webhook in reader.webhooks().await? {
         let count = u32::try_from(webhook.pending())?;
         let pending = reader.webhook_messages(webhook.id, i64::MAX, count).await?;
-        let used = control.sequences().get(&webhook.id).copied();
+        let used = sequences.get(&webhook.id).copied();
         webhook.queued = webhook.queued.max(used.unwrap_or(0));
         let mut messages = Messages::new(&webhook, explorer.clock.now());
         if webhook.subscription.format == WebhookFormat::Events {
             messages.add_block("network.reverted", webhook.cursor.tip)?;
         }
         for message in pending.into_iter().rev() {
-            messages.add_again(message.content)?;
+            messages.batch.add_again(message.content)?;
         }
         let scan = ScanResult {
             cursor: webhook.cursor,
             payments: Vec::new(),
-            messages: messages.into_list(),
+            messages: messages.batch.into_messages(),
         };
         control.note_sequence(&webhook, scan.messages.len());
         explorer.records.restart_outbox(webhook, scan).await?;

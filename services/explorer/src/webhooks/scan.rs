@@ -10,6 +10,7 @@ use synod_explorer_index::feed::FeedEntry;
 use synod_explorer_index::pool::script_key;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{Cursor, Role, ScanResult, Tip, Webhook, WebhookFormat};
+use synod_webhooks::MAX_PENDING;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
@@ -23,8 +24,6 @@ use crate::http::v1::block_messages;
 
 /// The shortest time between two scans.
 const GAP: Duration = Duration::from_millis(250);
-/// Pending messages at which a webhook is not scanned. Nothing is lost: a later scan starts at its cursor.
-const MAX_PENDING: i64 = 10_000;
 /// New blocks that one scan reports as events.
 const MAX_BLOCKS: u32 = 1_000;
 
@@ -106,6 +105,7 @@ impl Scanner<'_> {
         let webhooks = snapshot.reader.webhooks().await?;
         explorer.webhook_positions.retain(&webhooks);
         for webhook in webhooks {
+            // A later scan starts at the cursor of a webhook that is left out.
             if webhook.pending() < MAX_PENDING {
                 let id = webhook.id;
                 let scanned = self.scan(&mut snapshot, webhook, final_height).await;
@@ -178,7 +178,7 @@ impl Scanner<'_> {
                 .flatten()
                 .map(|change| change.payment)
                 .collect(),
-            messages: messages.into_list(),
+            messages: messages.batch.into_messages(),
         };
         self.store(
             webhook,
@@ -243,7 +243,7 @@ impl Scanner<'_> {
             let has_reorganized = fork.height < webhook.cursor.tip.height;
             let bodies = block_messages(self.explorer, snapshot, fork.height, has_reorganized);
             for body in bodies.await.map_err(|refusal| anyhow!(refusal.text))? {
-                messages.add_plain(&body)?;
+                messages.batch.add_plain(&body)?;
             }
             return Ok(snapshot.tip.height);
         }

@@ -2,9 +2,9 @@
 
 use std::sync::{Mutex, PoisonError, Weak};
 
-use crate::store::{
-    Attempt, NamedRef, Role, ScanResult, StoreError, Subscription, Tip, Webhook, Writer,
-};
+use synod_webhooks::{Attempt, Outcome};
+
+use crate::store::{NamedRef, Role, ScanResult, StoreError, Subscription, Tip, Webhook, Writer};
 
 /// Writes names and webhooks; clones share the index's one writer, and end with it.
 #[derive(Clone, Debug)]
@@ -83,15 +83,15 @@ impl Records {
         .await
     }
 
-    /// Records an attempt to deliver a message; after the last attempt the next message is due.
+    /// Records an attempt to deliver a message.
     pub async fn record_attempt(
         &self,
         webhook_id: i64,
         sequence: i64,
         attempt: Attempt,
-        is_last: bool,
+        outcome: Outcome,
     ) -> Result<(), StoreError> {
-        self.write(move |writer| writer.record_attempt(webhook_id, sequence, &attempt, is_last))
+        self.write(move |writer| writer.record_attempt(webhook_id, sequence, &attempt, outcome))
             .await
     }
 

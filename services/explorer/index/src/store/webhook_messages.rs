@@ -1,49 +1,11 @@
 //! The outbox of webhooks, which is also their delivery log.
 
+use synod_webhooks::{Attempt, LOG_LENGTH, NewMessage, Outcome, WebhookMessage};
+
 use super::bulk::Bulk;
 use super::query::query;
 use super::value::{Row, number_column};
 use super::{Reader, StoreError, Webhook, WriteTx, Writer};
-
-/// Delivered and failed messages that are kept for each webhook.
-const LOG_LENGTH: i64 = 1_000;
-
-/// A message to queue.
-#[derive(Clone, Debug)]
-pub struct NewMessage {
-    /// Its id, the same in every attempt.
-    pub id: String,
-    /// When it was queued, in Unix seconds.
-    pub created_at: i64,
-    /// The request body.
-    pub body: String,
-}
-
-/// An attempt to deliver a message.
-#[derive(Clone, Debug)]
-pub struct Attempt {
-    /// When it began, in Unix seconds.
-    pub at: i64,
-    /// The HTTP status, if there was a response.
-    pub response_status: Option<i64>,
-    /// Why it failed; `None` when the message was delivered.
-    pub error: Option<String>,
-}
-
-/// A message of the outbox or the log.
-#[derive(Clone, Debug)]
-pub struct WebhookMessage {
-    /// Its position among the messages of its webhook, from 1.
-    pub sequence: i64,
-    /// What was queued.
-    pub content: NewMessage,
-    /// The number of delivery attempts.
-    pub attempts: u32,
-    /// When it was posted first, in Unix seconds.
-    pub first_attempt_at: Option<i64>,
-    /// The result of the last attempt.
-    pub last_attempt: Option<Attempt>,
-}
 
 fn message(row: &Row) -> Result<WebhookMessage, StoreError> {
     let response_status = row.try_get("response_status")?;
@@ -132,7 +94,7 @@ impl Writer {
         tx.commit()
     }
 
-    /// Records an attempt to deliver the oldest pending message; after the last attempt the next message is due.
+    /// Records an attempt to deliver a message.
     ///
     /// # Errors
     /// The database failed.
@@ -141,19 +103,19 @@ impl Writer {
         webhook_id: i64,
         sequence: i64,
         attempt: &Attempt,
-        is_last: bool,
+        outcome: Outcome,
     ) -> Result<(), StoreError> {
         let tx = self.begin()?.tx;
         // An explorer that lost its role during the attempt finds the message finished by another.
         let is_due = tx.run(
             "UPDATE webhooks SET finished = finished + $1 WHERE id = $2 AND finished + 1 = $3",
-            &[i64::from(is_last), webhook_id, sequence].map(Into::into),
+            &[i64::from(outcome.advances()), webhook_id, sequence].map(Into::into),
         )? > 0;
-        if !is_due {
+        if !is_due && outcome != Outcome::Repeated {
             return Ok(());
         }
         tx.run(
-            "UPDATE webhook_messages SET attempts = attempts + 1, last_attempt_at = $1,
+            "UPDATE webhook_messages SET attempts = attempts + $6, last_attempt_at = $1,
                  first_attempt_at = coalesce(first_attempt_at, $1), response_status = $2, error = $3
              WHERE webhook_id = $4 AND sequence = $5",
             &[
@@ -162,6 +124,7 @@ impl Writer {
                 attempt.error.as_deref().unwrap_or_default().into(),
                 webhook_id.into(),
                 sequence.into(),
+                i64::from(outcome != Outcome::Skipped).into(),
             ],
         )?;
         tx.run(

@@ -3,11 +3,12 @@
 use serde::{Deserialize, Serialize};
 use sqlx::AssertSqlSafe;
 use synod_primitives::BlockHash;
+use synod_webhooks::NewMessage;
 use utoipa::ToSchema;
 
 use super::query::query;
 use super::value::{Row, bytes_column, number_column};
-use super::{NewMessage, Reader, StoreError, Tip, TrackedPayment, Writer};
+use super::{Reader, StoreError, Tip, TrackedPayment, Writer};
 
 /// The format of a webhook's messages.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize, ToSchema)]

@@ -5,7 +5,6 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use synod_api::problem::code;
 use synod_explorer_index::snapshot::SnapshotError;
@@ -13,19 +12,18 @@ use synod_explorer_index::store::{StoreError, Subscription, Tip, Webhook, Webhoo
 use synod_primitives::BlockHash;
 use synod_service::page::{ALL, CursorGone, PageQuery};
 use synod_service::{ApiError, Json, Path, Query};
+use synod_webhooks::{
+    check_confirmations, check_signing_secret, check_url, generate_secret, not_found,
+};
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
 use crate::http::reply::Refusal;
 use crate::http::state::{Explorer, Permitted};
-use crate::webhooks::signature::{SigningKey, generate_secret};
 
 const MAX_WEBHOOKS: u32 = 100;
 /// Characters of a secret.
 const MAX_SECRET: usize = 200;
-/// Confirmations that events report: by default, and at most.
-const DEFAULT_CONFIRMATIONS: u32 = 6;
-const MAX_CONFIRMATIONS: u32 = 100;
 /// The beginnings of the paths that show webhooks.
 const PRIVATE_PATHS: [&str; 3] = ["/v1/webhooks", "/webhooks.csv", "/developer"];
 
@@ -67,7 +65,7 @@ pub(crate) struct WebhookBody {
 #[schema(as = AddWebhook, examples(json!({"url": "http://localhost:3000/hook", "format": "events"})))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct AddBody {
-    /// Where messages are posted, beginning with `http://`.
+    /// Where messages are posted, beginning with `http://` or `https://`.
     pub(crate) url: String,
     /// An address whose payments are reported; without it blocks are.
     #[serde(default)]
@@ -100,9 +98,7 @@ impl WebhookBody {
 
 impl AddBody {
     fn validate(self) -> Result<Subscription, &'static str> {
-        if !Url::parse(&self.url).is_ok_and(|it| it.scheme() == "http" && it.has_host()) {
-            return Err("The URL must begin with http:// and have a host.");
-        }
+        check_url(&self.url)?;
         if !self.address.is_empty() && parse::address(&self.address).is_err() {
             return Err("The address is not valid on this chain.");
         }
@@ -110,16 +106,12 @@ impl AddBody {
             return Err("A secret must be at most 200 printable ASCII characters, without spaces.");
         }
         let has_events = self.format == WebhookFormat::Events;
-        if has_events && SigningKey::parse(&self.secret).is_none() {
-            return Err(
-                "A signing secret is `whsec_` and 24 to 64 bytes in base64; leave it out to have one generated.",
-            );
+        if has_events {
+            check_signing_secret(&self.secret)?;
         }
         let confirmations = match (self.confirmations, has_events && !self.address.is_empty()) {
             (None, false) => 1,
-            (None, true) => DEFAULT_CONFIRMATIONS,
-            (Some(count @ 1..=MAX_CONFIRMATIONS), true) => count,
-            (Some(_), true) => return Err("`confirmations` must be 1 to 100."),
+            (requested, true) => check_confirmations(requested)?,
             (Some(_), false) => {
                 return Err("`confirmations` needs an address and the format `events`.");
             }
@@ -150,10 +142,6 @@ pub(crate) async fn keep_private(request: Request, next: Next) -> Response {
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     }
     response
-}
-
-pub(super) fn not_found(id: i64) -> ApiError {
-    WebhookProblem::NotFound.error(format!("There is no webhook {id}."))
 }
 
 pub(super) fn check_editable(explorer: &Explorer) -> Result<(), ApiError> {

@@ -19,7 +19,7 @@ impl SigningKey {
     }
 
     /// Returns the value of the header `webhook-signature`; `timestamp` is in Unix seconds.
-    pub(super) fn sign(&self, id: &str, timestamp: i64, body: &str) -> String {
+    pub(crate) fn sign(&self, id: &str, timestamp: i64, body: &str) -> String {
         let mut engine = HmacEngine::<sha256::Hash>::new(&self.0);
         engine.input(format!("{id}.{timestamp}.{body}").as_bytes());
         let mac = Hmac::from_engine(engine).to_byte_array();
@@ -31,7 +31,7 @@ impl SigningKey {
 ///
 /// # Errors
 /// The system has no source of randomness.
-pub(crate) fn generate_secret() -> Result<String, getrandom::Error> {
+pub fn generate_secret() -> Result<String, getrandom::Error> {
     let mut key = [0; 32];
     getrandom::fill(&mut key)?;
     Ok(format!("{PREFIX}{}", BASE64_STANDARD.encode(key)))
