@@ -9,11 +9,15 @@ use synod_wallet_core::{
     keystore::{KeystoreError, PrivateFileError},
     wallet::BuildError,
 };
-use synod_wallet_hot::{failure::failure, hot::HotError};
+use synod_wallet_hot::{
+    failure::failure,
+    hot::{HotError, PayoutError},
+    store::StoreError,
+};
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::WalletsError;
-use crate::problems::{CreateProblem, UnlockProblem};
+use crate::problems::{CreateProblem, PayoutProblem, UnlockProblem};
 
 /// How a wallet of several signers pays.
 const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/wallets/{name}/psbts creates it, .../psbts/sign signs it with each signer's wallet, /v1/psbts/combine combines the copies, and /v1/psbts/finalize sends it.";
@@ -65,7 +69,10 @@ impl From<WalletsError> for ApiError {
 pub(crate) fn of_hot(error: HotError) -> ApiError {
     let conflict = matches!(
         error,
-        HotError::RequestMismatch | HotError::RequestFailed(_)
+        HotError::RequestMismatch
+            | HotError::RequestFailed(_)
+            | HotError::Store(StoreError::RequestIdTaken | StoreError::PayoutsChanged)
+            | HotError::Payout(PayoutError::Batched(_) | PayoutError::NotFailed(_))
     );
     let (code, text) = (error.code(), error.to_string());
     let hint = match &error {
@@ -74,6 +81,12 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
             return ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, code, text)
                 .with("txid", txid.to_string())
                 .with_hint("Do not pay again unless it is missing from GET /v1/wallets/{name}/payments after a restart; retrying with the same `Idempotency-Key` is always safe.");
+        }
+        HotError::Payout(PayoutError::QueueFull) => {
+            return PayoutProblem::QueueFull
+                .error(text)
+                .with_retry_after(Duration::from_secs(1))
+                .with_hint("GET /v1/wallets/{name}/payout-queue shows why it is delayed.");
         }
         HotError::Held(..) => {
             "DELETE /v1/wallets/{name}/psbts/{payment} abandons a PSBT, DELETE .../payments/{txid} an unsent payment, and POST .../coins/unfreeze releases frozen coins."

@@ -9,6 +9,7 @@ mod history;
 mod labels;
 mod messages;
 mod payments;
+mod payouts;
 mod psbts;
 mod raw;
 mod reserves;
@@ -45,6 +46,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(labels::export))
         .merge(label_files())
         .merge(raw::routes())
+        .merge(payouts::routes())
         .routes(routes!(contracts::compile))
         .routes(routes!(contracts::status))
         .routes(routes!(contracts::key))

@@ -1,7 +1,7 @@
 //! The wallet service: wallets over REST.
 //!
 //! Routes:
-//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/stake|/stores|/reserves|/contracts|/signers]]`,
+//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/payouts|/stake|/stores|/reserves|/contracts|/signers]]`,
 //! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
 //! health, metrics and documentation. Files: the wallet directory (see `synod-wallet-hot`), and `wallet.token` (0600) in the data
 //! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
@@ -16,6 +16,7 @@ mod examples;
 mod follow;
 mod http;
 mod listings;
+mod payouts;
 mod problems;
 mod records;
 mod signers;
@@ -120,6 +121,7 @@ pub(crate) struct AppState {
     pub(crate) wallets: Arc<Wallets>,
     pub(crate) shutdown: Shutdown,
     pub(crate) request_timeout: Duration,
+    pub(crate) payouts: Arc<payouts::Scheduler>,
     /// Held while a hardware signer is in use.
     pub(crate) device: Arc<tokio::sync::Mutex<()>>,
 }
@@ -135,6 +137,7 @@ pub(crate) struct AppState {
     ),
     tags(
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
+        (name = "payouts", description = "A queue that pays many recipients per transaction"),
         (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
         (name = "records", description = "Writes to key-value stores; the explorer serves the reads"),
         (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
@@ -206,7 +209,9 @@ async fn sync_and_serve(
         shutdown: shutdown.clone(),
         request_timeout: config.limits.request_timeout,
         device: Arc::default(),
+        payouts: Arc::default(),
     };
+    let payouts = tokio::spawn(payouts::pay_when_due(state.clone()));
     let app = router(config.clone(), state, token, (health, metrics));
     let maintenance =
         tokio::spawn(Arc::clone(&wallets).maintain(config.sync_interval, shutdown.clone()));
@@ -226,6 +231,7 @@ async fn sync_and_serve(
     sync.await.map_err(std::io::Error::other)?;
     follow.await.map_err(std::io::Error::other)?;
     maintenance.await.map_err(std::io::Error::other)?;
+    payouts.await.map_err(std::io::Error::other)?;
     Ok(served?)
 }
 

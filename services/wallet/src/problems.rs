@@ -81,6 +81,12 @@ synod_service::problems! {
         MalformedCoin = 422 => "coin-malformed",
     }
 
+    /// Why a payout is not queued.
+    PayoutProblem {
+        /// The queue is full; retry after the time in `Retry-After`
+        QueueFull = 429 => "payout-queue-full",
+    }
+
     /// Why an unconfirmed payment is left as it is.
     AmendProblem {
         /// The transaction is confirmed (`tx-confirmed`), the fee is too low (`fee-too-low`), or later payments would be

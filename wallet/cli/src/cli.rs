@@ -16,8 +16,8 @@ use synod_wallet_offline::{
 };
 
 use crate::commands::{
-    HotSession, address, amend, backup, contract, create, history, label, manage, money, psbt,
-    record, reserves, send, serve, stake, stamp, sweep, tx,
+    HotSession, address, amend, backup, contract, create, history, label, manage, money, payout,
+    psbt, record, reserves, send, serve, stake, stamp, sweep, tx,
 };
 
 #[derive(Debug, Parser)]
@@ -101,6 +101,9 @@ enum Command {
     Contract(contract::ContractCommand),
     /// Timestamp files in one transaction, and verify their receipts
     Stamp(stamp::StampArgs),
+    /// Queue payments, and send them in batches
+    #[command(subcommand)]
+    Payout(payout::PayoutCommand),
     /// Broadcast and track transactions
     #[command(subcommand)]
     Tx(tx::TxCommand),
@@ -226,6 +229,7 @@ async fn execute(cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
         Command::Stake(command) => stake::run(&hot, command).await,
         Command::Contract(command) => contract::run(&hot, &command).await,
         Command::Stamp(args) => stamp::run(&hot, &args).await,
+        Command::Payout(command) => payout::run(&hot, command).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
         Command::Serve(args) => serve::run(&hot, &args, url, timeout).await,
         Command::Sync(args) => money::sync(&hot, &args).await,

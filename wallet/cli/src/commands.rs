@@ -10,6 +10,7 @@ pub(crate) mod label;
 pub(crate) mod manage;
 pub(crate) mod money;
 pub(crate) mod payees;
+pub(crate) mod payout;
 pub(crate) mod psbt;
 pub(crate) mod record;
 pub(crate) mod recover;

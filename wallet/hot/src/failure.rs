@@ -17,6 +17,7 @@ pub fn failure(error: HotError) -> Failure {
         HotError::Build(e) => e.into(),
         HotError::Held(cause, holds) => held_failure(&cause.into(), &holds),
         e @ HotError::Busy => Failure::new(Exit::Timeout, code, e),
+        HotError::Payout(e) => Failure::new(e.codes().0, code, e),
         HotError::Psbt(e) => e.into(),
         HotError::Wallet(e) => e.into(),
         HotError::Keystore(e) => e.into(),
@@ -24,9 +25,9 @@ pub fn failure(error: HotError) -> Failure {
         HotError::Store(e @ (StoreError::Sql(_) | StoreError::Schema(_))) => {
             Failure::new(Exit::Internal, code, e)
         }
-        HotError::Store(e @ (StoreError::Reserved | StoreError::RequestIdTaken)) => {
-            Failure::new(Exit::Refused, code, e)
-        }
+        HotError::Store(
+            e @ (StoreError::Reserved | StoreError::PayoutsChanged | StoreError::RequestIdTaken),
+        ) => Failure::new(Exit::Refused, code, e),
         HotError::Store(e) => Failure::new(Exit::InvalidData, code, e),
         e @ HotError::Lock(_) => Failure::new(Exit::Internal, code, e),
         e @ HotError::MaybeStored(txid, _) => uncertain(txid, &e),

@@ -19,8 +19,10 @@ mod order;
 mod outcomes;
 mod pages;
 mod pay;
+mod payment_filter;
 mod payment_id;
 mod payments;
+mod payouts;
 mod raw;
 mod rebuild;
 mod records;
@@ -55,7 +57,8 @@ pub use self::{
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
     pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
-    payments::PaymentFilter,
+    payment_filter::PaymentFilter,
+    payouts::{Batch, PayoutError},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::SyncScope,
 };
@@ -102,6 +105,9 @@ pub enum HotError {
     /// The keystore could not be written.
     #[error(transparent)]
     Keystore(#[from] KeystoreError),
+    /// A request about payouts failed.
+    #[error(transparent)]
+    Payout(#[from] PayoutError),
     /// The lock file could not be taken.
     #[error("cannot lock the wallet: {0}")]
     Lock(std::io::Error),
@@ -138,6 +144,7 @@ impl HotError {
             Self::Explorer(e) => e.code(),
             Self::Wallet(e) => e.code(),
             Self::Keystore(e) => e.code(),
+            Self::Payout(e) => e.codes().1,
             Self::Lock(_) => "wallet-lock",
             Self::RequestMismatch => "request-id-taken",
             Self::RequestFailed(_) => "payment-failed",
@@ -159,6 +166,7 @@ pub struct HotWallet {
     /// Warnings that have not been shown to the user yet.
     notices: Mutex<Vec<String>>,
     turn: Mutex<()>,
+    payouts: payouts::Payouts,
     /// The tracked payments that were found confirmed, each with the tip at that time.
     confirmed_at: Mutex<HashMap<Txid, BlockHash>>,
 }
@@ -192,6 +200,7 @@ impl HotWallet {
             state,
             notices: Mutex::default(),
             turn: Mutex::default(),
+            payouts: payouts::Payouts::default(),
             confirmed_at: Mutex::default(),
         })
     }

@@ -11,6 +11,8 @@ mod history;
 mod labels;
 mod payment_list;
 mod payments;
+mod payout_queue;
+mod payouts;
 mod row;
 mod snapshot;
 #[cfg(test)]
@@ -41,9 +43,15 @@ pub use self::{
     contracts::StoredSpend,
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
+    payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
     work::{Summary, Work},
 };
-pub(crate) use self::{delivery::Settlement, labels::OnExisting, payment_list::Listed};
+pub(crate) use self::{
+    delivery::Settlement,
+    labels::OnExisting,
+    payment_list::Listed,
+    payouts::{Admission, BatchRequest, PayoutRow},
+};
 
 /// A sync that finds nothing stores its time only if the stored one is this old, in seconds.
 const SYNC_TIME_INTERVAL: u32 = 60;
@@ -96,6 +104,11 @@ static SCHEMA: Schema = Schema::new(
             "attempts",
             include_str!("../../../migrations/wallet/0009_attempts.sql"),
         ),
+        (
+            10,
+            "payouts",
+            include_str!("../../../migrations/wallet/0010_payouts.sql"),
+        ),
     ],
 );
 
@@ -125,6 +138,11 @@ pub enum StoreError {
     /// Another payment was made under the same request id.
     #[error("another payment was made under this request id")]
     RequestIdTaken,
+    /// A payout of a batch was cancelled or paid since the batch was selected.
+    #[error(
+        "another process has cancelled or paid a payout of this batch; nothing was paid, try again"
+    )]
+    PayoutsChanged,
     /// More than [`MAX_LABELS`].
     #[error("a wallet has at most {MAX_LABELS} labels; nothing was changed")]
     TooManyLabels,
@@ -155,6 +173,7 @@ impl StoreError {
             Self::OtherWallet => "wallet-database-mismatch",
             Self::Reserved => "coin-reserved",
             Self::RequestIdTaken => "request-id-taken",
+            Self::PayoutsChanged => "payouts-changed",
             Self::TooManyLabels => "labels-too-many",
             Self::Wallet(e) => e.code(),
         }

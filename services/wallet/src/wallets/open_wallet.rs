@@ -13,7 +13,7 @@ use synod_service::Shutdown;
 use synod_wallet_core::{
     descriptors::DescriptorError,
     keys::AccountKeys,
-    wallet::{RawCoin, RawTransaction},
+    wallet::{Funding, RawCoin, RawTransaction},
 };
 use synod_wallet_hot::{
     explorer::Explorer,
@@ -78,6 +78,14 @@ impl OpenWallet {
             return Err(DescriptorError::SeveralSigners.into());
         }
         Ok(self.unlocked()?.keys)
+    }
+
+    /// Returns how a payment without funding options selects its coins.
+    pub(crate) fn funding(&self) -> Funding {
+        Funding {
+            is_repeatable: self.is_repeatable,
+            ..Funding::default()
+        }
     }
 
     /// Returns the order that builds a payment of this wallet.

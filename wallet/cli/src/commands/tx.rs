@@ -4,12 +4,16 @@ use std::{collections::BTreeSet, time::Duration};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_api::wallet::{FullWalletPayment, WalletPaymentState};
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::deserialize, hex::FromHex},
     dates::utc,
     psbt::{self, MAX_PSBT_BYTES, PsbtError},
 };
-use synod_wallet_hot::store::{MAX_PAYMENTS_LISTED, Store};
+use synod_wallet_hot::{
+    hot::{HotError, HotWallet, PageRange, PaymentFilter},
+    store::{MAX_PAYMENTS_LISTED, Store},
+};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::read_input,
@@ -69,6 +73,22 @@ pub(crate) struct ListArgs {
     /// Maximum number of payments, newest first
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PAYMENTS_LISTED)))]
     limit: u32,
+    /// Only payments in this state: draft, unsent, pending, confirmed, replaced, dropped, failed or released
+    #[arg(long, value_name = "STATE", value_parser = parse_state::<WalletPaymentState>)]
+    state: Option<WalletPaymentState>,
+    /// Only the attempts with this idempotency key
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
+    /// Only the attempts with this stable id, which is the txid of the first one
+    #[arg(long, value_name = "ID")]
+    payment_id: Option<Txid>,
+}
+
+/// Parses a state by its name in the REST API.
+pub(super) fn parse_state<T: serde::de::DeserializeOwned>(
+    name: &str,
+) -> Result<T, serde_json::Error> {
+    serde_json::from_value(json!(name))
 }
 
 /// Options of `tx drop`.
@@ -97,22 +117,49 @@ pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output,
     }
 }
 
-async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
-    let wallet = hot.fresh_wallet().await?;
-    let rows = wallet.payments(None, args.limit).await.map_err(failure)?;
+async fn find_payments(
+    hot: &HotSession,
+    wallet: &HotWallet,
+    args: &ListArgs,
+) -> Result<Vec<FullWalletPayment>, HotError> {
+    let has_id = args.request_id.is_some() || args.payment_id.is_some();
+    if has_id || args.state.is_some() {
+        let filter = PaymentFilter {
+            state: args.state,
+            request_id: args.request_id.clone(),
+            payment_id: args.payment_id,
+            is_own: !has_id,
+            ..PaymentFilter::default()
+        };
+        let range = PageRange {
+            from: None,
+            limit: args.limit as usize,
+        };
+        return Ok(wallet
+            .list_payments(&filter, range, hot.network())
+            .await?
+            .items);
+    }
+    let rows = wallet.payments(None, args.limit).await?;
     // A PSBT that was created twice has two rows.
     let mut seen = BTreeSet::new();
     let mut txids: Vec<Txid> = rows.iter().map(|row| row.txid).collect();
     txids.retain(|txid| seen.insert(*txid));
-    let payments = wallet.describe_payments(&txids, hot.network()).await;
-    let payments = payments.map_err(failure)?;
+    wallet.describe_payments(&txids, hot.network()).await
+}
+
+async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
+    let wallet = hot.fresh_wallet().await?;
+    let payments = find_payments(hot, &wallet, args).await.map_err(failure)?;
     let lines = payments.iter().map(|it| {
         let id = it.request_id.as_ref().map(|id| format!("  request {id}"));
         let error = it.error.as_ref().map(|error| format!("  {error}"));
         let (id, error) = (id.unwrap_or_default(), error.unwrap_or_default());
         let (date, state) = (it.created_at.map(utc).unwrap_or_default(), json!(it.state));
         let state = state.as_str().unwrap_or_default();
-        format!("{date}  {}  {state}{id}{error}", it.txid)
+        let first = (it.payment_id != it.txid).then(|| format!("  payment {}", it.payment_id));
+        let first = first.unwrap_or_default();
+        format!("{date}  {}  {state}{id}{first}{error}", it.txid)
     });
     let text = lines.collect::<Vec<_>>().join("\n");
     Ok(Output::new(payments, text))

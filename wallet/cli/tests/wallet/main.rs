@@ -22,6 +22,8 @@ mod messages;
 mod mock_explorer;
 mod parties;
 mod paying;
+mod payment_ids;
+mod payouts;
 mod private_reserves;
 mod prompts;
 mod records;

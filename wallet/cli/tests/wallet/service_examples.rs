@@ -6,11 +6,12 @@ use crate::{running::Running, support::address};
 
 /// Operations that need the caller's own device, transaction, backup or taproot coins, or never end. Those on stores need a real
 /// explorer, and run in the tests of `synod`.
-const NEED_OWN_DATA: [&str; 8] = [
+const NEED_OWN_DATA: [&str; 9] = [
     "{token_id}",
     "{name}/reserves/private",
     "{txid}",
     "{payment}",
+    "{payout}",
     "/signers",
     "/restore",
     "/events",

@@ -14,7 +14,7 @@ const MAX_SPENDER_LOOKUPS: usize = 25;
 const ADVICE: [(&[&str], &str); 8] = [
     (
         &["too-long-mempool-chain"],
-        "it depends on too many unconfirmed transactions: wait for the next block and try again",
+        "it depends on too many unconfirmed transactions: wait for the next block; payouts (`synod-wallet payout`, POST /v1/wallets/{name}/payouts) pay many recipients per transaction",
     ),
     (
         &[

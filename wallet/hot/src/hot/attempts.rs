@@ -18,9 +18,9 @@ pub struct Intent {
     /// The idempotency key.
     pub id: Option<String>,
     /// What is paid to whom.
-    pub(crate) request: String,
+    pub request: String,
     /// How it is funded and labelled. The retry of a rejected payment may change this.
-    pub(crate) options: String,
+    pub options: String,
 }
 
 impl Intent {
@@ -158,6 +158,25 @@ impl HotWallet {
         };
         let attempts = self.with_bumps(wallet, vec![first]).await?;
         self.identify_current(wallet, &attempts).await
+    }
+
+    /// Returns the current one of some stored attempts and their fee bumps, or else those that a retry must conflict with.
+    pub(super) async fn resolve_attempts(
+        &self,
+        wallet: &Wallet,
+        rows: &[PaymentRow],
+    ) -> Result<(Option<Paid>, Vec<Transaction>), HotError> {
+        let stored = rows.iter().filter_map(Attempt::stored).collect();
+        let mut attempts = self.with_bumps(wallet, stored).await?;
+        let paid = self.identify_current(wallet, &attempts).await?;
+        attempts.retain(|attempt| paid.is_none() && !is_excluded(wallet, &attempt.transaction));
+        Ok((
+            paid,
+            attempts
+                .into_iter()
+                .map(|attempt| attempt.transaction)
+                .collect(),
+        ))
     }
 
     /// Returns the current one of some attempts, with the id of its payment.

@@ -206,7 +206,11 @@ impl HotWallet {
             Err(ExplorerError::Rejected(reason)) => reason,
             Err(error) => return Err(error.into()),
         };
-        if is_first && !is_missing_inputs(&reason) {
+        // A batch of payouts has no caller to retry it, so the same transaction is sent again.
+        if is_first
+            && !is_missing_inputs(&reason)
+            && !self.is_batch(transaction.compute_txid()).await?
+        {
             self.settle(
                 &mut self.lock().await?,
                 transaction,

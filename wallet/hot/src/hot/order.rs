@@ -39,6 +39,8 @@ pub struct Order {
     pub overrides: Overrides,
     /// The transaction that it replaces.
     pub(super) instead_of: Option<Txid>,
+    /// The earlier attempts that it must conflict with, if it has no request id to find them by.
+    pub(super) exposed: Vec<Transaction>,
     /// The request as text, which is compared when the id is reused.
     pub(super) request: String,
     options: String,
@@ -61,6 +63,7 @@ impl Order {
             label: None,
             overrides,
             instead_of: None,
+            exposed: Vec::new(),
             request,
             options: String::new(),
             build: Box::new(build),
@@ -283,7 +286,8 @@ impl HotWallet {
         earlier: &[PaymentRow],
     ) -> Result<Psbt, HotError> {
         let wallet = &locked.state.wallet;
-        let exposed = exposed(wallet, earlier);
+        let mut exposed = exposed(wallet, earlier);
+        exposed.extend(&order.exposed);
         let retried = exposed
             .first()
             .copied()

@@ -8,7 +8,7 @@ use synod_wallet_core::{
 };
 
 use super::{HotError, HotWallet, amend::bumped_by};
-use crate::store::PaymentRow;
+use crate::store::{BatchRequest, PaymentRow};
 
 impl HotWallet {
     /// Returns the id of the payment that a transaction is an attempt of.
@@ -84,7 +84,7 @@ impl HotWallet {
 
 /// Returns the earlier attempt that a request names.
 pub(super) fn continued_by(request: &str) -> Option<Txid> {
-    bumped_by(request)
+    bumped_by(request).or_else(|| Some(BatchRequest::parse(request)?.earlier.first()?.1))
 }
 
 /// Returns the txid of a transaction's PSBT. Signing changes it unless all inputs are native SegWit.

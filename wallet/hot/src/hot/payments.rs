@@ -1,4 +1,4 @@
-//! Payments as the API describes them: listing, filtering, and the details of each.
+//! Payments as the API describes them.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +8,15 @@ use synod_api::wallet::{
 };
 use synod_wallet_core::{
     NETWORK,
-    bitcoin::{Address, ScriptBuf, TxOut, Txid},
+    bitcoin::{Address, TxOut, Txid},
     wallet::Direction,
 };
 
-use super::{HotError, HotWallet, ListPage, PageRange, outcomes::Outcome};
+use super::{HotError, HotWallet, outcomes::Outcome};
 use crate::{
     explorer::{Explorer, ExplorerError},
     responses::{OutOfRange, amount, count, txid_hex},
 };
-
-/// Which payments are listed.
-#[derive(Debug, Clone, Default)]
-pub struct PaymentFilter {
-    /// Only incoming or only outgoing payments.
-    pub direction: Option<PaymentDirection>,
-    /// The script of one of the recipients.
-    pub recipient: Option<ScriptBuf>,
-}
 
 /// A payment with all that was read while the wallet was locked.
 struct Found {
@@ -36,29 +27,6 @@ struct Found {
 }
 
 impl HotWallet {
-    /// Returns a page of the ids of the payments that pass a filter.
-    pub async fn payment_ids(
-        &self,
-        filter: &PaymentFilter,
-        range: PageRange,
-    ) -> Result<ListPage<Txid>, HotError> {
-        let owner = self.descriptors.stake_owner().ok();
-        self.page(range, |wallet, listed| {
-            let transaction = wallet.transaction(listed.txid).or(listed.draft)?;
-            let (direction, paid) = wallet.recipients(&transaction, owner.as_ref());
-            let is_paid = |script: &ScriptBuf| {
-                paid.iter()
-                    .any(|(_, output)| output.script_pubkey == *script)
-            };
-            let passes = filter
-                .direction
-                .is_none_or(|wanted| wanted == direction_body(direction))
-                && filter.recipient.as_ref().is_none_or(is_paid);
-            passes.then_some(listed.txid)
-        })
-        .await
-    }
-
     /// Describes payments, leaving out unknown ones. Without an explorer, fees and finality are as they were last seen.
     pub async fn describe_payments(
         &self,
@@ -187,7 +155,7 @@ fn recipient(
     })
 }
 
-fn direction_body(direction: Direction) -> PaymentDirection {
+pub(super) fn direction_body(direction: Direction) -> PaymentDirection {
     match direction {
         Direction::Incoming => PaymentDirection::Incoming,
         Direction::Outgoing => PaymentDirection::Outgoing,

@@ -146,6 +146,7 @@ impl Store {
             .write(async |connection| {
                 save_changes(connection, changes).await?;
                 id = insert(connection, draft).await?;
+                super::payouts::assign(connection, id, draft).await?;
                 payment_list::append(connection, draft.txid, draft.unsigned.as_ref()).await?;
                 if let Some(label) = &draft.label {
                     super::labels::label_payment(connection, draft.txid, label).await?;

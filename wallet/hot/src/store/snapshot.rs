@@ -16,8 +16,11 @@ impl Store {
         let _ = std::fs::remove_file(temporary);
         make_private(temporary)?;
         let vacuum = sqlx::query("VACUUM INTO ?").bind(temporary.to_string_lossy().into_owned());
-        let copied = vacuum.execute(&self.pool).await;
-        let bytes = copied.and_then(|_| Ok(std::fs::read(temporary)?));
+        let copied = async {
+            vacuum.execute(&self.pool).await?;
+            super::payout_queue::pause_in_copy(temporary).await
+        };
+        let bytes = copied.await.and_then(|()| Ok(std::fs::read(temporary)?));
         std::fs::remove_file(temporary).map_err(sqlx::Error::Io)?;
         Ok(bytes?)
     }

@@ -11,6 +11,8 @@ use super::{Store, StoreError};
 pub enum Work {
     /// It must follow the chain, for example because a payment is not in a block yet.
     Sync,
+    /// Payouts are queued.
+    Payouts,
 }
 
 /// A wallet has a kind of work if one of that kind's queries returns a row.
@@ -20,6 +22,10 @@ const QUERIES: &[(Work, &str)] = &[
         Work::Sync,
         "SELECT 1 FROM payments LEFT JOIN transactions USING (txid) WHERE state = 'signed' \
          OR (last_seen > coalesce(last_evicted, 0) AND txid NOT IN (SELECT txid FROM anchors)) LIMIT 1",
+    ),
+    (
+        Work::Payouts,
+        "SELECT 1 FROM payouts WHERE stage = 'queued' LIMIT 1",
     ),
 ];
 

@@ -2,11 +2,13 @@
 
 use axum::extract::State;
 use serde::Deserialize;
-use synod_api::wallet::{FullWalletPaymentPage, PaymentDirection};
+use synod_api::HashHex;
+use synod_api::wallet::{FullWalletPaymentPage, PaymentDirection, WalletPaymentState};
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{CursorGone, PageQuery},
 };
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
 use synod_wallet_hot::hot::PaymentFilter;
 use synod_wallet_offline::commands::address::parse_address;
 use utoipa::IntoParams;
@@ -22,6 +24,13 @@ pub(crate) struct PaymentQuery {
     direction: Option<PaymentDirection>,
     /// Only payments with this address among their recipients.
     address: Option<String>,
+    /// Only payments in this state.
+    #[param(inline)]
+    state: Option<WalletPaymentState>,
+    /// Only the attempts with this idempotency key.
+    request_id: Option<String>,
+    /// Only the attempts with this stable id.
+    payment_id: Option<HashHex>,
 }
 
 /// List a wallet's payments
@@ -53,19 +62,23 @@ pub(crate) async fn list(
     let filter = PaymentFilter {
         direction: query.direction,
         recipient: address.map(|it| it.script_pubkey()),
+        state: query.state,
+        request_id: query.request_id,
+        payment_id: query
+            .payment_id
+            .map(|id| Txid::from_byte_array(id.to_internal())),
+        is_own: false,
     };
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     wallet.refresh(explorer).await?;
     let range = page_range(wallet.hot(), &page).await?;
     let page = wallet
         .hot()
-        .payment_ids(&filter, range)
+        .list_payments(&filter, range, Some(explorer))
         .await
         .map_err(of_hot)?;
-    let items = wallet.hot().describe_payments(&page.items, Some(explorer));
-    let items = items.await.map_err(of_hot)?;
     Ok(Json(FullWalletPaymentPage::new(
-        items,
+        page.items,
         page.next.map(|position| position.to_string()),
     )))
 }

@@ -1,0 +1,38 @@
+//! `DELETE /v1/wallets/{name}/payouts/{payout}`.
+
+use axum::extract::State;
+use synod_api::wallet::Payout;
+use synod_service::{ApiError, Json, Path};
+
+use crate::{AppState, error::of_hot, problems::WalletProblem};
+
+/// Cancel a queued payout
+///
+/// One that is in a signed transaction or a PSBT is refused (409 `payout-batched`).
+#[utoipa::path(
+    delete,
+    path = "/v1/wallets/{name}/payouts/{payout}",
+    operation_id = "cancelPayout",
+    tag = "payouts",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("payout" = i64, Path, description = "The payout's id."),
+    ),
+    responses(
+        (status = 200, description = "The payout, which will never be paid.", body = Payout),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn cancel(
+    State(state): State<AppState>,
+    Path((name, id)): Path<(String, i64)>,
+) -> Result<Json<Payout>, ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    wallet
+        .hot()
+        .cancel_payout(id)
+        .await
+        .map(Json)
+        .map_err(of_hot)
+}

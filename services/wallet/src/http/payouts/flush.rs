@@ -1,0 +1,39 @@
+//! `POST /v1/wallets/{name}/payout-queue/flush`.
+
+use axum::extract::State;
+use synod_api::wallet::PayoutBatch;
+use synod_service::{ApiError, Json, Path};
+
+use crate::{
+    AppState,
+    payouts::{Selection, pay_batch},
+    problems::WalletProblem,
+};
+
+/// Pay one batch now
+///
+/// Takes the oldest payouts that the wallet can fund, also from a paused queue. A watch-only or multisig wallet returns a PSBT,
+/// which reserves its coins for a day.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/payout-queue/flush",
+    operation_id = "flushPayouts",
+    tag = "payouts",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+    ),
+    responses(
+        (status = 200, description = "The batch; without payouts if the queue was empty.", body = PayoutBatch),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn flush(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+) -> Result<Json<PayoutBatch>, ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    pay_batch(&state, &wallet, Selection::Queued)
+        .await
+        .map(Json)
+}

@@ -1,0 +1,40 @@
+//! `POST /v1/wallets/{name}/payouts/{payout}/retry`.
+
+use axum::extract::State;
+use synod_api::wallet::PayoutBatch;
+use synod_service::{ApiError, Json, Path};
+
+use crate::{
+    AppState,
+    payouts::{Selection, pay_batch},
+    problems::WalletProblem,
+};
+
+/// Retry the batch of a failed payout
+///
+/// Pays all payouts of that batch with a transaction that excludes its earlier attempts. The status is 503 while an earlier
+/// attempt can still confirm and none of its coins is available, and 409 `payout-not-failed` in any state but `failed`.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/payouts/{payout}/retry",
+    operation_id = "retryPayout",
+    tag = "payouts",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("payout" = i64, Path, description = "The payout's id."),
+    ),
+    responses(
+        (status = 200, description = "The new attempt.", body = PayoutBatch),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn retry(
+    State(state): State<AppState>,
+    Path((name, id)): Path<(String, i64)>,
+) -> Result<Json<PayoutBatch>, ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    pay_batch(&state, &wallet, Selection::Retry(id))
+        .await
+        .map(Json)
+}

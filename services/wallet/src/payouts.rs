@@ -1,0 +1,66 @@
+//! Paying a batch of payouts, on request or when it is due.
+
+mod scheduler;
+
+use futures_util::future::BoxFuture;
+use synod_api::wallet::PayoutBatch;
+use synod_service::ApiError;
+use synod_wallet_hot::{hot::HotError, responses::payment_body};
+use tokio::time::{sleep_until, timeout_at};
+
+pub(crate) use self::scheduler::{Scheduler, pay_when_due};
+use crate::{
+    AppState, OpenWallet,
+    bodies::{broadcast_deadline, draft_body},
+    error::of_hot,
+};
+
+/// Which payouts are paid.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Selection {
+    Queued,
+    /// The batch of this failed payout.
+    Retry(i64),
+}
+
+/// Signs and broadcasts one batch, or creates its PSBT if the wallet's keys are elsewhere.
+pub(crate) fn pay_batch<'a>(
+    state: &'a AppState,
+    wallet: &'a OpenWallet,
+    selection: Selection,
+) -> BoxFuture<'a, Result<PayoutBatch, ApiError>> {
+    Box::pin(async move {
+        let (hot, explorer) = (wallet.hot(), state.wallets.explorer());
+        let deadline = broadcast_deadline(state).deadline();
+        wallet.refresh(explorer).await?;
+        let selected = timeout_at(deadline, async {
+            match selection {
+                Selection::Queued => hot.next_batch(Some(explorer), wallet.funding()).await,
+                Selection::Retry(payout) => hot
+                    .retry_batch(payout, Some(explorer), wallet.funding())
+                    .await
+                    .map(Some),
+            }
+        });
+        let mut body = PayoutBatch::default();
+        let Some(batch) = selected
+            .await
+            .unwrap_or(Err(HotError::Busy))
+            .map_err(of_hot)?
+        else {
+            return Ok(body);
+        };
+        if wallet.is_watch_only() {
+            let (preview, _) = hot.draft_order(&batch.order).await.map_err(of_hot)?;
+            let (_, draft) = draft_body(&preview.review)?;
+            body.draft = Some(draft.0);
+        } else {
+            let paid = wallet
+                .pay(explorer, &batch.order, sleep_until(deadline))
+                .await?;
+            body.payment = Some(payment_body(&paid));
+        }
+        body.payouts = batch.payouts;
+        Ok(body)
+    })
+}

@@ -1,0 +1,146 @@
+//! The task that pays each queue when it is due.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use futures_util::{StreamExt, stream};
+use synod_service::ApiError;
+use synod_wallet_hot::{hot::now_unix, store::Work};
+use tokio::{
+    sync::{Mutex, Notify},
+    time::{Instant, sleep, sleep_until},
+};
+
+use super::{Selection, pay_batch};
+use crate::{AppState, OpenWallet, error::of_hot};
+
+/// How often all queues are checked, for payouts from the command line and wallets that have been unlocked.
+const SCAN_INTERVAL: Duration = Duration::from_secs(5);
+/// The pause after a batch could not be paid.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The pause between two passes, so that a queue is not checked for each new payout.
+const PASS_INTERVAL: Duration = Duration::from_millis(50);
+/// The most wallets that pay a batch at a time.
+const MAX_CONCURRENT_BATCHES: usize = 8;
+
+/// Collects the wallets whose queues have changed.
+#[derive(Debug, Default)]
+pub(crate) struct Scheduler {
+    changed: Mutex<BTreeSet<String>>,
+    notify: Notify,
+}
+
+impl Scheduler {
+    /// Has the queue of a wallet checked.
+    pub(crate) async fn wake(&self, wallet: String) {
+        self.changed.lock().await.insert(wallet);
+        self.notify.notify_one();
+    }
+}
+
+/// The next check of a queue.
+#[derive(Debug, Clone, Copy)]
+struct Check {
+    at: Instant,
+    /// A retry is not brought forward by new payouts.
+    is_retry: bool,
+}
+
+impl Check {
+    fn after(delay: Duration) -> Self {
+        Self {
+            at: Instant::now() + delay,
+            is_retry: false,
+        }
+    }
+}
+
+/// Pays due batches until shutdown. A batch that is interrupted is either stored or still queued.
+pub(crate) async fn pay_when_due(state: AppState) {
+    tokio::select! {
+        () = state.shutdown.stopping() => {}
+        () = scan_queues(&state) => {}
+        () = check_queues(&state) => {}
+    }
+}
+
+async fn scan_queues(state: &AppState) {
+    loop {
+        let mut round = state.wallets.round(Work::Payouts).await;
+        while let Some(wallet) = round.next().await {
+            match wallet.hot().payout_queue().await {
+                Ok(queue) if queue.due_at.is_none() => {}
+                _ => state.payouts.wake(wallet.hot().name().to_owned()).await,
+            }
+        }
+        sleep(SCAN_INTERVAL).await;
+    }
+}
+
+async fn check_queues(state: &AppState) {
+    let mut checks = BTreeMap::<String, Check>::new();
+    loop {
+        let changed = std::mem::take(&mut *state.payouts.changed.lock().await);
+        for name in changed {
+            if checks.get(&name).is_none_or(|check| !check.is_retry) {
+                checks.insert(name, Check::after(Duration::ZERO));
+            }
+        }
+        let (mut due, now) = (Vec::new(), Instant::now());
+        checks.retain(|name, check| {
+            if check.at <= now {
+                due.push(check_queue(state, name.clone()));
+            }
+            check.at > now
+        });
+        let later: Vec<_> = stream::iter(due)
+            .buffer_unordered(MAX_CONCURRENT_BATCHES)
+            .collect()
+            .await;
+        checks.extend(later.into_iter().flatten());
+        sleep(PASS_INTERVAL).await;
+        let next = checks.values().map(|check| check.at).min();
+        tokio::select! {
+            () = state.payouts.notify.notified() => {}
+            () = sleep_until(next.unwrap_or(now + SCAN_INTERVAL)) => {}
+        }
+    }
+}
+
+/// Pays a wallet's batch if one is due, and returns its next check.
+async fn check_queue(state: &AppState, name: String) -> Option<(String, Check)> {
+    // The wallet may have been renamed or deleted.
+    let wallet = state.wallets.find(&name).await.ok()?;
+    let error = match pay_if_due(state, &wallet).await {
+        Ok(delay) => return Some((name, Check::after(delay?))),
+        Err(error) => error,
+    };
+    let reason = error.problem().detail.as_str();
+    tracing::debug!(wallet = name, reason, "payouts delayed");
+    if let Err(error) = wallet.hot().explain_payout_delay(reason).await {
+        tracing::warn!(wallet = name, %error, "the status of the payout queue was not stored");
+    }
+    Some((
+        name,
+        Check {
+            is_retry: true,
+            ..Check::after(RETRY_DELAY)
+        },
+    ))
+}
+
+/// Returns the time until the next batch may be due; `None` if batches are made only on request, or nothing is queued.
+async fn pay_if_due(state: &AppState, wallet: &OpenWallet) -> Result<Option<Duration>, ApiError> {
+    let queue = wallet.hot().payout_queue().await.map_err(of_hot)?;
+    let Some(due_at) = queue.due_at.filter(|_| !wallet.is_watch_only()) else {
+        return Ok(None);
+    };
+    let delay = Duration::from_secs(due_at.saturating_sub(now_unix()));
+    if delay.is_zero() {
+        wallet.keys()?;
+        pay_batch(state, wallet, Selection::Queued).await?;
+    }
+    Ok(Some(delay))
+}

@@ -1,0 +1,260 @@
+//! `payout`: the queue of payments that are sent in batches.
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+use synod_api::wallet::{Payout, PayoutQueue, PayoutState};
+use synod_wallet_core::{
+    bitcoin::Txid, dates::utc, labels::clean, payment_text::PaymentText, wallet::Funding,
+};
+use synod_wallet_hot::{
+    failure::failure,
+    hot::{Batch, HotWallet},
+    store::{NewPayout, PayoutFilter},
+};
+use synod_wallet_offline::{
+    exit::{Exit, Failure},
+    output::Output,
+};
+
+use super::{
+    HotSession,
+    submit::{Submission, SubmitArgs},
+    tx::parse_state,
+};
+
+/// The payout commands.
+#[derive(Debug, Clone, Subcommand)]
+pub(crate) enum PayoutCommand {
+    /// Queue a payout; `payout flush` pays it, or a service that has the wallet unlocked
+    Add(AddArgs),
+    /// List payouts, newest first
+    List(ListArgs),
+    /// Show a payout
+    Show {
+        /// The payout's id
+        id: i64,
+    },
+    /// Cancel a payout that is not in a batch yet
+    Cancel {
+        /// The payout's id
+        id: i64,
+    },
+    /// Pay one batch of queued payouts now
+    Flush(SubmitArgs),
+    /// Pay the batch of a failed payout with a transaction that excludes its earlier attempts
+    Retry {
+        /// The id of any payout of the batch
+        id: i64,
+        #[command(flatten)]
+        submit: SubmitArgs,
+    },
+    /// Show the queue, or change its settings
+    Queue(QueueArgs),
+}
+
+/// Options of `payout add`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct AddArgs {
+    /// Recipient as ADDRESS:AMOUNT or payment URI
+    #[arg(long, value_name = "ADDRESS:AMOUNT")]
+    to: String,
+    /// Label of the payout [default: that of the payment URI]
+    #[arg(long, value_name = "TEXT")]
+    label: Option<String>,
+    /// Idempotency key: a request that is repeated with the same id is queued once
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
+}
+
+/// Options of `payout list`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ListArgs {
+    /// Only payouts in this state: queued, cancelled, draft, unsent, pending, confirmed or failed
+    #[arg(long, value_name = "STATE", value_parser = parse_state::<PayoutState>)]
+    state: Option<PayoutState>,
+    /// Only the payout with this idempotency key
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
+    /// Only the payouts of the batch with this stable id
+    #[arg(long, value_name = "ID")]
+    payment_id: Option<Txid>,
+    /// Maximum number of payouts
+    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..))]
+    limit: u16,
+}
+
+/// Options of `payout queue`.
+#[derive(Debug, Clone, Default, PartialEq, Args)]
+pub(crate) struct QueueArgs {
+    /// Most payouts in a batch, 1 to 1000; the service pays as soon as this many are queued
+    #[arg(long, value_name = "N")]
+    batch_size: Option<u32>,
+    /// Time after which the service pays a smaller batch, such as 30s or 10m
+    #[arg(long, value_name = "TIME", value_parser = synod_service::seconds_in(0..=u32::MAX))]
+    max_age: Option<u32>,
+    /// Fee rate of batches in sat/vB
+    #[arg(long, value_name = "SAT_PER_VB")]
+    fee_rate: Option<f64>,
+    /// Use the explorer's fee estimate instead of a fixed rate
+    #[arg(long, conflicts_with = "fee_rate")]
+    estimate_fee: bool,
+    /// Pay batches only on request
+    #[arg(long)]
+    pause: bool,
+    /// Let the service pay batches when they are due
+    #[arg(long, conflicts_with = "pause")]
+    resume: bool,
+}
+
+pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Output, Failure> {
+    let wallet = match command {
+        PayoutCommand::Add(_) | PayoutCommand::Cancel { .. } | PayoutCommand::Queue(_) => {
+            hot.wallet().await?
+        }
+        _ => hot.fresh_wallet().await?,
+    };
+    let (explorer, funding) = (hot.network(), Funding::default());
+    let show = |payout: Payout| Output::new(&payout, format_payout(&payout));
+    match command {
+        PayoutCommand::Add(args) => add(&wallet, args).await,
+        PayoutCommand::List(args) => list(hot, &wallet, args).await,
+        PayoutCommand::Show { id } => wallet.payout(id, explorer).await.map(show).map_err(failure),
+        PayoutCommand::Cancel { id } => wallet.cancel_payout(id).await.map(show).map_err(failure),
+        PayoutCommand::Flush(args) => match wallet
+            .next_batch(explorer, funding)
+            .await
+            .map_err(failure)?
+        {
+            Some(batch) => pay(hot, &wallet, batch, &args).await,
+            None => Ok(Output::new(json!({"payouts": []}), "").warn("no payouts are queued")),
+        },
+        PayoutCommand::Retry { id, submit } => {
+            let batch = wallet
+                .retry_batch(id, explorer, funding)
+                .await
+                .map_err(failure)?;
+            pay(hot, &wallet, batch, &submit).await
+        }
+        PayoutCommand::Queue(args) => queue(&wallet, &args).await,
+    }
+}
+
+async fn add(wallet: &HotWallet, args: AddArgs) -> Result<Output, Failure> {
+    let payee = PaymentText::parse(&args.to)?;
+    let amount = payee.amount.ok_or_else(|| {
+        Failure::new(
+            Exit::Usage,
+            "recipient-malformed",
+            "the recipient has no amount (expected ADDRESS:AMOUNT)",
+        )
+    })?;
+    let (label, _) = clean(&args.label.or(payee.label).unwrap_or_default());
+    let request = NewPayout {
+        request_id: args.request_id,
+        address: payee.address,
+        amount,
+        label: (!label.is_empty()).then_some(label),
+    };
+    let payout = wallet.add_payout(request).await.map_err(failure)?;
+    Ok(Output::new(&payout, payout.id.to_string()).of_payment())
+}
+
+async fn list(hot: &HotSession, wallet: &HotWallet, args: ListArgs) -> Result<Output, Failure> {
+    let mut filter = PayoutFilter {
+        state: args.state,
+        request_id: args.request_id,
+        payment_id: args.payment_id,
+        before: None,
+    };
+    let (mut payouts, limit) = (Vec::new(), usize::from(args.limit));
+    while payouts.len() < limit {
+        let page = wallet
+            .list_payouts(filter.clone(), limit - payouts.len(), hot.network())
+            .await
+            .map_err(failure)?;
+        payouts.extend(page.items);
+        filter.before = page.next_cursor.and_then(|cursor| cursor.parse().ok());
+        if filter.before.is_none() {
+            break;
+        }
+    }
+    let lines = Vec::from_iter(payouts.iter().map(format_payout));
+    Ok(Output::new(payouts, lines.join("\n")))
+}
+
+async fn pay(
+    hot: &HotSession,
+    wallet: &HotWallet,
+    mut batch: Batch<'_>,
+    args: &SubmitArgs,
+) -> Result<Output, Failure> {
+    batch.order.overrides = args.allow.overrides();
+    let submission = Submission {
+        hot,
+        wallet,
+        order: &batch.order,
+        is_stdin_taken: false,
+    };
+    Ok(submission
+        .run(args)
+        .await?
+        .with("payouts", json!(batch.payouts)))
+}
+
+async fn queue(wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> {
+    let mut queue = wallet.payout_queue().await.map_err(failure)?;
+    if *args != QueueArgs::default() {
+        let mut settings = queue.settings;
+        settings.batch_size = args.batch_size.unwrap_or(settings.batch_size);
+        settings.max_age_s = args.max_age.unwrap_or(settings.max_age_s);
+        settings.fee_rate_sat_vb = args
+            .fee_rate
+            .or(settings.fee_rate_sat_vb)
+            .filter(|_| !args.estimate_fee);
+        settings.paused = args.pause || (settings.paused && !args.resume);
+        queue = wallet.configure_payouts(settings).await.map_err(failure)?;
+    }
+    Ok(Output::new(&queue, format_queue(&queue)).warn_all(queue.error))
+}
+
+fn format_payout(payout: &Payout) -> String {
+    let mut fields = vec![
+        payout.id.to_string(),
+        utc(payout.created_at),
+        payout.address.clone(),
+        format!("{} sat", payout.amount_sat.to_sat()),
+        json!(payout.state).as_str().unwrap_or_default().to_owned(),
+    ];
+    fields.extend(
+        payout
+            .txid
+            .zip(payout.vout)
+            .map(|(txid, vout)| format!("{txid}:{vout}")),
+    );
+    fields.extend(payout.label.clone());
+    fields.extend(payout.error.clone());
+    fields.join("  ")
+}
+
+fn format_queue(queue: &PayoutQueue) -> String {
+    let settings = queue.settings;
+    let idle = if settings.paused { "paused" } else { "none" };
+    let fee_rate = settings
+        .fee_rate_sat_vb
+        .map(|rate| format!("{rate} sat/vB"));
+    [
+        format!(
+            "queued      {} ({} sat)",
+            queue.queued,
+            queue.queued_sat.to_sat()
+        ),
+        format!(
+            "next batch  {}",
+            queue.due_at.map(utc).as_deref().unwrap_or(idle)
+        ),
+        format!("batch size  {}", settings.batch_size),
+        format!("max age     {} s", settings.max_age_s),
+        format!("fee rate    {}", fee_rate.as_deref().unwrap_or("estimated")),
+    ]
+    .join("\n")
+}

@@ -1,0 +1,81 @@
+//! The stable ids of payments, and the filters of their list.
+
+use synod_api::HashHex;
+use synod_wallet_core::bitcoin::Amount;
+
+use crate::{
+    hot_program::{HotProgram, text},
+    paying::payment,
+    running::{Running, code},
+    support::{ELSEWHERE, address},
+};
+
+#[test]
+fn fee_bumps_keep_the_id_of_a_payment_without_a_key_and_a_cancellation_does_not() {
+    let program = HotProgram::funded(&[900_000]);
+    let id = text(&program.ok(&["send", "--to", &format!("{ELSEWHERE}:50000")])["payment_id"]);
+    let second = program.ok(&["bump", &id, "--fee-rate", "5"]);
+    let third = program.ok(&["bump", &text(&second["txid"]), "--fee-rate", "9"]);
+    assert_eq!(third["payment_id"], id);
+    let cancellation = program.ok(&["cancel", &text(&third["txid"])]);
+    assert_eq!(cancellation["payment_id"], cancellation["txid"]);
+    let attempts = program.ok(&["tx", "list", "--payment-id", &id]);
+    assert_eq!(attempts.as_array().map(Vec::len), Some(3));
+    assert_eq!(program.ok(&["tx", "list", "--state", "replaced"]), attempts);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retries_and_bumped_deposits_keep_their_id_and_are_found_by_filters() {
+    let running = Running::start().await;
+    running.faucet(&[900_000]).await;
+    let (client, mock) = (running.client(), &running.mock);
+    let pay = async |rate| {
+        let mut request = payment(50_000);
+        request.fee_rate_sat_vb = rate;
+        client.pay("faucet", &request, Some("order")).await
+    };
+    let list = async |query: &[(&str, &str)]| -> Vec<(HashHex, HashHex)> {
+        let page = client.full_payments("faucet", query).await.expect("a page");
+        page.items
+            .iter()
+            .map(|full| (full.payment_id, full.txid))
+            .collect()
+    };
+    mock.chain().rejects = Some("mempool min fee not met");
+    assert_eq!(code(pay(Some(1.0)).await).0, 422);
+    mock.chain().rejects = None;
+    let paid = pay(Some(3.0)).await.expect("retried").txid;
+    assert_eq!(
+        code(pay(Some(4.0)).await),
+        (409, "request-id-taken".to_owned())
+    );
+    assert_eq!(pay(None).await.expect("repeated").txid, paid);
+    let id = list(&[("state", "failed"), ("limit", "1")]).await[0].1;
+    assert_eq!(
+        list(&[("request_id", "order")]).await,
+        [(id, paid), (id, id)]
+    );
+    assert_eq!(
+        list(&[("payment_id", &id.to_string()), ("state", "pending")]).await,
+        [(id, paid)]
+    );
+    assert!(list(&[("request_id", "other")]).await.is_empty());
+
+    let till = client
+        .new_address("faucet", None)
+        .await
+        .expect("an address")
+        .address;
+    let mut deposit = mock.transaction(mock.pay(&address(ELSEWHERE), &[70_000, 30_000]));
+    deposit.output[0].script_pubkey = address(&till).script_pubkey();
+    let mut seen = Vec::new();
+    // The sender lowers its change twice, and then the deposit, which makes it another payment.
+    for output in [1, 1, 0] {
+        deposit.output[output].value -= Amount::from_sat(1_000);
+        mock.chain().accept(deposit.clone()).expect("accepted");
+        seen.push(list(&[("address", &till), ("state", "pending")]).await[0]);
+    }
+    assert_ne!(seen[1].1, seen[0].1);
+    assert_eq!((seen[1].0, seen[2].0), (seen[0].1, seen[2].1));
+    running.stop().await;
+}

@@ -1,0 +1,337 @@
+//! The payout queue.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
+use serde_json::json;
+use synod_api::{
+    AmountSat, WalletClient,
+    wallet::{CreatePayout, CreateWallet, Payout, PayoutSettings, PayoutState as State},
+};
+use synod_harness::until_some;
+use synod_wallet_core::{
+    bitcoin::{Amount, Txid},
+    psbt,
+    wallet::Funding,
+};
+use synod_wallet_hot::store::{MAX_QUEUED_PAYOUTS, NewPayout};
+
+use crate::{
+    hot_program::{HotProgram, text},
+    paying::{payment, txid},
+    running::{Running, code},
+    served::Served,
+    support::{ELSEWHERE, TestWallet, address, keys, open},
+};
+
+fn request(sat: u64) -> CreatePayout {
+    CreatePayout::new(
+        ELSEWHERE.to_owned(),
+        AmountSat::new(sat).expect("an amount"),
+    )
+}
+
+fn new_payout(request_id: u32) -> NewPayout {
+    NewPayout {
+        request_id: Some(request_id.to_string()),
+        address: address(ELSEWHERE),
+        amount: Amount::from_sat(10_000),
+        label: None,
+    }
+}
+
+fn add(program: &HotProgram, sat: u64) {
+    program.ok(&["payout", "add", "--to", &format!("{ELSEWHERE}:{sat}")]);
+}
+
+/// Starts a service whose queue is due only when it has `batch_size` payouts.
+async fn start(coins: &[u64], batch_size: u32) -> (Running, WalletClient) {
+    let running = Running::start().await;
+    running.faucet(coins).await;
+    let (client, mut settings) = (running.client(), PayoutSettings::default());
+    (settings.batch_size, settings.max_age_s) = (batch_size, 3600);
+    client
+        .configure_payouts("faucet", &settings)
+        .await
+        .expect("configured");
+    (running, client)
+}
+
+async fn until_pending(client: &WalletClient, wallet: &str, id: i64) -> Payout {
+    until_some("the batch", || async {
+        let payout = client.payout(wallet, id).await.expect("a payout");
+        (payout.state == State::Pending).then_some(payout)
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_and_repeated_requests_fill_one_batch_with_an_output_each() {
+    let (running, client) = start(&[900_000], 8).await;
+    let (keys, body) = (
+        Vec::from_iter((0..16).map(|n| (n / 2).to_string())),
+        request(10_000),
+    );
+    let created = join_all(
+        keys.iter()
+            .map(|key| client.create_payout("faucet", &body, Some(key))),
+    )
+    .await;
+    let ids = BTreeSet::from_iter(created.into_iter().map(|payout| payout.expect("queued").id));
+    assert_eq!(ids, BTreeSet::from_iter(1..=8));
+    let id = until_pending(&client, "faucet", 8)
+        .await
+        .payment_id
+        .expect("a batch")
+        .to_string();
+    let outputs = running.mock.transaction(id.parse().expect("a txid")).output;
+    running.mock.mine();
+    let mut query = vec![
+        ("payment_id", id.as_str()),
+        ("state", "confirmed"),
+        ("limit", "4"),
+    ];
+    let first = client.payouts("faucet", &query).await.expect("a page");
+    query.push(("cursor", first.next_cursor.as_deref().expect("a cursor")));
+    let second = client.payouts("faucet", &query).await.expect("a page");
+    let vouts = BTreeSet::from_iter(
+        first
+            .items
+            .iter()
+            .chain(&second.items)
+            .filter_map(|payout| payout.vout),
+    );
+    assert_eq!(
+        (vouts.len(), outputs.len(), second.next_cursor),
+        (8, 9, None)
+    );
+    assert!(
+        vouts
+            .iter()
+            .all(|vout| outputs[*vout as usize].value.to_sat() == 10_000)
+    );
+
+    assert_eq!(
+        code(client.cancel_payout("faucet", 1).await),
+        (409, "payout-batched".to_owned())
+    );
+    assert_eq!(
+        code(client.retry_payout("faucet", 1).await),
+        (409, "payout-not-failed".to_owned())
+    );
+    assert_eq!(
+        code(
+            client
+                .create_payout("faucet", &request(10_001), Some("0"))
+                .await
+        )
+        .0,
+        409
+    );
+    assert_eq!(
+        code(client.pay("faucet", &payment(10_000), Some("0")).await).0,
+        409
+    );
+    client
+        .pay("faucet", &payment(10_000), Some("paid"))
+        .await
+        .expect("paid");
+    assert_eq!(
+        code(client.create_payout("faucet", &body, Some("paid")).await).0,
+        409
+    );
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_skips_what_it_cannot_pay_and_outlasts_a_full_chain() {
+    let (running, client) = start(&[100_000], 1000).await;
+    assert_eq!(
+        code(client.create_payout("faucet", &request(293), None).await),
+        (422, "dust".to_owned())
+    );
+    // The second one leaves nothing for the fee.
+    for sat in [500_000, 100_000, 294, 20_000, 30_000] {
+        client
+            .create_payout("faucet", &request(sat), None)
+            .await
+            .expect("queued");
+    }
+    client.cancel_payout("faucet", 4).await.expect("cancelled");
+    running.mock.chain().chain_limit = Some(0);
+    assert_eq!(
+        client
+            .flush_payouts("faucet")
+            .await
+            .expect("a batch")
+            .payouts,
+        [3, 5]
+    );
+    let unsent = client.payout("faucet", 5).await.expect("a payout");
+    assert_eq!(unsent.state, State::Unsent);
+    running.mock.chain().chain_limit = None;
+    running.mock.mine();
+    assert_eq!(until_pending(&client, "faucet", 5).await.txid, unsent.txid);
+    assert_eq!(
+        code(client.flush_payouts("faucet").await),
+        (422, "insufficient-funds".to_owned())
+    );
+    let queue = client.payout_queue("faucet").await.expect("the queue");
+    assert_eq!((queue.queued, queue.queued_sat.to_sat()), (2, 600_000));
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_abandoned_psbt_excludes_its_retry_and_still_counts_if_it_is_sent() {
+    let running = Running::start().await;
+    let (client, descriptors) = (running.client(), keys(1).descriptors());
+    let watched = CreateWallet {
+        name: "cold".to_owned(),
+        external_descriptor: Some(descriptors.external()),
+        internal_descriptor: Some(descriptors.internal()),
+        ..CreateWallet::default()
+    };
+    let own = address(
+        &client
+            .create(&watched)
+            .await
+            .expect("created")
+            .first_address,
+    );
+    running.mock.fund(&own, &[900_000]);
+    client
+        .create_payout("cold", &request(50_000), None)
+        .await
+        .expect("queued");
+    let first = client
+        .flush_payouts("cold")
+        .await
+        .expect("a batch")
+        .draft
+        .expect("a PSBT");
+    assert_eq!(
+        client.payout("cold", 1).await.expect("a payout").state,
+        State::Draft
+    );
+    let wallet = running.wallets.find("cold").await.expect("open");
+    wallet.hot().release(1).await.expect("abandoned");
+    // A first attempt would select this coin.
+    running.mock.fund(&own, &[200_000]);
+    let second = client
+        .retry_payout("cold", 1)
+        .await
+        .expect("a batch")
+        .draft
+        .expect("a PSBT");
+    let [sent, retry] = [&first, &second].map(|draft| {
+        psbt::decode(draft.psbt.as_bytes())
+            .expect("a PSBT")
+            .unsigned_tx
+    });
+    assert_eq!(
+        sent.input[0].previous_output,
+        retry.input[0].previous_output
+    );
+    running.mock.chain().accept(sent).expect("accepted");
+    let payout = client.payout("cold", 1).await.expect("a payout");
+    assert_eq!(
+        (payout.state, payout.txid),
+        (State::Pending, Some(first.txid))
+    );
+    running.stop().await;
+}
+
+#[test]
+fn a_payout_follows_a_fee_bump_and_is_retried_only_after_its_cancellation_confirms() {
+    let program = HotProgram::funded(&[900_000, 800_000]);
+    add(&program, 50_000);
+    let id = text(&program.ok(&["payout", "flush"])["txid"]);
+    let bump = text(&program.ok(&["bump", &id, "--fee-rate", "5"])["txid"]);
+    assert_eq!(program.ok(&["payout", "show", "1"])["txid"], bump);
+    program.ok(&["cancel", &bump]);
+    assert_eq!(
+        program.ok(&["payout", "list", "--state", "failed"])[0]["id"],
+        1
+    );
+    assert_eq!(program.ok(&["payout", "flush"])["payouts"], json!([]));
+    assert_eq!(
+        program.fails(&["payout", "retry", "1"], 5),
+        "payment-undecided"
+    );
+    program.mock.mine();
+    let retry = program.ok(&["payout", "retry", "1"]);
+    assert_eq!(retry["payment_id"], id);
+    assert_eq!(txid(&program.ok(&["payout", "show", "1"])), txid(&retry));
+    assert_eq!(
+        txid(&program.ok(&["tx", "list", "--payment-id", &id])[0]),
+        txid(&retry)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_starting_service_resumes_the_queue_and_a_restored_backup_does_not() {
+    let program = HotProgram::funded(&[900_000]);
+    program.ok(&["payout", "queue", "--max-age", "1s"]);
+    add(&program, 50_000);
+    program.ok(&["backup", "-o", "backup"]);
+    let mut service = Served::start(&program, &["shop"]);
+    let client = service.client(&program).await.expect("it serves");
+    until_pending(&client, "shop", 1).await;
+    service.stop();
+    std::fs::remove_dir_all(program.path("wallets")).expect("removed");
+    program.ok(&["restore", "backup"]);
+    let queue = program.ok(&["payout", "queue"]);
+    assert_eq!(
+        (&queue["queued"], &queue["due_at"]),
+        (&json!(1), &json!(null))
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payouts() {
+    let test = TestWallet::new(&[900_000]).await;
+    let (wallet, explorer) = (&test.wallet, Some(&test.explorer));
+    for key in 0..2 {
+        wallet.add_payout(new_payout(key)).await.expect("queued");
+    }
+    let batch = wallet
+        .next_batch(explorer, Funding::default())
+        .await
+        .expect("selected")
+        .expect("a batch");
+    open(test.directory.path())
+        .await
+        .cancel_payout(2)
+        .await
+        .expect("cancelled");
+    let posted: Vec<Txid> = test.mock.chain().posted.clone();
+    let paid = wallet
+        .pay_order(&keys(1), explorer, &batch.order, std::future::pending())
+        .await;
+    assert_eq!(paid.expect_err("refused").code(), "payouts-changed");
+    test.sync().await;
+    assert_eq!(test.mock.chain().posted, posted);
+    assert_eq!(
+        wallet.payout(1, None).await.expect("a payout").state,
+        State::Queued
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_queue_refuses_new_payouts_but_not_repeated_ones() {
+    let test = TestWallet::new(&[900_000]).await;
+    let add = |key| test.wallet.add_payout(new_payout(key));
+    for first in (0..MAX_QUEUED_PAYOUTS).step_by(100) {
+        assert!(
+            join_all((first..first + 100).map(add))
+                .await
+                .iter()
+                .all(Result::is_ok)
+        );
+    }
+    assert_eq!(
+        add(MAX_QUEUED_PAYOUTS).await.expect_err("full").code(),
+        "payout-queue-full"
+    );
+    assert_eq!(add(0).await.expect("repeated").id, 1);
+}

@@ -1,0 +1,129 @@
+//! The payout queue (ADR 21): requests are stored (`intake`), paid together by an ordinary order (`batch`), and then have the
+//! state of that payment (`status`).
+
+mod batch;
+mod intake;
+mod status;
+
+use synod_api::wallet::{Payout, PayoutQueue, PayoutSettings, PayoutState};
+use synod_wallet_core::{amount::parse_fee_rate, bitcoin::FeeRate, wallet::MAX_RECIPIENTS};
+use synod_wallet_offline::exit::Exit;
+use tokio::sync::Mutex;
+
+pub use self::batch::Batch;
+use super::{HotError, HotWallet};
+use crate::store::{MAX_QUEUED_PAYOUTS, PayoutRow};
+
+/// Why a request about payouts failed.
+#[derive(Debug, thiserror::Error)]
+pub enum PayoutError {
+    /// The output would be of a type that could make a whole batch invalid.
+    #[error("a payout needs a P2PKH, P2SH, P2WPKH, P2WSH or P2TR address")]
+    Address,
+    /// The amount is below this number of satoshis.
+    #[error("the amount is below the dust limit of {0} sat for this address")]
+    Dust(u64),
+    /// The queue has [`MAX_QUEUED_PAYOUTS`].
+    #[error("the payout queue is full ({MAX_QUEUED_PAYOUTS} payouts); retry after its next batch")]
+    QueueFull,
+    /// The commit that included the payout failed or was interrupted.
+    #[error("the payout may not have been stored; retry with the same idempotency key")]
+    Undecided,
+    /// There is no payout with this id.
+    #[error("payout {0} not found")]
+    NotFound(i64),
+    /// A payout that was to be cancelled is in a batch.
+    #[error("payout {0} is already in a batch and cannot be cancelled")]
+    Batched(i64),
+    /// A payout that was to be retried has not failed.
+    #[error("payout {0} has not failed, so there is nothing to retry")]
+    NotFailed(i64),
+    /// The batch size is out of range.
+    #[error("the batch size must be 1 to {MAX_RECIPIENTS}")]
+    BatchSize,
+    /// The fee rate is invalid.
+    #[error("the fee rate must be a positive number of sat/vB")]
+    FeeRate,
+}
+
+impl PayoutError {
+    /// Returns the exit code and the stable code of the error.
+    pub(crate) fn codes(&self) -> (Exit, &'static str) {
+        match self {
+            Self::Address => (Exit::InvalidData, "payout-address"),
+            Self::Dust(_) => (Exit::InvalidData, "dust"),
+            Self::QueueFull => (Exit::Refused, "payout-queue-full"),
+            Self::Undecided => (Exit::Unsent, "payout-undecided"),
+            Self::NotFound(_) => (Exit::NotFound, "payout-not-found"),
+            Self::Batched(_) => (Exit::Refused, "payout-batched"),
+            Self::NotFailed(_) => (Exit::Refused, "payout-not-failed"),
+            Self::BatchSize => (Exit::Usage, "batch-size"),
+            Self::FeeRate => (Exit::Usage, "fee-rate"),
+        }
+    }
+}
+
+/// What the callers in one process share.
+#[derive(Debug, Default)]
+pub(super) struct Payouts {
+    intake: intake::Intake,
+    /// Held from the selection of a batch to its result, and taken before the turn. It only avoids wasted work: the database
+    /// refuses a batch whose payouts have changed.
+    batching: Mutex<()>,
+}
+
+/// # Errors
+/// Each operation fails with a [`PayoutError`], or when the database fails.
+impl HotWallet {
+    /// Returns the length and the settings of the payout queue.
+    pub async fn payout_queue(&self) -> Result<PayoutQueue, HotError> {
+        Ok(self.store.payout_queue().await?)
+    }
+
+    /// Replaces the settings of the payout queue.
+    pub async fn configure_payouts(
+        &self,
+        settings: PayoutSettings,
+    ) -> Result<PayoutQueue, HotError> {
+        if !(1..=MAX_RECIPIENTS).contains(&(settings.batch_size as usize)) {
+            return Err(PayoutError::BatchSize.into());
+        }
+        configured_fee_rate(settings)?;
+        self.store.set_payout_settings(settings).await?;
+        self.payout_queue().await
+    }
+
+    /// Records why a due batch was not paid. The next batch clears it.
+    pub async fn explain_payout_delay(&self, reason: &str) -> Result<(), HotError> {
+        Ok(self.store.set_payout_error(Some(reason)).await?)
+    }
+
+    /// Cancels a payout that is not in a batch. Cancelling it again succeeds too.
+    pub async fn cancel_payout(&self, id: i64) -> Result<Payout, HotError> {
+        let _batching = self.payouts.batching.lock().await;
+        self.store.cancel_payout(id).await?;
+        let payout = self.payout(id, None).await?;
+        if payout.state != PayoutState::Cancelled {
+            return Err(PayoutError::Batched(id).into());
+        }
+        if self.payout_queue().await?.queued == 0 {
+            self.store.set_payout_error(None).await?;
+        }
+        Ok(payout)
+    }
+
+    async fn payout_row(&self, id: i64) -> Result<PayoutRow, HotError> {
+        Ok(self
+            .store
+            .find_payout(id)
+            .await?
+            .ok_or(PayoutError::NotFound(id))?)
+    }
+}
+
+fn configured_fee_rate(settings: PayoutSettings) -> Result<Option<FeeRate>, PayoutError> {
+    settings
+        .fee_rate_sat_vb
+        .map(|rate| parse_fee_rate(&format!("{rate:.3}")).map_err(|_| PayoutError::FeeRate))
+        .transpose()
+}

@@ -1,0 +1,246 @@
+//! Selecting the payouts of a batch, and the order that pays them.
+
+use futures_util::future::BoxFuture;
+use serde_json::json;
+use synod_api::wallet::{PayoutSettings, PayoutState};
+use synod_wallet_core::{
+    bitcoin::{Amount, FeeRate, Transaction, Txid},
+    psbt::Overrides,
+    wallet::{BuildError, Funding, Payment, Recipient, Wallet},
+};
+use tokio::sync::MutexGuard;
+
+use super::{PayoutError, configured_fee_rate};
+use crate::{
+    explorer::Explorer,
+    hot::{HotError, HotWallet, Order},
+    store::{BatchRequest, PayoutRow},
+};
+
+/// How often a selection is reduced before only the oldest payout is tried.
+const MAX_REDUCTIONS: usize = 16;
+
+/// Payouts that one transaction is to pay. Storing that transaction, signed or as a PSBT, assigns them to it.
+pub struct Batch<'w> {
+    /// The ids of the payouts.
+    pub payouts: Vec<i64>,
+    /// The order that builds the transaction.
+    pub order: Order,
+    _batching: MutexGuard<'w, ()>,
+}
+
+impl HotWallet {
+    /// Selects the oldest queued payouts that the wallet can fund; `None` if the queue is empty. If it can fund none, the order
+    /// fails with the reason.
+    ///
+    /// # Errors
+    /// When the explorer or the database fails.
+    pub fn next_batch<'w>(
+        &'w self,
+        explorer: Option<&'w Explorer>,
+        funding: Funding,
+    ) -> BoxFuture<'w, Result<Option<Batch<'w>>, HotError>> {
+        Box::pin(async move {
+            let batching = self.payouts.batching.lock().await;
+            let mut payouts = self.store.queued_payouts(0, Amount::MAX_MONEY, 1).await?;
+            if payouts.is_empty() {
+                return Ok(None);
+            }
+            let settings = self.payout_queue().await?.settings;
+            let terms = self.batch_terms(explorer, settings, funding).await?;
+            // Without the turn, the change of a payment in flight would be missing from the budget.
+            let _turn = self.begin_spend(explorer).await?;
+            let mut budget = Amount::from_sat(self.balance().await?.spendable_sat);
+            for _ in 0..MAX_REDUCTIONS {
+                let selected = self.select_payouts(budget, settings.batch_size).await?;
+                if selected.is_empty() {
+                    break;
+                }
+                let payment = with_recipients(&terms, &selected);
+                let Some(reduced) = self.read(|wallet| reduced_budget(wallet, &payment)).await?
+                else {
+                    payouts = selected;
+                    break;
+                };
+                budget = reduced;
+            }
+            Ok(Some(Batch::new(
+                batching,
+                &terms,
+                &payouts,
+                Vec::new(),
+                Vec::new(),
+            )))
+        })
+    }
+
+    /// Returns a new attempt of the batch of a failed payout. Its order fails unless it can exclude all earlier attempts.
+    ///
+    /// # Errors
+    /// When the payout has not failed, or the explorer or the database fails.
+    pub fn retry_batch<'w>(
+        &'w self,
+        payout: i64,
+        explorer: Option<&'w Explorer>,
+        funding: Funding,
+    ) -> BoxFuture<'w, Result<Batch<'w>, HotError>> {
+        Box::pin(async move {
+            let batching = self.payouts.batching.lock().await;
+            let attempt = self
+                .payout_row(payout)
+                .await?
+                .attempt
+                .ok_or(PayoutError::NotFailed(payout))?;
+            let settings = self.payout_queue().await?.settings;
+            let terms = self.batch_terms(explorer, settings, funding).await?;
+            let payouts = self.store.batch_payouts(payout).await?;
+            let status = self.batch_status(attempt).await?;
+            if status.state != PayoutState::Failed {
+                return Err(PayoutError::NotFailed(payout).into());
+            }
+            Ok(Batch::new(
+                batching,
+                &terms,
+                &payouts,
+                status.attempts,
+                status.exposed,
+            ))
+        })
+    }
+
+    /// Returns whether a transaction was stored as a batch.
+    pub(in crate::hot) async fn is_batch(&self, txid: Txid) -> Result<bool, HotError> {
+        Ok(self
+            .newest_row(txid)
+            .await?
+            .is_some_and(|row| BatchRequest::parse(&row.request).is_some()))
+    }
+
+    /// Returns the payment of a batch without its recipients.
+    async fn batch_terms(
+        &self,
+        explorer: Option<&Explorer>,
+        settings: PayoutSettings,
+        funding: Funding,
+    ) -> Result<Payment, HotError> {
+        let fee_rate = match (configured_fee_rate(settings)?, explorer) {
+            (Some(rate), _) => rate,
+            (None, Some(explorer)) => explorer.fee_rate().await?,
+            (None, None) => FeeRate::BROADCAST_MIN,
+        };
+        self.fetch_funding_ancestors(explorer, &funding).await?;
+        Ok(Payment {
+            recipients: Vec::new(),
+            fee_rate,
+            reserved: Vec::new(),
+            funding,
+        })
+    }
+
+    /// Takes up to `limit` payouts in the order of their arrival, skipping those that exceed what is left of the budget.
+    async fn select_payouts(
+        &self,
+        mut budget: Amount,
+        limit: u32,
+    ) -> Result<Vec<PayoutRow>, HotError> {
+        let (mut selected, mut after, mut missing) = (Vec::new(), 0, limit);
+        while missing > 0 {
+            let candidates = self.store.queued_payouts(after, budget, missing).await?;
+            let Some(last) = candidates.last() else { break };
+            after = last.id;
+            for payout in candidates {
+                if let Some(rest) = budget.checked_sub(payout.request.amount) {
+                    budget = rest;
+                    missing -= 1;
+                    selected.push(payout);
+                }
+            }
+        }
+        Ok(selected)
+    }
+}
+
+impl<'w> Batch<'w> {
+    fn new(
+        batching: MutexGuard<'w, ()>,
+        terms: &Payment,
+        payouts: &[PayoutRow],
+        earlier: Vec<(i64, Txid)>,
+        exposed: Vec<Transaction>,
+    ) -> Self {
+        let request = BatchRequest {
+            payouts: payouts.iter().map(|payout| payout.id).collect(),
+            earlier,
+        };
+        let (payment, shared) = (
+            with_recipients(terms, payouts),
+            with_shared_inputs(&exposed),
+        );
+        let mut order = Order::new(
+            json!(request).to_string(),
+            Overrides::default(),
+            move |wallet, _| match &shared {
+                Some(earlier) => wallet.build_retry(&payment, earlier),
+                None => wallet.build_payment(&payment),
+            },
+        );
+        order.exposed = exposed;
+        Self {
+            payouts: request.payouts,
+            order,
+            _batching: batching,
+        }
+    }
+}
+
+fn with_recipients(terms: &Payment, payouts: &[PayoutRow]) -> Payment {
+    let recipients = payouts.iter().map(|payout| Recipient {
+        address: payout.request.address.clone(),
+        amount: Some(payout.request.amount),
+    });
+    Payment {
+        recipients: recipients.collect(),
+        ..terms.clone()
+    }
+}
+
+/// Returns one of some attempts with only the inputs that all have: spending any of them excludes every attempt.
+fn with_shared_inputs(attempts: &[Transaction]) -> Option<Transaction> {
+    let mut shared = attempts.first()?.clone();
+    for attempt in attempts {
+        shared.input.retain(|input| {
+            attempt
+                .input
+                .iter()
+                .any(|other| other.previous_output == input.previous_output)
+        });
+    }
+    Some(shared)
+}
+
+/// Returns the sum to try next if a payment lacks the funds for its fee, or needs too many inputs.
+fn reduced_budget(wallet: &Wallet, payment: &Payment) -> Option<Amount> {
+    let built = wallet
+        .build_payment(payment)
+        .and_then(|psbt| wallet.check_size(&psbt.unsigned_tx));
+    let cause = match built.err()? {
+        BuildError::Unconfirmed { cause, .. } => *cause,
+        error => error,
+    };
+    let sum: Amount = payment
+        .recipients
+        .iter()
+        .filter_map(|recipient| recipient.amount)
+        .sum();
+    match cause {
+        BuildError::InsufficientFunds {
+            needed_sat,
+            available_sat,
+        } => {
+            let shortfall = Amount::from_sat(needed_sat.saturating_sub(available_sat).max(1));
+            Some(sum.checked_sub(shortfall).unwrap_or(sum / 2))
+        }
+        BuildError::TooLarge { .. } => Some(sum / 2),
+        _ => None,
+    }
+}

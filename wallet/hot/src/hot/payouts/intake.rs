@@ -1,0 +1,71 @@
+//! Validating and storing payouts. Concurrent callers share one commit.
+
+use synod_api::wallet::Payout;
+use synod_wallet_core::bitcoin::AddressType::{P2pkh, P2sh, P2tr, P2wpkh, P2wsh};
+use tokio::sync::{Mutex, oneshot};
+
+use super::PayoutError;
+use crate::{
+    hot::{HotError, HotWallet, now_unix},
+    store::{Admission, NewPayout},
+};
+
+#[derive(Debug, Default)]
+pub(super) struct Intake {
+    /// One entry for each caller that waits for the next commit.
+    waiting: Mutex<Vec<(NewPayout, oneshot::Sender<Admission>)>>,
+    /// Held by the caller that commits for all.
+    writer: Mutex<()>,
+}
+
+impl HotWallet {
+    /// Queues a payout durably, or returns the one that its request id has created. This needs neither keys nor the explorer.
+    ///
+    /// # Errors
+    /// When the payout is invalid, the queue is full, the request id belongs to another request, or the database fails.
+    pub async fn add_payout(&self, payout: NewPayout) -> Result<Payout, HotError> {
+        check_payout(&payout)?;
+        let intake = &self.payouts.intake;
+        let (sender, mut receiver) = oneshot::channel();
+        intake.waiting.lock().await.push((payout, sender));
+        let admission = tokio::select! {
+            biased;
+            admission = &mut receiver => admission,
+            _writer = intake.writer.lock() => {
+                self.store_waiting_payouts().await?;
+                receiver.await
+            }
+        };
+        match admission.map_err(|_| PayoutError::Undecided)? {
+            Admission::Stored(row) => self.describe_payout(*row, None).await,
+            Admission::RequestIdTaken => Err(HotError::RequestMismatch),
+            Admission::QueueFull => Err(PayoutError::QueueFull.into()),
+        }
+    }
+
+    async fn store_waiting_payouts(&self) -> Result<(), HotError> {
+        let waiting = std::mem::take(&mut *self.payouts.intake.waiting.lock().await);
+        let (payouts, senders): (Vec<_>, Vec<_>) = waiting.into_iter().unzip();
+        let admissions = self.store.insert_payouts(&payouts, now_unix()).await?;
+        for (sender, admission) in senders.into_iter().zip(admissions) {
+            // A caller that has timed out learns the result from its retry.
+            let _ = sender.send(admission);
+        }
+        Ok(())
+    }
+}
+
+/// Refuses a payout that would make the network reject its batch.
+fn check_payout(payout: &NewPayout) -> Result<(), PayoutError> {
+    if !matches!(
+        payout.address.address_type(),
+        Some(P2pkh | P2sh | P2wpkh | P2wsh | P2tr)
+    ) {
+        return Err(PayoutError::Address);
+    }
+    let minimum = payout.address.script_pubkey().minimal_non_dust();
+    if payout.amount < minimum {
+        return Err(PayoutError::Dust(minimum.to_sat()));
+    }
+    Ok(())
+}
