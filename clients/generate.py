@@ -17,13 +17,13 @@ ROOT = CLIENTS.parent
 
 # The schemas that the clients' methods take or return. Those that they refer to are included.
 SCHEMAS = {
-    "wallet": """CoinBody CompileContract ContractFileBody FullBalance FullWalletEvent PaymentBody RecordWrite SpentContract WalletPayment
-        WalletStake""",
+    "wallet": """CoinBody CompileContract ContractFileBody FullBalance FullWalletEvent FullWalletPayment PaymentBody Payout PayoutBatch
+        PayoutQueue RecordWrite SpentContract WalletPayment WalletStake WalletWebhook""",
     "explorer": "Block Delivery FinalityStatus LiveEvent Mempool RecordChanges RecordStore ScriptStats Tx Utxo Webhook",
     "node": "Event",
 }
 # The JavaScript modules whose declarations are generated from their comments.
-MODULES = ["events", "explorer", "inbox", "service", "wallet"]
+MODULES = ["events", "explorer", "inbox", "service", "wallet", "webhooks"]
 
 
 def inline_unions(schema: dict[str, Any], schemas: dict[str, Any]) -> dict[str, Any]:

@@ -4,7 +4,7 @@ import { ControlError } from './control.js';
 import { EventStream } from './events.js';
 import { Inbox } from './inbox.js';
 import { checkOptions } from './options.js';
-import { Service } from './service.js';
+import { WebhookService } from './webhooks.js';
 
 /** @import * as schemas from '../types/schemas.js' */
 /** @typedef {{ consistency?: 'latest' | 'confirmed' | 'final' | 'linearizable' }} ReadOptions */
@@ -13,7 +13,7 @@ import { Service } from './service.js';
 const storePath = (store) => `/v1/stores/${encodeURIComponent(store)}`;
 
 /** The explorer of a network. */
-export class Explorer extends Service {
+export class Explorer extends WebhookService {
   /** The height of the tip. */
   async height() {
     return Number(await this.call('GET', '/api/blocks/tip/height'));
@@ -113,23 +113,6 @@ export class Explorer extends Service {
    */
   webhooks() {
     return this.call('GET', '/v1/webhooks');
-  }
-
-  /**
-   * The delivery log of a webhook, newest first.
-   * @param {number} id
-   * @returns {Promise<schemas.Delivery[]>}
-   */
-  deliveries(id) {
-    return this.items(`/v1/webhooks/${id}/deliveries`);
-  }
-
-  /**
-   * Removes a webhook.
-   * @param {number} id
-   */
-  async removeWebhook(id) {
-    await this.call('DELETE', `/v1/webhooks/${id}`);
   }
 
   /**

@@ -25,11 +25,11 @@ export class Inbox extends EventStream {
   #remove = async () => {};
 
   /**
-   * @param {import('./explorer.js').Explorer} explorer
+   * @param {import('./explorer.js').Explorer | import('./wallet.js').Wallet} service
    * @param {{ address?: string, confirmations?: number }} options
    * @returns {Promise<Inbox>}
    */
-  static async listen(explorer, options) {
+  static async listen(service, options) {
     const server = createServer((request, response) => {
       const { headers } = request;
       text(request)
@@ -44,9 +44,9 @@ export class Inbox extends EventStream {
     await once(server.listen(0, '127.0.0.1').unref(), 'listening');
     const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
     try {
-      const webhook = await explorer.addWebhook(`http://127.0.0.1:${port}`, options);
+      const webhook = await service.addWebhook(`http://127.0.0.1:${port}`, options);
       inbox.secret = String(webhook.secret);
-      inbox.#remove = () => explorer.removeWebhook(webhook.id);
+      inbox.#remove = () => service.removeWebhook(webhook.id);
       return inbox;
     } catch (error) {
       server.close();

@@ -1,21 +1,35 @@
 /** A wallet of the wallet service. */
 
 import { EventStream } from './events.js';
+import { Inbox } from './inbox.js';
 import { checkOptions } from './options.js';
 import { Service } from './service.js';
+import { WebhookService } from './webhooks.js';
 
 /** @import * as schemas from '../types/schemas.js' */
 /** @typedef {{ feeRate?: number, idempotencyKey?: string }} SpendOptions */
 /** @typedef {{ wait?: schemas.RecordState, idempotencyKey?: string }} WriteOptions */
+/** @typedef {{ state?: string, requestId?: string, paymentId?: string }} ListFilter */
 
 /** The passphrase of the wallets that `Network.createWallet` creates; their coins are worth nothing. */
 export const WALLET_PASSPHRASE = 'a wallet for tests';
 
 /**
+ * @param {ListFilter} filter
+ * @param {string} [address]
+ * @returns {Record<string, string>}
+ */
+function listQuery(filter, address) {
+  const { state, requestId, paymentId } = checkOptions(filter, 'state', 'requestId', 'paymentId');
+  const entries = Object.entries({ address, state, request_id: requestId, payment_id: paymentId });
+  return Object.fromEntries(entries.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])));
+}
+
+/**
  * One wallet. Amounts are in satoshis and fee rates in sat/vB.
  * A method that moves money returns the transaction's id. Repeated with the same `idempotencyKey`, it pays only once.
  */
-export class Wallet extends Service {
+export class Wallet extends WebhookService {
   #service;
 
   /**
@@ -26,6 +40,7 @@ export class Wallet extends Service {
   constructor(url, token, name) {
     super(`${url}/v1/wallets/${encodeURIComponent(name)}`, token);
     this.name = name;
+    this.webhooksPath = '/webhooks';
     this.#service = new Service(url, token);
   }
 
@@ -67,19 +82,20 @@ export class Wallet extends Service {
   /**
    * A payment that it sent or received.
    * @param {string} txid
-   * @returns {Promise<schemas.WalletPayment>}
+   * @returns {Promise<schemas.FullWalletPayment>}
    */
   payment(txid) {
     return this.call('GET', `/payments/${encodeURIComponent(txid)}`);
   }
 
   /**
-   * All its payments, or those to an address, newest first.
+   * All its payments, or those to an address and that pass a filter, newest first.
    * @param {string} [address]
-   * @returns {Promise<schemas.WalletPayment[]>}
+   * @param {ListFilter} [filter]
+   * @returns {Promise<schemas.FullWalletPayment[]>}
    */
-  payments(address) {
-    return this.items('/payments', address === undefined ? {} : { address });
+  async payments(address, filter = {}) {
+    return this.items('/payments', listQuery(filter, address));
   }
 
   /**
@@ -98,6 +114,80 @@ export class Wallet extends Service {
    */
   cancel(txid, options = {}) {
     return this.#spend(`/payments/${encodeURIComponent(txid)}/cancel`, {}, options);
+  }
+
+  /**
+   * Queues a payout, which is paid in a batch.
+   * @param {string} address
+   * @param {number} amountSat
+   * @param {{ label?: string, idempotencyKey?: string }} [options]
+   * @returns {Promise<schemas.Payout>}
+   */
+  async createPayout(address, amountSat, options = {}) {
+    const { label, idempotencyKey } = checkOptions(options, 'label', 'idempotencyKey');
+    return this.call('POST', '/payouts', { address, amount_sat: amountSat, label }, idempotencyKey);
+  }
+
+  /**
+   * A payout.
+   * @param {number} id
+   * @returns {Promise<schemas.Payout>}
+   */
+  payout(id) {
+    return this.call('GET', `/payouts/${id}`);
+  }
+
+  /**
+   * All its payouts, or those that pass a filter, newest first.
+   * @param {ListFilter} [filter]
+   * @returns {Promise<schemas.Payout[]>}
+   */
+  async payouts(filter = {}) {
+    return this.items('/payouts', listQuery(filter));
+  }
+
+  /**
+   * Cancels a payout that is not in a batch yet.
+   * @param {number} id
+   * @returns {Promise<schemas.Payout>}
+   */
+  cancelPayout(id) {
+    return this.call('DELETE', `/payouts/${id}`);
+  }
+
+  /**
+   * Makes a new attempt of a failed payout's batch.
+   * @param {number} id
+   * @returns {Promise<schemas.PayoutBatch>}
+   */
+  retryPayout(id) {
+    return this.call('POST', `/payouts/${id}/retry`);
+  }
+
+  /**
+   * Pays one batch now; a watch-only wallet creates its PSBT.
+   * @returns {Promise<schemas.PayoutBatch>}
+   */
+  flushPayouts() {
+    return this.call('POST', '/payout-queue/flush');
+  }
+
+  /**
+   * The length and the settings of its payout queue.
+   * @returns {Promise<schemas.PayoutQueue>}
+   */
+  payoutQueue() {
+    return this.call('GET', '/payout-queue');
+  }
+
+  /**
+   * Replaces the settings of its payout queue; those that are left out get their defaults.
+   * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number, paused?: boolean }} [options]
+   * @returns {Promise<schemas.PayoutQueue>}
+   */
+  async configurePayouts(options = {}) {
+    const { batchSize, maxAgeS, feeRate, paused } = checkOptions(options, 'batchSize', 'maxAgeS', 'feeRate', 'paused');
+    return this.call('PUT', '/payout-queue', { batch_size: batchSize, max_age_s: maxAgeS, fee_rate_sat_vb: feeRate, paused });
   }
 
   /**
@@ -232,6 +322,32 @@ export class Wallet extends Service {
    */
   events() {
     return EventStream.open(this, '/events');
+  }
+
+  /**
+   * Has its payments posted to a URL. Only this response contains the secret.
+   * @param {string} url
+   * @param {{ confirmations?: number }} [options]
+   * @returns {Promise<schemas.WalletWebhook>}
+   */
+  async addWebhook(url, options = {}) {
+    return this.call('POST', '/webhooks', { url, ...checkOptions(options, 'confirmations') });
+  }
+
+  /**
+   * Its webhooks.
+   * @returns {Promise<schemas.WalletWebhook[]>}
+   */
+  webhooks() {
+    return this.items('/webhooks');
+  }
+
+  /**
+   * Adds a webhook whose messages the test reads.
+   * @param {{ confirmations?: number }} [options]
+   */
+  inbox(options = {}) {
+    return Inbox.listen(this, options);
   }
 
   /**

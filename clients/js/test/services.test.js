@@ -90,3 +90,20 @@ test('event streams resume after a save, report a revert, and end with the netwo
   await network.stop();
   await assert.rejects(events.next('resync'), /has ended/);
 });
+
+test('payouts are paid in a batch, which a wallet webhook reports', async (t) => {
+  const network = await testNetwork(t, '--nodes', '1', '--wallet', 'shop=1btc');
+  const [shop, address] = [network.wallet('shop'), await network.wallet('faucet').newAddress()];
+  const inbox = await shop.inbox({ confirmations: 1 });
+  await shop.configurePayouts({ paused: true, feeRate: 3 });
+  const { id } = await shop.createPayout(address, 20_000, { idempotencyKey: 'a&b' });
+  await shop.cancelPayout((await shop.createPayout(address, 30_000)).id);
+  assert.equal((await shop.payoutQueue()).queued_sat, 20_000);
+  const paymentId = (await shop.flushPayouts()).payment.payment_id;
+  assert.deepEqual(await shop.payouts({ requestId: 'a&b' }), [await shop.payout(id)]);
+  await assert.rejects(shop.retryPayout(id), { code: 'payout-not-failed' });
+  const seen = await inbox.next('payment.seen');
+  assert.deepEqual(await shop.payments(undefined, { paymentId }), [seen.data.payment]);
+  await inbox.close();
+  assert.deepEqual(await shop.webhooks(), []);
+});

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, cast
 from .control import ControlError
 from .events import EventStream
 from .inbox import Inbox
-from .service import Service, segment
+from .service import segment
+from .webhooks import WebhookService
 
 if TYPE_CHECKING:
     from .types import (
         Block,
-        Delivery,
         FinalityStatus,
         LiveEvent,
         Mempool,
@@ -32,7 +32,7 @@ def _of_store(store: str, route: str, **query: str | int | None) -> str:
     return f"/v1/stores/{segment(store)}/{route}?{urllib.parse.urlencode(given)}"
 
 
-class Explorer(Service):
+class Explorer(WebhookService):
     """The explorer of a network."""
 
     def height(self) -> int:
@@ -109,14 +109,6 @@ class Explorer(Service):
     def webhooks(self) -> list[Webhook]:
         """All webhooks."""
         return list(self.call("GET", "/v1/webhooks"))
-
-    def deliveries(self, webhook_id: int) -> list[Delivery]:
-        """The delivery log of a webhook, newest first."""
-        return list(self.items(f"/v1/webhooks/{webhook_id}/deliveries"))
-
-    def remove_webhook(self, webhook_id: int) -> None:
-        """Removes a webhook."""
-        self.call("DELETE", f"/v1/webhooks/{webhook_id}")
 
     def inbox(self, address: str | None = None, confirmations: int | None = None) -> Inbox:
         """Adds a webhook whose messages the test reads."""

@@ -15,6 +15,7 @@ from .control import ControlError
 
 if TYPE_CHECKING:
     from .explorer import Explorer
+    from .wallet import Wallet
 
 
 @dataclass(frozen=True)
@@ -34,7 +35,7 @@ class WebhookMessage:
 class Inbox:
     """Receives the messages of one webhook on a free loopback port. Close it, or use it in a `with` statement."""
 
-    def __init__(self, explorer: Explorer, address: str | None, confirmations: int | None):
+    def __init__(self, explorer: Explorer | Wallet, address: str | None, confirmations: int | None):
         messages: queue.SimpleQueue[WebhookMessage] = queue.SimpleQueue()
 
         class Handler(BaseHTTPRequestHandler):
@@ -53,8 +54,10 @@ class Inbox:
         self._explorer, self._messages = explorer, messages
         self._server = TCPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=self._server.serve_forever, args=(0.02,), daemon=True).start()
+        url = f"http://127.0.0.1:{self._server.server_address[1]}"
+        options: dict[str, Any] = {} if address is None else {"address": address}
         try:
-            webhook = explorer.add_webhook(f"http://127.0.0.1:{self._server.server_address[1]}", address, confirmations)
+            webhook = explorer.add_webhook(url, confirmations=confirmations, **options)
         except BaseException:
             self._stop()
             raise

@@ -7,7 +7,9 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from .events import EventStream
+from .inbox import Inbox
 from .service import Service, segment
+from .webhooks import WebhookService
 
 if TYPE_CHECKING:
     from .types import (
@@ -15,22 +17,32 @@ if TYPE_CHECKING:
         ContractFileBody,
         FullBalance,
         FullWalletEvent,
+        FullWalletPayment,
         PaymentBody,
+        Payout,
+        PayoutBatch,
+        PayoutQueue,
         RecordWrite,
         SpentContract,
-        WalletPayment,
         WalletStake,
+        WalletWebhook,
     )
 
 #: The passphrase of the wallets that `Network.create_wallet` creates; their coins are worth nothing.
 WALLET_PASSPHRASE = "a wallet for tests"
 
 
-class Wallet(Service):
+def _query(**filters: str | None) -> str:
+    return urllib.parse.urlencode({name: value for name, value in filters.items() if value is not None})
+
+
+class Wallet(WebhookService):
     """One wallet. Amounts are in satoshis and fee rates in sat/vB.
 
     A method that moves money returns the transaction's id. Repeated with the same `idempotency_key`, it pays only once.
     """
+
+    _webhooks_path = "/webhooks"
 
     def __init__(self, url: str, token: str, name: str):
         super().__init__(f"{url}/v1/wallets/{segment(name)}", token)
@@ -56,14 +68,15 @@ class Wallet(Service):
         body = {"recipients": [{"address": address, "amount_sat": amount_sat}], "label": label}
         return self._spend("/payments", body, fee_rate, idempotency_key)
 
-    def payment(self, txid: str) -> WalletPayment:
+    def payment(self, txid: str) -> FullWalletPayment:
         """A payment that it sent or received."""
-        return cast("WalletPayment", self.call("GET", f"/payments/{segment(txid)}"))
+        return cast("FullWalletPayment", self.call("GET", f"/payments/{segment(txid)}"))
 
-    def payments(self, address: str | None = None) -> list[WalletPayment]:
-        """All its payments, or those to an address, newest first."""
-        query = "" if address is None else "?" + urllib.parse.urlencode({"address": address})
-        return list(self.items(f"/payments{query}"))
+    def payments(
+        self, address: str | None = None, *, state: str | None = None, request_id: str | None = None, payment_id: str | None = None
+    ) -> list[FullWalletPayment]:
+        """All its payments, or those that pass the filters, newest first."""
+        return list(self.items("/payments?" + _query(address=address, state=state, request_id=request_id, payment_id=payment_id)))
 
     def bump(self, txid: str, *, fee_rate: float | None = None, idempotency_key: str | None = None) -> str:
         """Replaces an unconfirmed payment by one with a higher fee."""
@@ -72,6 +85,43 @@ class Wallet(Service):
     def cancel(self, txid: str, *, fee_rate: float | None = None, idempotency_key: str | None = None) -> str:
         """Replaces an unconfirmed payment by one to itself."""
         return self._spend(f"/payments/{segment(txid)}/cancel", {}, fee_rate, idempotency_key)
+
+    def create_payout(self, address: str, amount_sat: int, *, label: str | None = None, idempotency_key: str | None = None) -> Payout:
+        """Queues a payout, which is paid in a batch."""
+        body = {"address": address, "amount_sat": amount_sat, "label": label}
+        return cast("Payout", self.call("POST", "/payouts", body, idempotency_key))
+
+    def payout(self, payout_id: int) -> Payout:
+        """A payout."""
+        return cast("Payout", self.call("GET", f"/payouts/{payout_id}"))
+
+    def payouts(self, *, state: str | None = None, request_id: str | None = None, payment_id: str | None = None) -> list[Payout]:
+        """All its payouts, or those that pass the filters, newest first."""
+        return list(self.items("/payouts?" + _query(state=state, request_id=request_id, payment_id=payment_id)))
+
+    def cancel_payout(self, payout_id: int) -> Payout:
+        """Cancels a payout that is not in a batch yet."""
+        return cast("Payout", self.call("DELETE", f"/payouts/{payout_id}"))
+
+    def retry_payout(self, payout_id: int) -> PayoutBatch:
+        """Makes a new attempt of a failed payout's batch."""
+        return cast("PayoutBatch", self.call("POST", f"/payouts/{payout_id}/retry"))
+
+    def flush_payouts(self) -> PayoutBatch:
+        """Pays one batch now; a watch-only wallet creates its PSBT."""
+        return cast("PayoutBatch", self.call("POST", "/payout-queue/flush"))
+
+    def payout_queue(self) -> PayoutQueue:
+        """The length and the settings of its payout queue."""
+        return cast("PayoutQueue", self.call("GET", "/payout-queue"))
+
+    def configure_payouts(
+        self, *, batch_size: int | None = None, max_age_s: int | None = None, fee_rate: float | None = None, paused: bool = False
+    ) -> PayoutQueue:
+        """Replaces the settings of its payout queue; those that are left out get their defaults."""
+        settings = {"batch_size": batch_size, "max_age_s": max_age_s, "fee_rate_sat_vb": fee_rate, "paused": paused}
+        body = {name: value for name, value in settings.items() if value is not None}
+        return cast("PayoutQueue", self.call("PUT", "/payout-queue", body))
 
     def stake(self) -> WalletStake:
         """Its stake, under pos and dpos."""
@@ -146,6 +196,18 @@ class Wallet(Service):
     def events(self) -> EventStream[FullWalletEvent]:
         """Opens the stream of its payments and balances."""
         return EventStream(self, "/events")
+
+    def add_webhook(self, url: str, confirmations: int | None = None) -> WalletWebhook:
+        """Has its payments posted to a URL. Only this response contains the secret."""
+        return cast("WalletWebhook", self.call("POST", "/webhooks", {"url": url, "confirmations": confirmations}))
+
+    def webhooks(self) -> list[WalletWebhook]:
+        """Its webhooks."""
+        return list(self.items("/webhooks"))
+
+    def inbox(self, confirmations: int | None = None) -> Inbox:
+        """Adds a webhook whose messages the test reads."""
+        return Inbox(self, None, confirmations)
 
     def _spend(self, path: str, body: dict[str, Any], fee_rate: float | None, idempotency_key: str | None) -> str:
         payment: PaymentBody = self.call("POST", path, {**body, "fee_rate_sat_vb": fee_rate}, idempotency_key)

@@ -1,5 +1,6 @@
 """Wallets, explorer, events and test steps through the Python client, its generated types, and examples/shop."""
 
+import json
 import pathlib
 import shutil
 import subprocess
@@ -123,3 +124,27 @@ def test_records_are_written_read_and_watched(synod_network):
     network.mine()
     assert explorer.store("registry")["writers"] == []
     assert [record["key"] for record in explorer.watch_records("registry", after=position)["changes"]] == ["a&b"]
+
+
+@pytest.mark.synod("--wallet", "shop=1btc")
+def test_payouts_are_paid_in_a_batch_which_a_wallet_webhook_reports(synod_network):
+    shop = synod_network.wallet("shop")
+    shop.configure_payouts(paused=True, fee_rate=3)
+    kept = shop.create_payout(SOMEBODY, 20_000, idempotency_key="a&b")["id"]
+    shop.cancel_payout(shop.create_payout(SOMEBODY, 30_000)["id"])
+    assert shop.payout_queue()["queued_sat"] == 20_000
+    with shop.inbox() as inbox:
+        payment_id = shop.flush_payouts()["payment"]["payment_id"]
+        seen = inbox.next("payment.seen")
+        synod_network.double_spend(payment_id)
+        synod_network.mine()
+        assert shop.payouts(state="failed", request_id="a&b") == [shop.payout(kept)]
+        txid = shop.retry_payout(kept)["payment"]["txid"]
+        assert [payment["txid"] for payment in shop.payments(payment_id=payment_id)] == [txid, payment_id]
+        while (message := inbox.next("payment.seen")).data["txid"] != txid:
+            pass
+        assert message.data["payment"]["payment_id"] == payment_id
+        [webhook] = shop.webhooks()
+        shop.resend_delivery(webhook["id"], json.loads(seen.body)["sequence"])
+        assert inbox.next("payment.seen").body == seen.body
+    assert shop.webhooks() == []
