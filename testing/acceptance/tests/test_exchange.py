@@ -13,12 +13,14 @@ import random
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 
+from exchange.books import Books
 from exchange.checker import Checker
 from exchange.clients import CLIENTS, Client
-from exchange.deployment import Deployment
+from exchange.deployment import PAYING_WALLETS, Deployment
 from exchange.faults import Faults
 from exchange.journal import ACCEPTED, Journal
 from exchange.transports import send
+from network import wait_for
 
 ENGINE = os.environ.get("SYNOD_EXCHANGE_ENGINE", "pow")
 SEED = int(os.environ.get("SYNOD_EXCHANGE_SEED", "1"))
@@ -61,6 +63,18 @@ def run_with_faults(pool, clients, faults, calm):
         client.result()
 
 
+def finish_payouts(deployment, journal):
+    """Waits for the queues, and retries the failed batches now that no reorganization can undo their conflicts."""
+    for wallet in PAYING_WALLETS:
+        wait_for("the payout queue", lambda wallet=wallet: not deployment.call(f"wallets/{wallet}/payout-queue")["queued"])
+    deployment.settle()
+    for wallet in PAYING_WALLETS:
+        while failed := deployment.call(f"wallets/{wallet}/payouts?state=failed&limit=1")["items"]:
+            journal.count("operations", "retry_batch")
+            deployment.call(f"wallets/{wallet}/payouts/{failed[0]['id']}/retry", {})
+            deployment.mine()
+
+
 def repeat_requests(deployment, journal, checker):
     """Repeats confirmed spends after a restart, which leaves the wallet `hot` locked."""
     deployment.wallet.kill()
@@ -68,6 +82,9 @@ def repeat_requests(deployment, journal, checker):
     paid = [spend for spend in journal.accepted() if spend.transport != "rpc" and spend.marker and checker.payments(spend)]
     random.Random(SEED).shuffle(paid)
     paid.sort(key=lambda spend: spend.txid not in checker.contested)
+    for spend in [spend for spend in journal.spends if spend.kind == "payout"][:10]:
+        if (response := send(deployment, spend)).payout != spend.responses[-1].payout:
+            journal.violation("wrong-repeat", f"{spend} got {response}")
     for spend in paid[:SECONDS]:
         journal.count("operations", "repeat")
         response = send(deployment, spend)
@@ -86,12 +103,15 @@ def test_an_exchange_keeps_its_money_right(tmp_path):
     with contextlib.ExitStack() as cleanup, ThreadPoolExecutor(CLIENTS) as pool:
         cleanup.callback(journal.save, tmp_path / "journal.jsonl")
         cleanup.callback(lambda: print(f"\n{ENGINE}, seed {SEED}, {SECONDS} s, in {tmp_path}\n{journal.summary()}"))
-        deployment = Deployment(tmp_path, ENGINE, SEED, cleanup)
+        deployment = Deployment(tmp_path, ENGINE, SEED, Books(journal, cleanup), cleanup)
         clients = [Client(number, SEED, deployment, journal, calm) for number in range(CLIENTS)]
         spend_concurrently(pool, clients, journal)
         page_across_a_block(deployment, journal)
+        # Even a short run has a batch to retry.
+        clients[0].amend_batch("cancel")
         run_with_faults(pool, clients, Faults(SEED, deployment, journal), calm)
-        deployment.settle()
+        deployment.mine()
+        finish_payouts(deployment, journal)
         spend_concurrently(pool, clients, journal)
         deployment.settle()
         checker = Checker(deployment, journal)

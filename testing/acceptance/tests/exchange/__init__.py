@@ -5,5 +5,6 @@ transports  one request over REST, JSON-RPC or the CLI, whose caller may disconn
 clients     the operations; a new one is a method of Client and an entry in OPERATIONS
 faults      the faults; a new one is a method of Faults and an entry in FAULTS
 journal     every request with its responses, and the violations
-checker     compares the journal with the node's blocks
+books       the balances according to the wallets' webhooks
+checker     compares the journal and the books with the node's blocks
 """

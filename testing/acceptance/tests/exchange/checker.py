@@ -10,10 +10,10 @@ import sqlite3
 
 from bitcoin.core import CBlock, CTransaction, b2lx
 from embit.descriptor import Descriptor
-from network import PATIENCE_S, get
+from network import PATIENCE_S, get, wait_for
 
-from .deployment import WALLETS
-from .journal import ACCEPTED, REFUSED
+from .deployment import PAYING_WALLETS, WALLETS
+from .journal import ACCEPTED, REFUSED, UNKNOWN
 
 GAP_LIMIT = 200
 
@@ -53,6 +53,7 @@ class Checker:
         self.known = by_txid(read_stored(deployment)) | self.confirmed
         self.listed = {wallet: list(deployment.items(wallet, "payments")) for wallet in WALLETS}
         self.failed = {payment["txid"] for payments in self.listed.values() for payment in payments if payment["state"] == "failed"}
+        self.payouts = {payout["request_id"]: payout for wallet in PAYING_WALLETS for payout in deployment.items(wallet, "payouts")}
         self.outputs_by_amount = collections.defaultdict(list)
         for txid, transaction in self.known.items():
             for output in transaction.vout:
@@ -86,8 +87,12 @@ class Checker:
 
     def check(self):
         for spend in self.journal.spends:
-            if spend.marker:
+            if spend.kind == "payout":
+                self.check_payout(spend)
+            elif spend.marker:
                 self.check_spend(spend)
+            if spend.marker:
+                self.check_payment_id(spend)
         for wallet in WALLETS:
             self.check_states(wallet)
             self.check_balance(wallet)
@@ -104,6 +109,27 @@ class Checker:
                 self.journal.violation("wrong-transaction", spend)
             elif not payments and not self.is_excluded(spend.txid):
                 self.journal.violation("not-delivered", spend)
+
+    def check_payout(self, spend):
+        """Each payout is accepted, and has exactly one output on the chain unless it was cancelled."""
+        payout, payments = self.payouts.get(spend.key), self.payments(spend)
+        if not payout or payout["id"] != spend.responses[-1].payout:
+            self.journal.violation("lost-payout", f"{spend} is {payout}")
+            return
+        is_cancelled = spend.cancellation == ACCEPTED or (spend.cancellation == UNKNOWN and payout["state"] == "cancelled")
+        self.journal.count("outcomes", f"payout {payout['state']}")
+        if (payout["state"], payments) != (("cancelled", []) if is_cancelled else ("confirmed", [payout["txid"]])):
+            self.journal.violation("wrong-payout", f"{payout}, cancellation {spend.cancellation}, is paid in {payments}")
+        elif payments and self.confirmed[payout["txid"]].vout[payout["vout"]].scriptPubKey.hex() != spend.marker:
+            self.journal.violation("wrong-output", payout)
+
+    def check_payment_id(self, spend):
+        attempts = self.attempts(spend)
+        announced = [message["data"]["payment"] for message in self.deployment.books.messages[spend.wallet]]
+        ids = {payment["payment_id"] for payment in self.listed[spend.wallet] + announced if payment["txid"] in attempts}
+        ids |= {response.payment_id for response in spend.responses} | {self.payouts.get(spend.key, {}).get("payment_id")}
+        if len(ids - {None}) > 1:
+            self.journal.violation("changed-id", f"{spend} has {ids}")
 
     def check_states(self, wallet):
         for payment in self.listed[wallet]:
@@ -128,6 +154,16 @@ class Checker:
         balance = self.deployment.call(f"wallets/{wallet}/balance")
         if not expected_sat == balance["confirmed_sat"] == balance["total_sat"]:
             self.journal.violation("wrong-balance", f"{wallet} has {expected_sat} sat and reports {balance}")
+        if wallet in PAYING_WALLETS:
+            self.check_books(wallet, expected_sat)
+
+    def check_books(self, wallet, expected_sat):
+        wait_for("the webhook", lambda: not any(webhook["pending"] for webhook in self.deployment.items(wallet, "webhooks")))
+        books = self.deployment.books
+        unconfirmed = [txid for txid, entry in books.entries[wallet].items() if txid not in self.confirmed or not entry["confirmations"]]
+        if books.balance_sat(wallet) != expected_sat or unconfirmed:
+            detail = f"{wallet} has {expected_sat} sat and its books {books.balance_sat(wallet)}; unconfirmed: {unconfirmed}"
+            self.journal.violation("wrong-books", detail)
 
     def check_explorer(self):
         """It has shown the tip once, so each of its database connections must."""

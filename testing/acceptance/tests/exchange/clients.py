@@ -8,14 +8,15 @@ from embit.networks import NETWORKS
 from embit.script import Script, address_to_scriptpubkey
 from network import PATIENCE_S, get
 
-from .deployment import STORE, WALLETS, RequestFailed
-from .journal import REFUSED, UNKNOWN, Spend
+from .deployment import PAYING_WALLETS, STORE, WALLETS, RequestFailed
+from .journal import ACCEPTED, REFUSED, UNKNOWN, Spend
 from .transports import CONNECTION_ERRORS, send
 
 CLIENTS = 5
 # Methods of Client, with their weights.
 OPERATIONS = {
     "deposit": 3, "withdraw_rest": 4, "withdraw_rpc": 3, "withdraw_cli": 1, "bump": 2, "cancel": 1, "stake": 1, "write_record": 4,
+    "payouts_rest": 3, "payout_cli": 1, "cancel_payout": 1, "amend_batch": 2,
     "read_balance": 3, "read_payments": 1, "read_transactions": 1, "load_pages": 1,
 }
 DISCONNECT_PROBABILITY = 0.3
@@ -122,6 +123,39 @@ class Client:
 
     def cancel(self):
         return self.amend("cancel")
+
+    def payout(self, wallet, transport):
+        script, amount_sat = Script(b"\x00\x14" + self.random.randbytes(20)), self.random.randrange(100_000, 200_000)
+        body = {"address": script.address(NETWORKS["regtest"]), "amount_sat": amount_sat}
+        return self.submit("payout", wallet, "payouts", body, transport, marker=script.data.hex(), amount_sat=amount_sat)
+
+    def payouts_rest(self):
+        wallet = self.random.choice(PAYING_WALLETS)
+        return [self.payout(wallet, "rest") for _ in range(3)][-1]
+
+    def payout_cli(self):
+        return self.payout("hot", "cli")
+
+    def cancel_payout(self):
+        """Races with the queue."""
+        spend = self.payouts_rest()
+        time.sleep(self.timing.uniform(0, 0.1))
+        spend.cancellation = UNKNOWN
+        try:
+            self.deployment.call(f"wallets/{spend.wallet}/payouts/{spend.responses[-1].payout}", method="DELETE")
+            spend.cancellation = ACCEPTED
+        except RequestFailed as error:
+            if "payout-batched" not in str(error):
+                raise
+            spend.cancellation = REFUSED
+
+    def amend_batch(self, kind=None):
+        """Flushes a queue, then bumps or cancels the batch."""
+        spend, kind = self.payouts_rest(), kind or self.random.choice(["bump", "cancel"])
+        body = {"fee_rate_sat_vb": self.random.randrange(5, 20), "cancel_later": self.random.random() < 0.3}
+        self.deployment.call(f"wallets/{spend.wallet}/payout-queue/flush", {})
+        if txid := self.deployment.call(f"wallets/{spend.wallet}/payouts/{spend.responses[-1].payout}")["txid"]:
+            self.submit(kind, spend.wallet, f"payments/{txid}/{kind}", body, amends=spend.key)
 
     def stake(self):
         self.stakes_left -= 1

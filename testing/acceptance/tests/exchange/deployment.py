@@ -7,6 +7,7 @@ from network import Network, Process, bearer, free_port, get, program, request, 
 
 # `hot` has a keystore and is shared with the CLI; `core` is shared with JSON-RPC; `customers` makes the deposits.
 WALLETS = ("hot", "core", "customers")
+PAYING_WALLETS = WALLETS[:2]
 FUNDS_SAT = 1_000_000_000
 # Where the engine has stake, `hot` gets funds for this many delegations of the minimum amount, which is FUNDS_SAT.
 STAKES = 15
@@ -50,7 +51,8 @@ class Service:
 
 
 class Deployment:
-    def __init__(self, folder, engine, seed, cleanup):
+    def __init__(self, folder, engine, seed, books, cleanup):
+        self.books = books
         self.folder, self.engine, self.cleanup = folder, engine, cleanup
         self.stakes = STAKES if engine in ("pos", "dpos") else 0
         self.network = Network(folder, "--test", "--nodes", "3", "--engine", engine, "--seed", str(seed))
@@ -82,15 +84,19 @@ class Deployment:
         self.call("wallets", {"name": "hot", "passphrase": self.password_file.read_text()})
         for wallet in WALLETS[1:]:
             self.call("test-wallets", {"alias": wallet, "load_on_startup": True})
+        for wallet in PAYING_WALLETS:
+            self.books.subscribe(self, wallet)
+            self.call(f"wallets/{wallet}/payout-queue", {"batch_size": 5, "max_age_s": 3}, "PUT")
         for wallet in WALLETS + ("hot",) * self.stakes:
             self.control("POST", "faucet", {"address": self.new_address(wallet), "amount_sat": FUNDS_SAT})
         self.settle()
         self.call("wallets/hot/stores", {"store": STORE, "wait": "pending"})
         self.settle()
 
-    def call(self, path, body=None):
+    def call(self, path, body=None, method=None):
         """Calls the wallet service."""
-        return successful(request("GET" if body is None else "POST", f"{self.wallet.url}/v1/{path}", body, self.wallet_auth))
+        method = method or ("GET" if body is None else "POST")
+        return successful(request(method, f"{self.wallet.url}/v1/{path}", body, self.wallet_auth))
 
     def new_address(self, wallet):
         return self.call(f"wallets/{wallet}/addresses", {})["address"]

@@ -16,6 +16,8 @@ class Response:
     code: str
     txid: str | None = None
     detail: str = ""
+    payout: int | None = None
+    payment_id: str | None = None
     at: float = dataclasses.field(default_factory=time.time)
 
 
@@ -34,6 +36,8 @@ class Spend:
     amount_sat: int = 0
     # The key of the spend that it bumps or cancels.
     amends: str | None = None
+    # The outcome of the request to cancel a payout; REFUSED also if there was none.
+    cancellation: str = REFUSED
     responses: list[Response] = dataclasses.field(default_factory=list)
 
     @property
@@ -65,11 +69,12 @@ class Journal:
         self.violations.append(f"{kind}: {detail}")
 
     def accepted(self):
-        return [spend for spend in list(self.spends) if spend.outcome == ACCEPTED]
+        """Returns the spends that were given a transaction."""
+        return [spend for spend in list(self.spends) if spend.outcome == ACCEPTED and spend.kind != "payout"]
 
     def summary(self):
         lines = []
-        for group in ("operations", "outcomes", "faults", "faults not applied", "violations"):
+        for group in ("operations", "outcomes", "messages", "faults", "faults not applied", "violations"):
             counts = collections.Counter(event["kind"] for event in self.events if event["group"] == group)
             lines.append(f"{counts.total()} {group}: " + ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items())))
         return "\n".join(line.removesuffix(": ") for line in lines)

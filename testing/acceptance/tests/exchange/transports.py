@@ -30,8 +30,10 @@ def send_rest(deployment, spend, timeout_s):
     url = f"{deployment.wallet.url}/v1/wallets/{spend.wallet}/{spend.route}"
     response = post(url, spend.body, headers={**deployment.wallet_auth, "Idempotency-Key": spend.key}, timeout=timeout_s)
     body = response.json
+    if response.status < 300 and spend.kind == "payout":
+        return Response(ACCEPTED, str(response.status), payout=body["id"])
     if response.status < 300:
-        return Response(ACCEPTED, str(response.status), body.get("txid") or body["version"])
+        return Response(ACCEPTED, str(response.status), body.get("txid") or body["version"], payment_id=body.get("payment_id"))
     return Response(REFUSED if response.status < 500 else UNKNOWN, f"{response.status} {body['code']}", detail=body["detail"])
 
 
@@ -46,8 +48,9 @@ def send_rpc(deployment, spend, timeout_s):
 
 
 def send_cli(deployment, spend, timeout_s):
-    [recipient] = spend.body["recipients"]
-    command = [program("synod-wallet"), "-w", spend.wallet, "send", "--to", f"{recipient['address']}:{recipient['amount_sat']}"]
+    [recipient] = spend.body.get("recipients", [spend.body])
+    verb = ["payout", "add"] if spend.kind == "payout" else ["send"]
+    command = [program("synod-wallet"), "-w", spend.wallet, *verb, "--to", f"{recipient['address']}:{recipient['amount_sat']}"]
     command += ["--request-id", spend.key, "--password-file", deployment.password_file, "--yes", "--json"]
     environment = {**os.environ, **deployment.environment}
     process = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=environment, timeout=timeout_s)
@@ -56,5 +59,6 @@ def send_cli(deployment, spend, timeout_s):
     error = body["error"] or {"code": "", "message": ""}
     code = f"exit {process.returncode} {error['code']}".strip()
     if process.returncode in (0, EXIT_UNSENT) and error["code"] != "payment-uncertain":
-        return Response(ACCEPTED, code, body["data"]["txid"])
+        data = body["data"]
+        return Response(ACCEPTED, code, data["txid"], payout=data.get("id"), payment_id=data["payment_id"])
     return Response(REFUSED if process.returncode in EXIT_REFUSED else UNKNOWN, code, detail=error["message"])
