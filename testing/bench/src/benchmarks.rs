@@ -12,6 +12,7 @@ mod peers;
 mod records;
 mod rest;
 mod test_loop;
+mod wallet;
 
 use std::cell::OnceCell;
 use std::path::PathBuf;
@@ -48,6 +49,12 @@ pub(crate) enum Benchmark {
     Finality,
     /// Writes and reads of key-value records, and with --etcd writes to etcd.
     Records,
+    /// The cost of a payment through the wallet service, as the history grows.
+    WalletCost,
+    /// Recipients per second from one wallet, with payments and with payouts.
+    WalletRate,
+    /// Thousands of wallets in one service.
+    Wallets,
     /// Startup, faucet and snapshots of `synod up`.
     Network,
     /// The steps of a test on durable and ephemeral networks, and with --anvil on Anvil.
@@ -70,6 +77,9 @@ impl Benchmark {
             Self::Members => ("Permissioned networks", members::METHOD),
             Self::Finality => ("Time to finality", finality::METHOD),
             Self::Records => ("Records", records::METHOD),
+            Self::WalletCost => ("Wallet payments", wallet::cost::METHOD),
+            Self::WalletRate => ("Wallet throughput", wallet::rate::METHOD),
+            Self::Wallets => ("Many wallets", wallet::many::METHOD),
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
             Self::Bitcoind => ("Drop-in bitcoind", bitcoind::METHOD),
@@ -89,6 +99,9 @@ impl Benchmark {
             Self::Members => members::run,
             Self::Finality => finality::run,
             Self::Records => records::run,
+            Self::WalletCost => wallet::cost::run,
+            Self::WalletRate => wallet::rate::run,
+            Self::Wallets => wallet::many::run,
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
             Self::Bitcoind => bitcoind::run,
@@ -121,6 +134,12 @@ pub(crate) struct Size {
     networks: &'static [(u16, u32)],
     /// The sizes of the store at which reads are measured.
     record_keys: &'static [usize],
+    /// The lengths of a wallet's history at which payments are measured, ascending.
+    pub(crate) wallet_payments: Vec<u32>,
+    /// How many payments are measured at each of them.
+    timed_payments: u32,
+    pub(crate) payouts: u32,
+    pub(crate) wallets: u32,
     /// The lengths of the chains of final blocks.
     pub(crate) final_blocks: Vec<u32>,
 }
@@ -135,6 +154,10 @@ impl Size {
             splits: (4, 2_500),
             networks: &[(1, 0), (3, 0), (10, 0), (3, 10_000)],
             record_keys: &[10_000, 100_000],
+            wallet_payments: vec![0, 4_500],
+            timed_payments: 500,
+            payouts: 10_000,
+            wallets: 10_000,
             final_blocks: vec![100_000],
         }
     }
@@ -155,6 +178,10 @@ impl Size {
             splits: (1, 20),
             networks: &[(1, 5)],
             record_keys: &[20],
+            wallet_payments: vec![0],
+            timed_payments: 2,
+            payouts: 20,
+            wallets: 3,
             final_blocks: vec![50],
         }
     }
@@ -167,16 +194,24 @@ pub(crate) struct Workload {
     anvil: Option<PathBuf>,
     /// The program that finality and records are compared with.
     etcd: Option<PathBuf>,
+    /// The program that counts system calls.
+    strace: Option<PathBuf>,
     folder: TempDir,
     shortened: OnceCell<Shortened>,
 }
 
 impl Workload {
-    pub(crate) fn new(size: Size, anvil: Option<PathBuf>, etcd: Option<PathBuf>) -> Result<Self> {
+    pub(crate) fn new(
+        size: Size,
+        anvil: Option<PathBuf>,
+        etcd: Option<PathBuf>,
+        strace: Option<PathBuf>,
+    ) -> Result<Self> {
         Ok(Self {
             size,
             anvil,
             etcd,
+            strace,
             folder: scratch()?,
             shortened: OnceCell::new(),
         })

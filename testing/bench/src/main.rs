@@ -67,6 +67,9 @@ struct Options {
     /// The program etcd, version 3.4 or later, to compare finality and records with.
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,
+    /// The program strace, to count the connections and fsyncs of a payment.
+    #[arg(long, value_name = "FILE")]
+    strace: Option<PathBuf>,
     /// How often each benchmark runs [default: 3, with --quick 1].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: Option<u16>,
@@ -77,6 +80,15 @@ struct Options {
     /// The chain lengths for the benchmark `history`, separated by commas [default: 100000].
     #[arg(long, value_name = "N", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(10..=10_000_000))]
     final_blocks: Option<Vec<u32>>,
+    /// The history lengths for the benchmark `wallet-cost`, separated by commas [default: 0,4500].
+    #[arg(long, value_name = "N", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(..=200_000))]
+    wallet_payments: Option<Vec<u32>>,
+    /// The number of payouts for the benchmark `wallet-rate` [default: 10000].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=200_000))]
+    payouts: Option<u32>,
+    /// The number of wallets for the benchmark `wallets` [default: 10000].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    wallets: Option<u32>,
     /// Use tiny workloads, to check that the benchmarks work.
     #[arg(long)]
     quick: bool,
@@ -142,6 +154,10 @@ impl Options {
         size.rounds = self.rounds.unwrap_or(size.rounds);
         size.plan.payment_blocks = self.full_blocks.unwrap_or(size.plan.payment_blocks);
         size.final_blocks = self.final_blocks.unwrap_or(size.final_blocks);
+        size.wallet_payments = self.wallet_payments.unwrap_or(size.wallet_payments);
+        size.wallet_payments.sort_unstable();
+        size.payouts = self.payouts.unwrap_or(size.payouts);
+        size.wallets = self.wallets.unwrap_or(size.wallets);
         let mut results = report::introduction(&programs, &size)?;
         for other in self.anvil.iter().chain(&self.etcd) {
             let version = programs::output(std::process::Command::new(other).arg("--version"))?;
@@ -151,7 +167,7 @@ impl Options {
             );
         }
         print!("{results}");
-        let workload = Workload::new(size, self.anvil, self.etcd)?;
+        let workload = Workload::new(size, self.anvil, self.etcd, self.strace)?;
         for benchmark in benchmarks {
             let section = report::section(*benchmark, &benchmark.measure(&programs, &workload)?);
             print!("{section}");

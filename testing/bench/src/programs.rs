@@ -171,12 +171,17 @@ impl Service {
 
     /// Returns the CPU time of all its threads so far.
     pub(crate) fn cpu_seconds(&self) -> Result<f64> {
-        let stat = fs::read_to_string(format!("/proc/{}/stat", self.process.id()))?;
-        // The name in parentheses may contain spaces; utime and stime are fields 14 and 15.
-        let (_, fields) = stat.rsplit_once(") ").context("malformed /proc/PID/stat")?;
-        let ticks = fields.split(' ').skip(11).take(2).map(str::parse::<f64>);
-        Ok(ticks.sum::<Result<f64, _>>()? / TICKS_PER_SECOND)
+        cpu_seconds(&self.process)
     }
+}
+
+/// Returns the CPU time of all threads of a process so far.
+pub(crate) fn cpu_seconds(process: &Process) -> Result<f64> {
+    let stat = fs::read_to_string(format!("/proc/{}/stat", process.id()))?;
+    // The name in parentheses may contain spaces; utime and stime are fields 14 and 15.
+    let (_, fields) = stat.rsplit_once(") ").context("malformed /proc/PID/stat")?;
+    let ticks = fields.split(' ').skip(11).take(2).map(str::parse::<f64>);
+    Ok(ticks.sum::<Result<f64, _>>()? / TICKS_PER_SECOND)
 }
 
 pub(crate) fn spawn(command: &mut Command) -> Result<Process> {

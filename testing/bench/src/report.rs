@@ -74,6 +74,8 @@ fn comparison(before: &Table, after: &Table) -> String {
             let ratio = Some(new.median() / old.median()).filter(|it| it.is_finite());
             let ratio = ratio.map(|it| format!("{it:.2}")).unwrap_or_default();
             text += &format!("| {row}: {column} | {old} | {new} | {ratio} |\n");
+        } else {
+            text += &format!("| {row}: {column} | | {new} | |\n");
         }
     }
     text
