@@ -11,7 +11,6 @@ use clap::{CommandFactory as _, Parser as _};
 use synod_service::{Shutdown, logging};
 use toml::{Table, Value};
 
-use crate::tools::create_network::NewNetwork;
 use crate::tools::import::Imported;
 use crate::tools::recover::Changes;
 use crate::{NodeConfig, peers, tools};
@@ -53,17 +52,10 @@ pub async fn run() -> Result<ExitCode> {
         }
         Command::CreateNetwork {
             node,
-            engine,
-            name,
-            block_time: block_time_s,
+            network,
             file,
         } => {
             let (config, _) = node.load_with_origins(Table::new())?;
-            let network = NewNetwork {
-                engine,
-                name,
-                block_time_s,
-            };
             println!(
                 "{}",
                 tools::create_network::run(config, &network, &file).await?
@@ -86,7 +78,7 @@ pub async fn run() -> Result<ExitCode> {
                 },
                 &file,
             )
-            .await?
+            .await?;
         }
         Command::CheckFinality { node, file } => {
             println!(

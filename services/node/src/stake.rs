@@ -25,6 +25,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::config::Steering;
 
+pub(crate) use bootstrap::seal_bootstrap_paying;
 pub use bootstrap::{BootstrapError, seal_bootstrap};
 pub use engine_driver::EngineDriver;
 pub use evidence_pool::{EVIDENCE_RECORD, EvidencePool, KnownEvidence};

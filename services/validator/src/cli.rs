@@ -115,7 +115,8 @@ async fn open_existing(paths: &ProtectionPaths, options: ProtectionOptions) -> R
             paths.high_water.display()
         ),
         None => bail!(
-            "there is no sealing key yet; create one with `synod-validator key new`, or import \
+            "there is no sealing key yet; create one with `synod-validator key new`, activate a \
+             founder's with `synod-validator key activate`, or import \
              the protection of remote keys with `synod-validator protection import`"
         ),
     }

@@ -3,9 +3,10 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use clap::builder::PossibleValuesParser;
 use clap::{Args, Parser, Subcommand};
 use synod_service::logging;
+
+use crate::tools::create_network::NewNetwork;
 
 /// A node of a Synod network: chain, mempool and peers over REST.
 #[derive(Parser)]
@@ -69,19 +70,12 @@ pub(super) enum Command {
         /// The directory to create; it can be given to --data.
         directory: PathBuf,
     },
-    /// Create a permissioned network: its chain spec and its first blocks.
+    /// Create a network of members or of founding validators: its chain spec and its first blocks.
     CreateNetwork {
         #[command(flatten)]
         node: NodeArgs,
-        /// The consensus engine.
-        #[arg(long, value_parser = PossibleValuesParser::new(synod_registry::with_members().map(|it| it.name)))]
-        engine: String,
-        /// The network's name.
-        #[arg(long, default_value = "consortium")]
-        name: String,
-        /// The time after which an idle network makes an empty block, such as 10s or 5m.
-        #[arg(long, default_value = "10s", value_parser = synod_service::seconds_in(0..=u32::MAX))]
-        block_time: u32,
+        #[command(flatten)]
+        network: NewNetwork,
         /// The chain spec to create; every node is started with a copy of it.
         file: PathBuf,
     },

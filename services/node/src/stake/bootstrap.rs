@@ -34,6 +34,17 @@ pub fn seal_bootstrap(
     sign: &mut dyn FnMut([u8; 32]) -> [u8; 64],
     now: u64,
 ) -> Result<Result<Vec<Bytes>, BootstrapError>, StorageError> {
+    seal_bootstrap_paying(node, key, std::slice::from_ref(payout), sign, now)
+}
+
+/// As [`seal_bootstrap`]; the blocks pay the scripts in turn, of which there is at least one.
+pub(crate) fn seal_bootstrap_paying(
+    node: &mut Node,
+    key: SealKey,
+    payouts: &[Script],
+    sign: &mut dyn FnMut([u8; 32]) -> [u8; 64],
+    now: u64,
+) -> Result<Result<Vec<Bytes>, BootstrapError>, StorageError> {
     let chain_id = node.chain().rules().chain_id_output;
     let Some(chain_id) = chain_id.filter(|_| node.chain().engine().has_proofs()) else {
         return Ok(Err(BootstrapError::NoKey));
@@ -44,7 +55,7 @@ pub fn seal_bootstrap(
     };
     let mut sealed = Vec::new();
     while is_bootstrap(node) {
-        let template = node.template(payout.clone(), now);
+        let template = node.template(payouts[sealed.len() % payouts.len()].clone(), now);
         let block = match seal(&template, key, &chain_id, sign) {
             Ok(block) => block,
             Err(error) => return Ok(Err(error.into())),

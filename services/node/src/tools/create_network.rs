@@ -1,12 +1,16 @@
-//! `synod-node create-network`: creates the chain spec and the first blocks of a permissioned network.
+//! `synod-node create-network`: creates the chain spec and the first blocks of a sealed network.
 //!
 //! The key that seals the first blocks is random and is discarded, so no other first blocks can be sealed. They
-//! pay the coins that the network begins with, and the other members get them from this node.
+//! pay the coins that the network begins with, and the other nodes get them from this node.
+
+mod staked;
 
 use std::io::Write as _;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use clap::Args;
+use clap::builder::PossibleValuesParser;
 use synod_chainspec::ChainSpec;
 use synod_gossip::{MemberId, MemberKey};
 use synod_node_core::Node;
@@ -18,41 +22,62 @@ use super::new_file::{check_free, create_file};
 use crate::app::open_node;
 use crate::clock;
 use crate::config::NodeConfig;
-use crate::stake::seal_bootstrap;
+use crate::stake::seal_bootstrap_paying;
 
-/// What the new network is like.
-#[derive(Clone, Debug)]
+/// The options of a new network.
+#[derive(Clone, Debug, Args)]
 pub struct NewNetwork {
-    /// `bft`, `raft` or `paxos`.
-    pub engine: String,
-    /// What people call it.
-    pub name: String,
-    /// Seconds after which an idle network makes an empty block.
-    pub block_time_s: u32,
+    /// The consensus engine.
+    #[arg(long, value_parser = PossibleValuesParser::new(synod_registry::sealed().map(|kind| kind.name)))]
+    engine: String,
+    /// The network's name.
+    #[arg(long, default_value = "consortium")]
+    name: String,
+    /// The time after which an idle network makes an empty block, such as 10s or 5m; under pos and dpos, the slot length.
+    #[arg(long, default_value = "10s", value_parser = synod_service::seconds_in(0..=u32::MAX))]
+    block_time: u32,
+    #[command(flatten)]
+    stake: staked::StakeArgs,
 }
 
 /// Writes the chain spec into a new file and the first blocks into the data directory; returns a
-/// summary. The members and the address that the first blocks pay are those of the configuration.
+/// summary. A permissioned network takes its members and payout address from the configuration.
 ///
 /// # Errors
 /// Something is missing or malformed, the file exists, or the data directory holds a chain already.
 pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
     check_free(file)?;
-    let payout = &config.payout.address;
-    ensure!(
-        !payout.is_empty(),
-        "specify --payout, the address that receives the rewards of the first blocks"
-    );
-    let script = Address::parse(payout, Network::Regtest)
-        .with_context(|| format!("the payout {payout:?}"))?
-        .script_pubkey();
     let key = random_key()?;
-    let spec = new_spec(&config, network, &key)?;
+    let (spec, payouts, summary) =
+        if let Some(kind) = synod_registry::staked().find(|kind| kind.name == network.engine) {
+            ensure!(
+                config.payout.address.is_empty(),
+                "the first blocks pay the founders; remove --payout"
+            );
+            let (spec, payouts) = staked::new_spec(kind, network, &key)?;
+            let summary = format!(
+                "{} founders and the chain id {}",
+                payouts.len(),
+                spec.chain_id()
+            );
+            (spec, payouts, summary)
+        } else {
+            let spec = permissioned_spec(&config, network, &key)?;
+            (
+                spec,
+                vec![config.payout.address.clone()],
+                format!("{} members", config.member.len()),
+            )
+        };
+    let scripts = payouts
+        .iter()
+        .map(|payout| payout_script(payout))
+        .collect::<Result<Vec<_>>>()?;
     let mut new_file = create_file(file)?;
     new_file.write_all(spec.format().as_bytes())?;
     let (node, reader, maintenance) = open_node(&config, &spec).await?;
     let blocks = spec.bootstrap_height().0;
-    let sealed = tokio::task::spawn_blocking(move || seal(node, &key, &script));
+    let sealed = tokio::task::spawn_blocking(move || seal(node, &key, &scripts));
     sealed.await.context("making the first blocks")??;
     reader.close().await;
     maintenance.close().await?;
@@ -60,15 +85,33 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
     Ok(format!(
-        "{} has the network {} with {} members; its first {blocks} blocks are in {} and pay {payout}",
+        "{} has the network {} with {summary}; its first {blocks} blocks are in {} and pay {}",
         file.display(),
         spec.name,
-        config.member.len(),
         config.data.display(),
+        payouts.join(", "),
     ))
 }
 
-fn new_spec(config: &NodeConfig, network: &NewNetwork, key: &MemberKey) -> Result<ChainSpec> {
+fn payout_script(payout: &str) -> Result<Script> {
+    let address = Address::parse(payout, Network::Regtest)
+        .with_context(|| format!("the payout {payout:?}"))?;
+    Ok(address.script_pubkey())
+}
+
+fn permissioned_spec(
+    config: &NodeConfig,
+    network: &NewNetwork,
+    key: &MemberKey,
+) -> Result<ChainSpec> {
+    ensure!(
+        network.stake.founder.is_empty(),
+        "--founder is for pos and dpos; name members with --member"
+    );
+    ensure!(
+        !config.payout.address.is_empty(),
+        "specify --payout, the address that receives the rewards of the first blocks"
+    );
     ensure!(
         !config.member.is_empty(),
         "name each member with --member; `synod-node member` prints its key"
@@ -83,7 +126,8 @@ fn new_spec(config: &NodeConfig, network: &NewNetwork, key: &MemberKey) -> Resul
     let NewNetwork {
         engine,
         name,
-        block_time_s,
+        block_time: block_time_s,
+        ..
     } = network;
     let text = format!(
         "base = \"sealed\"\nname = {name:?}\nengine = {engine:?}\n[{engine}]\nmembers = [{}]\n\
@@ -101,14 +145,14 @@ fn random_key() -> Result<MemberKey> {
         .context("the random number is not a valid private key; try again")
 }
 
-fn seal(mut node: Node, key: &MemberKey, payout: &Script) -> Result<()> {
+fn seal(mut node: Node, key: &MemberKey, payouts: &[Script]) -> Result<()> {
     ensure!(
         node.view().height.0 == 0,
         "the data directory holds a chain already"
     );
     let mut sign = |digest: [u8; 32]| key.sign(&digest);
     let public = SealKey(key.id().0);
-    seal_bootstrap(&mut node, public, payout, &mut sign, clock::now())??;
+    seal_bootstrap_paying(&mut node, public, payouts, &mut sign, clock::now())??;
     node.flush()?;
     Ok(())
 }

@@ -1,26 +1,32 @@
 //! `synod-validator key ...`.
 
+use std::fs;
 use std::path::PathBuf;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
 use synod_api::HashHex;
 use synod_service::DataDir;
 
 use super::{DataArgs, KEYS, chain_id};
 use crate::keys::{KeyFile, SealingKey, passphrase};
-use crate::protection::{Protection, ProtectionOptions};
+use crate::protection::{Protection, ProtectionError, ProtectionOptions};
+
+/// The directory of the keys that have no chain yet, and so have never signed.
+const FOUNDER_KEYS: &str = "founder-keys";
 
 #[derive(Debug, Subcommand)]
 pub(super) enum KeyCommand {
     /// Create a sealing key and its slashing protection record
     New(NewKey),
+    /// Assign the keys from `key new --founder` to their chain, once it exists
+    Activate(ChainArgs),
     /// List the keys; no passphrase is needed
     List(DataArgs),
 }
 
 #[derive(Debug, Args)]
-pub(super) struct NewKey {
+pub(super) struct ChainArgs {
     #[command(flatten)]
     place: DataArgs,
     /// The chain that the key is for; by default that of --node
@@ -29,6 +35,15 @@ pub(super) struct NewKey {
     /// A node of the chain
     #[arg(long, value_name = "URL")]
     node: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct NewKey {
+    #[command(flatten)]
+    chain: ChainArgs,
+    /// The chain is yet to be created; the key cannot sign before `key activate`
+    #[arg(long, conflicts_with_all = ["chain_id", "node"])]
+    founder: bool,
     /// Read the passphrase from the first line of this file
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
@@ -38,19 +53,37 @@ impl KeyCommand {
     pub(super) async fn run(self) -> Result<()> {
         match self {
             Self::New(new) => new.run().await,
+            Self::Activate(chain) => activate(&chain).await,
             Self::List(place) => list(&place),
         }
     }
 }
 
-impl NewKey {
-    async fn run(self) -> Result<()> {
-        let data = DataDir::open(&self.place.data)?;
+impl ChainArgs {
+    async fn open_protection(&self) -> Result<Protection> {
         let paths = self.place.paths();
         let chain_id = chain_id(&paths, self.chain_id, self.node.as_deref()).await?;
-        let options = ProtectionOptions::default();
-        let protection = Protection::open(&paths, chain_id, options).await?;
-        let directory = data.join(KEYS);
+        Ok(Protection::open(&paths, chain_id, ProtectionOptions::default()).await?)
+    }
+}
+
+impl NewKey {
+    async fn run(self) -> Result<()> {
+        let data = DataDir::open(&self.chain.place.data)?;
+        let (directory, protection) = if self.founder {
+            let known = Protection::chain_of(&self.chain.place.paths())?;
+            ensure!(
+                known.is_none(),
+                "this directory belongs to an existing chain; use another --data"
+            );
+            (data.join(FOUNDER_KEYS), None)
+        } else {
+            ensure!(
+                !data.join(FOUNDER_KEYS).exists(),
+                "run `synod-validator key activate` first"
+            );
+            (data.join(KEYS), Some(self.chain.open_protection().await?))
+        };
         let files = KeyFile::read_all(&directory)?;
         let passphrase = if files.is_empty() {
             passphrase::read_new(self.passphrase_file.as_deref())?
@@ -65,9 +98,11 @@ impl NewKey {
             bail!("the operating system has no randomness");
         };
         // The protection comes first: a key without it could not be distinguished from a stolen one.
-        protection.register(&key.public()).await?;
+        if let Some(protection) = protection {
+            protection.register(&key.public()).await?;
+            protection.close().await?;
+        }
         let path = KeyFile::create(&directory, &key, &passphrase)?;
-        protection.close().await?;
         let shown = key.describe();
         println!("key       {}", shown.key);
         println!("delegate  {}", shown.delegate);
@@ -77,9 +112,38 @@ impl NewKey {
     }
 }
 
+/// Registers the founder's keys with the slashing protection, and then moves them to where the signer finds them.
+async fn activate(chain: &ChainArgs) -> Result<()> {
+    chain.place.check_directory_exists()?;
+    let data = DataDir::open(&chain.place.data)?;
+    let files = KeyFile::read_all(&data.join(FOUNDER_KEYS))?;
+    ensure!(
+        !files.is_empty(),
+        "{} has no key from `key new --founder` that is still inactive",
+        data.path().display()
+    );
+    let protection = chain.open_protection().await?;
+    for file in &files {
+        match protection.register(&file.header().public()).await {
+            // An earlier attempt was interrupted.
+            Ok(()) | Err(ProtectionError::KnownKey(_)) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let chain_id = HashHex::from_bytes(*protection.chain_id());
+    protection.close().await?;
+    fs::rename(data.join(FOUNDER_KEYS), data.join(KEYS))?;
+    fs::File::open(data.path())?.sync_all()?;
+    for file in files {
+        println!("{} signs for the chain {chain_id}", file.header().key);
+    }
+    Ok(())
+}
+
 fn list(place: &DataArgs) -> Result<()> {
     place.check_directory_exists()?;
-    for file in KeyFile::read_all(&place.data.join(KEYS))? {
+    let read = |directory: &str| KeyFile::read_all(&place.data.join(directory));
+    for file in [read(KEYS)?, read(FOUNDER_KEYS)?].concat() {
         let header = file.header();
         let delegate = header.public().delegate_hash();
         println!(

@@ -71,6 +71,24 @@ fn a_key_is_made_listed_and_protected() {
 }
 
 #[test]
+fn a_founders_key_is_protected_once_it_is_activated() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let at = folder.path();
+    write_private(&at.join("pass"), "correct horse\n");
+    let new = [NEW, &["--founder"]].concat();
+    let created = success(at, &new);
+    assert!(refusal(at, &["run", "--data=v"]).contains("key activate"));
+    let activate = ["key", "activate", "--data=v", "--chain-id", CHAIN];
+    success(at, &activate);
+    assert!(created.contains(&success(at, &["protection", "show", "--data=v"])[..64]));
+    assert!(refusal(at, &new).contains("existing chain"));
+    // Activation is no way around lost protection.
+    fs::remove_file(at.join("v/protection.sqlite")).expect("removed");
+    fs::remove_file(at.join("v.high-water")).expect("removed");
+    assert!(refusal(at, &activate).contains("still inactive"));
+}
+
+#[test]
 fn protection_moves_to_another_directory() {
     let folder = with_key();
     let at = folder.path();

@@ -1,0 +1,117 @@
+//! The chain spec of a long-lived `pos` or `dpos` network, from its founders' public keys.
+//!
+//! Block n pays founder n an equal share of the initial allocation, most of it as a bond. The rest goes to the founder's
+//! address, which is also how its wallet finds the bond.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use serde::{Deserialize, Serialize};
+use synod_chainspec::{ChainSpec, EngineKind, StakeSettings};
+use synod_gossip::MemberKey;
+use synod_service::seconds_in;
+
+use super::NewNetwork;
+use crate::clock;
+
+/// Half of 21 million coins. The founders get one half, and later blocks emit the other.
+const HALF_SUPPLY_SAT: u64 = 1_050_000_000_000_000;
+/// The part of a founder's allocation that is bonded.
+const BONDED_PERCENT: u64 = 90;
+
+/// The options of a network with stake.
+#[derive(Clone, Debug, Args)]
+pub(super) struct StakeArgs {
+    /// Under pos and dpos, a founder's file from `synod-wallet stake founder`; repeat it for each.
+    #[arg(long, value_name = "FILE")]
+    pub(super) founder: Vec<PathBuf>,
+    /// The unbonding period, which is also how long a node can be offline without needing a trusted checkpoint.
+    #[arg(long, value_name = "TIME", default_value = "14d", requires = "founder", value_parser = seconds_in(1..=u32::MAX))]
+    unbonding: u32,
+    /// The time after which the subsidy is halved.
+    #[arg(long, value_name = "TIME", default_value = "1461d", requires = "founder", value_parser = seconds_in(1..=u32::MAX))]
+    halving: u32,
+    /// The most validators at a time [default: 128 under pos, the number of founders under dpos]
+    #[arg(long, value_name = "N", requires = "founder")]
+    seats: Option<u32>,
+}
+
+/// A founder's file: an entry of `[[bootstrap.bonds]]`, with an address in place of the amount.
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct Founder {
+    #[serde(skip_serializing)]
+    address: String,
+    owner: String,
+    delegate: String,
+    anchor: String,
+    name: Option<String>,
+    commission_percent: Option<u8>,
+}
+
+/// Returns the spec, and the address that each bootstrap block pays.
+pub(super) fn new_spec(
+    kind: &EngineKind,
+    network: &NewNetwork,
+    key: &MemberKey,
+) -> Result<(ChainSpec, Vec<String>)> {
+    let count = u32::try_from(network.stake.founder.len())?;
+    ensure!(
+        count > 0,
+        "name each founder's file with --founder; `synod-wallet stake founder` prints it"
+    );
+    ensure!(
+        network.block_time > 0,
+        "--block-time must be at least 1s under {}",
+        kind.name
+    );
+    let share_sat = HALF_SUPPLY_SAT / u64::from(count);
+    let interval = network.stake.halving.div_ceil(network.block_time);
+    let mut text = format!(
+        "base = \"sealed\"\nname = {:?}\nengine = {:?}\n{}\
+         [subsidy]\ninitial_sat = {}\nhalving_interval = {interval}\nbootstrap_sat = {share_sat}\n\
+         [bootstrap]\ntime = {}\nblocks = {count}\nkey = \"{}\"\n",
+        network.name,
+        kind.name,
+        engine_table(kind, network, count),
+        HALF_SUPPLY_SAT / 2 / u64::from(interval),
+        u32::try_from(clock::now())?.saturating_sub(count),
+        key.id(),
+    );
+    let bond_sat = share_sat * BONDED_PERCENT / 100;
+    let mut payouts = Vec::new();
+    for file in &network.stake.founder {
+        let mut founder =
+            read(file).with_context(|| format!("the founder file {}", file.display()))?;
+        founder.name = founder.name.filter(|_| kind.has_elections);
+        text += &format!(
+            "[[bootstrap.bonds]]\namount_sat = {bond_sat}\n{}",
+            toml::to_string(&founder)?
+        );
+        payouts.push(founder.address);
+    }
+    Ok((synod_registry::parse_spec(&text)?, payouts))
+}
+
+fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> String {
+    let seats = match network.stake.seats {
+        seats if kind.has_elections => format!(
+            "seats = {}\njail_needs_quorum = true\n",
+            seats.unwrap_or(founders)
+        ),
+        Some(seats) => format!("max_validators = {seats}\n"),
+        None => String::new(),
+    };
+    format!(
+        "[{}]\nrules_version = {}\nslot_s = {}\nunbonding_blocks = {}\n{seats}",
+        kind.name,
+        StakeSettings::LATEST_RULES,
+        network.block_time,
+        network.stake.unbonding.div_ceil(network.block_time),
+    )
+}
+
+fn read(file: &Path) -> Result<Founder> {
+    Ok(toml::from_str(&std::fs::read_to_string(file)?)?)
+}
