@@ -8,7 +8,7 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
     BlockRef, ChainStatus, ChainTip, EvidencePage, FinalityProof, FinalityStatus, MemberStatus,
     MemberVotes, MempoolStatus, PackageResult, Retarget, Template, TemplateQuery, Topic,
-    ValidatorPage, ValidatorsQuery,
+    ValidatorDetails, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
@@ -343,8 +343,11 @@ impl Node {
     }
 
     /// Reads a page of validators.
-    pub async fn validators(&self, query: &ValidatorsQuery) -> Result<ValidatorPage, ClientError> {
-        self.client().validators(query).await
+    pub async fn validators(
+        &self,
+        query: &ValidatorsQuery,
+    ) -> Result<ValidatorPage<ValidatorDetails>, ClientError> {
+        self.client().validator_details(query).await
     }
 
     /// Reads the members of a permissioned network.

@@ -5,6 +5,7 @@ pub(crate) mod faucet;
 pub(crate) mod names;
 pub(crate) mod records;
 pub(crate) mod reorgs;
+mod rewards;
 pub(crate) mod stake;
 mod webhook_deliveries;
 pub(crate) mod webhooks;
@@ -34,7 +35,9 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 
 /// The routes that wallets read beside the Esplora API.
 pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
-    records::routes().routes(routes!(stake::validators))
+    records::routes()
+        .routes(routes!(stake::validators))
+        .routes(routes!(rewards::show))
 }
 
 /// Routes that stream.

@@ -200,6 +200,9 @@ impl OutputItem {
 /// Names the validator that an output is bonded to; `None` where it holds none.
 pub(crate) fn stake_fact(script: &[u8], t: &Texts) -> Option<Fact> {
     let program = StakeProgram::of_script(script)?;
+    if program.delegate.0 == [0; 20] {
+        return Some(rich(t.stake, html::text(t.stake_reward)));
+    }
     let words = match program.kind {
         StakeKind::Bonded => t.stake_bonded,
         StakeKind::Unbonding => t.stake_unbonding,

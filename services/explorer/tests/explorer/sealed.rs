@@ -48,7 +48,7 @@ pub(crate) fn validator(delegate: &str, name: Option<&str>, status: &str) -> Val
         "bond": { "txid": "22".repeat(32), "vout": 1 }, "bond_sat": 5_000_000_000_u64,
         "delegated_sat": 1_000_000_000, "active_sat": 6_000_000_000_u64, "since_height": 1,
         "benched_until": null, "sealed": 40, "missed": 2, "last_slot": 41, "last_vote_epoch": 3,
-        "next_slot": 43,
+        "next_slot": 43, "commission_percent": 7, "rewards_sat": 4_000, "yield_percent": 12.25,
     })
 }
 
@@ -186,6 +186,8 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
         "10.0 %",
         "Epoch 3",
         "Next slots",
+        ">7 %<",
+        "12.25 %",
         "100.0 %",
     ] {
         assert!(list.contains(part), "{part}");
@@ -197,6 +199,9 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
         "Sealed",
         "Missed",
         "Last vote for epoch",
+        "Commission",
+        "12.25 %",
+        "Rewards, without fees",
         &"22".repeat(32),
     ] {
         assert!(one.contains(part), "{part}");

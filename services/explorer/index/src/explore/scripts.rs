@@ -203,12 +203,26 @@ impl Snapshot {
     /// More of them than one response may have.
     pub async fn unspent(&mut self, script: &[u8; 32]) -> Result<Vec<Unspent>, ExploreError> {
         let limit = u32::try_from(MAX_UNSPENT + 1).unwrap_or(u32::MAX);
+        let mut unspent = self.oldest_unspent(script, limit).await?;
+        unspent.extend(self.pool_unspent(script));
+        if unspent.len() > MAX_UNSPENT {
+            return Err(ExploreError::TooMany { limit: MAX_UNSPENT });
+        }
+        Ok(unspent)
+    }
+
+    /// Reads a script's oldest `limit` outputs that no block spends, and returns those that the mempool does not spend.
+    pub async fn oldest_unspent(
+        &mut self,
+        script: &[u8; 32],
+        limit: u32,
+    ) -> Result<Vec<Unspent>, ExploreError> {
         let rows = self.reader.unspent(script, limit).await?;
         let numbers: HashSet<TxNumber> = rows.iter().map(|row| row.number).collect();
         let statuses = self
             .tx_statuses(&numbers.into_iter().collect::<Vec<_>>())
             .await?;
-        let mut unspent: Vec<Unspent> = rows
+        let unspent = rows
             .iter()
             .filter_map(|row| {
                 let outpoint = OutPoint::new(row.txid, row.vout);
@@ -222,10 +236,6 @@ impl Snapshot {
                 })
             })
             .collect();
-        unspent.extend(self.pool_unspent(script));
-        if unspent.len() > MAX_UNSPENT {
-            return Err(ExploreError::TooMany { limit: MAX_UNSPENT });
-        }
         Ok(unspent)
     }
 

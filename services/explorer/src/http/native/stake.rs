@@ -3,7 +3,9 @@
 use axum::Json;
 use axum::extract::State;
 use synod_api::ClientError;
-use synod_api::node::{EvidencePage, FinalityStatus, MemberStatus, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{
+    EvidencePage, FinalityStatus, MemberStatus, ValidatorDetails, ValidatorPage, ValidatorsQuery,
+};
 use synod_api::problem::code;
 use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Query};
@@ -35,7 +37,7 @@ synod_service::problems! {
 pub(crate) async fn validators(
     State(explorer): State<Explorer>,
     Query(query): Query<ValidatorsQuery>,
-) -> Result<Json<ValidatorPage>, ApiError> {
+) -> Result<Json<ValidatorPage<ValidatorDetails>>, ApiError> {
     let found = explorer.node.validators(&query).await;
     found.map(Json).map_err(refusal)
 }

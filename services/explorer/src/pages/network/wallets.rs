@@ -166,9 +166,9 @@ async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
     }
     let found = explorer.node.validators(&ValidatorsQuery::default()).await;
     let mut named = Vec::new();
-    for it in found.map(|it| it.validators).unwrap_or_default() {
-        let delegate = it.delegate.to_string();
-        let name = explorer.names.of(&delegate).or(it.name);
+    for validator in found.map(|it| it.validators).unwrap_or_default() {
+        let delegate = validator.body.delegate.to_string();
+        let name = explorer.names.of(&delegate).or(validator.body.name);
         named.push((delegate.clone(), name.unwrap_or(delegate)));
     }
     // Not by rank, which a delegation changes while the list is open.

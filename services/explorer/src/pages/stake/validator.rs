@@ -6,11 +6,11 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::KeyHashHex;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{ValidatorBody, ValidatorDetails, ValidatorsQuery};
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 
-use super::validators::{SlotRow, amount, named_validators, standing, turns};
+use super::validators::{SlotRow, ValidatorPage, amount, named_validators, rate, standing, turns};
 use super::{StakeError, has_validators, node_unreachable_page, percent};
 use crate::http::state::Explorer;
 use crate::pages::failure::not_found_page;
@@ -72,21 +72,21 @@ pub(crate) async fn page_of(explorer: &Explorer, query: &str) -> Option<String> 
             || it.key.is_some_and(|key| key.to_string() == query)
     };
     let (_, found) = find(explorer, is_wanted).await.ok()??;
-    Some(format!("/validator/{}", found.delegate))
+    Some(format!("/validator/{}", found.body.delegate))
 }
 
 /// Looks through the node's list; returns the page with the validator.
 async fn find(
     explorer: &Explorer,
     is_wanted: impl Fn(&ValidatorBody) -> bool,
-) -> Result<Option<(ValidatorPage, ValidatorBody)>, StakeError> {
+) -> Result<Option<(ValidatorPage, ValidatorDetails)>, StakeError> {
     let mut query = ValidatorsQuery {
         cursor: None,
         limit: Some(MAX_VALIDATORS_PAGE),
     };
     for _ in 0..MAX_PAGES {
         let page = named_validators(explorer, &query).await?;
-        let body = page.validators.iter().find(|it| is_wanted(it));
+        let body = page.validators.iter().find(|it| is_wanted(&it.body));
         if let Some(body) = body.cloned() {
             return Ok(Some((page, body)));
         }
@@ -99,7 +99,13 @@ async fn find(
 }
 
 impl ValidatorView {
-    fn of(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, body: &ValidatorBody) -> Self {
+    fn of(
+        explorer: &Explorer,
+        visit: &Visit,
+        found: &ValidatorPage,
+        details: &ValidatorDetails,
+    ) -> Self {
+        let body = &details.body;
         let (t, now) = (visit.language.texts(), explorer.clock.now());
         let name = body.name.clone();
         let title = name.unwrap_or_else(|| t.validator.to_owned());
@@ -118,15 +124,16 @@ impl ValidatorView {
                 .api("/v1/validators".to_owned()),
             title,
             delegate: body.delegate.to_string(),
-            standing: standing(body.status, t),
-            stake: stake_facts(found, body, t),
-            work: work_facts(found, body, t),
+            standing: standing(details.state(), t),
+            stake: stake_facts(found, details, t),
+            work: work_facts(found, details, t),
             turns: turns(&own, TURNS, now, t),
         }
     }
 }
 
-fn stake_facts(found: &ValidatorPage, body: &ValidatorBody, t: &Texts) -> Vec<Fact> {
+fn stake_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> Vec<Fact> {
+    let body = &details.body;
     let active = found.totals.active_sat.to_sat();
     let mut facts = vec![
         fact(t.rank, body.rank),
@@ -134,6 +141,8 @@ fn stake_facts(found: &ValidatorPage, body: &ValidatorBody, t: &Texts) -> Vec<Fa
         rich(t.delegated, amount(body.delegated_sat.to_sat())),
         rich(t.voting_weight, amount(body.active_sat.to_sat())),
         fact(t.weight_share, percent(body.active_sat.to_sat(), active)),
+        fact(t.commission, rate(details.commission_percent)),
+        fact(t.annual_yield, rate(details.yield_percent)),
     ];
     if let Some(bond) = &body.bond {
         let txid = Txid::from_bytes(bond.txid.to_internal());
@@ -152,19 +161,25 @@ fn stake_facts(found: &ValidatorPage, body: &ValidatorBody, t: &Texts) -> Vec<Fa
     facts
 }
 
-fn work_facts(found: &ValidatorPage, body: &ValidatorBody, t: &Texts) -> Vec<Fact> {
+fn work_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> Vec<Fact> {
+    let body = &details.body;
     let counted = text::grouped(found.counted_slots);
     let mut facts = vec![
         fact(t.sealed, text::grouped(body.sealed)),
         fact(t.missed, text::grouped(body.missed)),
         fact(t.counted_slots, counted),
     ];
+    facts.extend(
+        details
+            .rewards_sat
+            .map(|sat| rich(t.recent_rewards, amount(sat.to_sat()))),
+    );
     let numbers = [
         (t.seat, body.seat.map(u64::from)),
         (t.last_slot, body.last_slot),
         (t.last_vote, body.last_vote_epoch),
         (t.next_slot, body.next_slot),
-        (t.benched_until, body.benched_until),
+        (t.jailed_until, body.benched_until),
     ];
     for (name, number) in numbers {
         facts.extend(number.map(|number| fact(name, text::grouped(number))));

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 use synod_api::ClientError;
-use synod_api::node::{DelegateStatus, ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{KeyState, ValidatorDetails, ValidatorsQuery};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::text;
 
@@ -22,6 +22,8 @@ use crate::pages::preferences::encode;
 use crate::pages::proposers::{self, Roster};
 use crate::pages::table::{Table, coins, plain, untrusted};
 use crate::pages::texts::Texts;
+
+pub(super) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
 
 /// Validators on one page.
 pub(super) const PAGE: u32 = 50;
@@ -40,6 +42,8 @@ struct Row {
     whose: Html,
     standing: Html,
     stake: Html,
+    commission: String,
+    annual_yield: String,
     weight: String,
     share: u64,
     sealed: String,
@@ -126,7 +130,7 @@ async fn slots(
 pub(super) fn roster(found: &ValidatorPage) -> Roster {
     let validators = found.validators.iter();
     validators
-        .map(|it| (it.delegate.to_string(), it.name.clone()))
+        .map(|it| (it.body.delegate.to_string(), it.body.name.clone()))
         .collect()
 }
 
@@ -218,6 +222,9 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
         "active_btc",
         "sealed",
         "missed",
+        "state",
+        "commission_percent",
+        "yield_percent",
     ];
     let mut table = Table::new(&columns);
     let mut query = ValidatorsQuery {
@@ -226,7 +233,8 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
     };
     loop {
         let found = named_validators(explorer, &query).await?;
-        for it in &found.validators {
+        for details in &found.validators {
+            let it = &details.body;
             let btc = |sat: u64| coins(i64::try_from(sat).unwrap_or(i64::MAX));
             table.row(&[
                 plain(it.rank),
@@ -238,6 +246,9 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
                 btc(it.active_sat.to_sat()),
                 plain(it.sealed),
                 plain(it.missed),
+                plain(details.state().name()),
+                details.commission_percent.map(plain).unwrap_or_default(),
+                details.yield_percent.map(plain).unwrap_or_default(),
             ]);
         }
         query.cursor = found.next_cursor;
@@ -253,7 +264,7 @@ pub(super) async fn named_validators(
     query: &ValidatorsQuery,
 ) -> Result<ValidatorPage, ClientError> {
     let mut page = explorer.node.validators(query).await?;
-    for body in &mut page.validators {
+    for ValidatorDetails { body, .. } in &mut page.validators {
         if let Some(name) = explorer.names.of(&body.delegate.to_string()) {
             body.name = Some(name);
         }
@@ -264,8 +275,11 @@ pub(super) async fn named_validators(
 /// The next slots, each with whose it is.
 pub(super) fn turns(found: &ValidatorPage, limit: usize, now: i64, t: &Texts) -> Vec<SlotRow> {
     let name = |delegate| {
-        let known = found.validators.iter().find(|it| it.delegate == delegate);
-        known.and_then(|it| it.name.as_deref())
+        let known = found
+            .validators
+            .iter()
+            .find(|it| it.body.delegate == delegate);
+        known.and_then(|it| it.body.name.as_deref())
     };
     let turns = found.turns.iter().take(limit);
     turns
@@ -282,21 +296,29 @@ pub(super) fn amount(sat: u64) -> Html {
     html::amount(i64::try_from(sat).unwrap_or(i64::MAX))
 }
 
+/// A percentage, or a dash if the node reports none.
+pub(super) fn rate(percent: Option<impl std::fmt::Display>) -> String {
+    percent.map_or_else(|| "–".to_owned(), |percent| format!("{percent} %"))
+}
+
 /// A badge with a validator's status.
-pub(super) fn standing(standing: DelegateStatus, t: &Texts) -> Html {
+pub(super) fn standing(standing: KeyState, t: &Texts) -> Html {
     let (class, words) = match standing {
-        DelegateStatus::Pending => ("pending", t.standing_pending),
-        DelegateStatus::Active => ("ok", t.standing_active),
-        DelegateStatus::Standby => ("quiet", t.standing_standby),
-        DelegateStatus::Benched => ("pending", t.standing_benched),
-        DelegateStatus::Unbonding => ("quiet", t.standing_unbonding),
-        DelegateStatus::Slashed => ("stale", t.standing_slashed),
+        KeyState::Pending => ("pending", t.standing_pending),
+        KeyState::Active => ("ok", t.standing_active),
+        KeyState::Standby => ("quiet", t.standing_standby),
+        KeyState::Jailed => ("pending", t.standing_jailed),
+        KeyState::Unbonding => ("quiet", t.standing_unbonding),
+        KeyState::Slashed => ("stale", t.standing_slashed),
+        KeyState::Excluded => ("stale", t.standing_excluded),
+        other => ("quiet", other.name()),
     };
     html::badge(class, words)
 }
 
 impl Row {
-    fn of(body: &ValidatorBody, active: u64, t: &Texts) -> Self {
+    fn of(details: &ValidatorDetails, active: u64, t: &Texts) -> Self {
+        let body = &details.body;
         let stake = body.bond_sat.to_sat();
         let stake = stake.saturating_add(body.delegated_sat.to_sat());
         let weight = body.active_sat.to_sat();
@@ -304,7 +326,9 @@ impl Row {
         Self {
             rank: body.rank,
             whose: validator_link(body.delegate, body.name.as_deref()),
-            standing: standing(body.status, t),
+            standing: standing(details.state(), t),
+            commission: rate(details.commission_percent),
+            annual_yield: rate(details.yield_percent),
             stake: compact(stake),
             weight: percent(weight, active),
             share: share(weight, active),

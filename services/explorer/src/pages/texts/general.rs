@@ -420,11 +420,16 @@ catalogue! {
     since_block: "Since block", "始于区块";
     stake_owner: "Owner", "所有者";
     last_vote: "Last vote for epoch", "最近投票纪元";
-    benched_until: "Benched until round", "暂停出块至轮次";
+    jailed_until: "Jailed until round", "监禁至轮次";
+    commission: "Commission", "佣金";
+    annual_yield: "Annual yield", "年化收益率";
+    recent_rewards: "Rewards, without fees", "奖励（不含手续费）";
+    stake_reward: "Delegator's reward, or remainder of slashed stake", "委托奖励，或罚没后的剩余质押";
     standing_pending: "Pending", "待生效";
     standing_active: "Active", "活跃";
     standing_standby: "Standby", "候补";
-    standing_benched: "Benched", "暂停出块";
+    standing_jailed: "Jailed", "监禁中";
+    standing_excluded: "Excluded", "已排除";
     standing_unbonding: "Unbonding", "解除质押中";
     standing_slashed: "Slashed", "已罚没";
     prevotes: "Prevotes", "预投票";
