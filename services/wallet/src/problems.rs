@@ -106,6 +106,8 @@ synod_service::problems! {
         UnknownValidator = 409 => "validator-unknown",
         /// The key was slashed
         SlashedValidator = 409 => "validator-slashed",
+        /// The network would be left without an active validator
+        LastValidator = 409 => "last-validator",
         /// Exactly one of `outputs` and `delegate` is required
         Unselected = 422 => "stake-selection",
     }

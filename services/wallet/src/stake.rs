@@ -22,7 +22,7 @@ use super::{
 #[derive(Debug, Default, serde::Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct StakeQuery {
-    /// Proceed even if the key is unknown or slashed.
+    /// Proceed even if the key is unknown, slashed, or the last validator.
     #[serde(default)]
     force: bool,
 }
@@ -71,12 +71,14 @@ pub(crate) fn refusal(failure: Failure) -> ApiError {
             .error(detail)
             .with_hint(FORCE),
         "validator-slashed" => StakeProblem::SlashedValidator.error(detail),
+        "last-validator" => StakeProblem::LastValidator.error(detail).with_hint(FORCE),
         "nothing-free" => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
         "stake-locked" => StakeProblem::Locked.error(detail).with_hint(STATUS),
         "stake-unknown" | "stake-way" => of_failure(&failure).with_hint(STATUS),
         "stake-delegate" => of_failure(&failure).with("field", "delegate"),
         "stake-anchor" => of_failure(&failure).with("field", "anchor"),
         "stake-name" => of_failure(&failure).with("field", "name"),
+        "stake-commission" => of_failure(&failure).with("field", "commission_percent"),
         _ => of_failure(&failure),
     }
 }

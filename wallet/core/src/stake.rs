@@ -72,7 +72,7 @@ impl StakeOwner {
 pub struct Delegate(pub [u8; 20]);
 
 impl Delegate {
-    /// What is left of slashed stake has no delegate.
+    /// Rewards and the remainders of slashed stake have no delegate.
     pub const NOBODY: Self = Self([0; 20]);
 
     /// Reads 40 hex digits as the hash, or 64 as the X-only sealing key itself.
@@ -248,6 +248,9 @@ pub enum StakeError {
         "invalid candidate name (expected 1 to {MAX_NAME_BYTES} lowercase letters, digits, dots and dashes)"
     )]
     Name,
+    /// Not a percentage.
+    #[error("invalid commission (expected a whole percentage from 0 to 100)")]
+    Commission,
 }
 
 impl StakeError {
@@ -257,6 +260,7 @@ impl StakeError {
             Self::Delegate => "stake-delegate",
             Self::Anchor => "stake-anchor",
             Self::Name => "stake-name",
+            Self::Commission => "stake-commission",
         }
     }
 }

@@ -14,7 +14,7 @@ pub mod stamp;
 pub(crate) mod taproot_coins;
 mod transactions;
 pub(crate) mod unspent;
-mod validators;
+pub mod validators;
 
 use std::{
     sync::{Arc, OnceLock},

@@ -1,5 +1,6 @@
 //! Staking as the command line and the service share it: the stake of a wallet, and the transaction of a request.
 
+mod rewards;
 mod risk;
 mod status;
 
@@ -8,7 +9,7 @@ use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, OutPoint, hex::DisplayHex},
     psbt::Overrides,
     stake::{Delegate, Registration, StakeCoin, StakeError, StakeKind, StakeOwner, StakeTerms},
-    wallet::{StakeAction, StakePlan},
+    wallet::{MAX_STAKE_INPUTS, StakeAction, StakePlan},
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
@@ -31,9 +32,9 @@ pub enum StakeRequest {
     UnbondAll(Delegate),
     /// Moves these outputs to another delegate.
     Redelegate(Vec<OutPoint>, Delegate),
-    /// Without outputs, withdraws all stake whose unbonding period is over.
+    /// Without outputs, withdraws the stake and rewards whose unbonding period is over.
     Withdraw(Vec<OutPoint>),
-    /// Registers again; an anchor or name that is absent stays as it was.
+    /// Registers again; what is absent stays as it was.
     Renew {
         /// The current registration.
         registration: OutPoint,
@@ -41,6 +42,8 @@ pub enum StakeRequest {
         anchor: Option<String>,
         /// The new name.
         name: Option<String>,
+        /// The new commission in percent.
+        commission: Option<u8>,
     },
 }
 
@@ -58,7 +61,11 @@ impl StakeRequest {
                 registration,
                 anchor,
                 name,
-            } => json!({"renew": [registration, anchor, name]}),
+                commission,
+            } => match commission {
+                None => json!({"renew": [registration, anchor, name]}),
+                Some(percent) => json!({"renew": [registration, anchor, name, percent]}),
+            },
         };
         request.to_string()
     }
@@ -107,6 +114,18 @@ impl<'a> Staking<'a> {
             fee_rate,
             reserved: Vec::new(),
         };
+        // The wallet does not know the fees of transactions that spend stake.
+        let parents = plan
+            .action
+            .coins()
+            .iter()
+            .filter(|coin| coin.program.kind == StakeKind::Bonded)
+            .map(|coin| coin.outpoint().txid)
+            .collect();
+        self.wallet
+            .fetch_ancestors(Some(self.explorer), parents, false)
+            .await
+            .map_err(failure)?;
         let risk = self.assess(&plan.action).await?;
         let order = Order::of_stake(plan, overrides).with_request(request.canonical());
         Ok((order, risk))
@@ -128,15 +147,21 @@ impl<'a> Staking<'a> {
                 delegate,
             },
             StakeRequest::Withdraw(outputs) => {
-                StakeAction::Withdraw(self.free(&self.find().await?, &outputs)?)
+                StakeAction::Withdraw(self.free(&self.find().await?, &outputs).await?)
             }
             StakeRequest::Renew {
                 registration,
                 anchor,
                 name,
+                commission,
             } => {
                 let stake = self.find().await?;
-                renewal(entry(&stake, registration)?, anchor, name.as_deref())?
+                renewal(
+                    entry(&stake, registration)?,
+                    anchor,
+                    name.as_deref(),
+                    commission,
+                )?
             }
         })
     }
@@ -159,8 +184,8 @@ impl<'a> Staking<'a> {
         self.free_height(entry).is_some_and(|free| free <= next)
     }
 
-    /// Selects what is withdrawn: the named outputs, or all that are free.
-    fn free(&self, stake: &Stake, outputs: &[OutPoint]) -> Result<Vec<StakeCoin>, Failure> {
+    /// Selects what is withdrawn: the named outputs, or as many free ones as fit into a transaction.
+    async fn free(&self, stake: &Stake, outputs: &[OutPoint]) -> Result<Vec<StakeCoin>, Failure> {
         for outpoint in outputs {
             let entry = entry(stake, *outpoint)?;
             if let Some(free) = self
@@ -175,8 +200,17 @@ impl<'a> Staking<'a> {
         if !outputs.is_empty() {
             return named(stake, outputs);
         }
-        let free = stake.entries.iter().filter(|it| self.is_free(stake, it));
-        let coins: Vec<StakeCoin> = free.map(|it| it.coin.clone()).collect();
+        let mut coins: Vec<StakeCoin> = stake
+            .entries
+            .iter()
+            .filter(|entry| self.is_free(stake, entry))
+            .take(MAX_STAKE_INPUTS)
+            .map(|entry| entry.coin.clone())
+            .collect();
+        coins.extend(
+            self.free_rewards(stake, MAX_STAKE_INPUTS - coins.len())
+                .await?,
+        );
         if coins.is_empty() {
             let failure = Failure::new(
                 Exit::NotFound,
@@ -199,8 +233,11 @@ pub fn parse_registration(
     delegate: &str,
     anchor: &str,
     name: Option<&str>,
+    commission_percent: u8,
 ) -> Result<Registration, Failure> {
-    Registration::parse(parse_delegate(delegate)?, anchor, name).map_err(invalid)
+    Registration::parse(parse_delegate(delegate)?, anchor, name)
+        .and_then(|key| key.with_commission(commission_percent))
+        .map_err(invalid)
 }
 
 fn named(stake: &Stake, outputs: &[OutPoint]) -> Result<Vec<StakeCoin>, Failure> {
@@ -235,6 +272,7 @@ fn renewal(
     entry: &StakeEntry,
     anchor: Option<String>,
     name: Option<&str>,
+    commission: Option<u8>,
 ) -> Result<StakeAction, Failure> {
     let before = entry.registration.as_ref().ok_or_else(|| {
         let message = format!("{} is not a registration", entry.coin.outpoint());
@@ -244,7 +282,9 @@ fn renewal(
     let name = name.or(before.name());
     Ok(StakeAction::Renew {
         coin: entry.coin.clone(),
-        registration: Registration::parse(before.delegate(), &anchor, name).map_err(invalid)?,
+        registration: Registration::parse(before.delegate(), &anchor, name)
+            .and_then(|key| key.with_commission(commission.unwrap_or(before.commission_percent())))
+            .map_err(invalid)?,
     })
 }
 

@@ -1,11 +1,13 @@
-//! `stake bond|delegate|unbond|redelegate|withdraw|renew|status`.
+//! `stake bond|delegate|unbond|redelegate|withdraw|renew|status|validators|founder`.
 
+mod founder;
 mod status;
 
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::{parse_amount, parse_fee_rate},
     bitcoin::OutPoint,
+    stake::Registration,
 };
 use synod_wallet_hot::staking::{StakeRequest, Staking, parse_delegate, parse_registration};
 use synod_wallet_offline::{
@@ -29,32 +31,53 @@ pub(crate) enum StakeCommand {
     Unbond(UnbondArgs),
     /// Move votes to another delegate
     Redelegate(RedelegateArgs),
-    /// Withdraw stake whose unbonding period has ended, or the given votes
+    /// Withdraw stake and rewards whose unbonding period has ended, or the given votes
     Withdraw(WithdrawArgs),
-    /// Register a benched candidate again
+    /// Register a jailed candidate again, or change its name or commission
     Renew(RenewArgs),
-    /// Show bonds, delegations, unbonding stake with its release height, and slashed stake
+    /// Show bonds, delegations, unbonding stake with its release height, slashed stake and rewards
     Status,
+    /// List the validators with their state, stake, commission and yield
+    Validators,
+    /// Print this wallet's founder file for `synod-node create-network`; needs no network
+    Founder(KeyArgs),
 }
 
 /// The key that a bond registers.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct KeyArgs {
+    /// The sealing key, or its delegate hash
+    #[arg(long, value_name = "HEX")]
+    delegate: String,
     /// The anchor of the key's hash chain, as `synod-validator key new` prints it
     #[arg(long, value_name = "HEX")]
     anchor: String,
     /// The candidate's name, under dpos
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
+    /// The percentage of its delegators' rewards that the validator keeps, 0 to 100; requires stake rules version 2
+    #[arg(long, value_name = "PERCENT", default_value_t = 0)]
+    commission: u8,
+}
+
+impl KeyArgs {
+    fn registration(&self) -> Result<Registration, Failure> {
+        parse_registration(
+            &self.delegate,
+            &self.anchor,
+            self.name.as_deref(),
+            self.commission,
+        )
+    }
 }
 
 /// How a stake transaction is made.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct TransactionArgs {
-    /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]
+    /// Fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
-    /// Proceed even if the key is unknown or slashed
+    /// Proceed even if the key is unknown, slashed, or the last validator
     #[arg(long)]
     allow_any_validator: bool,
     #[command(flatten)]
@@ -66,9 +89,6 @@ pub(crate) struct TransactionArgs {
 pub(crate) struct BondArgs {
     /// Amount: 50000, 50000sat or 0.0005btc
     amount: String,
-    /// The sealing key, or its delegate hash
-    #[arg(long, value_name = "HEX")]
-    delegate: String,
     #[command(flatten)]
     key: KeyArgs,
     #[command(flatten)]
@@ -113,7 +133,7 @@ pub(crate) struct RedelegateArgs {
 /// Options of `stake withdraw`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct WithdrawArgs {
-    /// Stake outputs as TXID:VOUT [default: all that have finished unbonding]
+    /// Stake outputs as TXID:VOUT [default: up to 100 that have finished unbonding]
     outputs: Vec<OutPoint>,
     #[command(flatten)]
     transaction: TransactionArgs,
@@ -130,14 +150,28 @@ pub(crate) struct RenewArgs {
     /// New name [default: the registered one]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
+    /// New commission [default: the registered one]
+    #[arg(long, value_name = "PERCENT")]
+    commission: Option<u8>,
     #[command(flatten)]
     transaction: TransactionArgs,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Output, Failure> {
+    if let StakeCommand::Founder(key) = &command {
+        return founder::run(hot, &key.registration()?);
+    }
     if hot.offline {
         let message = "this command needs the explorer to look up the stake; remove --offline";
         return Err(Failure::new(Exit::Usage, "stake-offline", message));
+    }
+    if let StakeCommand::Validators = command {
+        let validators = hot
+            .explorer
+            .validators()
+            .await
+            .map_err(|error| explorer_failure(&error))?;
+        return Ok(status::validators(&validators));
     }
     // Stake has one owner: a wallet with several signers is refused before any request or prompt.
     hot.session.public_wallet()?.descriptors.stake_owner()?;
@@ -169,17 +203,13 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
     submission.run(&args.submit).await
 }
 
-/// Parses a command that makes a transaction; `None` for `status`.
+/// Parses a command that makes a transaction; `None` for the others.
 fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArgs)>, Failure> {
     Ok(Some(match command {
-        StakeCommand::Bond(args) => {
-            let name = args.key.name.as_deref();
-            let key = parse_registration(&args.delegate, &args.key.anchor, name)?;
-            (
-                StakeRequest::Bond(key, parse_amount(&args.amount)?),
-                args.transaction,
-            )
-        }
+        StakeCommand::Bond(args) => (
+            StakeRequest::Bond(args.key.registration()?, parse_amount(&args.amount)?),
+            args.transaction,
+        ),
         StakeCommand::Delegate(args) => {
             let (to, amount) = (parse_delegate(&args.delegate)?, parse_amount(&args.amount)?);
             (StakeRequest::Delegate(to, amount), args.transaction)
@@ -195,9 +225,12 @@ fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArg
                 registration: args.registration,
                 anchor: args.anchor,
                 name: args.name,
+                commission: args.commission,
             };
             (request, args.transaction)
         }
-        StakeCommand::Status => return Ok(None),
+        StakeCommand::Status | StakeCommand::Validators | StakeCommand::Founder(_) => {
+            return Ok(None);
+        }
     }))
 }

@@ -65,3 +65,63 @@ fn unbonding_a_vote_withdraws_it() {
     program.ok(&["stake", "unbond", &first_output(&program), "--yes"]);
     assert_eq!(program.ok(&["stake", "status"])["stake"], json!([]));
 }
+
+fn bond(program: &HotProgram, options: &[&str]) -> String {
+    let bond = [
+        "stake",
+        "bond",
+        "2000000",
+        "--delegate",
+        KEY,
+        "--yes",
+        "--anchor",
+        &"ab".repeat(32),
+    ];
+    let sent = program.ok(&[&bond[..], options].concat());
+    sent["txid"].as_str().expect("a txid").to_owned()
+}
+
+#[test]
+fn the_last_validator_leaves_only_if_forced() {
+    let program = staking_wallet();
+    bond(&program, &[]);
+    list_key(&program, "active");
+    let unbond = ["stake", "unbond", &first_output(&program), "--yes"];
+    assert_eq!(program.fails(&unbond, 5), "last-validator");
+    program.ok(&[&unbond[..], &["--allow-any-validator"]].concat());
+}
+
+#[test]
+fn an_unbonding_pays_for_its_unconfirmed_bond() {
+    let program = staking_wallet();
+    let bond = bond(&program, &["--fee-rate=1"]);
+    let unbond = program.ok(&[
+        "stake",
+        "unbond",
+        &format!("{bond}:1"),
+        "--fee-rate=10",
+        "--yes",
+    ]);
+    let txids = [bond.as_str(), unbond["txid"].as_str().expect("a txid")];
+    let (fee_sat, size_vb) = program
+        .mock
+        .package(&txids.map(|txid| txid.parse().expect("a txid")));
+    assert!(
+        fee_sat.abs_diff(10 * size_vb) <= 20,
+        "{fee_sat} sat for {size_vb} vB"
+    );
+}
+
+#[test]
+fn a_renewal_keeps_the_commission_unless_it_is_changed() {
+    let program = staking_wallet();
+    program.mock.chain().has_votes = true;
+    bond(&program, &["--name=bob", "--commission=5"]);
+    for (options, tag) in [(&[][..], b"SYC\x05"), (&["--commission=0"], b"SYNR")] {
+        let renew = ["stake", "renew", &first_output(&program), "--yes"];
+        let sent = program.ok(&[&renew[..], options].concat());
+        let txid = sent["txid"].as_str().and_then(|txid| txid.parse().ok());
+        let renewal = program.mock.transaction(txid.expect("a txid"));
+        assert_eq!(&renewal.output[0].script_pubkey.as_bytes()[2..6], tag);
+    }
+}

@@ -166,6 +166,7 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
             delegate: it.delegate(),
             anchor: it.anchor().to_lower_hex_string(),
             name: it.name().map(str::to_owned),
+            commission_percent: it.commission_percent(),
         }),
         contracts: contracts
             .iter()

@@ -35,6 +35,8 @@ pub struct RegistrationView {
     pub anchor: String,
     /// The candidate's name.
     pub name: Option<String>,
+    /// The percentage of its delegators' rewards that the validator keeps.
+    pub commission_percent: u8,
 }
 
 /// A stake input of this wallet's owner.

@@ -7,17 +7,20 @@ use super::{Delegate, StakeError, data_script};
 const OP_RETURN: u8 = 0x6a;
 const ANCHOR_TAG: [u8; 4] = *b"SYNA";
 const CANDIDACY_TAG: [u8; 4] = *b"SYNR";
+const COMMISSION_TAG: [u8; 3] = *b"SYC";
 const FIXED_BYTES: usize = 4 + 20 + 32;
 
 /// The longest name of a candidate, so that all of it is one direct push.
 pub const MAX_NAME_BYTES: usize = 75 - FIXED_BYTES;
 
 /// `OP_RETURN <"SYNA" || delegate || anchor>` or, with a name, `<"SYNR" || delegate || anchor || name>`.
+/// With a commission, the tag is `"SYC" || percent` in both cases.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Registration {
     delegate: Delegate,
     anchor: [u8; 32],
     name: Option<String>,
+    commission_percent: u8,
 }
 
 impl Registration {
@@ -34,6 +37,21 @@ impl Registration {
             delegate,
             anchor,
             name: name.map(str::to_owned),
+            commission_percent: 0,
+        })
+    }
+
+    /// Declares the percentage of its delegators' rewards that the validator keeps.
+    ///
+    /// # Errors
+    /// When it is above 100.
+    pub fn with_commission(self, commission_percent: u8) -> Result<Self, StakeError> {
+        if commission_percent > 100 {
+            return Err(StakeError::Commission);
+        }
+        Ok(Self {
+            commission_percent,
+            ..self
         })
     }
 
@@ -48,24 +66,31 @@ impl Registration {
         let (tag, data) = data.split_first_chunk::<4>()?;
         let (delegate, data) = data.split_first_chunk::<20>()?;
         let (anchor, name) = data.split_first_chunk::<32>()?;
-        let name = match *tag {
-            ANCHOR_TAG if name.is_empty() => None,
-            CANDIDACY_TAG if is_name(name) => Some(std::str::from_utf8(name).ok()?.to_owned()),
+        let name = match name {
+            [] => None,
+            _ if is_name(name) => Some(std::str::from_utf8(name).ok()?.to_owned()),
+            _ => return None,
+        };
+        let commission_percent = match *tag {
+            ANCHOR_TAG if name.is_none() => 0,
+            CANDIDACY_TAG if name.is_some() => 0,
+            [.., percent @ 1..=100] if tag.starts_with(&COMMISSION_TAG) => percent,
             _ => return None,
         };
         Some(Self {
             delegate: Delegate(*delegate),
             anchor: *anchor,
             name,
+            commission_percent,
         })
     }
 
     /// Returns the output script.
     pub fn script(&self) -> ScriptBuf {
-        let tag = if self.name.is_some() {
-            CANDIDACY_TAG
-        } else {
-            ANCHOR_TAG
+        let tag = match (self.commission_percent, &self.name) {
+            (0, None) => ANCHOR_TAG.to_vec(),
+            (0, Some(_)) => CANDIDACY_TAG.to_vec(),
+            (percent, _) => [&COMMISSION_TAG[..], &[percent]].concat(),
         };
         let name = self.name.as_deref().unwrap_or_default();
         data_script(&[&tag[..], &self.delegate.0, &self.anchor, name.as_bytes()].concat())
@@ -79,6 +104,11 @@ impl Registration {
     /// Returns what the key's first reveal hashes to.
     pub fn anchor(&self) -> &[u8; 32] {
         &self.anchor
+    }
+
+    /// Returns the commission.
+    pub fn commission_percent(&self) -> u8 {
+        self.commission_percent
     }
 
     /// Returns the candidate's name.
@@ -119,6 +149,25 @@ mod tests {
             assert_eq!(with(ANCHOR, bad), Err(StakeError::Name), "{bad}");
         }
         assert_eq!(with(&ANCHOR[1..], "a"), Err(StakeError::Anchor));
+    }
+
+    #[test]
+    fn a_commission_is_the_last_byte_of_the_tag() {
+        for name in [None, Some("a")] {
+            let plain = Registration::parse(Delegate([3; 20]), ANCHOR, name).expect("valid");
+            assert_eq!(
+                plain.clone().with_commission(101),
+                Err(StakeError::Commission)
+            );
+            let made = plain.with_commission(100).expect("valid");
+            let mut bytes = made.script().into_bytes();
+            assert_eq!(&bytes[2..6], b"SYC\x64");
+            assert_eq!(Registration::of_script(&made.script()), Some(made));
+            for invalid in [0, 101] {
+                bytes[5] = invalid;
+                assert_eq!(Registration::of_script(Script::from_bytes(&bytes)), None);
+            }
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use bdk_wallet::{
         Amount, FeeRate, OutPoint, Psbt, PublicKey, ScriptBuf, Sequence, Transaction, Weight,
         psbt::Input,
     },
+    coin_selection::LargestFirstCoinSelection,
     tx_builder::{AddForeignUtxoError, TxBuilder},
 };
 
@@ -200,9 +201,9 @@ impl Wallet {
         let mut psbt = match &plan.action {
             StakeAction::Unbond(coins) => {
                 let program = one_program(coins)?.unbonding();
-                self.build_moved(plan, Some(program.script()))?
+                self.build_moved(plan, Some(program.script()), ancestry)?
             }
-            StakeAction::Withdraw(_) => self.build_moved(plan, None)?,
+            StakeAction::Withdraw(_) => self.build_moved(plan, None, ancestry)?,
             _ => {
                 let built = self.build_locked(plan, required, optional, ancestry);
                 built.map_err(|error| self.with_incoming(error))?
@@ -214,9 +215,15 @@ impl Wallet {
     }
 
     /// Moves all of some stake to one script, or to a change address; the fee comes out of it.
-    fn build_moved(&self, plan: &StakePlan, to: Option<ScriptBuf>) -> Result<Psbt, BuildError> {
+    fn build_moved(
+        &self,
+        plan: &StakePlan,
+        to: Option<ScriptBuf>,
+        ancestry: Ancestry,
+    ) -> Result<Psbt, BuildError> {
         let mut wallet_to_build = self.builder_wallet(&[], None)?;
-        let mut builder = wallet_to_build.wallet.build_tx();
+        let builder = wallet_to_build.wallet.build_tx();
+        let mut builder = builder.coin_selection(ancestry.selection(LargestFirstCoinSelection));
         builder
             .manually_selected_only()
             .fee_rate(plan.fee_rate)

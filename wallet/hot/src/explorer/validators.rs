@@ -1,7 +1,12 @@
-//! The explorer's list of validators, which is beside its Esplora API.
+//! The explorer's validators and rewards, which are beside its Esplora API.
 
-use serde::Deserialize;
-use synod_api::{KeyHashHex, node::DelegateStatus};
+use serde::{Deserialize, Serialize};
+use synod_api::{
+    AmountSat, KeyHashHex,
+    node::{DelegateStatus, KeyState},
+    stake::OwnerRewards,
+};
+use synod_wallet_core::stake::StakeOwner;
 
 use super::{Explorer, ExplorerError};
 
@@ -9,11 +14,40 @@ use super::{Explorer, ExplorerError};
 const MAX_PAGES: usize = 200;
 
 /// What the wallet needs to know about a validator.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Validator {
-    pub(crate) delegate: KeyHashHex,
-    pub(crate) name: Option<String>,
-    pub(crate) status: DelegateStatus,
+#[derive(Debug, Deserialize, Serialize)]
+pub struct Validator {
+    /// The hash of its key.
+    pub delegate: KeyHashHex,
+    /// Its name. Security: it comes from the network, so escape it for a terminal.
+    pub name: Option<String>,
+    #[serde(skip_serializing)]
+    status: DelegateStatus,
+    state: Option<KeyState>,
+    /// Its own bond.
+    #[serde(default)]
+    pub bond_sat: AmountSat,
+    /// The stake that is delegated to it.
+    #[serde(default)]
+    pub delegated_sat: AmountSat,
+    commission_percent: Option<u8>,
+    rewards_sat: Option<AmountSat>,
+    yield_percent: Option<f64>,
+}
+
+impl Validator {
+    /// Returns its state, also if an earlier release has reported it.
+    pub fn state(&self) -> KeyState {
+        self.state.unwrap_or(self.status.into())
+    }
+
+    /// Describes its commission and yield, if the explorer reports them.
+    pub fn terms(&self) -> Option<String> {
+        let commission = format!("commission {} %", self.commission_percent?);
+        Some(match self.yield_percent {
+            Some(percent) => format!("{commission}, yield {percent} % a year"),
+            None => commission,
+        })
+    }
 }
 
 #[derive(Deserialize)]
@@ -23,8 +57,25 @@ struct Page {
 }
 
 impl Explorer {
+    /// Looks up a delegator's rewards; none if the explorer lacks the route.
+    pub(crate) async fn rewards(&self, owner: &StakeOwner) -> Result<OwnerRewards, ExplorerError> {
+        let url = format!(
+            "{}/v1/rewards/{}",
+            self.origin(),
+            KeyHashHex::from_bytes(owner.hash())
+        );
+        let response = self.http.get_url(&url).await?;
+        if response.status == 404 {
+            return Ok(OwnerRewards::default());
+        }
+        response.json()
+    }
+
     /// Lists the registered and the slashed keys; none if the explorer lacks the route.
-    pub(crate) async fn validators(&self) -> Result<Vec<Validator>, ExplorerError> {
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn validators(&self) -> Result<Vec<Validator>, ExplorerError> {
         let first = format!("{}/v1/validators?limit=500", self.origin());
         let (mut url, mut all) = (first.clone(), Vec::new());
         for _ in 0..MAX_PAGES {

@@ -1,6 +1,6 @@
 //! Checks the validator of a stake transaction, and describes what can be lost.
 
-use synod_api::node::DelegateStatus;
+use synod_api::node::KeyState;
 use synod_wallet_core::{
     amount::format_btc,
     stake::{Delegate, StakeCoin, StakeKind},
@@ -9,6 +9,7 @@ use synod_wallet_core::{
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::{Staking, entry};
+use crate::explorer::validators::Validator;
 use crate::failure::explorer_failure;
 
 impl Staking<'_> {
@@ -26,15 +27,15 @@ impl Staking<'_> {
         let validator = validators
             .iter()
             .find(|listed| listed.delegate.to_string() == key);
-        let status = validator.map(|listed| listed.status);
+        let status = validator.map(Validator::state);
         if !self.is_forced {
             self.check(action, delegate, status).await?;
+            check_last_validator(action, status, &validators)?;
         }
-        let state = match status {
-            None => "not registered",
-            Some(DelegateStatus::Benched) => "jailed",
-            Some(status) => status.name(),
-        };
+        let state = status.map_or("not registered", KeyState::name);
+        let terms = validator
+            .and_then(Validator::terms)
+            .map_or_else(String::new, |terms| format!(", {terms}"));
         // Security: the name comes from the network, and must not control the terminal.
         let name = validator
             .and_then(|listed| listed.name.as_deref())
@@ -47,7 +48,7 @@ impl Staking<'_> {
             sat => format!("{} if this key equivocates", format_btc(sat)),
         };
         Ok(Some(format!(
-            "validator    {key}{name}, {state}\nat risk      {risk}"
+            "validator    {key}{name}, {state}{terms}\nat risk      {risk}"
         )))
     }
 
@@ -79,13 +80,13 @@ impl Staking<'_> {
         &self,
         action: &StakeAction,
         delegate: Delegate,
-        status: Option<DelegateStatus>,
+        status: Option<KeyState>,
     ) -> Result<(), Failure> {
         match (status, action) {
-            (Some(DelegateStatus::Slashed), StakeAction::Unbond(coins)) => {
+            (Some(KeyState::Slashed), StakeAction::Unbond(coins)) => {
                 self.check_unbonding(coins).await
             }
-            (Some(DelegateStatus::Slashed), _) => {
+            (Some(KeyState::Slashed), _) => {
                 let message =
                     format!("the key {delegate} was slashed and can never validate again");
                 Err(refusal("validator-slashed", message))
@@ -146,6 +147,23 @@ impl Staking<'_> {
             }
         }
     }
+}
+
+/// Without a validator nothing becomes final, and under stake rules version 1 the chain halts for good.
+fn check_last_validator(
+    action: &StakeAction,
+    state: Option<KeyState>,
+    validators: &[Validator],
+) -> Result<(), Failure> {
+    let is_leaving = matches!(action, StakeAction::Unbond(coins) if coins.iter().any(StakeCoin::is_registration));
+    let active = validators
+        .iter()
+        .filter(|listed| listed.state() == KeyState::Active);
+    if is_leaving && state == Some(KeyState::Active) && active.count() == 1 {
+        let message = "this is the last active validator; wait until another one is active";
+        return Err(refusal("last-validator", message.to_owned()));
+    }
+    Ok(())
 }
 
 fn refusal(code: &'static str, message: String) -> Failure {

@@ -1,6 +1,8 @@
 //! A wallet's stake as REST returns it and `stake status --json` prints it.
 
-use synod_api::wallet::{WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeTerms};
+use synod_api::wallet::{
+    WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
+};
 use synod_wallet_core::stake::{Delegate, StakeKind};
 use synod_wallet_offline::exit::Failure;
 
@@ -11,9 +13,20 @@ use crate::{
 };
 
 impl Staking<'_> {
-    /// Looks up the wallet's stake.
-    pub async fn status(&self) -> Result<WalletStake, Failure> {
+    /// Looks up the wallet's stake and rewards.
+    pub async fn status(&self) -> Result<WalletStakeReport, Failure> {
         let stake = self.find().await?;
+        let mut report = WalletStakeReport::from(self.summary(&stake)?);
+        report.rewards_sat = amount(stake.rewards_sat)?;
+        report.rewards_free_height = self
+            .reward_releases(&stake)
+            .await?
+            .first()
+            .map(|(_, height)| *height);
+        Ok(report)
+    }
+
+    fn summary(&self, stake: &Stake) -> Result<WalletStake, Failure> {
         let sum = |counts: &dyn Fn(&StakeEntry) -> bool| {
             let entries = stake.entries.iter().filter(|it| counts(it));
             amount(
@@ -23,7 +36,7 @@ impl Staking<'_> {
             )
         };
         let lost = stake.slashed.iter().map(|it| it.lost_sat);
-        let outputs = stake.entries.iter().map(|it| self.output(&stake, it));
+        let outputs = stake.entries.iter().map(|it| self.output(stake, it));
         Ok(WalletStake {
             height: stake.height,
             terms: WalletStakeTerms {
@@ -37,7 +50,7 @@ impl Staking<'_> {
             },
             bonded_sat: sum(&|it| it.coin.program.kind == StakeKind::Bonded)?,
             unbonding_sat: sum(&|it| it.coin.program.kind == StakeKind::Unbonding)?,
-            free_sat: sum(&|it| self.is_free(&stake, it))?,
+            free_sat: sum(&|it| self.is_free(stake, it))?,
             slashed_sat: amount(lost.fold(0, u64::saturating_add))?,
             earned_sat: amount(stake.earned_sat)?,
             stake: outputs.collect::<Result<_, _>>()?,

@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/stake`.
 
 use axum::extract::State;
-use synod_api::wallet::WalletStake;
+use synod_api::wallet::WalletStakeReport;
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::staking::Staking;
 
@@ -13,7 +13,7 @@ use crate::{
 
 /// Get a wallet's stake
 ///
-/// Its bonds, delegations, unbonding and slashed stake, and the network's terms. Syncs with the explorer first. Requires the
+/// Its bonds, delegations, unbonding and slashed stake, rewards, and the network's terms. Syncs with the explorer first. Requires the
 /// engine `pos` or `dpos`.
 #[utoipa::path(
     get,
@@ -23,7 +23,7 @@ use crate::{
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name.")),
     responses(
-        (status = 200, description = "The stake.", body = WalletStake),
+        (status = 200, description = "The stake.", body = WalletStakeReport),
         WalletProblem,
         StakeProblem,
     ),
@@ -31,7 +31,7 @@ use crate::{
 pub(crate) async fn show(
     State(state): State<AppState>,
     Path(name): Path<String>,
-) -> Result<Json<WalletStake>, ApiError> {
+) -> Result<Json<WalletStakeReport>, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let staking = Staking::new(wallet.hot(), explorer)
         .await

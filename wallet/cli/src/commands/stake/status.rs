@@ -1,10 +1,12 @@
-//! `stake status`.
+//! `stake status` and `stake validators`.
 
-use synod_api::{AmountSat, wallet::WalletStake};
+use synod_api::{AmountSat, wallet::WalletStakeReport};
 use synod_wallet_core::amount::format_btc;
+use synod_wallet_hot::explorer::validators::Validator;
 use synod_wallet_offline::output::{Output, table};
 
-pub(super) fn output(stake: &WalletStake) -> Output {
+pub(super) fn output(report: &WalletStakeReport) -> Output {
+    let stake = &report.stake;
     let btc = |amount: AmountSat| format_btc(amount.to_sat());
     let mut totals = vec![
         ("bonded", btc(stake.bonded_sat)),
@@ -18,6 +20,13 @@ pub(super) fn output(stake: &WalletStake) -> Output {
         if amount.to_sat() > 0 {
             totals.push((name, btc(amount)));
         }
+    }
+    if let Some(height) = report.rewards_free_height {
+        let amount = btc(report.rewards_sat);
+        totals.push((
+            "rewards",
+            format!("{amount} to withdraw, the first from block {height}"),
+        ));
     }
     totals.push(("height", stake.height.to_string()));
     let mut text = vec![table(
@@ -47,5 +56,23 @@ pub(super) fn output(stake: &WalletStake) -> Output {
             it.delegate
         ));
     }
-    Output::new(stake, text.join("\n"))
+    Output::new(report, text.join("\n"))
+}
+
+pub(super) fn validators(validators: &[Validator]) -> Output {
+    let rows = validators.iter().map(|validator| {
+        [
+            validator.delegate.to_string(),
+            validator
+                .name
+                .as_deref()
+                .unwrap_or("-")
+                .escape_default()
+                .to_string(),
+            validator.state().name().to_owned(),
+            format_btc(validator.bond_sat.to_sat() + validator.delegated_sat.to_sat()),
+            validator.terms().unwrap_or_default(),
+        ]
+    });
+    Output::new(serde_json::json!({ "validators": validators }), table(rows))
 }

@@ -3,12 +3,13 @@
 //! A stake output's script names the delegate too, so it cannot be derived from the owner alone.
 //! The search starts from the stake in the transactions that the wallet knows (it paid for every
 //! bond) and goes on along the scripts: what unbonds, moves or slashes a stake output is in the
-//! history of its script, and what it pays the same owner is looked up in turn.
+//! history of its script, and what it pays the same owner is looked up in turn. The exception is the script of
+//! rewards and remainders, whose history grows with every block; the explorer sums it up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_wallet_core::{
-    bitcoin::{OutPoint, ScriptBuf, Transaction, Txid},
+    bitcoin::{OutPoint, ScriptBuf, Transaction, Txid, hashes::Hash as _},
     stake::{Delegate, Registration, StakeCoin, StakeOwner, StakeProgram},
     wallet::own_scripts,
 };
@@ -62,6 +63,10 @@ pub struct Stake {
     pub slashed: Vec<SlashedStake>,
     /// What blocks paid the wallet, in satoshis.
     pub earned_sat: u64,
+    /// The rewards of delegated stake that are not withdrawn yet, in satoshis.
+    pub rewards_sat: u64,
+    /// The oldest of them, each with the height of its block.
+    pub oldest_rewards: Vec<(OutPoint, u32)>,
 }
 
 type Found = BTreeMap<Txid, (Transaction, Option<u32>)>;
@@ -81,12 +86,11 @@ impl HotWallet {
         let start = locked.state.wallet.stake_scripts(owner);
         let earned_sat = locked.state.wallet.earned_sat();
         drop(locked);
-        let found = search(explorer, owner, start).await?;
+        let stake = look_up(explorer, owner, start).await?;
         Ok(Stake {
             height,
-            entries: unspent(&found, owner),
-            slashed: slashed(&found, owner),
-            earned_sat,
+            earned_sat: earned_sat.saturating_add(stake.earned_sat),
+            ..stake
         })
     }
 
@@ -105,7 +109,7 @@ impl HotWallet {
     }
 }
 
-/// Returns the sum of an owner's unspent stake, in satoshis, that is found from these scripts on.
+/// Returns the sum of an owner's unspent stake and rewards, in satoshis, that is found from these scripts on.
 ///
 /// # Errors
 /// As [`HotWallet::find_stake`].
@@ -114,9 +118,50 @@ pub async fn stake_sat(
     owner: &StakeOwner,
     start: BTreeSet<ScriptBuf>,
 ) -> Result<u64, HotError> {
-    let entries = unspent(&search(explorer, owner, start).await?, owner);
-    let amounts = entries.iter().map(|entry| entry.coin.amount_sat);
-    Ok(amounts.fold(0, u64::saturating_add))
+    let stake = look_up(explorer, owner, start).await?;
+    let amounts = stake.entries.iter().map(|entry| entry.coin.amount_sat);
+    Ok(amounts.fold(stake.rewards_sat, u64::saturating_add))
+}
+
+/// Finds stake and its rewards, without the chain's height.
+async fn look_up(
+    explorer: &Explorer,
+    owner: &StakeOwner,
+    start: BTreeSet<ScriptBuf>,
+) -> Result<Stake, HotError> {
+    if start.is_empty() {
+        return Ok(Stake::default());
+    }
+    let found = search(explorer, owner, start).await?;
+    let rewards = explorer.rewards(owner).await?;
+    let oldest = rewards.oldest.iter().map(|reward| {
+        let txid = Txid::from_byte_array(reward.output.txid.to_internal());
+        (OutPoint::new(txid, reward.output.vout), reward.height)
+    });
+    let mut stake = Stake {
+        slashed: slashed(&found, owner),
+        earned_sat: rewards.received_sat.to_sat(),
+        rewards_sat: rewards.unspent_sat.to_sat(),
+        oldest_rewards: oldest
+            .filter(|(outpoint, _)| !found.contains_key(&outpoint.txid))
+            .collect(),
+        ..Stake::default()
+    };
+    for (transaction, _) in found.values() {
+        stake.earned_sat = stake
+            .earned_sat
+            .saturating_sub(kept_sat(transaction, owner));
+    }
+    for entry in unspent(&found, owner) {
+        if entry.coin.program.delegate == Delegate::NOBODY {
+            if explorer.spender(entry.coin.outpoint()).await?.is_some() {
+                continue;
+            }
+            stake.rewards_sat = stake.rewards_sat.saturating_sub(entry.coin.amount_sat);
+        }
+        stake.entries.push(entry);
+    }
+    Ok(stake)
 }
 
 async fn search(
@@ -128,6 +173,11 @@ async fn search(
     let mut waiting: Vec<ScriptBuf> = start.iter().cloned().collect();
     let mut known = start;
     while let Some(script) = waiting.pop() {
+        if StakeProgram::of_script(&script)
+            .is_some_and(|program| program.delegate == Delegate::NOBODY)
+        {
+            continue;
+        }
         let room = MAX_STAKE_TRANSACTIONS.saturating_sub(found.len());
         for (transaction, height) in explorer.script_transactions(&script, room).await? {
             for script in own_scripts(&transaction, owner) {

@@ -25,8 +25,8 @@ pub(super) fn render(review: &Review) -> String {
         let name = name.map_or_else(String::new, |name| format!(" as {name}"));
         let _ = writeln!(
             text,
-            "registers    the sealing key {}{name}, anchor {}",
-            registration.delegate, registration.anchor
+            "registers    the sealing key {}{name}, anchor {}, commission {} %",
+            registration.delegate, registration.anchor, registration.commission_percent
         );
     }
     let own = review
