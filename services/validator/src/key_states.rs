@@ -98,7 +98,10 @@ pub(crate) fn problem(states: &BTreeMap<HashHex, KeyState>) -> Option<String> {
 fn remedy(state: KeyState) -> Option<&'static str> {
     match state {
         KeyState::Jailed => Some("register it again with `synod-wallet stake renew`"),
-        KeyState::Excluded | KeyState::Slashed | KeyState::Exhausted => Some("bond a new key"),
+        KeyState::Exhausted => {
+            Some("bond a new key, or have the network run `synod-node recover --renew-keys`")
+        }
+        KeyState::Excluded | KeyState::Slashed => Some("bond a new key"),
         _ => None,
     }
 }

@@ -9,7 +9,7 @@ use k256::schnorr::SigningKey;
 use synod_api::HashHex;
 use synod_api::validator::ValidatorKey;
 use synod_primitives::sha256;
-use synod_seal::{HashChain, SealKey, Signature};
+use synod_seal::{HashChain, Seal, SealKey, Signature};
 use zeroize::Zeroizing;
 
 pub use key_file::{KeyFile, KeyFileError, KeyHeader};
@@ -79,6 +79,12 @@ impl SealingKey {
     #[must_use]
     pub fn reveal_after(&self, before: &[u8; 32]) -> Option<[u8; 32]> {
         self.chain.reveal_after(before)
+    }
+
+    /// Returns the reveal for a proposed seal, from a renewed hash chain if that is needed and allowed.
+    #[must_use]
+    pub fn reveal_for(&self, proposed: &Seal) -> Option<[u8; 32]> {
+        self.chain.reveal_for(proposed, &self.secrets[..32])
     }
 
     /// Returns how many reveals follow this one, once that is less than a quarter of the chain.

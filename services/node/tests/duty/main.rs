@@ -7,6 +7,7 @@ mod away;
 mod evidence;
 mod network;
 mod recovery;
+mod renewal;
 mod routes;
 mod sealing;
 mod support;

@@ -87,6 +87,17 @@ impl Network {
     /// Stops a node, has `synod-node recover` exclude the validators with these keys after its tip, and starts it again.
     /// The new spec trusts that tip; nodes that start later use it too.
     pub(crate) async fn recover(&mut self, node: TestNode, lost: &[u8]) -> TestNode {
+        self.recover_with(
+            node,
+            lost.iter()
+                .map(|number| format!("--remove={}", delegate(*number)))
+                .collect(),
+        )
+        .await
+    }
+
+    /// As [`Self::recover`], with any options.
+    pub(crate) async fn recover_with(&mut self, node: TestNode, options: Vec<String>) -> TestNode {
         let (height, hash) = node.tip().await;
         let (data, old) = node.stop().await;
         self.file = self.path("recovered.toml");
@@ -94,7 +105,7 @@ impl Network {
         command.arg("recover").arg(&self.file);
         command.arg("--data").arg(&data).arg("--network").arg(old);
         command.arg(format!("--trust-checkpoint={height}:{hash}"));
-        command.args(lost.iter().map(|it| format!("--remove={}", delegate(*it))));
+        command.args(options);
         let output = command.output().expect("the program starts");
         assert!(output.status.success(), "{output:?}");
         TestNode::start(data, &self.file, Vec::new()).await
@@ -142,8 +153,12 @@ pub(crate) const POS: &str = "epoch_slots = 4\nmax_validators = 8\nmin_bond_sat 
 pub(crate) const DPOS: &str = "seats = 4\nmin_bond_sat = 100_000_000\nmin_vote_sat = 1_000\n\
                                jail_window_slots = 24\njail_misses = 12\njail_rounds = 2";
 
+/// The number of a key whose hash chain has three reveals.
+pub(crate) const SHORT_KEY: u8 = 50;
+
 pub(crate) fn sealing_key(number: u8) -> SealingKey {
-    SealingKey::from_secrets(&[number; 64], 4096).expect("a key")
+    let reveals = if number == SHORT_KEY { 3 } else { 4096 };
+    SealingKey::from_secrets(&[number; 64], reveals).expect("a key")
 }
 
 pub(crate) fn delegate(number: u8) -> KeyHashHex {

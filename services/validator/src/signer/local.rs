@@ -116,7 +116,7 @@ impl LocalSigner {
         self.check_chain(chain_id)?;
         let public = request.seal.key;
         let key = self.key(&public)?;
-        let reveal = next_reveal(key, request.seal.reveal)?;
+        let reveal = next_reveal(key, &request.seal)?;
         let seal = Seal {
             reveal,
             ..request.seal
@@ -165,15 +165,19 @@ impl LocalSigner {
     }
 }
 
-/// Finds the reveal after `before`; zeros if the engine requires none.
-fn next_reveal(key: &SealingKey, before: [u8; 32]) -> Result<[u8; 32], SignError> {
+/// Finds the reveal for a proposed seal; zeros if the engine requires none.
+fn next_reveal(key: &SealingKey, proposed: &Seal) -> Result<[u8; 32], SignError> {
+    if proposed.allows_renewal() {
+        return key.reveal_for(proposed).ok_or(SignError::Reveal);
+    }
+    let before = proposed.reveal;
     if before == [0; 32] {
         return Ok(before);
     }
     let reveal = key.reveal_after(&before).ok_or(SignError::Reveal)?;
     let left = key.few_reveals_after(&reveal);
     if let Some(left) = left.filter(|it| it.is_multiple_of(WARNING_INTERVAL)) {
-        tracing::warn!(key = %key.public(), left, "this key is running out of secrets and will stop sealing; bond a new key");
+        tracing::warn!(key = %key.public(), left, "this key is running out of secrets and will stop sealing; bond a new key, or have the network run `synod-node recover --renew-keys`");
     }
     Ok(reveal)
 }
