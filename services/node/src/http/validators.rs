@@ -1,6 +1,7 @@
 //! Validators.
 
 mod list;
+mod rewards;
 
 use synod_service::{ApiError, routes};
 use utoipa_axum::router::OpenApiRouter;

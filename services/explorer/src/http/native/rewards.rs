@@ -7,7 +7,7 @@ use synod_api::stake::{OwnerRewards, RewardOutput};
 use synod_api::{AmountSat, HashHex, KeyHashHex};
 use synod_explorer_index::explore::TxStatus;
 use synod_explorer_index::pool::script_key;
-use synod_seal::{DelegateHash, OwnerHash, StakeKind, StakeProgram};
+use synod_seal::{OwnerHash, StakeProgram};
 use synod_service::{ApiError, Path};
 
 use crate::http::reply::Refusal;
@@ -32,11 +32,7 @@ pub(crate) async fn show(
     State(explorer): State<Explorer>,
     Path(owner): Path<KeyHashHex>,
 ) -> Result<Json<OwnerRewards>, ApiError> {
-    let program = StakeProgram {
-        kind: StakeKind::Unbonding,
-        owner: OwnerHash(owner.to_bytes()),
-        delegate: DelegateHash([0; 20]),
-    };
+    let program = StakeProgram::reward(OwnerHash(owner.to_bytes()));
     Ok(Json(load(&explorer, &script_key(&program.script())).await?))
 }
 

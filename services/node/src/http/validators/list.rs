@@ -6,12 +6,14 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{
-    DelegateStatus, OutputRef, StakeTotals, Turn, ValidatorBody, ValidatorPage, ValidatorsQuery,
+    DelegateStatus, KeyState, OutputRef, StakeTotals, Turn, ValidatorBody, ValidatorDetails,
+    ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{AmountSat, HashHex, KeyHashHex};
 use synod_engine::{Millis, ValidatorOverview, ValidatorStatus, ValidatorSummary};
 use synod_service::{ApiError, Query};
 
+use super::rewards::Emission;
 use super::slot_schedule;
 use crate::clock;
 use crate::http::error;
@@ -34,7 +36,7 @@ pub(crate) struct Page {
     get, path = "/v1/validators", tag = "validators", operation_id = "listValidators",
     summary = "List validators",
     description = "The validators under `pos` or candidates under `dpos`, greatest stake first, \
-                   with the stake of each and the blocks that it sealed and missed; and the \
+                   with the stake, commission and yield of each and the blocks that it sealed and missed; and the \
                    validators of the next slots.",
     params(ValidatorsQuery),
     responses(
@@ -49,30 +51,37 @@ pub(crate) async fn list_validators(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     slot_schedule(&state)?;
+    let is_shared = state
+        .spec
+        .consensus
+        .engine
+        .settings()
+        .stake()
+        .is_some_and(|stake| !stake.has_legacy_rules());
     let overview = state
         .chain
-        .query(|node, _| {
+        .query(move |node, _| {
             let chain = node.chain();
             let overview = chain.engine().validators(Millis(clock::now_ms()));
             Ok(overview.map(|it| {
-                let issued = chain.rules().issued(it.at.height);
-                (it, issued.to_sat_unsigned())
+                let emission = Emission::new(chain.rules(), &it, is_shared);
+                (it, emission)
             }))
         })
         .await
         .map_err(error::unavailable)?;
-    let (overview, supply) =
+    let (overview, emission) =
         overview.ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
     let engine = state.spec.consensus.engine.name().to_owned();
-    response::json(&headers, &body(engine, &overview, supply, &page)?)
+    response::json(&headers, &body(engine, &overview, &emission, &page)?)
 }
 
 fn body(
     engine: String,
     overview: &ValidatorOverview,
-    supply_sat: u64,
+    emission: &Emission,
     page: &Page,
-) -> Result<ValidatorPage, ApiError> {
+) -> Result<ValidatorPage<ValidatorDetails>, ApiError> {
     let listed = &overview.validators;
     let start = match page.cursor {
         None => 0,
@@ -86,7 +95,9 @@ fn body(
     };
     let end = start.saturating_add(page.limit.count()).min(listed.len());
     let ranked = (1..).zip(listed).skip(start).take(end - start);
-    let validators: Vec<ValidatorBody> = ranked.map(|(rank, it)| validator(rank, it)).collect();
+    let validators: Vec<_> = ranked
+        .map(|(rank, summary)| details(rank, summary, emission))
+        .collect();
     let is_last = end == listed.len();
     let last = validators.last().filter(|_| !is_last);
     Ok(ValidatorPage {
@@ -99,9 +110,9 @@ fn body(
         epoch_slots: overview.epoch_slots.into(),
         seats: overview.seats,
         counted_slots: overview.counted_slots,
-        totals: totals(overview, supply_sat),
+        totals: totals(overview, emission.supply_sat),
         turns: turns(overview),
-        next_cursor: last.map(|it| it.delegate.to_string()),
+        next_cursor: last.map(|last| last.body.delegate.to_string()),
         validators,
     })
 }
@@ -131,6 +142,23 @@ fn turns(overview: &ValidatorOverview) -> Vec<Turn> {
         }
     });
     turns.collect()
+}
+
+fn details(rank: u32, summary: &ValidatorSummary, emission: &Emission) -> ValidatorDetails {
+    let body = validator(rank, summary);
+    let state = match summary.state {
+        ValidatorStatus::Excluded => KeyState::Excluded,
+        _ => body.status.into(),
+    };
+    let mut details = ValidatorDetails::new(body, state);
+    let commission = summary
+        .registration
+        .map(|bond| emission.commission_percent(bond.commission_percent));
+    details.commission_percent = commission;
+    details.rewards_sat = Some(satoshis(emission.rewards_sat(summary.sealed)));
+    details.yield_percent = commission
+        .and_then(|percent| emission.yield_percent(summary.sealed, summary.amount_sat, percent));
+    details
 }
 
 fn validator(rank: u32, validator: &ValidatorSummary) -> ValidatorBody {
