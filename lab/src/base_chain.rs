@@ -97,7 +97,7 @@ impl BaseChain {
         Self::build(spec, coins, Some(Payer::new()))
     }
 
-    fn build(spec: ChainSpec, coins: u32, payer: Option<Payer>) -> Self {
+    pub(crate) fn build(spec: ChainSpec, coins: u32, payer: Option<Payer>) -> Self {
         let coins = coins.min(MAX_COINS);
         let mut maker = Maker {
             author: Author::new(spec.clone(), &[]).paying_to(Payer::new().script()),

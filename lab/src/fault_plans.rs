@@ -45,7 +45,13 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
     let mut random = Random::new(case.seed);
     let member_fault = members::Fault::draw(case).filter(|_| byzantine.unwrap_or(0) == 0);
     let remaining = case.nodes - u8::from(member_fault == Some(members::Fault::Removal));
-    let (engine, tolerated) = (case.engine, tolerated(case.engine, remaining));
+    let is_exodus = stake::is_exodus(case) && byzantine.unwrap_or(0) == 0;
+    let engine = case.engine;
+    let tolerated = if is_exodus {
+        0
+    } else {
+        tolerated(engine, remaining)
+    };
     let byzantine = byzantine.unwrap_or_else(|| {
         let may_have = engine.is_sealed() && engine.tolerates_lies && tolerated > 0;
         if may_have && random.below(BYZANTINE_RUNS) == 0 {
@@ -75,7 +81,10 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
     if let Some(fault) = member_fault {
         drawer.member_fault(fault);
     }
-    let healing = drawer.healing();
+    let mut healing = drawer.healing();
+    if is_exodus {
+        healing.extend(drawer.exodus());
+    }
     FaultPlan {
         byzantine,
         faults: drawer.steps,

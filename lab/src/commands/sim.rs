@@ -1,6 +1,7 @@
 //! `synod sim`: searches for invariant violations and replays simulated runs.
 
 mod replay;
+mod stake;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -10,6 +11,7 @@ use crate::progress::Progress;
 use crate::{Case, Plan, literature, search};
 
 pub use replay::ReplayArgs;
+pub use stake::StakeArgs;
 
 /// The commands.
 #[derive(Subcommand)]
@@ -21,6 +23,8 @@ pub enum SimCommand {
     Replay(ReplayArgs),
     /// Compare simulated results with published values; fails if one is outside its band.
     Literature(LiteratureArgs),
+    /// Run pos or dpos for many slots; print the time per block and the rewards of delegators.
+    Stake(StakeArgs),
 }
 
 /// Arguments of `synod sim literature`.
@@ -75,6 +79,7 @@ pub fn run(command: &SimCommand) -> Result<Output, CommandError> {
     match command {
         SimCommand::Search(args) => find(args),
         SimCommand::Replay(args) => replay::run(args),
+        SimCommand::Stake(args) => Ok(stake::run(args)),
         SimCommand::Literature(args) => super::literature::describe(&literature(args.effort)),
     }
 }

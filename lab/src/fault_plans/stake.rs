@@ -2,13 +2,40 @@
 //!
 //! Large amounts go only to honest nodes that run in the end, and those keep their first bonds. So the faulty nodes
 //! have less than a third of every validator set, and any conflicting finality is a violation.
+//! When everybody unbonds, any node may be the last validator, so those runs have no node that stays faulty.
 
 use super::{Drawer, SECOND};
+use crate::case::Case;
 use crate::plan::Step;
 use crate::plan::stake::{MAX_PERCENT, StakeStep};
 use crate::queue::Micros;
 
+/// In one of so many runs everybody unbonds.
+const EXODUS_RUNS: u64 = 8;
+
+/// Returns whether everybody unbonds in a run. Rules version 1 is known to halt then.
+pub(super) fn is_exodus(case: &Case) -> bool {
+    case.rules > Some(1) && case.seed.is_multiple_of(EXODUS_RUNS)
+}
+
 impl Drawer {
+    /// Every node unbonds during the faults. Returns the steps after the healing: the remaining stake is unbonded, and
+    /// some epochs later a successor bonds, which has to finalize a payment.
+    pub(super) fn exodus(&mut self) -> [(Micros, Step); 4] {
+        for node in self.all.clone() {
+            self.stake_step(0, node, StakeStep::Retire);
+        }
+        self.steps.sort_by_key(|(at, _)| *at);
+        let successor = vec![self.node()];
+        [
+            (60, Step::Stake(self.all.clone(), StakeStep::Retire)),
+            (60, Step::Stake(self.all.clone(), StakeStep::Unbond)),
+            (120, Step::Stake(successor, StakeStep::Bond(100))),
+            (180, Step::Pay(self.all.clone())),
+        ]
+        .map(|(after_s, step)| (self.end + after_s * SECOND, step))
+    }
+
     /// Adds stake changes to the faults. `live` are the honest nodes that run in the end.
     pub(super) fn stake_changes(&mut self, live: &[u32]) {
         for _ in 0..self.random.below(3) {

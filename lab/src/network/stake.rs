@@ -81,7 +81,7 @@ impl Network {
         let delegate = signer.public().delegate_hash();
         let program = StakeProgram {
             kind: StakeKind::Bonded,
-            owner: Owner::new(first).hash(),
+            owner: owner(first, new_key.is_some()).hash(),
             delegate,
         };
         let mut outputs = Vec::new();
@@ -139,10 +139,7 @@ impl Network {
 
     fn unbond(&mut self, at: u32, step: StakeStep, rules: &StakeRules) -> Option<()> {
         let machine = &self.machines[at as usize];
-        let (owner, engine) = (
-            Owner::new(*machine.keys.first()?),
-            self.node(at)?.chain().engine(),
-        );
+        let (first, engine) = (*machine.keys.first()?, self.node(at)?.chain().engine());
         let bonds: Vec<_> = machine
             .signers
             .iter()
@@ -152,6 +149,7 @@ impl Network {
             })
             .collect();
         for (outpoint, coin) in bonds {
+            let owner = owner(first, coin.anchor.is_some());
             let spent = [(outpoint, output(coin.program.script(), coin.amount.sat()))];
             let rest = output(
                 coin.program.unbonding().script(),
@@ -261,6 +259,11 @@ impl Network {
             self.record_violation(Violation::SupplyChanged { height });
         }
     }
+}
+
+/// Returns the owner of a node's bonds or of its delegations. They differ, so that blocks have to share their rewards.
+fn owner(first_key: u8, is_bond: bool) -> Owner {
+    Owner::new(if is_bond { first_key } else { first_key | 0x80 })
 }
 
 /// Returns the Unix time of the later statement's slot or target epoch.

@@ -1,7 +1,7 @@
 //! Stake changes during faults, under both versions of the stake rules.
 
 use synod_engine::ValidatorStatus;
-use synod_lab::{Case, Network, Step, search};
+use synod_lab::{Case, Network, StakingRun, Step, search};
 
 const SECOND: u64 = 1_000_000;
 /// Node 0 gains more than two thirds of the stake and of the seats.
@@ -115,4 +115,29 @@ fn random_faults_with_stake_changes_violate_no_invariant() {
         search(&first, None, runs, drop).map(|found| format!("{}: {}", found.violation, found.case))
     });
     assert_eq!(found, [None, None]);
+}
+
+#[test]
+fn a_successor_takes_over_after_everybody_has_unbonded() {
+    let plan = "20s retire all; 100s bond 2 100%; 160s pay all";
+    assert_eq!(violation(&format!("pos rules=1: {plan}")), Some("stuck"));
+    for engine in ["pos", "dpos"] {
+        assert_eq!(
+            violation(&format!("{engine} rules=2: {plan}")),
+            None,
+            "{engine}"
+        );
+    }
+}
+
+#[test]
+fn delegators_earn_their_share_of_the_stake_less_the_commission() {
+    for engine in synod_registry::staked() {
+        let mut run = StakingRun::start(engine);
+        assert_eq!(run.advance(60), 60);
+        // They have 1, 2 and 4 of 8 parts, and the commission is a tenth.
+        for (share, expected) in run.shares().iter().zip([11.25, 22.5, 45.0]) {
+            assert!((share.rewards_percent - expected).abs() < 1e-4, "{share:?}");
+        }
+    }
 }
