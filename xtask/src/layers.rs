@@ -210,6 +210,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet-hot",
         &[
+            "synod-webhooks",
             "synod-api",
             "synod-records",
             "synod-schema",
@@ -221,6 +222,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet-service",
         &[
+            "synod-webhooks",
             "synod-api",
             "synod-records",
             "synod-service",

@@ -1,10 +1,10 @@
-//! The task that immediately syncs wallets with an open event stream.
+//! The task that immediately syncs the open wallets that have an event stream or webhooks.
 
 use std::{sync::Arc, time::Duration};
 
 use synod_service::Shutdown;
 
-use super::{CHANGE_WAIT, Wallets, sync_open};
+use super::{CHANGE_WAIT, OpenWallet, Wallets, sync_open};
 
 /// The pause between two polls, which batches changes in quick succession.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -17,7 +17,10 @@ pub(super) async fn follow(wallets: Arc<Wallets>, retry: Duration, shutdown: Shu
     let mut shown: Option<String> = None;
     while !shutdown.is_stopping() {
         let news = async {
-            wallets.wait_for_listener().await;
+            tokio::select! {
+                () = wallets.wait_for_listener() => {}
+                () = wallets.webhooks.wait_for_any() => {}
+            }
             explorer.state(shown.as_deref(), wait).await
         };
         let state = tokio::select! {
@@ -27,7 +30,7 @@ pub(super) async fn follow(wallets: Arc<Wallets>, retry: Duration, shutdown: Shu
         let pause = match state {
             Ok(None) => return,
             Ok(state) if state == shown => PAUSE,
-            Ok(state) if sync_open(wallets.wallets_with_listeners(), explorer, &shutdown).await => {
+            Ok(state) if sync_open(subscribed(&wallets).await, explorer, &shutdown).await => {
                 shown = state;
                 PAUSE
             }
@@ -42,4 +45,12 @@ pub(super) async fn follow(wallets: Arc<Wallets>, retry: Duration, shutdown: Shu
             () = tokio::time::sleep(pause) => {}
         }
     }
+}
+
+async fn subscribed(wallets: &Wallets) -> Vec<Arc<OpenWallet>> {
+    let mut subscribed = wallets.open_with_webhooks().await;
+    subscribed.extend(wallets.wallets_with_listeners());
+    subscribed.sort_by_key(Arc::as_ptr);
+    subscribed.dedup_by_key(|wallet| Arc::as_ptr(wallet));
+    subscribed
 }

@@ -19,6 +19,7 @@ mod stores;
 mod sweep;
 mod tokens;
 mod wallets;
+mod webhooks;
 
 use synod_service::{body_limit, idempotent, routes};
 use synod_wallet_core::labels::MAX_LABEL_FILE_BYTES;
@@ -46,6 +47,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(labels::export))
         .merge(label_files())
         .merge(raw::routes())
+        .merge(webhooks::routes())
         .merge(payouts::routes())
         .routes(routes!(contracts::compile))
         .routes(routes!(contracts::status))

@@ -1,7 +1,7 @@
 //! The wallet service: wallets over REST.
 //!
 //! Routes:
-//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/psbts|/payments|/payouts|/stake|/stores|/reserves|/contracts|/signers]]`,
+//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/webhooks|/psbts|/payments|/payouts|/stake|/stores|/reserves|/contracts|/signers]]`,
 //! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
 //! health, metrics and documentation. Files: the wallet directory (see `synod-wallet-hot`), and `wallet.token` (0600) in the data
 //! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
@@ -13,6 +13,7 @@ mod coins;
 mod contracts;
 mod error;
 mod examples;
+mod feed;
 mod follow;
 mod http;
 mod listings;
@@ -24,6 +25,7 @@ mod spend;
 mod stake;
 mod sweep;
 mod wallets;
+mod webhooks;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
@@ -139,6 +141,7 @@ pub(crate) struct AppState {
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
         (name = "payouts", description = "A queue that pays many recipients per transaction"),
         (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
+        (name = "webhooks", description = "Signed messages about all payments of a wallet"),
         (name = "records", description = "Writes to key-value stores; the explorer serves the reads"),
         (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
         (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
@@ -215,6 +218,7 @@ async fn sync_and_serve(
     let app = router(config.clone(), state, token, (health, metrics));
     let maintenance =
         tokio::spawn(Arc::clone(&wallets).maintain(config.sync_interval, shutdown.clone()));
+    let webhooks = tokio::spawn(webhooks::deliver(Arc::clone(&wallets), shutdown.clone()));
     let follow = tokio::spawn(follow::follow(
         Arc::clone(&wallets),
         config.sync_interval,
@@ -229,6 +233,7 @@ async fn sync_and_serve(
     let served = serve(listener, app, shutdown, config.limits.clone()).await;
     // The tasks end with the shutdown that ended the listener; their panic would be a bug to show.
     sync.await.map_err(std::io::Error::other)?;
+    webhooks.await.map_err(std::io::Error::other)?;
     follow.await.map_err(std::io::Error::other)?;
     maintenance.await.map_err(std::io::Error::other)?;
     payouts.await.map_err(std::io::Error::other)?;

@@ -11,6 +11,12 @@ synod_service::problems! {
         Refused = 422,
     }
 
+    /// Why a webhook is not added.
+    WebhookProblem {
+        /// The URL, the secret or the number of confirmations cannot be used, or the wallet has too many webhooks
+        Invalid = 422 => "bad-webhook",
+    }
+
     /// Why no wallet is made.
     CreateProblem {
         /// A wallet with this name already exists

@@ -6,14 +6,17 @@ mod backup;
 mod closed;
 mod double_spend;
 mod error;
-mod events;
+pub(crate) mod events;
 mod listeners;
 mod manage;
 mod messages;
 mod open_wallet;
 mod psbts;
+mod refresh;
 mod registry;
+mod reporter;
 pub(super) mod restart;
+mod subscriptions;
 mod test_wallets;
 pub(crate) mod tokens;
 mod unlocked;
@@ -28,7 +31,11 @@ use synod_service::{RateLimiter, Shutdown};
 use synod_wallet_core::{
     contract::ContractFile, descriptors::Descriptors, keystore::Keystore, wallet::Balance,
 };
-use synod_wallet_hot::{explorer::Explorer, holdings::Holdings, hot::HotWallet};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    holdings::Holdings,
+    hot::{HotError, HotWallet},
+};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     home::{Home, WalletKind, WalletName},
@@ -45,10 +52,12 @@ use self::{
 pub use self::{
     error::WalletsError,
     manage::{CreatedWallet, NewKeys},
-    open_wallet::{OpenWallet, SYNC_AGE},
+    open_wallet::OpenWallet,
+    refresh::SYNC_AGE,
     registry::KEEP_OPEN,
     unlocked::MAX_UNLOCKED,
 };
+use crate::{feed::Feed, webhooks::Webhooks};
 
 /// How often a balance is read while stake or contracts keep changing; then the request gets 503.
 const MAX_BALANCE_READS: usize = 10;
@@ -63,6 +72,8 @@ pub struct Wallets {
     /// Passphrase attempts by wallet. Locked during an attempt, so that attempts run one at a time.
     attempts: Mutex<RateLimiter<String>>,
     listeners: Listeners,
+    feed: Arc<Feed>,
+    pub(crate) webhooks: Arc<Webhooks>,
     /// Locked before `registry`.
     test_wallets: Mutex<test_wallets::TestWallets>,
 }
@@ -77,6 +88,8 @@ impl Wallets {
             registry: Mutex::default(),
             attempts: Mutex::new(RateLimiter::new(PASSPHRASE_ATTEMPTS)),
             listeners: Listeners::default(),
+            feed: Arc::default(),
+            webhooks: Arc::default(),
             test_wallets: Mutex::default(),
         }
     }
@@ -242,6 +255,8 @@ impl Wallets {
             opening.birthday,
         )
         .await?;
+        let webhooks = hot.webhooks().list().await.map_err(HotError::from)?;
+        self.webhooks.register(name, &webhooks);
         registry.closed.remove(name);
         let has_new_keys = opening.unlocked.is_some();
         // While the wallet was closed, the command line may have given its name to another.
@@ -259,11 +274,15 @@ impl Wallets {
                 Some(retained) => retained.keys,
                 None => Arc::new(opening.unlocked.into()),
             },
-            synced: Mutex::new(None),
+            synced: Mutex::default(),
+            feed: Arc::clone(&self.feed),
             needs_sync: false.into(),
             outputs: Default::default(),
             transactions: Default::default(),
             watch: OnceLock::new(),
+            reporter: Mutex::default(),
+            has_webhooks: (!webhooks.is_empty()).into(),
+            webhooks: Arc::clone(&self.webhooks),
             closed: Shutdown::new(),
         };
         let wallet = Arc::new(wallet);

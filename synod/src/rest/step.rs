@@ -31,7 +31,7 @@ async fn run(
     let (turn, context) = (state.take_turn().await, RequestContext::current());
     let step = async move {
         let _turn = turn;
-        // Webhooks and wallets compare states, so they would miss a payment that this step confirms or removes.
+        // An explorer that is behind its node would first see a payment in the block that this step mines.
         state.publish_events().await;
         let response = match context {
             Some(context) => context.scope(next.run(request)).await,

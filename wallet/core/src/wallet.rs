@@ -21,6 +21,7 @@ mod effective_rate;
 mod esplora;
 mod funding;
 mod notes;
+mod observe;
 mod own;
 mod payments;
 mod preconditions;
@@ -56,6 +57,7 @@ pub use self::{
     conflicts::Conflicts,
     delivery::Obstacle,
     funding::{Funding, MAX_NAMED_COINS},
+    observe::{Location, Observation, Observed},
     payments::{Direction, Progress},
     preconditions::Preconditions,
     raw::{Funded, RawFunding},
@@ -63,8 +65,8 @@ pub use self::{
     size::MAX_TRANSACTION_VB,
     stake::{MAX_STAKE_INPUTS, StakeAction, StakePlan, own_scripts},
     stake_bump::{StakeReplacement, is_stake_transaction, stake_tag},
-    sync::{ScriptQuery, ScriptUpdate, SyncPosition, SyncRun},
-    views::{Balance, CoinView, HistoryEntry, TransactionHeights, TransactionState},
+    sync::{Applied, ChainChange, NewScripts, ScriptQuery, ScriptUpdate, SyncPosition, SyncRun},
+    views::{Balance, CoinView, HistoryEntry, TransactionState},
 };
 use self::{
     blocks::KnownBlocks,

@@ -6,6 +6,7 @@
 mod batch_sync;
 mod contract;
 pub mod discover;
+mod feed;
 mod http;
 mod records;
 mod scan;
@@ -34,6 +35,7 @@ use synod_wallet_core::{
 };
 
 pub use self::contract::{ContractSpend, ContractState, MAX_CONTRACT_TRANSACTIONS};
+pub use self::feed::FeedPage;
 
 /// Requests that run at a time in one sync.
 const PARALLEL_REQUESTS: usize = 4;

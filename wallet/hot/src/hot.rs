@@ -12,6 +12,7 @@ mod contracts;
 mod data;
 mod delivery;
 mod double_spend;
+mod feed;
 mod history;
 mod labels;
 mod locks;
@@ -41,9 +42,7 @@ use synod_wallet_core::{
     bitcoin::{BlockHash, Psbt, Txid},
     descriptors::Descriptors,
     keystore::KeystoreError,
-    wallet::{
-        Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress, TransactionHeights, Wallet,
-    },
+    wallet::{Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress, Wallet},
 };
 use tokio::sync::Mutex;
 
@@ -277,23 +276,6 @@ impl HotWallet {
     /// When the database fails.
     pub async fn history(&self) -> Result<Vec<HistoryEntry>, HotError> {
         Ok(self.lock().await?.state.wallet.history())
-    }
-
-    /// Returns the balance and the heights of the transactions, with those that are new since an earlier look or at
-    /// another height, the lowest first. Transactions that syncs do not follow are left out.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn changes_since(
-        &self,
-        before: &TransactionHeights,
-    ) -> Result<(Balance, TransactionHeights, Vec<HistoryEntry>), HotError> {
-        let locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
-        let (mut heights, mut changed) = (wallet.heights(), wallet.history_since(before));
-        heights.retain(|txid, _| before.contains_key(txid) || wallet.is_followed(*txid));
-        changed.retain(|entry| heights.contains_key(&entry.txid));
-        Ok((wallet.balance(), heights, changed))
     }
 
     /// Returns the height of the chain as the wallet has seen it.

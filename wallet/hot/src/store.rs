@@ -17,6 +17,7 @@ mod row;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod webhooks;
 mod work;
 
 use std::{
@@ -44,6 +45,7 @@ pub use self::{
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
     payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
+    webhooks::{Reported, Webhook, WebhookStore},
     work::{Summary, Work},
 };
 pub(crate) use self::{
@@ -108,6 +110,11 @@ static SCHEMA: Schema = Schema::new(
             10,
             "payouts",
             include_str!("../../../migrations/wallet/0010_payouts.sql"),
+        ),
+        (
+            11,
+            "webhooks",
+            include_str!("../../../migrations/wallet/0011_webhooks.sql"),
         ),
     ],
 );
@@ -318,7 +325,7 @@ impl Store {
     }
 
     /// Stores what a sync found, how far it got, and when it was. Returns the new revision; `None` when the sync found
-    /// nothing. `arrived` are unsent payments that the network has.
+    /// nothing. `order` is that of the new transactions, where known; `arrived` are unsent payments that the network has.
     ///
     /// Correctness: a sync restarts when another process has written meanwhile. One that found nothing must not count as a
     /// write, or concurrent syncs would restart each other forever.
@@ -328,6 +335,7 @@ impl Store {
     pub async fn save_sync(
         &self,
         changes: Option<&ChangeSet>,
+        order: &[Txid],
         position: SyncPosition,
         arrived: &[Txid],
         now: u64,
@@ -347,6 +355,7 @@ impl Store {
         }
         let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Settlement::Accepted)));
         let revision = self.write(async |connection| {
+            payment_list::append_all(connection, order).await?;
             save_changes(connection, changes).await?;
             delivery::end_deliveries(connection, &accepted).await?;
             let update = "UPDATE wallet SET synced_at = ?, synced_height = ?, watched_external = ?, \

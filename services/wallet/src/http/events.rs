@@ -6,11 +6,13 @@ use axum::{
     response::Response,
 };
 use futures_util::{StreamExt, stream};
-use synod_api::wallet::{FullWalletEvent, WalletEvent, WalletEventKind};
+use synod_api::wallet::{WalletEvent, WalletEventKind};
 use synod_service::{ApiError, EventRequest, Path};
 use synod_wallet_hot::responses::balance_body;
 
-use crate::{AppState, OpenWallet, error::of_hot, problems::WalletProblem};
+use crate::{
+    AppState, OpenWallet, error::of_hot, problems::WalletProblem, wallets::events::EventBody,
+};
 
 /// Stream a wallet's events
 ///
@@ -29,7 +31,7 @@ use crate::{AppState, OpenWallet, error::of_hot, problems::WalletProblem};
         ("last_event_id" = Option<u64>, Query, description = "Alternative to the header Last-Event-ID."),
     ),
     responses(
-        (status = 200, description = "The stream; each event's data is one object.", body = FullWalletEvent, content_type = "text/event-stream"),
+        (status = 200, description = "The stream; each event's data is one object.", body = EventBody, content_type = "text/event-stream"),
         WalletProblem,
     ),
 )]

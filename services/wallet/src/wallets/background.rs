@@ -129,7 +129,7 @@ impl Wallets {
             }
             match self.inspect(&mut registry, name).await {
                 Ok(closed) if closed.is_discovered && closed.work.contains(&Work::Sync) => {
-                    discovered.push(name.clone())
+                    discovered.push(name.clone());
                 }
                 Err(error) if reported.insert(name.clone()) => {
                     tracing::warn!(wallet = name, %error, "the wallet is unreadable; its stored payments are not sent");

@@ -1,63 +1,66 @@
 //! A wallet's event log. It is created for the first subscriber; until then no changes are tracked.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::HashMap;
 
-use synod_api::{
-    HashHex,
-    wallet::{FullWalletEvent, WalletEvent, WalletEventKind as Kind, WalletPayment},
-};
+use serde::Serialize;
+use synod_api::wallet::{FullWalletPayment, WalletEvent, WalletEventKind as Kind};
 use synod_service::{ApiError, EventLog};
 use synod_wallet_core::{
     bitcoin::Txid,
-    wallet::{Balance, HistoryEntry, TransactionHeights},
+    wallet::{Balance, Location, Observation, Observed},
 };
 use synod_wallet_hot::{
     explorer::Explorer,
     responses::{amount, balance_body, txid_hex},
 };
-use tokio::sync::Mutex;
+use utoipa::ToSchema;
 
 use super::OpenWallet;
-use crate::error::of_hot;
 
 /// Events that a listener can be behind before it has to read everything again.
 const MAX_EVENTS: usize = 10_000;
-/// How long events wait for the explorer's details of their payments; then they go out with what the wallet knows.
-const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A wallet's events since the first subscription.
-pub(super) struct WalletEvents {
-    pub(super) log: EventLog,
-    seen: Mutex<Option<Seen>>,
-}
-
-impl From<EventLog> for WalletEvents {
-    fn from(log: EventLog) -> Self {
-        let seen = Mutex::default();
-        Self { log, seen }
-    }
-}
-
-impl std::fmt::Debug for WalletEvents {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("WalletEvents").finish_non_exhaustive()
-    }
+/// An event of a wallet with the payment that it is about: `GET /v1/wallets/{name}/events`.
+#[derive(Serialize, ToSchema)]
+#[schema(as = FullWalletEvent)]
+pub(crate) struct EventBody {
+    /// The event.
+    #[serde(flatten)]
+    event: WalletEvent,
+    /// The payment after the event; present in `payment`, `confirmed`, `unconfirmed` and `replaced`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    payment: Option<FullWalletPayment>,
 }
 
 /// The state that the published events describe.
-struct Seen {
+#[derive(Debug, Default)]
+pub(super) struct Seen {
     balance: Balance,
-    heights: TransactionHeights,
+    transactions: HashMap<Txid, Observed>,
+}
+
+impl Seen {
+    pub(super) fn new(observation: &Observation) -> Self {
+        let mut seen = Self::default();
+        seen.update(observation);
+        seen
+    }
+
+    fn update(&mut self, observation: &Observation) {
+        self.balance = observation.balance;
+        self.transactions.extend(
+            observation
+                .transactions
+                .iter()
+                .map(|observed| (observed.txid, *observed)),
+        );
+    }
 }
 
 impl OpenWallet {
     /// Returns the wallet's events from now on, or since the first call.
     pub(crate) async fn events(&self) -> &EventLog {
-        let new = || WalletEvents {
-            log: EventLog::new(MAX_EVENTS),
-            seen: Mutex::default(),
-        };
-        let log = &self.watch.get_or_init(new).log;
+        let log = self.watch.get_or_init(|| EventLog::new(MAX_EVENTS));
         self.announce_changes(None).await;
         log
     }
@@ -67,102 +70,65 @@ impl OpenWallet {
         &self.closed
     }
 
-    /// Publishes the changes since the last call.
-    pub(super) async fn announce_changes(&self, explorer: Option<&Explorer>) {
-        let Some(watch) = self.watch.get() else {
-            return;
-        };
-        let mut seen = watch.seen.lock().await;
-        let told = async {
-            let none = TransactionHeights::new();
-            let before = seen.as_ref().map_or(&none, |before| &before.heights);
-            let looked = self.hot.changes_since(before).await;
-            let (balance, heights, changed) = looked.map_err(of_hot)?;
-            let now = Seen { balance, heights };
-            if let Some(before) = &*seen {
-                let events = new_events(before, &now, &changed)?;
-                let txids: Vec<Txid> = events.iter().filter_map(|(txid, _)| *txid).collect();
-                let payments = self.payments_of_events(&txids, explorer).await?;
-                for (txid, kind) in events {
-                    let payment = txid.and_then(|txid| payments.get(&txid_hex(txid)).cloned());
-                    let name = kind.name();
-                    let event = |id| FullWalletEvent {
-                        event: WalletEvent { id, kind },
-                        payment,
-                    };
-                    watch
-                        .log
-                        .publish("wallet", name, event)
-                        .map_err(ApiError::internal)?;
-                }
-            }
-            *seen = Some(now);
-            Ok::<_, ApiError>(())
-        };
-        if let Err(error) = told.await {
-            // The next change brings what is missing now.
-            tracing::warn!(wallet = self.hot.name(), %error, "events delayed");
-        }
-    }
-
-    async fn payments_of_events(
+    /// Publishes the difference between the last state and the observed one.
+    pub(super) async fn publish(
         &self,
-        txids: &[Txid],
+        log: &EventLog,
+        seen: &mut Seen,
+        observation: &Observation,
         explorer: Option<&Explorer>,
-    ) -> Result<BTreeMap<HashHex, WalletPayment>, ApiError> {
-        let detailed = self.hot.describe_payments(txids, explorer);
-        let payments = match tokio::time::timeout(DETAILS_TIMEOUT, detailed).await {
-            Ok(Ok(payments)) => payments,
-            _ => self
-                .hot
-                .describe_payments(txids, None)
-                .await
-                .map_err(of_hot)?,
-        };
-        Ok(payments
-            .into_iter()
-            .map(|full| (full.txid, full.payment))
-            .collect())
+    ) -> Result<(), ApiError> {
+        let (mut events, mut txids) = (Vec::new(), Vec::new());
+        for observed in &observation.transactions {
+            let kinds = new_events(seen.transactions.get(&observed.txid), observed)?;
+            txids.extend((!kinds.is_empty()).then_some(observed.txid));
+            events.extend(
+                kinds
+                    .into_iter()
+                    .map(|kind| (Some(txid_hex(observed.txid)), kind)),
+            );
+        }
+        if seen.balance != observation.balance {
+            let balance = balance_body(&observation.balance)?;
+            events.push((None, Kind::Balance { balance }));
+        }
+        let payments = self.event_payments(&txids, explorer).await?;
+        for (txid, kind) in events {
+            let payment = txid.and_then(|txid| payments.get(&txid).cloned());
+            let name = kind.name();
+            let event = |id| EventBody {
+                event: WalletEvent { id, kind },
+                payment,
+            };
+            log.publish("wallet", name, event)
+                .map_err(ApiError::internal)?;
+        }
+        seen.update(observation);
+        Ok(())
     }
 }
 
-/// Compares two looks at a wallet: what is gone, what is new or moved, the balance. Each event comes with its transaction.
-fn new_events(
-    before: &Seen,
-    now: &Seen,
-    changed: &[HistoryEntry],
-) -> Result<Vec<(Option<Txid>, Kind)>, ApiError> {
+/// Lists the events between two states of a transaction.
+fn new_events(before: Option<&Observed>, now: &Observed) -> Result<Vec<Kind>, ApiError> {
+    let (txid, height) = (txid_hex(now.txid), now.height());
+    let was_counted = before.is_some_and(|before| before.is_counted);
+    let is_short_lived = before.is_none() && now.location == Location::Gone;
     let mut events = Vec::new();
-    for gone in before
-        .heights
-        .keys()
-        .filter(|it| !now.heights.contains_key(*it))
-    {
-        let txid = txid_hex(*gone);
-        events.push((Some(*gone), Kind::Replaced { txid }));
+    if is_short_lived || (now.is_counted && !was_counted) {
+        events.push(Kind::Payment {
+            txid,
+            received_sat: amount(now.received_sat)?,
+            sent_sat: amount(now.sent_sat)?,
+            height,
+        });
     }
-    for entry in changed {
-        let txid = txid_hex(entry.txid);
-        let is_new = !before.heights.contains_key(&entry.txid);
-        if is_new {
-            let kind = Kind::Payment {
-                txid,
-                received_sat: amount(entry.received_sat)?,
-                sent_sat: amount(entry.sent_sat)?,
-                height: entry.height,
-            };
-            events.push((Some(entry.txid), kind));
-        }
-        // Whether the wallet saw a payment before its block depends on timing; `confirmed` must not.
-        match entry.height {
-            Some(height) => events.push((Some(entry.txid), Kind::Confirmed { txid, height })),
-            None if is_new => {}
-            None => events.push((Some(entry.txid), Kind::Unconfirmed { txid })),
-        }
-    }
-    if before.balance != now.balance {
-        let balance = balance_body(&now.balance)?;
-        events.push((None, Kind::Balance { balance }));
+    if is_short_lived || (was_counted && !now.is_counted) {
+        events.push(Kind::Replaced { txid });
+    } else if before.and_then(Observed::height) != height {
+        events.push(match height {
+            Some(height) => Kind::Confirmed { txid, height },
+            None => Kind::Unconfirmed { txid },
+        });
     }
     Ok(events)
 }

@@ -1,15 +1,12 @@
-//! One open wallet of the service: paying and syncing.
+//! One open wallet of the service.
 
-use std::{
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::{Duration, Instant},
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicBool, Ordering},
 };
 
 use synod_api::wallet::raw::WalletState;
-use synod_service::Shutdown;
+use synod_service::{EventLog, Shutdown};
 use synod_wallet_core::{
     descriptors::DescriptorError,
     keys::AccountKeys,
@@ -17,17 +14,13 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::{HotError, HotWallet, Order, Paid, PayRequest},
+    hot::{HotWallet, Order, Paid, PayRequest},
 };
 use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
 
-use super::{WalletsError, events::WalletEvents, unlocked::KeySlot};
-use crate::listings::Listings;
-
-/// With an explorer that does not notify of changes, a wallet that was synced this recently is not synced
-/// again before it is read.
-pub const SYNC_AGE: Duration = Duration::from_millis(200);
+use super::{WalletsError, refresh::SyncState, reporter::Reporter, unlocked::KeySlot};
+use crate::{feed::Feed, listings::Listings, webhooks::Webhooks};
 
 /// One open wallet.
 #[derive(Debug)]
@@ -38,24 +31,21 @@ pub struct OpenWallet {
     /// Whether its payments leave nothing to chance.
     pub(super) is_repeatable: bool,
     pub(super) unlocked: KeySlot,
-    pub(super) synced: Mutex<Option<LastSync>>,
+    pub(super) synced: Mutex<SyncState>,
+    pub(super) feed: Arc<Feed>,
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
     pub(crate) outputs: Listings<WalletState, RawCoin>,
     pub(crate) transactions: Listings<(), RawTransaction>,
     /// Created for the first subscriber.
-    pub(super) watch: OnceLock<WalletEvents>,
+    pub(super) watch: OnceLock<EventLog>,
+    /// Locked after `synced`.
+    pub(super) reporter: Mutex<Reporter>,
+    pub(super) has_webhooks: AtomicBool,
+    pub(super) webhooks: Arc<Webhooks>,
     /// Ends streams when the wallet is renamed or deleted.
     pub(super) closed: Shutdown,
-}
-
-/// The last sync of a wallet.
-#[derive(Debug)]
-pub(super) struct LastSync {
-    at: Instant,
-    /// What the explorer showed then, as its state.
-    shown: Option<String>,
 }
 
 impl OpenWallet {
@@ -118,38 +108,5 @@ impl OpenWallet {
         }
         self.announce_changes(None).await;
         paid
-    }
-
-    /// Syncs the wallet, unless the explorer's state is unchanged since the last sync.
-    ///
-    /// # Errors
-    /// When a request to the explorer fails.
-    pub async fn refresh(&self, explorer: &Explorer) -> Result<(), WalletsError> {
-        let requested = Instant::now();
-        let mut synced = self.synced.lock().await;
-        if self.needs_sync.swap(false, Ordering::Relaxed) {
-            *synced = None;
-        }
-        if let Some(last) = &*synced {
-            let is_current = match &last.shown {
-                // Callers that have waited together share one sync.
-                _ if last.at > requested => true,
-                Some(_) => {
-                    let state = explorer.state(None, Duration::ZERO).await;
-                    state.map_err(HotError::from)? == last.shown
-                }
-                None => explorer.is_plain() && last.at.elapsed() < SYNC_AGE,
-            };
-            if is_current {
-                return Ok(());
-            }
-        }
-        // A sync that breaks off leaves the wallet to be synced again.
-        *synced = None;
-        let at = Instant::now();
-        let shown = self.hot.refresh(explorer).await?;
-        self.announce_changes(Some(explorer)).await;
-        *synced = Some(LastSync { at, shown });
-        Ok(())
     }
 }

@@ -1,18 +1,23 @@
-//! What `synod up` carries across the restart for a snapshot: unlocked keys and event logs. Both stay in memory.
+//! What `synod up` carries across the restart for a snapshot: unlocked keys, event logs and webhook sequence numbers.
 
-use std::sync::PoisonError;
+use std::sync::{Arc, PoisonError};
 
 use synod_service::EventLog;
 use synod_wallet_core::descriptors::Descriptors;
+use synod_wallet_hot::store::Work;
 
 use super::{
     Wallets,
     unlocked::{UnlockedKeys, current_keys},
 };
+use crate::webhooks::Webhooks;
 
 /// The wallets that were unlocked or had subscribers when a service stopped.
 #[derive(Default)]
-pub struct SuspendedWallets(Vec<SuspendedWallet>);
+pub struct SuspendedWallets {
+    wallets: Vec<SuspendedWallet>,
+    webhooks: Arc<Webhooks>,
+}
 
 struct SuspendedWallet {
     name: String,
@@ -22,10 +27,11 @@ struct SuspendedWallet {
 }
 
 impl Wallets {
-    /// Syncs the wallets that have an event log, so that it has all changes up to now.
+    /// Syncs the wallets that have an event log or webhooks, so that these have all changes up to now.
     pub async fn publish_events(&self) {
-        for wallet in self.open_ones().await {
-            if wallet.watch.get().is_some()
+        let mut round = self.round(Work::Sync).await;
+        while let Some(wallet) = round.next().await {
+            if wallet.is_observed()
                 && let Err(error) = wallet.refresh(self.explorer()).await
             {
                 tracing::debug!(wallet = wallet.hot().name(), %error, "events delayed");
@@ -45,7 +51,7 @@ impl Wallets {
                 .unlocked()
                 .ok()
                 .filter(|keys| keys.keystore.is_some()),
-            events: wallet.watch.get().map(|events| events.log.clone()),
+            events: wallet.watch.get().cloned(),
         });
         let closed = registry
             .retained
@@ -60,12 +66,25 @@ impl Wallets {
         let needed = closed
             .chain(suspended)
             .filter(|wallet| wallet.keys.is_some() || wallet.events.is_some());
-        SuspendedWallets(needed.collect())
+        SuspendedWallets {
+            wallets: needed.collect(),
+            webhooks: Arc::clone(&self.webhooks),
+        }
     }
 
-    /// Unlocks wallets until their old deadlines, and continues their event logs.
+    /// Unlocks wallets until their old deadlines, and continues their event logs and webhooks.
     pub async fn resume(&self, suspended: &SuspendedWallets, is_reverted: bool) {
-        for old in &suspended.0 {
+        self.webhooks.inherit(&suspended.webhooks);
+        let names = self.webhooks.wallets.borrow().clone();
+        for name in names {
+            if let Ok(wallet) = self.find(&name).await
+                && is_reverted
+                && let Err(error) = wallet.announce_revert().await
+            {
+                tracing::warn!(wallet = name, %error, "webhooks were not notified of the revert");
+            }
+        }
+        for old in &suspended.wallets {
             // After a revert the name may be unknown, or belong to other keys.
             let found = self.find(&old.name).await.ok();
             let Some(wallet) = found.filter(|new| *new.hot().descriptors() == old.descriptors)
@@ -80,7 +99,7 @@ impl Wallets {
                 wallet.lock_in_time();
             }
             if let Some(log) = &old.events {
-                wallet.watch.get_or_init(|| log.clone().into());
+                wallet.watch.get_or_init(|| log.clone());
                 // The stored state is what later events are relative to.
                 wallet.announce_changes(None).await;
                 if is_reverted {

@@ -5,6 +5,8 @@
 //! newly derived scripts, then the changes of all scripts. It may stop, and other operations may store their changes, between
 //! any two responses.
 
+mod feed;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
@@ -16,6 +18,7 @@ use bdk_wallet::{
     chain::{BlockId, ConfirmationBlockTime},
 };
 
+pub use self::feed::{Applied, ChainChange, NewScripts};
 use super::{LOOKAHEAD, Wallet, WalletError};
 
 /// The most scripts that are queried at once.
@@ -80,8 +83,6 @@ pub struct SyncRun {
     gap: u32,
     starts_over: bool,
     takes_new_network: bool,
-    /// Whether it ends after the new scripts; cleared when one of them has a transaction.
-    skips_watched: bool,
     /// Whether the blocks that were known before a full scan have been compared with the explorer's chain.
     has_checked_blocks: bool,
     stage: Stage,
@@ -119,7 +120,6 @@ impl SyncRun {
             gap: LOOKAHEAD,
             starts_over: false,
             takes_new_network: false,
-            skips_watched: false,
             has_checked_blocks: false,
             stage: Stage::NewScripts(BTreeMap::new()),
             page: None,
@@ -133,13 +133,10 @@ impl SyncRun {
         }
     }
 
-    /// Begins a sync that queries only new scripts, unless one of them was used. The caller follows the others by other means.
-    #[must_use]
-    pub fn new_scripts_only() -> Self {
-        Self {
-            skips_watched: true,
-            ..Self::new()
-        }
+    /// Returns whether the last query asked what is new on the first scripts. When the sync ends, the wallet has all changes
+    /// up to the last response to such a query.
+    pub fn is_at_first_scripts(&self) -> bool {
+        self.stage == Stage::Incremental && self.start == 0
     }
 
     /// Looks at every script again, until so many in a row were never used.
@@ -202,14 +199,6 @@ impl Wallet {
         }
     }
 
-    /// Returns whether the history of some scripts has yet to be queried.
-    pub fn needs_history(&self) -> bool {
-        self.position.height.is_none()
-            || KEYCHAINS
-                .into_iter()
-                .any(|keychain| self.watched(keychain) < self.scripts_end(keychain, LOOKAHEAD))
-    }
-
     /// Forgets the blocks that neither confirm a transaction nor are near the tip.
     pub(super) fn thin_blocks(&mut self) {
         self.blocks.thin(
@@ -256,9 +245,6 @@ impl Wallet {
                     known_blocks: run.page.into_iter().collect(),
                     known_txids: Vec::new(),
                 });
-            }
-            if run.skips_watched && self.position.height.is_some() {
-                return None;
             }
             run.stage = Stage::Incremental;
             run.restart_queries();
@@ -454,7 +440,6 @@ impl Wallet {
 
     /// Applies the history of scripts that are queried for the first time.
     fn accept_past(&mut self, run: &mut SyncRun, news: ScriptUpdate) {
-        run.skips_watched &= news.confirmed.is_empty() && news.pending.is_empty();
         if let Some(synced) = self.position.height {
             // What is later comes with the updates of all scripts.
             let mut heights = news.confirmed.iter().map(|(_, it)| it.block_id.height);

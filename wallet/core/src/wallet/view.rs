@@ -56,6 +56,8 @@ pub(super) struct ViewCache {
     current: OnceLock<CanonicalView>,
     /// The previous view, and the transactions that have changed since.
     outdated: Mutex<Option<(CanonicalView, BTreeSet<Txid>)>>,
+    /// The transactions that have changed since [`Self::take_unobserved`]; `None` if all may have.
+    unobserved: Option<BTreeSet<Txid>>,
 }
 
 impl ViewCache {
@@ -72,12 +74,20 @@ impl ViewCache {
 
     /// Records that a transaction is new or has another state.
     pub(super) fn mark_changed(&mut self, txid: Txid) {
+        if let Some(unobserved) = &mut self.unobserved {
+            unobserved.insert(txid);
+        }
         if let Some(view) = self.current.take() {
             self.outdated = Mutex::new(Some((view, BTreeSet::new())));
         }
         if let Ok(Some((_, changed))) = self.outdated.get_mut() {
             changed.insert(txid);
         }
+    }
+
+    /// Returns the transactions that have changed since the last call; `None` if all may have.
+    pub(super) fn take_unobserved(&mut self) -> Option<BTreeSet<Txid>> {
+        self.unobserved.replace(BTreeSet::new())
     }
 
     /// Discards the view; needed when blocks have left the chain.
@@ -116,10 +126,10 @@ impl CanonicalView {
                 ChainPosition::Confirmed { anchor, .. } => {
                     (Some(anchor.block_id.height), Some(anchor.confirmation_time))
                 }
-                ChainPosition::Unconfirmed {
-                    first_seen,
-                    last_seen,
-                } => (None, first_seen.or(last_seen)),
+                // The position's `last_seen` may be that of a descendant.
+                ChainPosition::Unconfirmed { first_seen, .. } => {
+                    (None, first_seen.or(known.tx_node.last_seen))
+                }
             };
             view.insert(known.tx_node.txid, known.tx_node.tx, height, time);
         }

@@ -1,7 +1,5 @@
 //! Balance, coins and history in plain types.
 
-use std::collections::BTreeMap;
-
 use bdk_wallet::{
     KeychainKind,
     bitcoin::{Address, Amount, OutPoint, Txid, hashes::Hash as _},
@@ -68,9 +66,6 @@ pub enum TransactionState {
     /// Signed and stored here; it has not reached the network.
     Unsent,
 }
-
-/// The heights of a wallet's transactions; `None` while unconfirmed.
-pub type TransactionHeights = BTreeMap<Txid, Option<u32>>;
 
 /// One transaction of the wallet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -146,21 +141,6 @@ impl Wallet {
         entries.sort_by(|a, b| {
             (a.confirmations, b.time, b.txid).cmp(&(b.confirmations, a.time, a.txid))
         });
-        entries
-    }
-
-    /// Returns the heights of the transactions.
-    pub fn heights(&self) -> TransactionHeights {
-        let known = self.view().transactions.values();
-        known.map(|known| (known.txid, known.height)).collect()
-    }
-
-    /// Returns the transactions that are new since an earlier look, or at another height, the lowest first.
-    pub fn history_since(&self, before: &TransactionHeights) -> Vec<HistoryEntry> {
-        let known = self.view().transactions.values();
-        let changed = known.filter(|known| before.get(&known.txid) != Some(&known.height));
-        let mut entries: Vec<_> = changed.map(|known| self.history_entry(known)).collect();
-        entries.sort_by_key(|entry| (entry.height.unwrap_or(u32::MAX), entry.time, entry.txid));
         entries
     }
 

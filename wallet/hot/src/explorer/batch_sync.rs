@@ -94,7 +94,7 @@ impl Explorer {
 }
 
 /// Percent-encodes a query value.
-fn escape(text: &str) -> String {
+pub(super) fn escape(text: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
     let escaped = text.bytes().map(|byte| {
         if plain(byte) {

@@ -1,7 +1,10 @@
 //! Syncing with the explorer.
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::{bitcoin::OutPoint, wallet::SyncRun};
+use synod_wallet_core::{
+    bitcoin::{OutPoint, Txid},
+    wallet::SyncRun,
+};
 
 use super::{HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
 use crate::{explorer::Explorer, store::PaymentState};
@@ -32,6 +35,26 @@ impl HotWallet {
         scope: SyncScope,
     ) -> BoxFuture<'a, Result<Option<String>, HotError>> {
         Box::pin(async move {
+            let shown = self.sync_scripts(explorer, scope).await?;
+            if matches!(scope, SyncScope::NewNetwork(_)) {
+                self.check_tracked(explorer).await?;
+                self.fail_stranded().await?;
+            }
+            let is_done = self.finish_sync(explorer).await?;
+            Ok(shown.filter(|_| is_done))
+        })
+    }
+
+    /// As [`Self::sync`] without [`Self::finish_sync`]. Returns the state after which the change feed continues.
+    ///
+    /// # Errors
+    /// When a request to the explorer fails.
+    pub fn sync_scripts<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+        scope: SyncScope,
+    ) -> BoxFuture<'a, Result<Option<String>, HotError>> {
+        Box::pin(async move {
             let run = SyncRun::new();
             let mut run = match scope {
                 SyncScope::Incremental => run,
@@ -46,20 +69,30 @@ impl HotWallet {
                     self.sync_by_address(explorer, scope).await?;
                     break;
                 };
-                shown = Some(state);
+                if run.is_at_first_scripts() {
+                    shown = Some(state);
+                }
                 let mut locked = self.lock().await?;
                 locked
                     .edit()
                     .apply_script_update(&mut run, news, now_unix())?;
                 self.save_sync(&mut locked).await?;
             }
+            Ok(shown)
+        })
+    }
+
+    /// Releases drafts and delivers payments, as the state after a sync requires; returns whether nothing is left to do.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn finish_sync<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+    ) -> BoxFuture<'a, Result<bool, HotError>> {
+        Box::pin(async move {
             self.release_drafts().await?;
-            if matches!(scope, SyncScope::NewNetwork(_)) {
-                self.check_tracked(explorer).await?;
-                self.fail_stranded().await?;
-            }
             match self.redeliver(explorer).await {
-                Ok(is_done) => Ok(shown.filter(|_| is_done)),
                 // The explorer serves queries from its index, but needs its node to accept a transaction.
                 Err(HotError::Explorer(error)) => {
                     tracing::debug!(wallet = self.name, %error, "a payment could not be sent");
@@ -67,9 +100,9 @@ impl HotWallet {
                         "a stored payment is not sent yet, the next sync tries again: {error}"
                     );
                     self.add_notice(notice).await;
-                    Ok(None)
+                    Ok(false)
                 }
-                Err(error) => Err(error),
+                result => result,
             }
         })
     }
@@ -108,6 +141,15 @@ impl HotWallet {
     }
 
     pub(super) async fn save_sync(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
+        self.save_sync_in_order(locked, &[]).await
+    }
+
+    /// As [`Self::save_sync`], and lists new transactions in the given order.
+    pub(super) async fn save_sync_in_order(
+        &self,
+        locked: &mut LockedWallet<'_>,
+        new: &[Txid],
+    ) -> Result<(), HotError> {
         let changes = self.take_changes(locked).await?;
         let position = locked.state.wallet.position();
         // The network has these, although no response to their broadcast said so.
@@ -115,7 +157,7 @@ impl HotWallet {
         arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
         let revision = self
             .store
-            .save_sync(changes.as_ref(), position, &arrived, now_unix())
+            .save_sync(changes.as_ref(), new, position, &arrived, now_unix())
             .await?;
         locked.committed(revision);
         Ok(())

@@ -78,11 +78,19 @@ pub(super) async fn append_changes(
     let txids = changes.tx_graph.txs.iter().map(|it| it.compute_txid());
     let mut txids: Vec<Txid> = txids.collect();
     txids.sort_by_key(|txid| heights.get(txid).copied().unwrap_or(u32::MAX));
+    append_all(connection, &txids).await
+}
+
+/// Appends the transactions that are not listed.
+pub(super) async fn append_all(
+    connection: &mut SqliteConnection,
+    txids: &[Txid],
+) -> Result<(), StoreError> {
     let statement = (
         "INSERT INTO payment_list (txid) ",
         " ON CONFLICT (txid) DO NOTHING",
     );
-    insert_all(connection, statement, &txids, |row, txid| {
+    insert_all(connection, statement, txids, |row, txid| {
         row.push_bind(txid.as_byte_array().as_slice());
     })
     .await

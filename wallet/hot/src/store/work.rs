@@ -11,8 +11,12 @@ use super::{Store, StoreError};
 pub enum Work {
     /// It must follow the chain, for example because a payment is not in a block yet.
     Sync,
+    /// It has webhook messages to deliver.
+    Webhooks,
     /// Payouts are queued.
     Payouts,
+    /// A PSBT is out for signing. The wallet records its broadcast only if it is open then.
+    Draft,
 }
 
 /// A wallet has a kind of work if one of that kind's queries returns a row.
@@ -26,6 +30,15 @@ const QUERIES: &[(Work, &str)] = &[
     (
         Work::Payouts,
         "SELECT 1 FROM payouts WHERE stage = 'queued' LIMIT 1",
+    ),
+    (Work::Sync, "SELECT 1 FROM webhooks LIMIT 1"),
+    (
+        Work::Webhooks,
+        "SELECT 1 FROM webhooks WHERE queued > finished LIMIT 1",
+    ),
+    (
+        Work::Draft,
+        "SELECT 1 FROM payments WHERE state = 'draft' LIMIT 1",
     ),
 ];
 

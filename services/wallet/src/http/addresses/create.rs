@@ -36,6 +36,7 @@ pub(crate) async fn create(
 ) -> Result<(StatusCode, Json<AddressBody>), ApiError> {
     let label = label(body.label)?;
     let wallet = state.wallets.find(&name).await?;
+    wallet.join_feed(state.wallets.explorer()).await;
     let given = wallet.hot().new_address().await.map_err(of_hot)?;
     let address = given.address.to_string();
     if let Some(label) = label {

@@ -1,0 +1,163 @@
+//! Brings a wallet up to date: from the change feed, or with a sync where that has a gap.
+
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::{Duration, Instant},
+};
+
+use futures_util::future::BoxFuture;
+use synod_wallet_core::wallet::ChainChange;
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{HotError, SyncScope},
+};
+
+use super::{OpenWallet, WalletsError};
+
+/// With an explorer that does not notify of changes, a wallet that was synced this recently is not synced
+/// again before it is read.
+pub const SYNC_AGE: Duration = Duration::from_millis(200);
+
+/// How far an open wallet is synced. A flag is cleared before its work begins, so a dropped request leaves it to the next.
+#[derive(Debug, Default)]
+pub(super) struct SyncState {
+    /// When the last complete refresh began.
+    refreshed_at: Option<Instant>,
+    /// Whether the feed suffices. After opening it does not: only a sync finds the payments that the mempool has lost.
+    is_following: bool,
+    /// Whether payments were delivered and events published since the last change.
+    is_finished: bool,
+}
+
+impl OpenWallet {
+    /// Applies all that the node had accepted before this call, and publishes its events.
+    ///
+    /// # Errors
+    /// When a request to the explorer fails.
+    pub fn refresh<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+    ) -> BoxFuture<'a, Result<(), WalletsError>> {
+        Box::pin(async move {
+            let requested = Instant::now();
+            let mut state = self.synced.lock().await;
+            if self.needs_sync.swap(false, Ordering::Relaxed) {
+                (state.refreshed_at, state.is_finished) = (None, false);
+            }
+            // Callers that have waited together share one refresh.
+            if state.refreshed_at.is_some_and(|at| {
+                at > requested || (explorer.is_plain() && at.elapsed() < SYNC_AGE)
+            }) {
+                return Ok(());
+            }
+            let began = Instant::now();
+            if !self.follow_feed(explorer, &mut state).await? {
+                *state = SyncState::default();
+                self.sync(explorer).await?;
+                state.is_following = true;
+            }
+            if !state.is_finished {
+                let is_delivered = self.hot.finish_sync(explorer).await?;
+                state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
+            }
+            state.refreshed_at = Some(began);
+            Ok(())
+        })
+    }
+
+    /// Syncs a wallet that has no position in the feed yet, so that no payment to a new address is missed. Addresses are also
+    /// given out while the explorer is down.
+    pub(crate) async fn join_feed(&self, explorer: &Explorer) {
+        const TIMEOUT: Duration = Duration::from_secs(1);
+        if !explorer.is_plain() && self.feed.position(self.hot.name()).await.is_none() {
+            let _ = tokio::time::timeout(TIMEOUT, self.refresh(explorer)).await;
+        }
+    }
+
+    /// Applies the feed's changes; returns whether the wallet is up to date then.
+    async fn follow_feed(
+        &self,
+        explorer: &Explorer,
+        state: &mut SyncState,
+    ) -> Result<bool, HotError> {
+        // The second pass checks the scripts that payments of the first one brought into the lookahead.
+        for is_first in [true, false] {
+            let Some(position) = self.feed.position(self.hot.name()).await else {
+                return Ok(false);
+            };
+            let new_scripts = self.hot.query_new_scripts(explorer).await?;
+            if !is_first && new_scripts.is_none() {
+                break;
+            }
+            let Some(changes) = self.feed.read(explorer, &position).await? else {
+                return Ok(false);
+            };
+            if !state.is_finished && !changes.is_empty() {
+                // A dropped request may have applied a change without reporting it.
+                self.announce_changes(Some(explorer)).await;
+            }
+            state.is_finished &= changes.is_empty();
+            if !self.apply(explorer, &changes).await? {
+                return Ok(false);
+            }
+            if let Some((asked, response)) = new_scripts
+                && !self.hot.accept_new_scripts(&asked, response).await?
+            {
+                return Ok(false);
+            }
+            if changes.is_empty() {
+                break;
+            }
+        }
+        Ok(state.is_following)
+    }
+
+    /// Applies changes and publishes the events of each; returns `false` at one that the wallet does not precede.
+    async fn apply(
+        &self,
+        explorer: &Explorer,
+        mut changes: &[Arc<ChainChange>],
+    ) -> Result<bool, HotError> {
+        while !changes.is_empty() {
+            let count = self.hot.apply_changes(changes, self.is_observed()).await?;
+            let Some(last) = changes[..count].last() else {
+                return Ok(false);
+            };
+            self.feed.set_position(self.hot.name(), &last.state).await;
+            self.reporter
+                .lock()
+                .await
+                .set_final_height(last.final_height);
+            self.announce_changes(Some(explorer)).await;
+            changes = &changes[count..];
+        }
+        Ok(true)
+    }
+
+    /// Compares the wallet with the explorer's state, and continues the feed from there.
+    async fn sync(&self, explorer: &Explorer) -> Result<(), HotError> {
+        // Correctness: blocks that were final before the sync are on the chain that it finds.
+        let final_height = if self.has_webhooks() {
+            explorer.final_height().await
+        } else {
+            None
+        };
+        let reached = self
+            .hot
+            .sync_scripts(explorer, SyncScope::Incremental)
+            .await?;
+        self.reporter.lock().await.set_final_height(final_height);
+        let Some(reached) = reached else {
+            return Ok(());
+        };
+        if let Some(position) = self.feed.position(self.hot.name()).await
+            && position != reached
+            && let Some(changes) = self.feed.read(explorer, &position).await?
+            && let Some(last) = changes.iter().position(|change| change.state == reached)
+        {
+            self.hot.record_skipped(&changes[..=last]).await?;
+        }
+        self.feed.set_position(self.hot.name(), &reached).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,87 @@
+//! Storing what the explorer's change feed reports, and observing the result.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use synod_wallet_core::{
+    bitcoin::Txid,
+    wallet::{ChainChange, NewScripts, Observation, ScriptUpdate},
+};
+
+use super::{HotError, HotWallet, now_unix};
+use crate::{explorer::Explorer, store::WebhookStore};
+
+/// # Errors
+/// When the database or a request to the explorer fails.
+impl HotWallet {
+    /// Applies the first of some consecutive changes in one commit, and returns how many; 0 if the wallet needs a sync. With
+    /// `is_observed` it stops after one that concerns the wallet.
+    pub async fn apply_changes(
+        &self,
+        changes: &[Arc<ChainChange>],
+        is_observed: bool,
+    ) -> Result<usize, HotError> {
+        let mut locked = self.lock().await?;
+        let (mut count, mut new, mut is_relevant) = (0, Vec::new(), false);
+        for change in changes {
+            let Some(applied) = locked.edit().apply_change(change, now_unix()) else {
+                break;
+            };
+            count += 1;
+            new.extend(applied.new);
+            is_relevant |= applied.is_relevant;
+            if applied.has_conflicts || (is_observed && is_relevant) {
+                break;
+            }
+        }
+        if is_relevant {
+            self.save_sync_in_order(&mut locked, &new).await?;
+        } else {
+            locked.committed(None);
+        }
+        Ok(count)
+    }
+
+    /// Adds the transactions that came and went in changes that a sync has skipped.
+    pub async fn record_skipped(&self, changes: &[Arc<ChainChange>]) -> Result<(), HotError> {
+        let mut locked = self.lock().await?;
+        let mut new = Vec::new();
+        for change in changes {
+            new.extend(locked.edit().record_past(change.transactions(), now_unix()));
+        }
+        self.save_sync_in_order(&mut locked, &new).await
+    }
+
+    /// Requests the history of the scripts that were derived since the last sync, if there are any.
+    pub async fn query_new_scripts(
+        &self,
+        explorer: &Explorer,
+    ) -> Result<Option<(NewScripts, ScriptUpdate)>, HotError> {
+        let Some(asked) = self.lock().await?.state.wallet.new_scripts() else {
+            return Ok(None);
+        };
+        let response = explorer.script_update(&asked.query).await?;
+        Ok(response.map(|(update, _)| (asked, update)))
+    }
+
+    /// Marks those scripts as synced, after the changes up to the response were applied; `false` if the wallet needs a sync.
+    pub async fn accept_new_scripts(
+        &self,
+        asked: &NewScripts,
+        response: ScriptUpdate,
+    ) -> Result<bool, HotError> {
+        let mut locked = self.lock().await?;
+        let is_accepted = locked.edit().accept_new_scripts(asked, response);
+        self.save_sync(&mut locked).await?;
+        Ok(is_accepted)
+    }
+
+    /// See [`Wallet::observe`](synod_wallet_core::wallet::Wallet::observe).
+    pub async fn observe(&self, watched: Option<BTreeSet<Txid>>) -> Result<Observation, HotError> {
+        Ok(self.lock().await?.state.wallet.observe(watched))
+    }
+
+    /// Returns the storage of the wallet's webhooks.
+    pub fn webhooks(&self) -> WebhookStore<'_> {
+        WebhookStore(&self.store)
+    }
+}
