@@ -1,5 +1,6 @@
 //! The explorer over HTTP, following a stand-in for the node.
 
+mod changes;
 mod disconnects;
 mod electrum;
 mod esplora;

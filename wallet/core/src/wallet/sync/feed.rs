@@ -213,3 +213,6 @@ impl Wallet {
         self.graph.graph().get_tx(txid).is_some()
     }
 }
+
+#[cfg(test)]
+mod tests;

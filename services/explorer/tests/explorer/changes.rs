@@ -1,0 +1,72 @@
+//! The change feed, on a real node.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use synod_explorer::ExplorerConfig;
+use synod_primitives::{Block, hex};
+
+use crate::fresh::{RealNode, move_on, payout};
+use crate::support::{Running, start_with};
+
+async fn changes_path(explorer: &Running) -> String {
+    let current = explorer.json("/api/changes").await;
+    format!(
+        "/api/changes?after={}",
+        current["state"].as_str().expect("a state")
+    )
+}
+
+/// Returns the values of a list in all changes of a page.
+fn all(page: &Value, list: &str) -> Vec<Value> {
+    let changes = page["changes"].as_array().expect("changes").iter();
+    changes
+        .flat_map(|change| change[list].as_array().expect("a list").clone())
+        .collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_feed_has_every_transaction_once_and_ends_with_its_run() {
+    let (node, data) = (
+        RealNode::start().await,
+        tempfile::tempdir().expect("a folder"),
+    );
+    let first = node.mine(101, &payout(1)).await[0].parse().expect("a hash");
+    let block =
+        Block::decode(&node.client.block_raw(first).await.expect("bytes")).expect("a block");
+    let explorer = start_with(ExplorerConfig::new(&node.url, data.path())).await;
+    explorer.wait_ready().await;
+    let path = changes_path(&explorer).await;
+
+    let mut sent = BTreeSet::new();
+    for bump in 1..=50 {
+        let transaction = move_on(
+            block.transactions()[0].outpoint(0),
+            5_000_000_000 - 1_000 * bump,
+        );
+        node.client
+            .submit_transaction(transaction.raw().clone())
+            .await
+            .expect("accepted");
+        sent.insert(hex::encode(transaction.raw()));
+    }
+    let page = explorer.json(&path).await;
+    let mut reported = [all(&page, "added"), all(&page, "short_lived")].concat();
+    reported.sort_by_key(ToString::to_string);
+    assert_eq!(json!(reported), json!(sent));
+    assert_eq!(all(&page, "removed").len() + 1, all(&page, "added").len());
+
+    let path = changes_path(&explorer).await;
+    let mined = node.mine(1, &payout(2)).await;
+    let blocks = all(&explorer.json(&path).await, "blocks");
+    assert_eq!(blocks[0]["block"]["hash"], json!(mined[0]));
+    assert_eq!(blocks[0]["transactions"].get(1), all(&page, "added").last());
+    assert_eq!(explorer.get(&format!("{path}000")).await.status(), 410);
+
+    explorer.stop().await.expect("a clean stop");
+    let explorer = start_with(ExplorerConfig::new(&node.url, data.path())).await;
+    explorer.wait_ready().await;
+    assert_eq!(explorer.get(&path).await.status(), 410);
+    explorer.stop().await.expect("a clean stop");
+    node.stop().await;
+}

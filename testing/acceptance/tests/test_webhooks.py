@@ -1,0 +1,245 @@
+"""Events that come from the change feed, and the webhooks of wallets."""
+
+import base64
+import hmac
+import json
+import random
+import threading
+from http.server import BaseHTTPRequestHandler
+from socketserver import TCPServer
+
+import pytest
+from synod_client import ControlError, Wallet
+
+from network import SOMEBODY, Network, Process, bearer, free_port, get, post, program, wait_for
+
+OPENING_SAT = 10_000
+REMOVALS = {"payment.replaced", "payment.dropped", "payment.failed"}
+
+
+class Receiver(TCPServer):
+    """Responds with the entries of `refusals` first, and then accepts every message."""
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        self.refusals, self.requests, self.events = [], [], []
+
+    def books(self):
+        books = {}
+        for event in self.events:
+            data = event["data"]
+            if event["type"] in REMOVALS:
+                books.pop(data["txid"], None)
+            else:
+                books[data["txid"]] = data["received_sat"] - data["sent_sat"]
+        return books
+
+    def types(self, txid):
+        return [event["type"].removeprefix("payment.") for event in self.events if event["data"].get("txid") == txid]
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.requests.append((self.headers, body))
+        status, headers = self.server.refusals.pop(0) if self.server.refusals else (204, {})
+        if status == 204:
+            self.server.events.append(json.loads(body))
+        self.send_response(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def receiver():
+    with Receiver() as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def network(tmp_path, receiver, request):
+    engine = getattr(request, "param", "pow")
+    wallets = ["--wallet", "payer=1btc", "--wallet", f"shop={OPENING_SAT}sat"]
+    network = Network(tmp_path, "--test", "--engine", engine, "--nodes", "1", *wallets)
+    yield network
+    assert network.stop() == 0
+
+
+def drain(service):
+    wait_for("all messages to be delivered", lambda: not any(webhook["pending"] for webhook in service.webhooks()))
+
+
+def test_history_does_not_depend_on_when_it_is_read(network):
+    payer, shop = map(network.control.wallet, ["payer", "shop"])
+    address, expected = shop.new_address(), []
+    for number in range(5):
+        first = payer.pay(address, 5000 + number)
+        expected += [(first, "replaced"), (payer.bump(first), "pending")]
+    assert [(payment["txid"], payment["state"]) for payment in reversed(shop.payments(address=address))] == expected
+
+
+@pytest.mark.parametrize("source", ["explorer", "wallet"])
+def test_every_state_of_a_payment_is_reported_without_pauses(network, receiver, source):
+    control = network.control
+    payer, shop = map(control.wallet, ["payer", "shop"])
+    address, expected = shop.new_address(), {}
+    service, options = (shop, {}) if source == "wallet" else (control.explorer, {"address": address})
+    service.add_webhook(receiver.url, confirmations=1, **options)
+    for number in range(4):
+        # Unlike the steps of the control API, these requests do not wait for webhooks.
+        first = payer.pay(address, 5000 + number)
+        bump = payer.bump(first)
+        [block] = network.mine()
+        get(f"{network.api}/blocks/tip/height")
+        assert post(f"{network.node()}/dev/v1/chain/invalidate", {"hash": block}).status == 204
+        payer.cancel(bump)
+        network.mine(2, payer.new_address())
+        expected |= {first: ["seen", "replaced"], bump: ["seen", "confirmed", "unconfirmed", "replaced"]}
+    control.mine()
+    drain(service)
+    assert {txid: [kind for kind in receiver.types(txid) if kind != "double_spent"] for txid in expected} == expected
+
+
+def test_the_balance_from_events_equals_the_chain(network, receiver):
+    control, chance = network.control, random.Random(1)
+    payer, shop = map(control.wallet, ["payer", "shop"])
+    secret = shop.add_webhook(receiver.url, confirmations=2)["secret"]
+    payer.pay(shop.new_address(), 10_000_000)
+    control.mine(3)
+    # Saving a snapshot restarts the explorer, which is a gap in the feed.
+    fates = ["keep", "bump", "cancel", "drop", "reorg", "double-spend", "gap"]
+    cases = [(fate, sender) for fate in fates for sender in (payer, shop)]
+    for number, (fate, sender) in enumerate(chance.sample(cases, len(cases))):
+        txid = sender.pay(shop.new_address() if sender is payer else SOMEBODY, chance.randrange(5000, 90_000))
+        if fate in ("bump", "cancel"):
+            getattr(sender, fate)(txid)
+        elif fate == "drop":
+            control.drop(txid)
+        elif fate == "gap":
+            control.save_snapshot(f"gap{number}")
+        control.mine()
+        if fate == "reorg":
+            control.reorg(1)
+        elif fate == "double-spend":
+            control.double_spend(txid)
+    control.mine(2)
+    drain(shop)
+    addresses = {coin["address"] for coin in shop.coins()}
+    on_chain = sum(coin["value"] for address in addresses for coin in get(f"{network.api}/address/{address}/utxo").json)
+    assert OPENING_SAT + sum(receiver.books().values()) == on_chain == shop.balance()["total_sat"]
+    sequences = list({event["id"]: event["sequence"] for event in receiver.events}.values())
+    assert sequences == list(range(1, len(sequences) + 1))
+    for event in receiver.events:
+        assert event["data"]["payment"]["payment_id"] == shop.payment(event["data"]["txid"])["payment_id"]
+    for headers, body in receiver.requests:
+        signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
+        mac = hmac.digest(base64.b64decode(secret.removeprefix("whsec_")), signed, "sha256")
+        assert headers["webhook-signature"] == "v1," + base64.b64encode(mac).decode()
+
+
+@pytest.mark.parametrize("network", ["raft"], indirect=True)
+def test_a_payment_in_a_final_block_is_final(network, receiver):
+    payer, shop = map(network.control.wallet, ["payer", "shop"])
+    shop.add_webhook(receiver.url, confirmations=1)
+    txid = payer.pay(shop.new_address(), 5000)
+    network.control.mine()
+    drain(shop)
+    assert receiver.types(txid)[-2:] == ["confirmed", "final"]
+
+
+@pytest.mark.parametrize("source", ["explorer", "wallet"])
+def test_a_receiver_can_delay_and_pause_delivery_and_the_user_can_resend_and_skip(network, receiver, source):
+    control = network.control
+    shop = control.wallet("shop")
+    address = shop.new_address()
+    service, options = (shop, {}) if source == "wallet" else (control.explorer, {"address": address})
+    receiver.refusals += [(429, {"Retry-After": "3"}), (410, {}), (410, {})]
+    webhook = service.add_webhook(receiver.url, **options)["id"]
+    for sat in 5000, 6000, 7000:
+        control.faucet(address, sat)
+    assert len(service.deliveries(webhook)) == 3
+
+    wait_for("the first 410", lambda: service.deliveries(webhook)[-1]["response_status"] == 410)
+    first, second = (int(headers["webhook-timestamp"]) for headers, _ in receiver.requests)
+    assert second - first >= 3
+    for action in service.resend_delivery, service.skip_delivery:
+        with pytest.raises(ControlError) as refused:
+            action(webhook, 2)
+        assert refused.value.code == "delivery-out-of-order"
+    skipped = service.skip_delivery(webhook, 1)
+    assert (skipped["status"], skipped["attempts"]) == ("failed", 2)
+    wait_for("the second 410", lambda: service.deliveries(webhook)[-2]["response_status"] == 410)
+    with pytest.raises(AssertionError):
+        wait_for("a retry", lambda: receiver.events, patience=2.5)
+    assert service.resend_delivery(webhook, 2)["status"] == "delivered"
+    drain(service)
+    assert service.resend_delivery(webhook, 1)["status"] == "delivered"
+    assert [event["sequence"] for event in receiver.events] == [2, 3, 1]
+
+
+def test_sequence_numbers_continue_after_a_revert(network, receiver):
+    control = network.control
+    shop = control.wallet("shop")
+    address = shop.new_address()
+    shop.add_webhook(receiver.url)
+    control.save_snapshot("start")
+    for _ in range(2):
+        control.faucet(address, 5000)
+        drain(shop)
+        control.revert("start")
+    drain(shop)
+    expected = enumerate(["payment.seen", "network.reverted"] * 2, start=1)
+    assert [(event["sequence"], event["type"]) for event in receiver.events] == list(expected)
+
+
+def test_subscriptions_are_validated_and_limited(network, receiver):
+    service = network.endpoints["wallet"]
+
+    def add(**fields):
+        return post(f"{service['url']}/v1/wallets/shop/webhooks", {"url": receiver.url, **fields}, headers=bearer(service["token"])).status
+
+    assert {add(url=receiver.url.replace("http", "ftp")), add(secret="short"), add(confirmations=0), add(confirmations=101)} == {422}
+    assert [add(confirmations=100) for _ in range(11)] == [201] * 10 + [422]
+    shop = network.control.wallet("shop")
+    shop.remove_webhook(shop.webhooks()[0]["id"])
+    assert add() == 201
+
+
+def test_a_wallet_that_is_closed_or_not_opened_since_a_crash_gets_its_events(network, receiver, tmp_path):
+    listen = f"127.0.0.1:{free_port()}"
+    url, folder = f"http://{listen}", tmp_path / "own"
+
+    def serve():
+        arguments = [program("synod-wallet"), "serve", "--listen", listen, "--keep-open", "1"]
+        return Process(arguments, tmp_path / "wallet.log", {"SYNOD_WALLET_DIR": str(folder), "SYNOD_EXPLORER": network.api})
+
+    def create(name):
+        token = (folder / "wallet.token").read_text().strip()
+        created = post(f"{url}/v1/wallets", {"name": name, "passphrase": "correct horse battery staple"}, headers=bearer(token))
+        assert created.status == 201, created.text
+        return Wallet(url, token, name)
+
+    payer, service = network.control.wallet("payer"), serve()
+    try:
+        wait_for("the service", lambda: get(f"{url}/health/ready").status == 200)
+        shop = create("shop")
+        address = shop.new_address()
+        shop.add_webhook(receiver.url)
+        create("other")
+        first = payer.pay(address, 5000)
+        bump = payer.bump(first)
+        wait_for("the fee bump", lambda: receiver.types(bump))
+        assert receiver.types(first) == ["seen", "replaced"]
+        service.kill()
+        network.mine()
+        service = serve()
+        wait_for("the confirmation", lambda: "confirmed" in receiver.types(bump))
+    finally:
+        service.stop()
