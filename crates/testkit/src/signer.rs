@@ -1,5 +1,7 @@
 //! Sealing keys.
 
+use std::sync::OnceLock;
+
 use k256::schnorr::SigningKey;
 use synod_primitives::Block;
 use synod_seal::{HashChain, Seal, SealKey, Signature, UnsealedHeader, Vote, VoteLink};
@@ -22,8 +24,13 @@ impl Signer {
     /// The seed is 0.
     #[must_use]
     pub fn new(seed: u8) -> Self {
-        let reveals = HashChain::new([seed; 32], REVEALS).expect("not too long");
-        Self::from_secrets(&[seed; 32], reveals).expect("a valid secret")
+        // Simulations ask for the same few signers in every run, and a hash chain takes long to compute.
+        static SIGNERS: [OnceLock<Signer>; 256] = [const { OnceLock::new() }; 256];
+        let signer = SIGNERS[usize::from(seed)].get_or_init(|| {
+            let reveals = HashChain::new([seed; 32], REVEALS).expect("not too long");
+            Self::from_secrets(&[seed; 32], reveals).expect("a valid secret")
+        });
+        signer.clone()
     }
 
     /// Creates a signer from a secret; `None` if the secret is zero or not below the group order.

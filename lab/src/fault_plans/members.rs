@@ -19,13 +19,13 @@ pub(super) enum Fault {
 impl Fault {
     /// Draws from a stream of its own, which leaves the other faults of a seed as they are.
     pub(super) fn draw(case: &Case) -> Option<Self> {
-        match Random::new(!case.seed).below(16) {
+        match Random::new(!case.seed).below(64) {
             _ if !case.engine.has_members => None,
-            0..=2 => Some(Self::FullDisk),
-            3 | 4 => Some(Self::SlowDisk),
-            5..=8 if case.nodes > 2 => Some(Self::Removal),
-            // These runs take the longest.
-            9 => Some(Self::FullBlocks),
+            0..=11 => Some(Self::FullDisk),
+            12..=19 => Some(Self::SlowDisk),
+            20..=35 if case.nodes > 2 => Some(Self::Removal),
+            // Each of these runs takes as long as twenty others.
+            36 => Some(Self::FullBlocks),
             _ => None,
         }
     }

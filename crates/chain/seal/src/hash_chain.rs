@@ -14,8 +14,6 @@ use crate::seal::Seal;
 
 /// The most reveals of one chain.
 pub const MAX_CHAIN_LENGTH: u32 = 1 << 20;
-/// Every how many elements one is kept, so that any other is a short walk away.
-const STRIDE: u32 = 1024;
 
 /// Returns whether `reveal` is the one that follows `before`, the anchor or the last reveal.
 #[must_use]
@@ -27,15 +25,17 @@ pub fn is_next_reveal(reveal: &[u8; 32], before: &[u8; 32]) -> bool {
 #[derive(Clone)]
 pub struct HashChain {
     length: u32,
-    /// Elements 0 (the secret), `STRIDE`, 2 `STRIDE`, ...
+    /// The distance between kept elements: the square root of the length, which balances memory and hashing.
+    stride: u32,
+    /// Elements 0 (the secret), `stride`, 2 `stride`, ...
     kept: Vec<[u8; 32]>,
     /// The kept elements and the anchor in the order of their bytes, with their indices: from any
-    /// element the next one of them is at most `STRIDE` hashes up.
+    /// element the next one of them is at most `stride` hashes up.
     marks: Vec<([u8; 32], u32)>,
     anchor: [u8; 32],
     hash: fn(&[u8; 32]) -> [u8; 32],
     /// Caches the renewed chain that was used last.
-    renewed: Arc<Mutex<Option<(Slot, HashChain)>>>,
+    renewed: Arc<Mutex<Option<HashChain>>>,
 }
 
 impl std::fmt::Debug for HashChain {
@@ -59,9 +59,10 @@ impl HashChain {
 
     fn compute(secret: [u8; 32], length: u32, hash: fn(&[u8; 32]) -> [u8; 32]) -> Self {
         let (mut kept, mut marks) = (Vec::new(), Vec::new());
+        let stride = length.isqrt();
         let mut element = secret;
         for index in 0..length {
-            if index.is_multiple_of(STRIDE) {
+            if index.is_multiple_of(stride) {
                 kept.push(element);
                 marks.push((element, index));
             }
@@ -71,6 +72,7 @@ impl HashChain {
         marks.sort_unstable();
         Self {
             length,
+            stride,
             kept,
             marks,
             anchor: element,
@@ -133,20 +135,17 @@ impl HashChain {
         read: impl FnOnce(&Self) -> T,
     ) -> T {
         let mut cached = self.renewed.lock().unwrap_or_else(PoisonError::into_inner);
-        cached.take_if(|(slot, _)| *slot != start);
-        let (_, chain) = cached.get_or_insert_with(|| {
-            let slot = start.0.to_le_bytes();
-            let mut secret = tagged_hash("synod/renewal/1", &[signing_secret, &slot]);
-            secret[..8].copy_from_slice(&slot);
-            (start, Self::compute(secret, self.length, renewed_hash))
-        });
-        read(chain)
+        let slot = start.0.to_le_bytes();
+        let mut secret = tagged_hash("synod/renewal/1", &[signing_secret, &slot]);
+        secret[..8].copy_from_slice(&slot);
+        cached.take_if(|chain| chain.kept[0] != secret);
+        read(cached.get_or_insert_with(|| Self::compute(secret, self.length, renewed_hash)))
     }
 
     /// Finds the place of an element by the first mark above it.
     fn index_of(&self, element: &[u8; 32]) -> Option<u32> {
         let mut above = *element;
-        for steps in 0..=STRIDE {
+        for steps in 0..=self.stride {
             let found = self.marks.binary_search_by(|(mark, _)| mark.cmp(&above));
             if let Ok(at) = found {
                 return self.marks[at].1.checked_sub(steps);
@@ -157,9 +156,9 @@ impl HashChain {
     }
 
     fn element(&self, index: u32) -> [u8; 32] {
-        let stretch = (index / STRIDE).min(u32::try_from(self.kept.len() - 1).unwrap_or(0));
+        let stretch = (index / self.stride).min(u32::try_from(self.kept.len() - 1).unwrap_or(0));
         let start = self.kept[stretch as usize];
-        (stretch * STRIDE..index).fold(start, |element, _| (self.hash)(&element))
+        (stretch * self.stride..index).fold(start, |element, _| (self.hash)(&element))
     }
 }
 
@@ -169,7 +168,7 @@ mod tests {
 
     #[test]
     fn reveals_follow_each_other_over_all_marks_down_to_the_secret() {
-        for length in [1, STRIDE, 2 * STRIDE + 7] {
+        for length in [1, 2, 1024, 2055] {
             let chain = HashChain::new([7; 32], length).expect("in range");
             let mut before = chain.anchor();
             for used in 0..length {
