@@ -52,6 +52,8 @@ pub struct Tendermint {
     early: BTreeMap<SealKey, VecDeque<Bytes>>,
     ahead: BTreeMap<SealKey, BTreeSet<u32>>,
     repeat_at: Option<Millis>,
+    /// How often messages were retransmitted at this height.
+    repeats: usize,
     /// When there is something to decide on, as far as it is known.
     due_at: Option<Millis>,
     contradictions: BTreeMap<SealKey, u32>,
@@ -75,6 +77,7 @@ impl Tendermint {
         self.building = None;
         self.ahead.clear();
         self.repeat_at = None;
+        self.repeats = 0;
         self.journal.begin(height);
         let members = context.chain().members();
         self.rollback.retain(|key| members.contains(key));
@@ -416,6 +419,7 @@ impl Protocol for Tendermint {
             self.repeat_at = Some(context.now.plus(REPEAT_MS));
             self.has_decided = false;
             self.candidates.forget_invalid();
+            self.repeats += 1;
             self.repeat(context);
         }
     }

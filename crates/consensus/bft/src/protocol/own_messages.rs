@@ -10,6 +10,10 @@ use crate::context::{BlockHeight, BlockId, Member, Proposal, Types, Vote};
 use crate::journal::{Lock, PROPOSED};
 use crate::message::{self, hash_of, kind_code, vote_digest};
 
+/// The average bytes of a proposal in one retransmission. A larger block is repeated less often, since votes would
+/// otherwise queue behind it.
+const MAX_REPEATED_BYTES: usize = 1_000_000;
+
 impl Tendermint {
     /// Sends a proposal; returns whether this member may propose the block in this round.
     pub(super) fn propose(&mut self, context: &mut Context<'_>, proposal: &Proposal) -> bool {
@@ -117,7 +121,11 @@ impl Tendermint {
         }
         let round = self.round();
         let proposed = self.journal.statement(round, PROPOSED);
-        if let Some(block) = proposed.and_then(|(hash, _)| self.candidates.find(&hash)) {
+        if let Some(block) = proposed.and_then(|(hash, _)| self.candidates.find(&hash))
+            && self
+                .repeats
+                .is_multiple_of(block.size().div_ceil(MAX_REPEATED_BYTES))
+        {
             let voted_in = driver
                 .proposals_and_validities_for_round(Round::new(round))
                 .first()
