@@ -26,7 +26,7 @@ pub enum StakeTag {
     Slash,
     /// Takes the coins out.
     Withdraw,
-    /// Renews a candidate's registration, by which it comes back from the bench.
+    /// Renews a candidate's registration, by which it leaves the jail.
     Renew,
 }
 

@@ -26,7 +26,7 @@ fn play(jail: &mut Jail, round: u32, last_final: u32, turns: &[(u8, bool)]) {
 }
 
 #[test]
-fn a_delegate_is_benched_at_the_limit_and_not_one_miss_before() {
+fn a_delegate_is_jailed_at_the_limit_and_not_one_miss_before() {
     let mut jail = Jail::default();
     for round in 0..2 {
         play(&mut jail, round, round, &[(1, false), (2, true)]);
@@ -50,7 +50,7 @@ fn misses_that_leave_the_window_are_forgiven() {
 }
 
 #[test]
-fn the_bench_ends_after_its_rounds_and_a_renewed_registration_and_not_by_one_of_them() {
+fn the_jail_term_ends_after_its_rounds_and_a_renewed_registration_and_not_by_one_of_them() {
     let mut jail = Jail::default();
     for round in 0..3 {
         play(&mut jail, round, round, &[(1, false)]);
@@ -65,7 +65,7 @@ fn the_bench_ends_after_its_rounds_and_a_renewed_registration_and_not_by_one_of_
 }
 
 #[test]
-fn misses_above_the_last_final_block_bench_nobody_until_they_are_final() {
+fn misses_above_the_last_final_block_jail_nobody_until_they_are_final() {
     let mut jail = Jail::default();
     for round in 1..40 {
         play(&mut jail, round, 0, &[(1, false), (2, true)]);
@@ -77,7 +77,7 @@ fn misses_above_the_last_final_block_bench_nobody_until_they_are_final() {
 }
 
 #[test]
-fn turns_left_over_from_before_the_bench_do_not_count_again() {
+fn turns_left_over_from_before_the_jail_term_do_not_count_again() {
     let mut jail = Jail::default();
     for round in 0..7 {
         play(&mut jail, round, round, &[(1, false)]);
@@ -94,7 +94,7 @@ fn turns_left_over_from_before_the_bench_do_not_count_again() {
 }
 
 #[test]
-fn a_delegate_without_a_bond_is_forgotten_when_its_time_on_the_bench_is_over() {
+fn a_delegate_without_a_bond_is_forgotten_when_its_time_in_jail_is_over() {
     let mut jail = Jail::default();
     for round in 0..3 {
         play(&mut jail, round, round, &[(1, false)]);

@@ -96,10 +96,10 @@ fn no_final_block_is_reverted_by_random_partitions_over_many_seeds() {
     }
 }
 
-/// Were misses counted on either side, each side would bench the other after 12 rounds, seat
+/// Were misses counted on either side, each side would jail the other after 12 rounds, seat
 /// its own standbys and make blocks final that contradict the other side's.
 #[test]
-fn a_partition_longer_than_the_bench_makes_no_side_final_on_its_own() {
+fn a_partition_longer_than_the_jail_term_makes_no_side_final_on_its_own() {
     let mut network = network(7, 14, 6);
     network.run_to_slot(35);
     let seated = engine_of(&network, 0);
@@ -128,7 +128,7 @@ fn a_partition_longer_than_the_bench_makes_no_side_final_on_its_own() {
 }
 
 #[test]
-fn s15_a_delegate_that_stays_away_is_benched_a_standby_takes_its_seat_and_renewal_brings_it_back() {
+fn s15_a_delegate_that_stays_away_is_jailed_a_standby_takes_its_seat_and_renewal_brings_it_back() {
     // The first stays the best when its bond has paid for the renewal.
     let bonds = [
         BOND,
@@ -151,7 +151,7 @@ fn s15_a_delegate_that_stays_away_is_benched_a_standby_takes_its_seat_and_renewa
     network.run_to_slot(4 * 12);
     assert!(seated(&network, absent, 4 * 12 + 1));
     network.run_to_slot(4 * 18);
-    assert!(!seated(&network, absent, 4 * 18 + 1), "benched");
+    assert!(!seated(&network, absent, 4 * 18 + 1), "jailed");
     assert!(seated(&network, standby, 4 * 18 + 1), "the standby sits");
     let engine = engine_of(&network, standby);
     let status = engine.delegates().next().expect("still the best");
@@ -362,19 +362,19 @@ fn a_guilty_delegates_block_is_refused_in_the_seat_that_it_still_has() {
     assert_eq!(blocks_by_delegate(&network, 1)[0], count);
 }
 
-/// S17: a block of a benched delegate is refused before it is stored, and no vote.
+/// S17: a block of a jailed delegate is refused before it is stored, and no vote.
 #[test]
-fn s17_a_benched_delegates_block_is_refused_and_its_evidence_still_counts() {
+fn s17_a_jailed_delegates_block_is_refused_and_its_evidence_still_counts() {
     let mut network = network(4, 5, 31);
     let best = engine_of(&network, 0).delegates().next();
-    let benched = node_of(&network, best.expect("candidates").delegate);
-    let other = (benched + 1) % 5;
-    order(&mut network, &format!("kill {benched}"));
+    let jailed = node_of(&network, best.expect("candidates").delegate);
+    let other = (jailed + 1) % 5;
+    order(&mut network, &format!("kill {jailed}"));
     network.run_to_slot(4 * 18);
     let slot = network.slot() + 1;
     let round = engine_of(&network, other).round_at(Slot(slot));
-    assert!(!round.expect("known").has_seat(&delegate(benched)));
-    let signer = Signer::new(u8::try_from(benched + 1).expect("small"));
+    assert!(!round.expect("known").has_seat(&delegate(jailed)));
+    let signer = Signer::new(u8::try_from(jailed + 1).expect("small"));
     let blocks = [8, 9].map(|payout| uninvited(&network, other, slot, &signer, payout));
     let tip = network.tip(other);
     let stored = ends(&network.script(other)).len();
