@@ -1,6 +1,7 @@
 /** Requests to the control plane of a network. */
 
-import { request } from 'node:http';
+import * as http from 'node:http';
+import * as https from 'node:https';
 
 /** The network did not do what it was asked for. */
 export class ControlError extends Error {
@@ -26,6 +27,7 @@ export class Control {
   /** Returns what the network answers. There is no time limit: the network has its own. */
   async request(method, path, body) {
     const headers = { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' };
+    const { request } = this.#root.startsWith('https:') ? https : http;
     const { status, text } = await new Promise((resolve, reject) => {
       const asked = request(`${this.#root}/${path}`, { method, headers, agent: false }, (answer) => {
         const parts = [];

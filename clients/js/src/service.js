@@ -1,6 +1,7 @@
 /** HTTP requests to one service of a network. */
 
-import { request } from 'node:http';
+import * as http from 'node:http';
+import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
 
 import { failure } from './control.js';
@@ -35,6 +36,7 @@ export class Service {
       ...(idempotencyKey !== undefined && { 'idempotency-key': idempotencyKey }),
       ...(lastEventId !== undefined && { 'last-event-id': lastEventId }),
     };
+    const { request } = this.url.startsWith('https:') ? https : http;
     const response = await new Promise((resolve, reject) => {
       request(this.url + path, { method, headers, agent: false }, resolve)
         .on('error', reject)

@@ -27,7 +27,9 @@ class Service:
 
     def connect(self) -> http.client.HTTPConnection:
         """Returns a new connection. It ignores proxy variables, as the network is on this machine."""
-        return http.client.HTTPConnection(urllib.parse.urlsplit(self.url).netloc, timeout=TIMEOUT_S)
+        url = urllib.parse.urlsplit(self.url)
+        connection = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
+        return connection(url.netloc, timeout=TIMEOUT_S)
 
     def send(
         self,
