@@ -192,7 +192,7 @@ export class Wallet extends WebhookService {
 
   /**
    * Its stake, under pos and dpos.
-   * @returns {Promise<schemas.WalletStake>}
+   * @returns {Promise<schemas.WalletStakeReport>}
    */
   stake() {
     return this.call('GET', '/stake');
@@ -203,10 +203,11 @@ export class Wallet extends WebhookService {
    * @param {string} delegate
    * @param {string} anchor
    * @param {number} amountSat
-   * @param {SpendOptions & { name?: string }} [options]
+   * @param {SpendOptions & { name?: string, commissionPercent?: number }} [options]
    */
   bond(delegate, anchor, amountSat, options = {}) {
-    return this.#spend('/stake/bond', { delegate, anchor, amount_sat: amountSat, name: options.name }, options, 'name');
+    const body = { delegate, anchor, amount_sat: amountSat, name: options.name, commission_percent: options.commissionPercent };
+    return this.#spend('/stake/bond', body, options, 'name', 'commissionPercent');
   }
 
   /**

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
         PayoutQueue,
         RecordWrite,
         SpentContract,
-        WalletStake,
+        WalletStakeReport,
         WalletWebhook,
     )
 
@@ -123,13 +123,24 @@ class Wallet(WebhookService):
         body = {name: value for name, value in settings.items() if value is not None}
         return cast("PayoutQueue", self.call("PUT", "/payout-queue", body))
 
-    def stake(self) -> WalletStake:
+    def stake(self) -> WalletStakeReport:
         """Its stake, under pos and dpos."""
-        return cast("WalletStake", self.call("GET", "/stake"))
+        return cast("WalletStakeReport", self.call("GET", "/stake"))
 
-    def bond(self, delegate: str, anchor: str, amount_sat: int, *, name: str | None = None, idempotency_key: str | None = None) -> str:
+    def bond(
+        self,
+        delegate: str,
+        anchor: str,
+        amount_sat: int,
+        *,
+        name: str | None = None,
+        commission_percent: int | None = None,
+        idempotency_key: str | None = None,
+    ) -> str:
         """Registers a validator or candidate, with the key and anchor that `synod-validator key new` prints."""
         body = {"delegate": delegate, "anchor": anchor, "amount_sat": amount_sat, "name": name}
+        if commission_percent is not None:
+            body["commission_percent"] = commission_percent
         return self._spend("/stake/bond", body, None, idempotency_key)
 
     def delegate(self, delegate: str, amount_sat: int, *, idempotency_key: str | None = None) -> str:
