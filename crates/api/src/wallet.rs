@@ -13,6 +13,7 @@ mod reserves;
 mod signers;
 mod stake;
 mod tokens;
+mod webhooks;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -54,6 +55,7 @@ pub use self::stake::{
     WalletStakeReport, WalletStakeTerms, WithdrawStake,
 };
 pub use self::tokens::{CreateWalletToken, TokenScope, WalletToken, WalletTokenList};
+pub use self::webhooks::{WalletWebhook, WalletWebhookPage};
 use crate::{AmountSat, HashHex};
 
 /// The most recipients of one payment.

@@ -11,7 +11,8 @@ use serde::Deserialize;
 use super::http::{Http, constructors};
 use super::{ClientError, EventStream, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::explorer::{
-    AddWebhook, DeliveryPage, ExplorerEvent, Transaction, TransactionStatus, Utxo, Webhook,
+    AddWebhook, Delivery, DeliveryPage, ExplorerEvent, Transaction, TransactionStatus, Utxo,
+    Webhook,
 };
 use crate::faucet::{FaucetPayment, FaucetRequest};
 use crate::sync::{ExplorerState, StateQuery, SyncAnswer, SyncRequest};
@@ -136,6 +137,24 @@ impl ExplorerClient {
         let path = ["v1", "webhooks", &id.to_string(), "deliveries"];
         let query = Vec::from_iter(cursor.map(|it| ("cursor", it)));
         self.http.json(self.http.get(&path, &query)).await
+    }
+
+    /// Sends a message of a webhook again.
+    pub async fn resend_delivery(&self, id: i64, sequence: u64) -> Result<Delivery, ClientError> {
+        let (id, sequence) = (id.to_string(), sequence.to_string());
+        let path = ["v1", "webhooks", &id, "deliveries", &sequence, "resend"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+
+    /// Gives up a pending message, so that the later ones are sent.
+    pub async fn skip_delivery(&self, id: i64, sequence: u64) -> Result<Delivery, ClientError> {
+        let (id, sequence) = (id.to_string(), sequence.to_string());
+        let path = ["v1", "webhooks", &id, "deliveries", &sequence, "skip"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
     }
 
     /// Removes a webhook: `DELETE /v1/webhooks/{id}`.

@@ -12,6 +12,7 @@ mod signers;
 mod stake;
 mod stores;
 mod tokens;
+mod webhooks;
 
 use reqwest::RequestBuilder;
 

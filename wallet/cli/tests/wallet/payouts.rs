@@ -335,3 +335,47 @@ async fn a_full_queue_refuses_new_payouts_but_not_repeated_ones() {
     );
     assert_eq!(add(0).await.expect("repeated").id, 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_webhook_message_of_a_batch_has_the_payment_id_of_its_payouts() {
+    let (running, client) = start(&[900_000], 1).await;
+    // The service responds to this path with 404, so the message stays pending.
+    let url = format!("{}/receiver", running.url);
+    let id = client
+        .add_webhook("faucet", &url, Some(1))
+        .await
+        .expect("added")
+        .id;
+    client
+        .create_payout("faucet", &request(10_000), None)
+        .await
+        .expect("queued");
+    let payout = until_pending(&client, "faucet", 1).await;
+    assert_eq!(
+        client.webhooks("faucet").await.expect("a page").items[0].pending,
+        1
+    );
+    let log = client.deliveries("faucet", id, None).await.expect("a page");
+    assert_eq!(
+        log.items[0].payload["data"]["payment"]["payment_id"],
+        json!(payout.payment_id)
+    );
+    assert_ne!(
+        client
+            .skip_delivery("faucet", id, 1)
+            .await
+            .expect("skipped")
+            .status,
+        "pending"
+    );
+    assert_eq!(
+        client
+            .resend_delivery("faucet", id, 1)
+            .await
+            .expect("resent")
+            .sequence,
+        1
+    );
+    client.remove_webhook("faucet", id).await.expect("removed");
+    running.stop().await;
+}

@@ -1,0 +1,104 @@
+//! The webhooks of a wallet.
+
+use reqwest::Method;
+use serde_json::json;
+
+use super::WalletClient;
+use crate::client::ClientError;
+use crate::explorer::{Delivery, DeliveryPage};
+use crate::wallet::{WalletWebhook, WalletWebhookPage};
+
+/// # Errors
+/// Each request fails with the service's problem document, or with a transport error.
+impl WalletClient {
+    /// Has a wallet's payments posted to a URL. Only this response contains the signing secret.
+    pub async fn add_webhook(
+        &self,
+        name: &str,
+        url: &str,
+        confirmations: Option<u32>,
+    ) -> Result<WalletWebhook, ClientError> {
+        let path = ["v1", "wallets", name, "webhooks"];
+        let body = json!({"url": url, "confirmations": confirmations});
+        self.http.json(self.http.post(&path, &body)).await
+    }
+
+    /// Lists a wallet's webhooks.
+    pub async fn webhooks(&self, name: &str) -> Result<WalletWebhookPage, ClientError> {
+        let path = ["v1", "wallets", name, "webhooks"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads a page of a webhook's delivery log, newest first.
+    pub async fn deliveries(
+        &self,
+        name: &str,
+        id: i64,
+        cursor: Option<&str>,
+    ) -> Result<DeliveryPage, ClientError> {
+        let path = [
+            "v1",
+            "wallets",
+            name,
+            "webhooks",
+            &id.to_string(),
+            "deliveries",
+        ];
+        let query = Vec::from_iter(cursor.map(|cursor| ("cursor", cursor)));
+        self.http.json(self.http.get(&path, &query)).await
+    }
+
+    /// Sends a message of a webhook again.
+    pub async fn resend_delivery(
+        &self,
+        name: &str,
+        id: i64,
+        sequence: u64,
+    ) -> Result<Delivery, ClientError> {
+        let (id, sequence) = (id.to_string(), sequence.to_string());
+        let path = [
+            "v1",
+            "wallets",
+            name,
+            "webhooks",
+            &id,
+            "deliveries",
+            &sequence,
+            "resend",
+        ];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+
+    /// Gives up a pending message, so that the later ones are sent.
+    pub async fn skip_delivery(
+        &self,
+        name: &str,
+        id: i64,
+        sequence: u64,
+    ) -> Result<Delivery, ClientError> {
+        let (id, sequence) = (id.to_string(), sequence.to_string());
+        let path = [
+            "v1",
+            "wallets",
+            name,
+            "webhooks",
+            &id,
+            "deliveries",
+            &sequence,
+            "skip",
+        ];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+
+    /// Removes a webhook and discards its pending messages.
+    pub async fn remove_webhook(&self, name: &str, id: i64) -> Result<(), ClientError> {
+        let path = ["v1", "wallets", name, "webhooks", &id.to_string()];
+        self.http
+            .empty(self.http.request(Method::DELETE, &path, &[]))
+            .await
+    }
+}
