@@ -83,6 +83,9 @@ def test_history_does_not_depend_on_when_it_is_read(network):
         first = payer.pay(address, 5000 + number)
         expected += [(first, "replaced"), (payer.bump(first), "pending")]
     assert [(payment["txid"], payment["state"]) for payment in reversed(shop.payments(address=address))] == expected
+    # JSON-RPC lists these.
+    newest = shop.call("GET", "/transactions")["items"][:len(expected)]
+    assert [transaction["txid"] for transaction in reversed(newest)] == [txid for txid, _ in expected]
 
 
 @pytest.mark.parametrize("source", ["explorer", "wallet"])
@@ -102,9 +105,13 @@ def test_every_state_of_a_payment_is_reported_without_pauses(network, receiver, 
         payer.cancel(bump)
         network.mine(2, payer.new_address())
         expected |= {first: ["seen", "replaced"], bump: ["seen", "confirmed", "unconfirmed", "replaced"]}
+        if source == "explorer":
+            # It reports each new conflict of a payment, and when a cancellation confirms.
+            expected[first] += ["replaced", "double_spent"]
+            expected[bump] += ["double_spent"]
     control.mine()
     drain(service)
-    assert {txid: [kind for kind in receiver.types(txid) if kind != "double_spent"] for txid in expected} == expected
+    assert {txid: receiver.types(txid) for txid in expected} == expected
 
 
 def test_the_balance_from_events_equals_the_chain(network, receiver):

@@ -41,6 +41,8 @@ pub(super) enum Change {
     Mined(Txid),
     /// A transaction left the mempool.
     Removed(Txid),
+    /// A transaction left the mempool for another, whose event follows.
+    Replaced(Txid),
     /// Events were missed.
     Unknown,
 }
@@ -121,6 +123,7 @@ fn update_of(event: &Event) -> NodeUpdate {
         EventKind::Transaction { txid, .. } => Change::Added(event_txid(txid)),
         EventKind::TransactionRemoved { txid, reason } => match reason {
             RemovalReason::Mined => Change::Mined(event_txid(txid)),
+            RemovalReason::Replaced => Change::Replaced(event_txid(txid)),
             _ => Change::Removed(event_txid(txid)),
         },
         EventKind::Resync { .. } => Change::Unknown,

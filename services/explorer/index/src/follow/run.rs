@@ -57,6 +57,8 @@ pub struct Follower {
     was_reconcile_put_off: bool,
     /// Mempool changes that events reported and the view does not show yet.
     mempool_updates: MempoolUpdates,
+    /// They wait for the event of a replacement, so that no view lacks both transactions.
+    awaits_replacement: bool,
     /// The last event that was processed.
     event_id: u64,
 }
@@ -87,6 +89,7 @@ impl Follower {
             is_pool_unchecked: false,
             was_reconcile_put_off: false,
             mempool_updates: MempoolUpdates::default(),
+            awaits_replacement: false,
             event_id: 0,
         };
         (follower, handle)
@@ -191,7 +194,7 @@ impl Follower {
 
     /// Wakes the reads that wait for the events processed so far.
     fn publish_progress(&self) {
-        if self.has_work() {
+        if self.has_work() || !self.mempool_updates.is_empty() {
             return;
         }
         let Progress { has_caught_up, .. } = *self.shared.progress.borrow();
@@ -243,7 +246,7 @@ impl Follower {
         self.is_behind
             || self.is_pool_stale
             || self.is_pool_unchecked
-            || !self.mempool_updates.is_empty()
+            || !(self.mempool_updates.is_empty() || self.awaits_replacement)
     }
 
     /// Does the next piece of work: blocks first, then the mempool.
@@ -437,6 +440,7 @@ impl Follower {
             NodeUpdate::Event(id, change) => (self.event_id.max(id), change),
         };
         self.event_id = event_id;
+        self.awaits_replacement = matches!(change, Change::Replaced(_));
         let is_recorded = match change {
             Change::Chain => {
                 self.is_behind = true;
@@ -448,7 +452,9 @@ impl Follower {
             }
             Change::Added(txid) => self.mempool_updates.push(txid, MempoolChange::Added),
             Change::Mined(txid) => self.mempool_updates.push(txid, MempoolChange::Mined),
-            Change::Removed(txid) => self.mempool_updates.push(txid, MempoolChange::Removed),
+            Change::Removed(txid) | Change::Replaced(txid) => {
+                self.mempool_updates.push(txid, MempoolChange::Removed)
+            }
         };
         self.is_pool_stale |= !is_recorded;
     }

@@ -39,7 +39,8 @@ impl Replay<'_> {
             .map(|payment| payment.view.transaction.txid())
             .collect();
         let mut payments = Vec::new();
-        if entry.tip != entry.previous_tip {
+        // A removal may be that of the conflict of a payment that is gone.
+        if entry.tip != entry.previous_tip || !left.is_empty() {
             for (txid, old) in self
                 .tracked
                 .iter()
