@@ -8,7 +8,11 @@ use std::{
 use serde_json::json;
 use synod_service::ApiError;
 use synod_wallet_core::wallet::{Location, Observation, Wallet};
-use synod_wallet_hot::{explorer::Explorer, hot::now_unix, store::Webhook};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::now_unix,
+    store::{Reported, Webhook},
+};
 use synod_webhooks::{Batch, MAX_PENDING, NewMessage, not_found};
 
 use super::{OpenWallet, Wallets, reporter::Reporter};
@@ -41,22 +45,19 @@ impl OpenWallet {
         webhook: &Webhook,
         explorer: &Explorer,
     ) -> Result<(), ApiError> {
-        let final_height = explorer.final_height().await;
         self.refresh(explorer).await?;
         let (mut reporter, store) = (self.reporter.lock().await, self.hot.webhooks());
         if store.list().await.map_err(store_error)?.len() >= MAX_WEBHOOKS {
             let detail = format!("A wallet has at most {MAX_WEBHOOKS} webhooks; remove one first.");
             return Err(WebhookProblem::Invalid.error(detail));
         }
-        reporter.final_height = reporter.final_height.max(final_height);
         reporter.watched = None;
         let observation = self.hot.observe(None).await.map_err(of_hot)?;
-        let depth = Depth::new(webhook, &observation, reporter.final_height);
         let known: Vec<_> = observation
             .transactions
             .iter()
             .filter(|observed| observed.location != Location::Mempool)
-            .map(|observed| (observed.txid, depth.state(observed, None)))
+            .map(|observed| (observed.txid, Reported::baseline(observed.location)))
             .collect();
         self.has_webhooks.store(true, Ordering::Relaxed);
         self.webhooks

@@ -41,7 +41,7 @@ impl Depth {
     }
 
     /// Returns the state to report.
-    pub(crate) fn state(&self, observed: &Observed, old: Option<Reported>) -> Reported {
+    fn state(&self, observed: &Observed, old: Option<Reported>) -> Reported {
         let height = observed.height();
         let was_final = old.is_some_and(|old| old.is_final && old.location == observed.location);
         Reported {
@@ -69,6 +69,9 @@ pub(crate) struct Transition {
 impl Transition {
     /// Returns `None` if there is nothing to report.
     pub(crate) fn new(observed: Observed, old: Option<Reported>, depth: &Depth) -> Option<Self> {
+        if old == Some(Reported::baseline(observed.location)) {
+            return None;
+        }
         let new = depth.state(&observed, old);
         let is_changed = old.map_or(new.location != Location::Unsent, |old| old != new);
         is_changed.then_some(Self { observed, old, new })

@@ -46,6 +46,17 @@ pub struct Reported {
     pub is_final: bool,
 }
 
+impl Reported {
+    /// Returns the state of a transaction that has no events until it moves, such as one that is older than the webhook.
+    pub fn baseline(location: Location) -> Self {
+        Self {
+            location,
+            confirmations: 0,
+            is_final: false,
+        }
+    }
+}
+
 /// The webhook tables of a wallet's database. Writes do not change the wallet's revision.
 #[derive(Debug, Clone, Copy)]
 pub struct WebhookStore<'a>(pub(crate) &'a Store);
