@@ -23,7 +23,7 @@ impl<N: NodeBackend> Session<N> {
             node_id: identity.node_id,
             listen_url: identity.listen_url.clone(),
             session: None,
-            marks: self.context.registry.session_marks(&self.url),
+            marks: self.shown_marks.clone(),
             height: tip.height.0,
             prune_height: self.context.node.prune_height(),
             best_block_hash: HashHex::from_internal(tip.hash.to_bytes()),
@@ -33,7 +33,8 @@ impl<N: NodeBackend> Session<N> {
     }
 
     /// Exchanges handshakes; returns the session that identifies this node to the peer.
-    pub(super) async fn handshake(&self) -> Result<NodeIdHex, SessionError> {
+    pub(super) async fn handshake(&mut self) -> Result<NodeIdHex, SessionError> {
+        self.shown_marks = self.context.registry.session_marks(&self.url);
         let started = Instant::now();
         let theirs = self.client.handshake(&self.own_handshake()).await?;
         let session = self.check_handshake(&theirs)?;
@@ -57,6 +58,13 @@ impl<N: NodeBackend> Session<N> {
         registry.record_clock(self.peer.id);
         self.context.relay.start_mempool_announcements();
         Ok(session)
+    }
+
+    /// Returns whether the peer has connected to this member since the last handshake. It needs the next one to link
+    /// the two connections, and sends its votes by the slower one until then.
+    pub(super) fn has_new_marks(&self) -> bool {
+        let registry = &self.context.registry;
+        registry.has_member_peers() && registry.session_marks(&self.url) != self.shown_marks
     }
 
     fn check_handshake(&self, theirs: &Handshake) -> Result<NodeIdHex, SessionError> {

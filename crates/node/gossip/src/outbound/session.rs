@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use synod_api::HashHex;
 use synod_primitives::Wtxid;
 use synod_time::{Backoff, Quota, TokenBucket};
 use tokio::sync::mpsc;
@@ -23,6 +24,8 @@ use crate::wire::StreamMessage;
 
 /// How often the handshake is repeated, which updates each side on the other's chain tip.
 const HANDSHAKE_INTERVAL: Duration = Duration::from_secs(10);
+/// The shortest time between handshakes that new connections can cause.
+const MIN_HANDSHAKE_INTERVAL: Duration = Duration::from_millis(500);
 /// How long an exchange of addresses may take.
 const ADDRESSES_TIMEOUT: Duration = Duration::from_secs(10);
 /// The wait after the first failure; it doubles each time.
@@ -54,6 +57,8 @@ pub(super) struct Session<N: NodeBackend> {
     /// Limits how fast the announcements of the peer are processed.
     announcement_limit: TokenBucket,
     pub(super) retries: VecDeque<TransactionRetry>,
+    /// The session marks in the last handshake.
+    pub(super) shown_marks: Vec<HashHex>,
 }
 
 impl<N: NodeBackend> Session<N> {
@@ -70,6 +75,7 @@ impl<N: NodeBackend> Session<N> {
                 ANNOUNCEMENT_BURST,
             )),
             retries: VecDeque::new(),
+            shown_marks: Vec::new(),
         }
     }
 
@@ -149,12 +155,18 @@ impl<N: NodeBackend> Session<N> {
         if is_first && has_other_tip {
             return Ok(());
         }
-        let end = Instant::now() + HANDSHAKE_INTERVAL;
+        let started = Instant::now();
         loop {
             if let Some(message) = self.send_while_receiving(messages).await? {
                 self.handle_message(message).await?;
             }
             self.retry_transactions().await?;
+            let interval = if self.has_new_marks() {
+                MIN_HANDSHAKE_INTERVAL
+            } else {
+                HANDSHAKE_INTERVAL
+            };
+            let end = started + interval;
             let due = self.next_due();
             let until = due.map_or(end, |wait| (Instant::now() + wait).min(end));
             tokio::select! {
