@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use synod_chainspec::Recovery;
 use synod_seal::HashChain;
-use synod_testkit::{Author, SealedChain, Signer};
+use synod_testkit::{Author, SealedChain, Signer, open_in_memory};
 
 use super::{Chain, ENGINES, spec};
 
@@ -78,6 +78,9 @@ fn engine_state_does_not_grow_with_the_chain() {
     let epochs = slots / 4 / 5;
     for name in ENGINES {
         let mut chain = Chain::new(spec(name, 2));
+        // The default test disk keeps a copy of itself for every commit.
+        chain.node = open_in_memory(&chain.author.spec, 0);
+        chain.bootstrap = chain.author.bootstrap(&mut chain.node);
         chain.delegate(7, 1, 20);
         let sizes = [1, 2, 3, 4, 5].map(|_| {
             let started = Instant::now();
