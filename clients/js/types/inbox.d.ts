@@ -13,11 +13,11 @@
  */
 export class Inbox extends EventStream<WebhookMessage> {
     /**
-     * @param {import('./explorer.js').Explorer} explorer
+     * @param {import('./explorer.js').Explorer | import('./wallet.js').Wallet} service
      * @param {{ address?: string, confirmations?: number }} options
      * @returns {Promise<Inbox>}
      */
-    static listen(explorer: import("./explorer.js").Explorer, options: {
+    static listen(service: import("./explorer.js").Explorer | import("./wallet.js").Wallet, options: {
         address?: string;
         confirmations?: number;
     }): Promise<Inbox>;

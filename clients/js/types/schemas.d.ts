@@ -450,6 +450,11 @@ export interface components {
             /** @description Bonded and unbonding stake that it owns; not part of `total_sat`. */
             stake_sat?: components["schemas"]["AmountSat"];
         };
+        /** @description A payment that was made, with its stable id. */
+        FullPaymentBody: components["schemas"]["PaymentBody"] & {
+            /** @description The txid of the payment's first attempt. Its retries and fee bumps have the same id. */
+            payment_id: components["schemas"]["HashHex"];
+        };
         /** @description An event of a wallet with the payment that it is about: `GET /v1/wallets/{name}/events`. */
         FullWalletEvent: {
             /** @description The wallet's balance. */
@@ -466,7 +471,7 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /**
              * Format: int64
@@ -486,7 +491,7 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /**
              * Format: int64
@@ -502,7 +507,7 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
@@ -513,7 +518,7 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
@@ -524,7 +529,7 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /** @description The new balance. */
             balance: components["schemas"]["BalanceBody"];
@@ -535,7 +540,7 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /**
              * Format: int64
@@ -549,7 +554,12 @@ export interface components {
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
-            payment?: components["schemas"]["WalletPayment"] | null;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
+        };
+        /** @description A payment to or from a wallet, with its stable id. */
+        FullWalletPayment: components["schemas"]["WalletPayment"] & {
+            /** @description The txid of the payment's first attempt. Its retries and fee bumps have the same id. */
+            payment_id: components["schemas"]["HashHex"];
         };
         /**
          * @description A 32-byte hash as text: 64 lower-case hex digits in display order.
@@ -687,6 +697,114 @@ export interface components {
              * @description The output's index in the transaction.
              */
             vout: number;
+        };
+        /** @description A payout: `GET /v1/wallets/{name}/payouts/{payout}`. */
+        Payout: {
+            /** @description The recipient. */
+            address: string;
+            /** @description The requested amount. */
+            amount_sat: components["schemas"]["AmountSat"];
+            /**
+             * Format: int64
+             * @description Its confirmations; 0 unless it is `confirmed`.
+             */
+            confirmations: number;
+            /**
+             * Format: int64
+             * @description When it was queued, in Unix seconds.
+             */
+            created_at: number;
+            /** @description Why it is `unsent` or `failed`. */
+            error?: string | null;
+            /** @description True when members or validators have made its block final. */
+            final: boolean;
+            /**
+             * Format: int64
+             * @description Its number in this wallet.
+             */
+            id: number;
+            /** @description Its label. */
+            label?: string | null;
+            payment_id?: components["schemas"]["HashHex"] | null;
+            /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
+            request_id?: string | null;
+            /** @description Its state. */
+            state: components["schemas"]["PayoutState"];
+            txid?: components["schemas"]["HashHex"] | null;
+            /**
+             * Format: int64
+             * @description Its output in that transaction.
+             */
+            vout?: number | null;
+        };
+        /** @description A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`. */
+        PayoutBatch: {
+            draft?: components["schemas"]["PsbtBody"] | null;
+            payment?: components["schemas"]["FullPaymentBody"] | null;
+            /** @description The ids of its payouts; empty if there was nothing to pay. */
+            payouts: number[];
+        };
+        /** @description A wallet's payout queue: `GET /v1/wallets/{name}/payout-queue`. */
+        PayoutQueue: {
+            /**
+             * Format: int64
+             * @description When the next batch is due, in Unix seconds; null if the queue is empty or paused.
+             */
+            due_at?: number | null;
+            /** @description Why the queued payouts are delayed. */
+            error?: string | null;
+            /**
+             * Format: int64
+             * @description The number of queued payouts.
+             */
+            queued: number;
+            /** @description Their sum. */
+            queued_sat: components["schemas"]["AmountSat"];
+            /** @description Its settings. */
+            settings: components["schemas"]["PayoutSettings"];
+        };
+        /** @description When and how a queue is paid: `PUT /v1/wallets/{name}/payout-queue`. An absent field gets its default. */
+        PayoutSettings: {
+            /**
+             * Format: int64
+             * @description The most payouts in a batch, 1 to 1000. A batch is paid as soon as this many are queued.
+             * @default 1000
+             */
+            batch_size?: number;
+            /**
+             * Format: double
+             * @description The fee rate in sat/vB; null for the network's estimate.
+             * @default null
+             */
+            fee_rate_sat_vb?: number | null;
+            /**
+             * Format: int64
+             * @description The seconds after which a smaller batch is paid, counted from its oldest payout or the previous batch, whichever is later.
+             * @default 10
+             */
+            max_age_s?: number;
+            /**
+             * @description Pays batches only on request.
+             * @default false
+             */
+            paused?: boolean;
+        };
+        /**
+         * @description The state of a payout: `queued`, `cancelled`, or that of its batch: `draft` (a PSBT), `unsent` (signed; the wallet retries
+         *     the broadcast), `pending` (in the mempool), `confirmed` or `failed` (see `error`; it can be retried).
+         * @enum {string}
+         */
+        PayoutState: "queued" | "cancelled" | "draft" | "unsent" | "pending" | "confirmed" | "failed";
+        /** @description A partially signed transaction. */
+        PsbtBody: {
+            /** @description Its fee. */
+            fee_sat: components["schemas"]["AmountSat"];
+            /** @description True when nothing is missing to broadcast it. */
+            is_complete: boolean;
+            /** @description BIP174 in Base64. */
+            psbt: string;
+            /** @description The transaction's id. */
+            txid: components["schemas"]["HashHex"];
         };
         /** @description The lag of finality when every validator votes. */
         PublishedLag: {
@@ -1046,11 +1164,11 @@ export interface components {
             /** @description The slashing transaction. */
             txid: components["schemas"]["HashHex"];
         };
-        /** @description A wallet's stake: `GET /v1/wallets/{name}/stake`. */
+        /** @description A wallet's stake. */
         WalletStake: {
             /** @description The sum of bonds, delegations and votes. */
             bonded_sat: components["schemas"]["AmountSat"];
-            /** @description The block rewards that were paid to this wallet. */
+            /** @description The block rewards that were paid to this wallet, as a validator or as a delegator. */
             earned_sat: components["schemas"]["AmountSat"];
             /** @description The unbonding stake that can be withdrawn now. */
             free_sat: components["schemas"]["AmountSat"];
@@ -1097,6 +1215,16 @@ export interface components {
             /** @description Its outpoint, `TXID:VOUT`. */
             outpoint: string;
         };
+        /** @description A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`. */
+        WalletStakeReport: components["schemas"]["WalletStake"] & {
+            /**
+             * Format: int64
+             * @description The first block that can withdraw the oldest of them.
+             */
+            rewards_free_height?: number | null;
+            /** @description The rewards of delegated stake that are not withdrawn yet. */
+            rewards_sat?: components["schemas"]["AmountSat"];
+        };
         /** @description The staking parameters that a wallet applies. */
         WalletStakeTerms: {
             /** @description The consensus engine: `pos` or `dpos`. */
@@ -1119,6 +1247,28 @@ export interface components {
              * @description The unbonding period in blocks.
              */
             unbonding_blocks: number;
+        };
+        /** @description A subscription to all payments of a wallet. */
+        WalletWebhook: {
+            /**
+             * Format: int64
+             * @description Confirmations of a payment that are reported.
+             */
+            confirmations: number;
+            /**
+             * Format: int64
+             * @description Its id.
+             */
+            id: number;
+            /**
+             * Format: int64
+             * @description Messages that wait for delivery.
+             */
+            pending: number;
+            /** @description The signing secret, only in the response that generated it. */
+            secret?: string | null;
+            /** @description Where messages are posted. */
+            url: string;
         };
         /** @description A subscription. */
         Webhook: {
@@ -1181,7 +1331,9 @@ export type Event = components['schemas']['Event'];
 export type FinalityProof = components['schemas']['FinalityProof'];
 export type FinalityStatus = components['schemas']['FinalityStatus'];
 export type FullBalance = components['schemas']['FullBalance'];
+export type FullPaymentBody = components['schemas']['FullPaymentBody'];
 export type FullWalletEvent = components['schemas']['FullWalletEvent'];
+export type FullWalletPayment = components['schemas']['FullWalletPayment'];
 export type HashHex = components['schemas']['HashHex'];
 export type HexBytes = components['schemas']['HexBytes'];
 export type InclusionProof = components['schemas']['InclusionProof'];
@@ -1191,6 +1343,12 @@ export type Mempool = components['schemas']['Mempool'];
 export type PaymentBody = components['schemas']['PaymentBody'];
 export type PaymentDirection = components['schemas']['PaymentDirection'];
 export type PaymentRecipient = components['schemas']['PaymentRecipient'];
+export type Payout = components['schemas']['Payout'];
+export type PayoutBatch = components['schemas']['PayoutBatch'];
+export type PayoutQueue = components['schemas']['PayoutQueue'];
+export type PayoutSettings = components['schemas']['PayoutSettings'];
+export type PayoutState = components['schemas']['PayoutState'];
+export type PsbtBody = components['schemas']['PsbtBody'];
 export type PublishedLag = components['schemas']['PublishedLag'];
 export type RecordChanges = components['schemas']['RecordChanges'];
 export type RecordProof = components['schemas']['RecordProof'];
@@ -1213,7 +1371,9 @@ export type WalletPaymentState = components['schemas']['WalletPaymentState'];
 export type WalletSlashedStake = components['schemas']['WalletSlashedStake'];
 export type WalletStake = components['schemas']['WalletStake'];
 export type WalletStakeOutput = components['schemas']['WalletStakeOutput'];
+export type WalletStakeReport = components['schemas']['WalletStakeReport'];
 export type WalletStakeTerms = components['schemas']['WalletStakeTerms'];
+export type WalletWebhook = components['schemas']['WalletWebhook'];
 export type Webhook = components['schemas']['Webhook'];
 export type WebhookFormat = components['schemas']['WebhookFormat'];
 export type WriteOutcome = components['schemas']['WriteOutcome'];

@@ -2,13 +2,14 @@
 /** @import * as schemas from '../types/schemas.js' */
 /** @typedef {{ feeRate?: number, idempotencyKey?: string }} SpendOptions */
 /** @typedef {{ wait?: schemas.RecordState, idempotencyKey?: string }} WriteOptions */
+/** @typedef {{ state?: string, requestId?: string, paymentId?: string }} ListFilter */
 /** The passphrase of the wallets that `Network.createWallet` creates; their coins are worth nothing. */
 export const WALLET_PASSPHRASE: "a wallet for tests";
 /**
  * One wallet. Amounts are in satoshis and fee rates in sat/vB.
  * A method that moves money returns the transaction's id. Repeated with the same `idempotencyKey`, it pays only once.
  */
-export class Wallet extends Service {
+export class Wallet extends WebhookService {
     /**
      * @param {string} url
      * @param {string} token
@@ -44,15 +45,16 @@ export class Wallet extends Service {
     /**
      * A payment that it sent or received.
      * @param {string} txid
-     * @returns {Promise<schemas.WalletPayment>}
+     * @returns {Promise<schemas.FullWalletPayment>}
      */
-    payment(txid: string): Promise<schemas.WalletPayment>;
+    payment(txid: string): Promise<schemas.FullWalletPayment>;
     /**
-     * All its payments, or those to an address, newest first.
+     * All its payments, or those to an address and that pass a filter, newest first.
      * @param {string} [address]
-     * @returns {Promise<schemas.WalletPayment[]>}
+     * @param {ListFilter} [filter]
+     * @returns {Promise<schemas.FullWalletPayment[]>}
      */
-    payments(address?: string): Promise<schemas.WalletPayment[]>;
+    payments(address?: string, filter?: ListFilter): Promise<schemas.FullWalletPayment[]>;
     /**
      * Replaces an unconfirmed payment by one with a higher fee.
      * @param {string} txid
@@ -66,19 +68,76 @@ export class Wallet extends Service {
      */
     cancel(txid: string, options?: SpendOptions): Promise<string>;
     /**
-     * Its stake, under pos and dpos.
-     * @returns {Promise<schemas.WalletStake>}
+     * Queues a payout, which is paid in a batch.
+     * @param {string} address
+     * @param {number} amountSat
+     * @param {{ label?: string, idempotencyKey?: string }} [options]
+     * @returns {Promise<schemas.Payout>}
      */
-    stake(): Promise<schemas.WalletStake>;
+    createPayout(address: string, amountSat: number, options?: {
+        label?: string;
+        idempotencyKey?: string;
+    }): Promise<schemas.Payout>;
+    /**
+     * A payout.
+     * @param {number} id
+     * @returns {Promise<schemas.Payout>}
+     */
+    payout(id: number): Promise<schemas.Payout>;
+    /**
+     * All its payouts, or those that pass a filter, newest first.
+     * @param {ListFilter} [filter]
+     * @returns {Promise<schemas.Payout[]>}
+     */
+    payouts(filter?: ListFilter): Promise<schemas.Payout[]>;
+    /**
+     * Cancels a payout that is not in a batch yet.
+     * @param {number} id
+     * @returns {Promise<schemas.Payout>}
+     */
+    cancelPayout(id: number): Promise<schemas.Payout>;
+    /**
+     * Makes a new attempt of a failed payout's batch.
+     * @param {number} id
+     * @returns {Promise<schemas.PayoutBatch>}
+     */
+    retryPayout(id: number): Promise<schemas.PayoutBatch>;
+    /**
+     * Pays one batch now; a watch-only wallet creates its PSBT.
+     * @returns {Promise<schemas.PayoutBatch>}
+     */
+    flushPayouts(): Promise<schemas.PayoutBatch>;
+    /**
+     * The length and the settings of its payout queue.
+     * @returns {Promise<schemas.PayoutQueue>}
+     */
+    payoutQueue(): Promise<schemas.PayoutQueue>;
+    /**
+     * Replaces the settings of its payout queue; those that are left out get their defaults.
+     * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number, paused?: boolean }} [options]
+     * @returns {Promise<schemas.PayoutQueue>}
+     */
+    configurePayouts(options?: {
+        batchSize?: number;
+        maxAgeS?: number;
+        feeRate?: number;
+        paused?: boolean;
+    }): Promise<schemas.PayoutQueue>;
+    /**
+     * Its stake, under pos and dpos.
+     * @returns {Promise<schemas.WalletStakeReport>}
+     */
+    stake(): Promise<schemas.WalletStakeReport>;
     /**
      * Registers a validator or candidate, with the key and anchor that `synod-validator key new` prints.
      * @param {string} delegate
      * @param {string} anchor
      * @param {number} amountSat
-     * @param {SpendOptions & { name?: string }} [options]
+     * @param {SpendOptions & { name?: string, commissionPercent?: number }} [options]
      */
     bond(delegate: string, anchor: string, amountSat: number, options?: SpendOptions & {
         name?: string;
+        commissionPercent?: number;
     }): Promise<string>;
     /**
      * Delegates coins to a registered key, or votes for it.
@@ -159,6 +218,27 @@ export class Wallet extends Service {
      * @returns {Promise<EventStream<schemas.FullWalletEvent>>}
      */
     events(): Promise<EventStream<schemas.FullWalletEvent>>;
+    /**
+     * Has its payments posted to a URL. Only this response contains the secret.
+     * @param {string} url
+     * @param {{ confirmations?: number }} [options]
+     * @returns {Promise<schemas.WalletWebhook>}
+     */
+    addWebhook(url: string, options?: {
+        confirmations?: number;
+    }): Promise<schemas.WalletWebhook>;
+    /**
+     * Its webhooks.
+     * @returns {Promise<schemas.WalletWebhook[]>}
+     */
+    webhooks(): Promise<schemas.WalletWebhook[]>;
+    /**
+     * Adds a webhook whose messages the test reads.
+     * @param {{ confirmations?: number }} [options]
+     */
+    inbox(options?: {
+        confirmations?: number;
+    }): Promise<Inbox>;
     #private;
 }
 export type SpendOptions = {
@@ -169,6 +249,12 @@ export type WriteOptions = {
     wait?: schemas.RecordState;
     idempotencyKey?: string;
 };
-import { Service } from './service.js';
+export type ListFilter = {
+    state?: string;
+    requestId?: string;
+    paymentId?: string;
+};
+import { WebhookService } from './webhooks.js';
 import type * as schemas from '../types/schemas.js';
 import { EventStream } from './events.js';
+import { Inbox } from './inbox.js';

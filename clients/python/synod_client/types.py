@@ -150,6 +150,24 @@ class PaymentRecipient(TypedDict):
     vout: int
 
 
+class PayoutSettings(TypedDict):
+    """When and how a queue is paid: `PUT /v1/wallets/{name}/payout-queue`. An absent field gets its default."""
+
+    batch_size: NotRequired[int]
+    fee_rate_sat_vb: NotRequired[float | None]
+    max_age_s: NotRequired[int]
+    paused: NotRequired[bool]
+
+
+class PsbtBody(TypedDict):
+    """A partially signed transaction."""
+
+    fee_sat: int
+    is_complete: bool
+    psbt: str
+    txid: str
+
+
 class PublishedLag(TypedDict):
     """The lag of finality when every validator votes."""
 
@@ -253,6 +271,16 @@ class WalletStakeTerms(TypedDict):
     min_delegation_sat: int
     slash_percent: int
     unbonding_blocks: int
+
+
+class WalletWebhook(TypedDict):
+    """A subscription to all payments of a wallet."""
+
+    confirmations: int
+    id: int
+    pending: int
+    secret: NotRequired[str | None]
+    url: str
 
 
 class BlockRef(TypedDict):
@@ -441,6 +469,36 @@ class PaymentBody(TypedDict):
     vsize: int
 
 
+class Payout(TypedDict):
+    """A payout: `GET /v1/wallets/{name}/payouts/{payout}`."""
+
+    address: str
+    amount_sat: int
+    confirmations: int
+    created_at: int
+    error: NotRequired[str | None]
+    final: bool
+    id: int
+    label: NotRequired[str | None]
+    payment_id: NotRequired[str | None]
+    request_id: NotRequired[str | None]
+    state: Literal[
+        'queued', 'cancelled', 'draft', 'unsent', 'pending', 'confirmed', 'failed'
+    ]
+    txid: NotRequired[str | None]
+    vout: NotRequired[int | None]
+
+
+class PayoutQueue(TypedDict):
+    """A wallet's payout queue: `GET /v1/wallets/{name}/payout-queue`."""
+
+    due_at: NotRequired[int | None]
+    error: NotRequired[str | None]
+    queued: int
+    queued_sat: int
+    settings: PayoutSettings
+
+
 class RecordProof(TypedDict):
     """Shows that a version was written, and that the store's owner had named its writer."""
 
@@ -530,7 +588,7 @@ class WalletPayment(TypedDict):
 
 
 class WalletStake(TypedDict):
-    """A wallet's stake: `GET /v1/wallets/{name}/stake`."""
+    """A wallet's stake."""
 
     bonded_sat: int
     earned_sat: int
@@ -541,6 +599,13 @@ class WalletStake(TypedDict):
     stake: list[WalletStakeOutput]
     terms: WalletStakeTerms
     unbonding_sat: int
+
+
+class WalletStakeReport(WalletStake):
+    """A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`."""
+
+    rewards_free_height: NotRequired[int | None]
+    rewards_sat: NotRequired[int]
 
 
 class Webhook(TypedDict):
@@ -555,83 +620,24 @@ class Webhook(TypedDict):
     url: str
 
 
-class FullWalletEventState(TypedDict):
-    """The current state; the first event of a reader that does not resume."""
+class FullPaymentBody(PaymentBody):
+    """A payment that was made, with its stable id."""
 
-    balance: BalanceBody
-    height: int
-    type: Literal['state']
-    id: int
-    payment: NotRequired[WalletPayment | None]
+    payment_id: str
 
 
-class FullWalletEventPayment(TypedDict):
-    """A payment to or from the wallet was seen for the first time."""
+class FullWalletPayment(WalletPayment):
+    """A payment to or from a wallet, with its stable id."""
 
-    height: NotRequired[int | None]
-    received_sat: int
-    sent_sat: int
-    txid: str
-    type: Literal['payment']
-    id: int
-    payment: NotRequired[WalletPayment | None]
+    payment_id: str
 
 
-class FullWalletEventConfirmed(TypedDict):
-    """A payment was confirmed, or moved to another block."""
+class PayoutBatch(TypedDict):
+    """A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`."""
 
-    height: int
-    txid: str
-    type: Literal['confirmed']
-    id: int
-    payment: NotRequired[WalletPayment | None]
-
-
-class FullWalletEventUnconfirmed(TypedDict):
-    """A reorganisation took a payment out of its block; it waits again."""
-
-    txid: str
-    type: Literal['unconfirmed']
-    id: int
-    payment: NotRequired[WalletPayment | None]
-
-
-class FullWalletEventReplaced(TypedDict):
-    """A payment was replaced, or dropped by the network."""
-
-    txid: str
-    type: Literal['replaced']
-    id: int
-    payment: NotRequired[WalletPayment | None]
-
-
-class FullWalletEventBalance(TypedDict):
-    """The balance changed."""
-
-    balance: BalanceBody
-    type: Literal['balance']
-    id: int
-    payment: NotRequired[WalletPayment | None]
-
-
-class FullWalletEventResync(TypedDict):
-    """Events were lost for this reader; it reads balance and history again."""
-
-    newest_id: int
-    type: Literal['resync']
-    id: int
-    payment: NotRequired[WalletPayment | None]
-
-
-FullWalletEvent: TypeAlias = (
-    FullWalletEventState
-    | FullWalletEventPayment
-    | FullWalletEventConfirmed
-    | FullWalletEventUnconfirmed
-    | FullWalletEventReplaced
-    | FullWalletEventBalance
-    | FullWalletEventResync
-)
+    draft: NotRequired[PsbtBody | None]
+    payment: NotRequired[FullPaymentBody | None]
+    payouts: list[int]
 
 
 class RecordChanges(TypedDict):
@@ -654,3 +660,82 @@ class Tx(TypedDict):
     vin: list[Vin]
     vout: list[Vout]
     weight: int
+
+
+class FullWalletEventState(TypedDict):
+    """The current state; the first event of a reader that does not resume."""
+
+    balance: BalanceBody
+    height: int
+    type: Literal['state']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+class FullWalletEventPayment(TypedDict):
+    """A payment to or from the wallet was seen for the first time."""
+
+    height: NotRequired[int | None]
+    received_sat: int
+    sent_sat: int
+    txid: str
+    type: Literal['payment']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+class FullWalletEventConfirmed(TypedDict):
+    """A payment was confirmed, or moved to another block."""
+
+    height: int
+    txid: str
+    type: Literal['confirmed']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+class FullWalletEventUnconfirmed(TypedDict):
+    """A reorganisation took a payment out of its block; it waits again."""
+
+    txid: str
+    type: Literal['unconfirmed']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+class FullWalletEventReplaced(TypedDict):
+    """A payment was replaced, or dropped by the network."""
+
+    txid: str
+    type: Literal['replaced']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+class FullWalletEventBalance(TypedDict):
+    """The balance changed."""
+
+    balance: BalanceBody
+    type: Literal['balance']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+class FullWalletEventResync(TypedDict):
+    """Events were lost for this reader; it reads balance and history again."""
+
+    newest_id: int
+    type: Literal['resync']
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
+
+
+FullWalletEvent: TypeAlias = (
+    FullWalletEventState
+    | FullWalletEventPayment
+    | FullWalletEventConfirmed
+    | FullWalletEventUnconfirmed
+    | FullWalletEventReplaced
+    | FullWalletEventBalance
+    | FullWalletEventResync
+)
