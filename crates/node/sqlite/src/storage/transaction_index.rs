@@ -14,12 +14,23 @@ use crate::error::StoreError;
 use crate::reader::Reader;
 use crate::writer::Writer;
 
-/// The most blocks indexed in one transaction.
-const MAX_BLOCKS_PER_STEP: u32 = 500;
-/// The limit of block bytes per transaction while no request is waiting.
-const BYTES_PER_STEP: usize = 16 << 20;
-/// The same limit while requests may be waiting: a step takes tens of milliseconds.
-const BYTES_PER_SHORT_STEP: usize = 2 << 20;
+/// How much is indexed in one transaction.
+#[derive(Clone, Copy)]
+struct StepLimit {
+    blocks: u32,
+    bytes: usize,
+}
+
+/// While no request is waiting. Each step rewrites pages all over the index, so there should be few.
+const LONG_STEP: StepLimit = StepLimit {
+    blocks: 50_000,
+    bytes: 16 << 20,
+};
+/// While requests may be waiting: a step takes tens of milliseconds.
+const SHORT_STEP: StepLimit = StepLimit {
+    blocks: 500,
+    bytes: 2 << 20,
+};
 
 /// Updates the index to follow the chain.
 pub(super) struct TransactionIndex {
@@ -33,7 +44,7 @@ impl TransactionIndex {
 
     /// Indexes all blocks up to the tip, in the database.
     pub(super) async fn catch_up(&mut self, writer: &mut Writer) -> Result<(), StoreError> {
-        while self.step(writer, BYTES_PER_STEP).await? {}
+        while self.step(writer, LONG_STEP).await? {}
         self.write_recent(writer).await
     }
 
@@ -70,11 +81,11 @@ impl TransactionIndex {
 
     /// Indexes a few blocks; returns whether more are left.
     pub(super) async fn short_step(&mut self, writer: &mut Writer) -> Result<bool, StoreError> {
-        self.step(writer, BYTES_PER_SHORT_STEP).await
+        self.step(writer, SHORT_STEP).await
     }
 
-    async fn step(&mut self, writer: &mut Writer, bytes: usize) -> Result<bool, StoreError> {
-        let Some((flush, has_more)) = self.next_step(bytes).await? else {
+    async fn step(&mut self, writer: &mut Writer, limit: StepLimit) -> Result<bool, StoreError> {
+        let Some((flush, has_more)) = self.next_step(limit).await? else {
             return Ok(false);
         };
         if has_more || !self.reader.recent.try_add(&flush) {
@@ -88,7 +99,7 @@ impl TransactionIndex {
     /// whether another follows; `None` at the tip.
     async fn next_step(
         &self,
-        bytes: usize,
+        limit: StepLimit,
     ) -> Result<Option<(TransactionsFlush, bool)>, StoreError> {
         let status = self.reader.status().await?;
         let Some((tip_height, tip)) = status.tip else {
@@ -103,7 +114,7 @@ impl TransactionIndex {
         };
         let blocks = self
             .reader
-            .active_blocks(next, MAX_BLOCKS_PER_STEP, bytes)
+            .active_blocks(next, limit.blocks, limit.bytes)
             .await?;
         let mut inserts = Vec::new();
         let mut reached = match next.previous() {
