@@ -1,6 +1,6 @@
 //! Raw transactions: listing them with their conflicts, funding, signing and sending.
 
-use std::{cmp::Reverse, collections::HashMap};
+use std::cmp::Reverse;
 
 use serde_json::json;
 use synod_wallet_core::{
@@ -63,18 +63,18 @@ impl HotWallet {
         Ok(funded)
     }
 
-    /// Lists the transactions, newest first. A block's coinbase transaction is newer than the others, and the wallet's own
-    /// payments of one second keep their order.
+    /// Lists the transactions, newest first. A block's coinbase transaction is newer than the others, and those of one
+    /// second keep their order of arrival.
     pub async fn raw_transactions(&self) -> Result<Vec<RawTransaction>, HotError> {
-        let recent = self.store.payments(None, u32::MAX).await?;
-        let numbers: HashMap<Txid, i64> = recent.iter().map(|row| (row.txid, row.id)).collect();
         let all = self.read(|wallet| {
             let txids = wallet.raw_txids();
             txids.filter_map(|it| wallet.raw_transaction(it)).collect()
         });
         let mut all: Vec<RawTransaction> = all.await?;
+        let txids = Vec::from_iter(all.iter().map(|known| known.txid));
+        let positions = self.positions(&txids).await?;
         all.sort_by_cached_key(|it| {
-            let arrival = (it.time, numbers.get(&it.txid).copied(), it.txid);
+            let arrival = (it.time, positions.get(&it.txid).copied(), it.txid);
             let is_coinbase = it.transaction.is_coinbase();
             (it.confirmations.abs(), !is_coinbase, Reverse(arrival))
         });
