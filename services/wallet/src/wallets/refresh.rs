@@ -74,6 +74,13 @@ impl OpenWallet {
         }
     }
 
+    /// Reports an abandoned payment, and makes the next refresh a sync: if it was a replacement, the mempool may have lost the
+    /// original while that did not count.
+    pub(crate) async fn announce_abandonment(&self) {
+        *self.synced.lock().await = SyncState::default();
+        self.announce_changes(None).await;
+    }
+
     /// Applies the feed's changes; returns whether the wallet is up to date then.
     async fn follow_feed(
         &self,
