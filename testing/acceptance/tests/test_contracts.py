@@ -182,6 +182,14 @@ def test_a_spend_pays_for_its_unconfirmed_funding(people, regtest):
     will = Parties(people, regtest, "cheap.json", "inheritance", ("owner", "heir"), "--delay", str(DELAY))
     will.confirm(will.spend("owner"))
     parent = people.json("-w", "alice", "contract", "fund", will.file, "777000", "--fee-rate", "1")["txid"]
+    assert "effective" in will.spend("owner", "--fee-rate", "20", "--dry-run")
     child = will.spend("owner", "--fee-rate", "20").strip()
     package = [get(f"{regtest.api}/tx/{txid}").json for txid in (parent, child)]
     assert 20 <= sum(tx["fee"] for tx in package) / sum(tx["weight"] / 4 for tx in package) < 20.5
+
+
+def test_a_small_coin_with_a_costly_parent_does_not_block_a_spend(people, regtest):
+    will = Parties(people, regtest, "pinned.json", "inheritance", ("owner", "heir"), "--delay", str(DELAY))
+    people.hot("-w", "alice", "contract", "fund", will.file, "5000", "--fee-rate", "1")
+    spend = will.spend("owner", "--fee-rate", "80").strip()
+    assert len(get(f"{regtest.api}/tx/{spend}").json["vin"]) == 1

@@ -1,12 +1,15 @@
 //! Building, signing and broadcasting a contract spend.
 
+use std::collections::BTreeMap;
+
 use synod_wallet_core::{
-    bitcoin::{Address, FeeRate, Psbt, Transaction},
+    bitcoin::{Address, Amount, FeeRate, Psbt, Transaction, Txid},
     contract::{Branch, ContractCoin, MAX_CONTRACT_INPUTS, SpendPlan},
     descriptors::Descriptors,
     keys::AccountKeys,
     payment_text::PaymentText,
     psbt::{self, Context, Horizon, Permitted, Review},
+    wallet::Wallet,
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
@@ -26,6 +29,8 @@ pub struct UnsignedSpend {
     pub rest: usize,
     /// The chain state for reviewing its timelocks.
     pub horizon: Horizon,
+    /// The requested rate, if the fee includes unconfirmed ancestors.
+    effective_rate: Option<FeeRate>,
 }
 
 impl ContractSpender<'_, '_> {
@@ -36,15 +41,17 @@ impl ContractSpender<'_, '_> {
         (to, fee_rate): (&Address, FeeRate),
         (wallet, explorer): (&HotWallet, &Explorer),
     ) -> Result<UnsignedSpend, Failure> {
-        let (coins, rest) = free_coins(self.state, branch);
-        let unconfirmed = coins.iter().filter(|coin| coin.height.is_none());
-        let parents: Vec<_> = unconfirmed.map(|coin| coin.outpoint().txid).collect();
+        let mut coins = free_coins(self.state, branch);
+        let parents = unconfirmed_funding(&coins).into_keys().collect();
         wallet
-            .fetch_ancestors(Some(explorer), parents.clone(), false)
+            .fetch_ancestors(Some(explorer), parents, false)
             .await
             .map_err(failure)?;
         let ancestor_fee = wallet
-            .read(|wallet| wallet.ancestor_fee(parents, fee_rate))
+            .read(|wallet| {
+                remove_costly(&mut coins, wallet, fee_rate);
+                wallet.ancestor_fee(unconfirmed_funding(&coins).into_keys(), fee_rate)
+            })
             .await
             .map_err(failure)?;
         let mut psbt = self.party.contract.spend(&SpendPlan {
@@ -58,7 +65,10 @@ impl ContractSpender<'_, '_> {
         })?;
         let registered = wallet.register_spend(&mut psbt, self.party.contract, branch);
         registered.await.map_err(failure)?;
-        UnsignedSpend::again((psbt, rest), wallet).await
+        let rest = self.state.coins.len() - coins.len();
+        let mut spend = UnsignedSpend::again((psbt, rest), wallet).await?;
+        spend.effective_rate = (ancestor_fee > Amount::ZERO).then_some(fee_rate);
+        Ok(spend)
     }
 }
 
@@ -72,6 +82,7 @@ impl UnsignedSpend {
             psbt,
             rest,
             horizon,
+            effective_rate: None,
         })
     }
 
@@ -84,6 +95,9 @@ impl UnsignedSpend {
         };
         let mut review = psbt::review(self.psbt.clone(), context);
         review.set_horizon(self.horizon);
+        review.effective_fee_rate_sat_per_kvb = self
+            .effective_rate
+            .map(|rate| rate.to_sat_per_kwu().saturating_mul(4));
         review
     }
 }
@@ -134,11 +148,31 @@ pub async fn send(
     }
 }
 
-/// Returns the coins that a branch lets out now, the oldest first and as many as fit, and how many are left.
-fn free_coins(state: &ContractState, branch: &Branch) -> (Vec<ContractCoin>, usize) {
+/// Returns the coins that a branch lets out now, the oldest first and as many as fit.
+fn free_coins(state: &ContractState, branch: &Branch) -> Vec<ContractCoin> {
     let coins = state.coins.iter();
     let free = coins.filter(|coin| branch.waits(coin, state.clock).is_empty());
-    let free: Vec<ContractCoin> = free.take(MAX_CONTRACT_INPUTS).cloned().collect();
-    let rest = state.coins.len() - free.len();
-    (free, rest)
+    free.take(MAX_CONTRACT_INPUTS).cloned().collect()
+}
+
+/// Returns what each unconfirmed transaction contributes to some coins.
+fn unconfirmed_funding(coins: &[ContractCoin]) -> BTreeMap<Txid, Amount> {
+    let mut funding = BTreeMap::<Txid, Amount>::new();
+    for coin in coins.iter().filter(|coin| coin.height.is_none()) {
+        let sum = funding.entry(coin.outpoint().txid).or_default();
+        *sum = sum.checked_add(coin.amount()).unwrap_or(Amount::MAX);
+    }
+    funding
+}
+
+/// Removes the coins that are worth less than their ancestors cost, unless there are no others.
+///
+/// Security: the other party could otherwise block a claim with a small coin in a large transaction that pays little.
+fn remove_costly(coins: &mut Vec<ContractCoin>, wallet: &Wallet, fee_rate: FeeRate) {
+    let mut costly = unconfirmed_funding(coins);
+    costly.retain(|txid, amount| *amount <= wallet.ancestor_fee([*txid], fee_rate));
+    let is_economical = |coin: &ContractCoin| !costly.contains_key(&coin.outpoint().txid);
+    if coins.iter().any(is_economical) {
+        coins.retain(is_economical);
+    }
 }
