@@ -15,11 +15,12 @@ CREATE TABLE payouts (
 CREATE INDEX payouts_by_stage ON payouts (stage);
 CREATE INDEX payouts_by_batch ON payouts (batch, address, amount_sat) WHERE batch IS NOT NULL;
 
--- The queue's settings as JSON, the time of its last batch, and why it is delayed.
+-- The queue's settings as JSON, the time of its last batch, and why it is delayed. `is_restored` is set in backups.
 CREATE TABLE payout_queue (
     id            INTEGER PRIMARY KEY CHECK (id = 1),
     settings      TEXT    NOT NULL,
     batched_at    INTEGER NOT NULL,
-    error         TEXT
+    error         TEXT,
+    is_restored   INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 INSERT INTO payout_queue (id, settings, batched_at) VALUES (1, '{}', 0);

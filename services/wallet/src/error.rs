@@ -72,7 +72,12 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
         HotError::RequestMismatch
             | HotError::RequestFailed(_)
             | HotError::Store(StoreError::RequestIdTaken | StoreError::PayoutsChanged)
-            | HotError::Payout(PayoutError::Batched(_) | PayoutError::NotFailed(_))
+            | HotError::Payout(
+                PayoutError::Batched(_)
+                    | PayoutError::NotFailed(_)
+                    | PayoutError::PartlyPaid(_)
+                    | PayoutError::Restored
+            )
     );
     let (code, text) = (error.code(), error.to_string());
     let hint = match &error {

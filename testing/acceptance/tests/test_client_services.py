@@ -137,7 +137,7 @@ def test_payouts_are_paid_in_a_batch_which_a_wallet_webhook_reports(synod_networ
         payment_id = shop.flush_payouts()["payment"]["payment_id"]
         seen = inbox.next("payment.seen")
         synod_network.double_spend(payment_id)
-        synod_network.mine()
+        synod_network.mine(6)
         assert shop.payouts(state="failed", request_id="a&b") == [shop.payout(kept)]
         txid = shop.retry_payout(kept)["payment"]["txid"]
         assert [payment["txid"] for payment in shop.payments(payment_id=payment_id)] == [txid, payment_id]

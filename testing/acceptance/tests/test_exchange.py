@@ -64,10 +64,12 @@ def run_with_faults(pool, clients, faults, calm):
 
 
 def finish_payouts(deployment, journal):
-    """Waits for the queues, and retries the failed batches now that no reorganization can undo their conflicts."""
+    """Waits for the queues, and retries the failed batches once their conflicts have 6 confirmations."""
     for wallet in PAYING_WALLETS:
         wait_for("the payout queue", lambda wallet=wallet: not deployment.call(f"wallets/{wallet}/payout-queue")["queued"])
     deployment.settle()
+    for _ in range(5):
+        deployment.mine()
     for wallet in PAYING_WALLETS:
         while failed := deployment.call(f"wallets/{wallet}/payouts?state=failed&limit=1")["items"]:
             journal.count("operations", "retry_batch")

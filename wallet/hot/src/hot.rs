@@ -89,7 +89,7 @@ pub enum HotError {
     Busy,
     /// A retry would not conflict with an earlier attempt that may be in the network.
     #[error(
-        "the earlier attempt {0} of this request can still confirm, and none of its coins is available; retry after the next block"
+        "the earlier attempt {0} of this request can still confirm, and none of its coins is available; retry after more blocks"
     )]
     RetryUnsafe(Txid),
     /// A safety rule refused, or signing failed.

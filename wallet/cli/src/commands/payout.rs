@@ -104,6 +104,9 @@ pub(crate) struct QueueArgs {
     /// Let the service pay batches when they are due
     #[arg(long, conflicts_with = "pause")]
     resume: bool,
+    /// Confirm that no queued payout of a restored backup has been paid, so that batches are paid again
+    #[arg(long)]
+    reconciled: bool,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Output, Failure> {
@@ -212,7 +215,10 @@ async fn queue(wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> 
             .or(settings.fee_rate_sat_vb)
             .filter(|_| !args.estimate_fee);
         settings.paused = args.pause || (settings.paused && !args.resume);
-        queue = wallet.configure_payouts(settings).await.map_err(failure)?;
+        queue = wallet
+            .configure_payouts(settings, args.reconciled)
+            .await
+            .map_err(failure)?;
     }
     Ok(Output::new(&queue, format_queue(&queue)).warn_all(queue.error))
 }

@@ -10,7 +10,7 @@ use synod_api::{
 };
 use synod_harness::until_some;
 use synod_wallet_core::{
-    bitcoin::{Amount, Txid},
+    bitcoin::{Amount, TxOut, Txid},
     psbt,
     wallet::Funding,
 };
@@ -21,7 +21,7 @@ use crate::{
     paying::{payment, txid},
     running::{Running, code},
     served::Served,
-    support::{ELSEWHERE, TestWallet, address, keys, open},
+    support::{ELSEWHERE, TestWallet, address, foreign, keys, open},
 };
 
 fn request(sat: u64) -> CreatePayout {
@@ -242,7 +242,7 @@ async fn an_abandoned_psbt_excludes_its_retry_and_still_counts_if_it_is_sent() {
 }
 
 #[test]
-fn a_payout_follows_a_fee_bump_and_is_retried_only_after_its_cancellation_confirms() {
+fn a_payout_follows_a_fee_bump_and_is_retried_only_after_its_cancellation_is_deep() {
     let program = HotProgram::funded(&[900_000, 800_000]);
     add(&program, 50_000);
     let id = text(&program.ok(&["payout", "flush"])["txid"]);
@@ -258,6 +258,13 @@ fn a_payout_follows_a_fee_bump_and_is_retried_only_after_its_cancellation_confir
         program.fails(&["payout", "retry", "1"], 5),
         "payment-undecided"
     );
+    for _ in 0..5 {
+        program.mock.mine();
+    }
+    assert_eq!(
+        program.fails(&["payout", "retry", "1"], 5),
+        "payment-undecided"
+    );
     program.mock.mine();
     let retry = program.ok(&["payout", "retry", "1"]);
     assert_eq!(retry["payment_id"], id);
@@ -266,6 +273,64 @@ fn a_payout_follows_a_fee_bump_and_is_retried_only_after_its_cancellation_confir
         txid(&program.ok(&["tx", "list", "--payment-id", &id])[0]),
         txid(&retry)
     );
+}
+
+#[test]
+fn a_batch_that_another_program_has_extended_or_reduced_is_not_paid_again() {
+    let program = HotProgram::funded(&[900_000, 800_000]);
+    add(&program, 50_000);
+    add(&program, 60_000);
+    let mut replacement = program
+        .mock
+        .transaction(txid(&program.ok(&["payout", "flush"])));
+    replacement.output.sort();
+    replacement.output[2].value -= Amount::from_sat(10_000);
+    replacement.output.push(TxOut {
+        value: Amount::from_sat(5000),
+        script_pubkey: foreign(7).script_pubkey(),
+    });
+    let extended = program
+        .mock
+        .chain()
+        .accept(replacement.clone())
+        .expect("accepted");
+    let payout = program.ok(&["payout", "show", "2"]);
+    assert_eq!(
+        (txid(&payout), &payout["state"]),
+        (extended, &json!("pending"))
+    );
+
+    replacement.output.remove(0);
+    program.mock.chain().accept(replacement).expect("accepted");
+    for _ in 0..6 {
+        program.mock.mine();
+    }
+    assert_eq!(
+        program.fails(&["payout", "retry", "1"], 5),
+        "payout-partly-paid"
+    );
+}
+
+#[test]
+fn a_batch_whose_deposit_was_double_spent_can_be_retried() {
+    let program = HotProgram::new();
+    program.ok(&["create", "shop"]);
+    let own = program.new_address("shop");
+    let deposit = program.mock.fund(&own, &[900_000]);
+    add(&program, 50_000);
+    program.ok(&["payout", "flush"]);
+    program.mock.reorganise(1);
+    program.mock.take_back(deposit);
+    program.mock.fund(&own, &[800_000]);
+    assert_eq!(
+        program.fails(&["payout", "retry", "1"], 5),
+        "payment-undecided"
+    );
+    for _ in 0..5 {
+        program.mock.mine();
+    }
+    program.ok(&["payout", "retry", "1"]);
+    assert_eq!(program.ok(&["payout", "show", "1"])["state"], "pending");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -280,11 +345,29 @@ async fn a_starting_service_resumes_the_queue_and_a_restored_backup_does_not() {
     service.stop();
     std::fs::remove_dir_all(program.path("wallets")).expect("removed");
     program.ok(&["restore", "backup"]);
-    let queue = program.ok(&["payout", "queue"]);
+    let queue = program.ok(&["payout", "queue", "--resume"]);
     assert_eq!(
         (&queue["queued"], &queue["due_at"]),
         (&json!(1), &json!(null))
     );
+    assert_eq!(program.fails(&["payout", "flush"], 5), "payouts-restored");
+    assert!(program.ok(&["payout", "queue", "--reconciled"])["due_at"].is_u64());
+}
+
+#[test]
+fn a_signed_psbt_with_a_new_txid_pays_only_its_own_batch() {
+    let program = HotProgram::new();
+    program.ok(&["create", "shop", "--type", "sh-wpkh"]);
+    program.mock.fund(&program.new_address("shop"), &[900_000]);
+    add(&program, 50_000);
+    program.ok(&["payout", "flush", "-o", "lost"]);
+    program.ok(&["utxo", "release", "1"]);
+    add(&program, 50_000);
+    program.ok(&["payout", "flush", "-o", "psbt"]);
+    program.ok(&["psbt", "sign", "psbt", "-o", "signed"]);
+    program.ok(&["tx", "broadcast", "signed"]);
+    assert_eq!(program.ok(&["payout", "show", "1"])["state"], "failed");
+    assert_eq!(program.ok(&["payout", "show", "2"])["state"], "pending");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -334,6 +417,7 @@ async fn a_full_queue_refuses_new_payouts_but_not_repeated_ones() {
         "payout-queue-full"
     );
     assert_eq!(add(0).await.expect("repeated").id, 1);
+    assert!(test.wallet.find_spend("0", "a sweep").await.is_err());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -155,8 +155,8 @@ impl Wallet {
             .collect()
     }
 
-    /// Returns whether a known transaction has the same outputs as another, apart from change. The amounts may differ if
-    /// it has no change, because the recipient then pays for a fee bump.
+    /// Returns whether the known transaction `other` has all outputs of a transaction, apart from change. It may add
+    /// recipients. The amounts may differ if it has no change, because the recipient then pays for a fee bump.
     pub fn pays_same(&self, transaction: &Transaction, other: Txid) -> bool {
         let Some(other) = self.graph.graph().get_tx(other) else {
             return false;
@@ -174,7 +174,14 @@ impl Wallet {
         let (first, second) = (paid(&transaction.output), paid(&other.output));
         let has_change = second.len() < other.output.len();
         let scripts = first.iter().map(|(script, _)| script);
-        first == second || (!has_change && scripts.eq(second.iter().map(|(script, _)| script)))
+        let mut remaining = second.iter();
+        let is_included = !first.is_empty()
+            && first
+                .iter()
+                .all(|output| remaining.any(|paid| paid == output));
+        first == second
+            || is_included
+            || (!has_change && scripts.eq(second.iter().map(|(script, _)| script)))
     }
 
     /// Returns whether a transaction is in a known block. This does not use the view, which depends on it.

@@ -6,7 +6,10 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, Paid, amend::bumped_by, delivery::is_missing_inputs};
+use super::{
+    HotError, HotWallet, Paid, amend::bumped_by, delivery::is_missing_inputs,
+    payment_id::unsigned_txid,
+};
 use crate::{
     explorer::ExplorerError,
     store::{PaymentRow, PaymentState},
@@ -160,16 +163,15 @@ impl HotWallet {
         self.identify_current(wallet, &attempts).await
     }
 
-    /// Returns the current one of some stored attempts and their fee bumps, or else those that a retry must conflict with.
+    /// Returns the current one of some stored attempts and their fee bumps, and the transactions of all.
     pub(super) async fn resolve_attempts(
         &self,
         wallet: &Wallet,
         rows: &[PaymentRow],
     ) -> Result<(Option<Paid>, Vec<Transaction>), HotError> {
         let stored = rows.iter().filter_map(Attempt::stored).collect();
-        let mut attempts = self.with_bumps(wallet, stored).await?;
+        let attempts = self.with_bumps(wallet, stored).await?;
         let paid = self.identify_current(wallet, &attempts).await?;
-        attempts.retain(|attempt| paid.is_none() && !is_excluded(wallet, &attempt.transaction));
         Ok((
             paid,
             attempts
@@ -236,22 +238,38 @@ impl HotWallet {
                 if Some(txid) == original || attempts.iter().any(|attempt| attempt.txid == txid) {
                     continue;
                 }
-                let row = self.newest_row(txid).await?;
-                let is_bump = match row.as_ref().filter(|row| !row.request.is_empty()) {
-                    Some(row) => bumped_by(&row.request) == Some(attempts[next].txid),
+                let earlier = attempts[next].txid;
+                let is_bump = match self.requested_row(wallet, txid).await? {
+                    Some(row) => row.txid == earlier || bumped_by(&row.request) == Some(earlier),
                     None => wallet.pays_same(&attempts[next].transaction, txid),
                 };
                 if is_bump && let Some(transaction) = wallet.transaction(txid) {
                     attempts.push(Attempt {
                         txid,
                         transaction,
-                        row,
+                        row: self.newest_row(txid).await?,
                     });
                 }
             }
             next += 1;
         }
         Ok(attempts)
+    }
+
+    /// Returns the payment for which this wallet has built a transaction or its PSBT; `None` if it was built elsewhere.
+    pub(super) async fn requested_row(
+        &self,
+        wallet: &Wallet,
+        txid: Txid,
+    ) -> Result<Option<PaymentRow>, HotError> {
+        let has_request = |row: &PaymentRow| !row.request.is_empty();
+        if let Some(row) = self.newest_row(txid).await?.filter(has_request) {
+            return Ok(Some(row));
+        }
+        match wallet.transaction(txid).map(unsigned_txid) {
+            Some(draft) if draft != txid => Ok(self.newest_row(draft).await?.filter(has_request)),
+            _ => Ok(None),
+        }
     }
 
     pub(super) async fn newest_row(&self, txid: Txid) -> Result<Option<PaymentRow>, HotError> {

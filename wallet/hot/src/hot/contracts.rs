@@ -6,7 +6,7 @@ use synod_wallet_core::{
 };
 
 use super::{HotError, HotWallet, attempts::is_same_request, now_unix};
-use crate::store::StoredSpend;
+use crate::store::{PayoutFilter, StoredSpend};
 
 impl HotWallet {
     /// Marks the output of a contract spend as the wallet's own where it is, and records what a fee bump of it needs.
@@ -36,11 +36,17 @@ impl HotWallet {
         request_id: &str,
         request: &str,
     ) -> Result<Option<StoredSpend>, HotError> {
+        let payouts = PayoutFilter {
+            request_id: Some(request_id.to_owned()),
+            ..PayoutFilter::default()
+        };
         match self.store.find_spend(request_id).await? {
             Some(kept) if !is_same_request(&kept.request, request) => {
                 Err(HotError::RequestMismatch)
             }
-            None if self.store.find_request(request_id).await?.is_some() => {
+            None if self.store.find_request(request_id).await?.is_some()
+                || !self.store.payouts(&payouts, 1).await?.is_empty() =>
+            {
                 Err(HotError::RequestMismatch)
             }
             kept => Ok(kept),

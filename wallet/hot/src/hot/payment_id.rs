@@ -88,7 +88,7 @@ pub(super) fn continued_by(request: &str) -> Option<Txid> {
 }
 
 /// Returns the txid of a transaction's PSBT. Signing changes it unless all inputs are native SegWit.
-fn unsigned_txid(mut transaction: Transaction) -> Txid {
+pub(super) fn unsigned_txid(mut transaction: Transaction) -> Txid {
     for input in &mut transaction.input {
         input.script_sig = ScriptBuf::new();
     }

@@ -3,10 +3,15 @@
 
 mod batch;
 mod intake;
+mod retry;
 mod status;
 
 use synod_api::wallet::{Payout, PayoutQueue, PayoutSettings, PayoutState};
-use synod_wallet_core::{amount::parse_fee_rate, bitcoin::FeeRate, wallet::MAX_RECIPIENTS};
+use synod_wallet_core::{
+    amount::parse_fee_rate,
+    bitcoin::{FeeRate, Txid},
+    wallet::MAX_RECIPIENTS,
+};
 use synod_wallet_offline::exit::Exit;
 use tokio::sync::Mutex;
 
@@ -38,6 +43,17 @@ pub enum PayoutError {
     /// A payout that was to be retried has not failed.
     #[error("payout {0} has not failed, so there is nothing to retry")]
     NotFailed(i64),
+    /// This transaction from another program has replaced a batch, and pays some of its recipients.
+    #[error(
+        "transaction {0} replaced the batch and pays some of its recipients; when it is deep enough, queue the others again"
+    )]
+    PartlyPaid(Txid),
+    /// The queue comes from a backup.
+    #[error(
+        "the wallet was restored from a backup, and its payouts may have been paid since; cancel those, then run \
+         `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
+    )]
+    Restored,
     /// The batch size is out of range.
     #[error("the batch size must be 1 to {MAX_RECIPIENTS}")]
     BatchSize,
@@ -57,6 +73,8 @@ impl PayoutError {
             Self::NotFound(_) => (Exit::NotFound, "payout-not-found"),
             Self::Batched(_) => (Exit::Refused, "payout-batched"),
             Self::NotFailed(_) => (Exit::Refused, "payout-not-failed"),
+            Self::PartlyPaid(_) => (Exit::Refused, "payout-partly-paid"),
+            Self::Restored => (Exit::Refused, "payouts-restored"),
             Self::BatchSize => (Exit::Usage, "batch-size"),
             Self::FeeRate => (Exit::Usage, "fee-rate"),
         }
@@ -77,19 +95,28 @@ pub(super) struct Payouts {
 impl HotWallet {
     /// Returns the length and the settings of the payout queue.
     pub async fn payout_queue(&self) -> Result<PayoutQueue, HotError> {
-        Ok(self.store.payout_queue().await?)
+        let mut queue = self.store.payout_queue().await?;
+        if self.store.is_payout_queue_restored().await? {
+            (queue.due_at, queue.error) = (None, Some(PayoutError::Restored.to_string()));
+        }
+        Ok(queue)
     }
 
-    /// Replaces the settings of the payout queue.
+    /// Replaces the settings of the payout queue. A restored queue starts only with `is_reconciled`, because applications
+    /// may set their settings at each start.
     pub async fn configure_payouts(
         &self,
         settings: PayoutSettings,
+        is_reconciled: bool,
     ) -> Result<PayoutQueue, HotError> {
         if !(1..=MAX_RECIPIENTS).contains(&(settings.batch_size as usize)) {
             return Err(PayoutError::BatchSize.into());
         }
         configured_fee_rate(settings)?;
         self.store.set_payout_settings(settings).await?;
+        if is_reconciled {
+            self.store.mark_payouts_reconciled().await?;
+        }
         self.payout_queue().await
     }
 

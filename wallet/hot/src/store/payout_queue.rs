@@ -13,10 +13,6 @@ use super::{Store, StoreError, row::unsigned};
 
 const TABLE: &str = "payout_queue";
 
-/// Why the queue of a restored wallet is paused.
-const RESTORED: &str = "the wallet was restored from a backup, and its queued payouts may have been paid since; \
-    cancel those, then resume the queue";
-
 impl Store {
     pub(crate) async fn payout_queue(&self) -> Result<PayoutQueue, StoreError> {
         // Unlike `sum`, `total` cannot overflow. It is exact up to the 21 million coins that it is limited to.
@@ -63,16 +59,26 @@ impl Store {
             .await?;
         Ok(())
     }
+
+    /// Returns whether the queue comes from a backup and has not been reconciled.
+    pub(crate) async fn is_payout_queue_restored(&self) -> Result<bool, StoreError> {
+        let query = sqlx::query("SELECT is_restored FROM payout_queue");
+        Ok(query.fetch_one(&self.pool).await?.try_get(0)?)
+    }
+
+    pub(crate) async fn mark_payouts_reconciled(&self) -> Result<(), StoreError> {
+        sqlx::query("UPDATE payout_queue SET is_restored = 0")
+            .execute(&self.pool)
+            .await?;
+        Ok(())
+    }
 }
 
-/// Pauses the queue in a copy of the database, which will not learn that the original has paid the queued payouts.
-pub(super) async fn pause_in_copy(path: &Path) -> Result<(), sqlx::Error> {
-    let pause = "UPDATE payout_queue SET settings = json_set(settings, '$.paused', json('true')), error = ? \
-         WHERE EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')";
+/// Stops the queue in a copy of the database, which will not learn which payouts the original pays.
+pub(super) async fn mark_restored(path: &Path) -> Result<(), sqlx::Error> {
     let mut connection =
         SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
-    sqlx::query(pause)
-        .bind(RESTORED)
+    sqlx::query("UPDATE payout_queue SET is_restored = EXISTS (SELECT 1 FROM payouts)")
         .execute(&mut connection)
         .await?;
     connection.close().await

@@ -1,10 +1,20 @@
 //! `PUT /v1/wallets/{name}/payout-queue`.
 
 use axum::extract::State;
+use serde::Deserialize;
 use synod_api::wallet::{PayoutQueue, PayoutSettings};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
+use utoipa::IntoParams;
 
 use crate::{AppState, error::of_hot, problems::WalletProblem};
+
+/// Options of a new configuration.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ConfigureQuery {
+    /// Confirms that no queued payout of a restored backup has been paid, so that batches are paid again.
+    reconciled: Option<bool>,
+}
 
 /// Configure the payout queue
 ///
@@ -17,6 +27,7 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
     security(("bearer" = [])),
     params(
         ("name" = String, Path, description = "The wallet's name."),
+        ConfigureQuery,
     ),
     request_body = PayoutSettings,
     responses(
@@ -27,12 +38,13 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 pub(crate) async fn configure(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<ConfigureQuery>,
     Json(settings): Json<PayoutSettings>,
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let queue = wallet
         .hot()
-        .configure_payouts(settings)
+        .configure_payouts(settings, query.reconciled.unwrap_or_default())
         .await
         .map_err(of_hot)?;
     state.payouts.wake(name).await;

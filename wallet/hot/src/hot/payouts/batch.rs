@@ -98,12 +98,14 @@ impl HotWallet {
             if status.state != PayoutState::Failed {
                 return Err(PayoutError::NotFailed(payout).into());
             }
+            self.check_unpaid(&payouts, &status.transactions).await?;
+            let exposed = self.exposed_attempts(status.transactions, explorer).await?;
             Ok(Batch::new(
                 batching,
                 &terms,
                 &payouts,
                 status.attempts,
-                status.exposed,
+                exposed,
             ))
         })
     }
@@ -116,13 +118,16 @@ impl HotWallet {
             .is_some_and(|row| BatchRequest::parse(&row.request).is_some()))
     }
 
-    /// Returns the payment of a batch without its recipients.
+    /// Returns the payment of a batch without its recipients; fails if the queue may not pay.
     async fn batch_terms(
         &self,
         explorer: Option<&Explorer>,
         settings: PayoutSettings,
         funding: Funding,
     ) -> Result<Payment, HotError> {
+        if self.store.is_payout_queue_restored().await? {
+            return Err(PayoutError::Restored.into());
+        }
         let fee_rate = match (configured_fee_rate(settings)?, explorer) {
             (Some(rate), _) => rate,
             (None, Some(explorer)) => explorer.fee_rate().await?,

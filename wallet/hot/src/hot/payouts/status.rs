@@ -24,8 +24,8 @@ pub(super) struct BatchStatus {
     pub(super) state: PayoutState,
     /// The numbers and txids of its stored attempts, oldest first.
     pub(super) attempts: Vec<(i64, Txid)>,
-    /// If it has failed, the attempts and fee bumps that could still confirm.
-    pub(super) exposed: Vec<Transaction>,
+    /// Its attempts and their fee bumps.
+    pub(super) transactions: Vec<Transaction>,
     txid: Txid,
     outputs: Vec<TxOut>,
     height: Option<u32>,
@@ -123,7 +123,7 @@ impl HotWallet {
                     rows.push(self.load_attempt(wallet, number).await?);
                 }
             }
-            let (paid, exposed) = self.resolve_attempts(wallet, &rows).await?;
+            let (paid, transactions) = self.resolve_attempts(wallet, &rows).await?;
             let height = paid
                 .as_ref()
                 .and_then(|paid| wallet.progress(paid.txid, &paid.transaction).height);
@@ -147,7 +147,7 @@ impl HotWallet {
             Ok(BatchStatus {
                 state,
                 attempts,
-                exposed,
+                transactions,
                 txid,
                 outputs: transaction.output,
                 height,

@@ -1,0 +1,96 @@
+//! The checks that keep the retry of a failed batch from paying twice.
+
+use std::collections::HashSet;
+
+use synod_wallet_core::{
+    bitcoin::Transaction,
+    wallet::{Obstacle, Wallet},
+};
+
+use super::PayoutError;
+use crate::{
+    explorer::Explorer,
+    hot::{HotError, HotWallet},
+    store::PayoutRow,
+};
+
+/// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
+const CONFLICT_CONFIRMATIONS: u32 = 6;
+
+impl HotWallet {
+    /// Fails if another program has replaced an attempt with a transaction that pays one of the recipients.
+    pub(super) async fn check_unpaid(
+        &self,
+        payouts: &[PayoutRow],
+        attempts: &[Transaction],
+    ) -> Result<(), HotError> {
+        let scripts: HashSet<_> = payouts
+            .iter()
+            .map(|payout| payout.request.address.script_pubkey())
+            .collect();
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        for attempt in attempts {
+            for txid in wallet.conflicts(attempt) {
+                let pays_recipient = wallet.transaction(txid).is_some_and(|conflict| {
+                    conflict
+                        .output
+                        .iter()
+                        .any(|output| scripts.contains(&output.script_pubkey))
+                });
+                if pays_recipient
+                    && wallet.is_canonical(txid)
+                    && self.requested_row(wallet, txid).await?.is_none()
+                {
+                    return Err(PayoutError::PartlyPaid(txid).into());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the attempts that could still confirm, now or after a reorganization.
+    pub(super) async fn exposed_attempts(
+        &self,
+        attempts: Vec<Transaction>,
+        explorer: Option<&Explorer>,
+    ) -> Result<Vec<Transaction>, HotError> {
+        let deep_height = self
+            .read(Wallet::height)
+            .await?
+            .checked_sub(CONFLICT_CONFIRMATIONS - 1);
+        let settled_height = deep_height.max(self.final_height(explorer).await?);
+        let mut exposed = Vec::new();
+        for attempt in attempts {
+            let obstacle = self.read(|wallet| wallet.obstacle(&attempt)).await?;
+            let conflict_height = match (obstacle, explorer) {
+                (Some(Obstacle::StaleCoinbase), _) => continue,
+                (Some(Obstacle::Conflict(winner)), _) => {
+                    self.read(|wallet| wallet.find_history_entry(winner)?.height)
+                        .await?
+                }
+                (Some(Obstacle::MissingAncestor(deposit)), Some(explorer)) => {
+                    self.double_spend_height(&deposit, explorer).await?
+                }
+                _ => None,
+            };
+            if conflict_height.is_none() || conflict_height > settled_height {
+                exposed.push(attempt);
+            }
+        }
+        Ok(exposed)
+    }
+
+    /// Returns the height at which the sender of a deposit has spent its inputs otherwise. Syncs do not see that.
+    async fn double_spend_height(
+        &self,
+        deposit: &Transaction,
+        explorer: &Explorer,
+    ) -> Result<Option<u32>, HotError> {
+        let Some(winner) = self.foreign_conflict(explorer, deposit).await? else {
+            return Ok(None);
+        };
+        let status = explorer.status(winner).await?;
+        Ok(status.and_then(|status| status.block_height.filter(|_| status.confirmed)))
+    }
+}
