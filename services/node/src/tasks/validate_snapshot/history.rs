@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use synod_chainspec::{ChainSpec, Trust};
+use synod_engine::{Input, Millis};
 use synod_node_core::{Blame, Durability, Node, StorageError};
 use synod_primitives::Height;
 use synod_sqlite::{Maintenance, Reader};
@@ -46,9 +47,14 @@ impl HistoryChain {
             ..state.spec.clone()
         };
         let runtime = Handle::current();
-        let opened = spawn_blocking(move || runtime.block_on(open_node(&inner, &spec)));
-        let (mut node, reader, maintenance) = opened.await?.context("opening the second chain")?;
-        node.chain_mut().trust_stored_chain();
+        let opened = spawn_blocking(move || {
+            let (mut node, reader, maintenance) = runtime.block_on(open_node(&inner, &spec))?;
+            node.chain_mut().trust_stored_chain();
+            // The certificate of the snapshot's block is in the next block, which this chain never gets.
+            node.notify_engine(Millis(clock::now_ms()), Input::TrustBlocks)?;
+            anyhow::Ok((node, reader, maintenance))
+        });
+        let (node, reader, maintenance) = opened.await?.context("opening the second chain")?;
         Ok(Self {
             directory,
             node: Some(node),

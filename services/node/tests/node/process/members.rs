@@ -104,6 +104,31 @@ async fn a_network_is_restored_from_backups_of_different_ages() {
     }
 }
 
+/// The chain is several windows long, so both nodes read headers from disk.
+#[tokio::test]
+async fn a_node_validates_a_snapshot_of_a_member_up_to_its_last_block() {
+    let (deployment, mut nodes) = network("raft", &["a"]).await;
+    nodes.pop().expect("a").stop();
+    let [spec, file, config] =
+        [SPEC, "coins.snapshot", "node.toml"].map(|name| deployment.path(name));
+    let snapshot =
+        |node, action| deployment.tool(node, &["snapshot", action, "--network", &spec, &file]);
+    let trust = snapshot("a", "write").expect("a snapshot");
+    let rules = std::fs::read_to_string(&spec).expect("the spec");
+    std::fs::write(&spec, format!("{rules}\n{trust}")).expect("written");
+    snapshot("new", "load").expect("it is trusted");
+
+    std::fs::write(&config, "final_window = 16").expect("written");
+    for name in ["a", "new"] {
+        let mut command = deployment.command(name, SPEC, &nodes);
+        nodes.push(Process::spawn(command.args(["--config", &config])));
+    }
+    nodes[1]
+        .wait_for("/v1/chain", |chain| chain["snapshot"]["validated"] == true)
+        .await;
+    grow(&nodes).await;
+}
+
 #[tokio::test]
 async fn an_empty_change_is_refused_and_an_approval_can_be_withdrawn() {
     let (deployment, nodes) = network("raft", &["a", "b"]).await;
