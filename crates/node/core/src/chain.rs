@@ -185,7 +185,8 @@ impl Chain {
     }
 
     /// Borrows the coins of the tip that are in memory.
-    pub(crate) fn cached_coins(&self) -> &CoinsCache {
+    #[must_use]
+    pub fn cached_coins(&self) -> &CoinsCache {
         self.coins.cache()
     }
 

@@ -24,27 +24,28 @@ fn setting(name: &str, default: u32) -> u32 {
     std::env::var(name).map_or(default, |it| it.parse().expect("a number"))
 }
 
-/// Lets a member run for so many blocks and restarts it; returns how many bytes more it held than after the restart.
+/// Lets a member run for so many blocks and restarts it; returns the bytes that it held before and after.
 ///
-/// A node that has just started holds what must grow with the chain: the header index and the cached coins.
-fn run_and_measure(network: &mut Network, blocks: u32) -> usize {
+/// The first figure leaves out the coins cache, which reaches its limit only after far more blocks.
+fn run_and_measure(network: &mut Network, blocks: u32) -> [usize; 2] {
     let goal = network.height(0) + blocks;
     let end = network.now() + u64::from(blocks) * 1_000_000;
     assert!(
         !network.run_while(end, |it| it.height(0) < goal),
         "the chain has stopped"
     );
-    let running = heap();
+    let coins = network.node(0).expect("it runs").chain().cached_coins();
+    let running = heap() - coins.memory_bytes();
     network.apply(&Step::Kill(vec![0]));
     let stopped = heap();
     network.apply(&Step::Start(vec![0]));
     let (running, restarted) = (running - stopped, heap() - stopped);
     println!("height {goal}, after {blocks} blocks: {running} bytes, {restarted} after a restart");
-    running.saturating_sub(restarted)
+    [running, restarted]
 }
 
 #[test]
-fn a_bft_member_holds_nothing_for_each_block_but_its_header_and_its_coins() {
+fn a_bft_member_holds_nothing_for_each_block_but_its_coins() {
     let members = u8::try_from(setting("SYNOD_HEAP_MEMBERS", 2)).expect("few members");
     let seeds: Vec<u8> = (1..=members).collect();
     let mut setup = Setup::new(members, 1);
@@ -54,5 +55,7 @@ fn a_bft_member_holds_nothing_for_each_block_but_its_header_and_its_coins() {
     let mut network = Network::new(&Arc::new(base), setup);
     let early = run_and_measure(&mut network, WARM_UP_BLOCKS);
     let late = run_and_measure(&mut network, setting("SYNOD_HEAP_BLOCKS", 3_000));
-    assert!(late <= early + TOLERANCE, "{early} bytes, later {late}");
+    for (early, late) in early.into_iter().zip(late) {
+        assert!(late <= early + TOLERANCE, "{early} bytes, later {late}");
+    }
 }
