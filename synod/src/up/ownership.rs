@@ -37,8 +37,11 @@ pub(super) const LOGS: [&str; 2] = [LOG_FILE, OLD_LOG_FILE];
 /// Returns whether a network was created in a directory. A seed and a spec alone may have been provided for a new one.
 pub(crate) fn has_network(data: &Path) -> bool {
     let has = |name: &str| data.join(name).exists();
+    // Earlier releases wrote no record, and their nodes may have been deleted to reset the chain.
     has(SEED_FILE)
-        && (has(USERS_FILES) || count_folders(&data.join(NODES)).is_ok_and(|nodes| nodes > 0))
+        && (has(USERS_FILES)
+            || (has(SPEC_FILE) && has("wallet/wallets/faucet.sqlite"))
+            || count_folders(&data.join(NODES)).is_ok_and(|nodes| nodes > 0))
 }
 
 /// Refuses to create a network where it would overwrite a file of the user.
@@ -46,8 +49,7 @@ pub(crate) fn has_network(data: &Path) -> bool {
 /// # Errors
 /// A name is taken, or a folder cannot be read.
 pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
-    let has = |name: &str| data.join(name).exists();
-    if has_network(data) || (has(SEED_FILE) && has(SPEC_FILE)) {
+    if has_network(data) {
         return Ok(());
     }
     let mut needed = Vec::from(WRITTEN.map(PathBuf::from));

@@ -37,6 +37,18 @@ fn a_taken_name_is_reported_and_nothing_is_written() {
 }
 
 #[test]
+fn a_taken_name_is_reported_beside_a_provided_seed_and_spec() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let _end = StopAtEnd(here);
+    for file in ["faucet.seed", "network.toml", "options.json"] {
+        write(here, file, "{}");
+    }
+    let (_, text) = refused(here, UP);
+    assert!(text.contains("options.json already exists"), "{text}");
+}
+
+#[test]
 fn revert_and_delete_keep_files_that_were_edited_or_added_later() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
