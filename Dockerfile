@@ -14,6 +14,8 @@ RUN cargo build --release --locked && mkdir /out \
 
 FROM ${RUN_IMAGE}
 COPY --from=build /out/ /usr/local/bin/
+# Root certificates for https:// URLs. A bundle of the base image in /etc/ssl/certs takes precedence.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/cert.pem
 COPY docker/synod-container /usr/local/bin/
 COPY docker/devnet.toml /etc/synod/devnet.toml
 # The user is nobody in particular. A new volume takes the owner of the directory that it covers.

@@ -164,6 +164,8 @@ class Docker:
         (context / "out").mkdir()
         for name in names:
             run("strip", "-o", context / "out" / name, program(name))
+        (context / "etc/ssl/certs").mkdir(parents=True)
+        shutil.copy("/etc/ssl/certs/ca-certificates.crt", context / "etc/ssl/certs")
         last_stage = (ROOT / "Dockerfile").read_text().split("FROM ${RUN_IMAGE}")[1]
         (context / "Dockerfile").write_text("FROM base" + last_stage.replace("--from=build ", ""))
         self("build", "--tag", "synod", context)

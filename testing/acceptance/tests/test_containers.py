@@ -93,6 +93,10 @@ def test_the_image_has_all_programs(docker):
     docker("run", "--rm", "synod", "sh", "-ec", ";".join(f"{name} --version" for name in programs_of_image()))
 
 
+def test_the_image_has_root_certificates(docker):
+    docker("run", "--rm", "synod", "grep", "-q", "BEGIN CERTIFICATE", "/etc/ssl/cert.pem")
+
+
 def test_the_build_context_has_the_whole_workspace(docker, tmp_path):
     (tmp_path / "Dockerfile").write_text("FROM base\nCOPY . /src\n")
     docker("build", "--tag", "context", "--file", tmp_path / "Dockerfile", ROOT)

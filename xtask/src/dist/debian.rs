@@ -69,6 +69,7 @@ Architecture: {architecture}
 Maintainer: Synod maintainers <maintainers@synod.invalid>
 Installed-Size: {size}
 Depends: libc6 (>= {libc})
+Recommends: ca-certificates
 Section: net
 Priority: optional
 Description: private networks around a ledger in Bitcoin's format

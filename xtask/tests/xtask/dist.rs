@@ -90,6 +90,7 @@ fn archive_and_package_hold_programs_pages_completions_and_licences() {
         let (version, control, same_files) = read_package(package, release.time);
         assert_eq!(version, "2.0\n");
         assert!(control.contains("\nDepends: libc6 (>= 2."), "{control}");
+        assert!(control.contains("\nRecommends: ca-certificates\n"));
         assert_eq!(same_files, files);
         check_with_dpkg(package, out.path());
     }
