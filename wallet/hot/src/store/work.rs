@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use sqlx::{Connection, SqliteConnection, sqlite::SqliteConnectOptions};
+use synod_wallet_core::bitcoin::OutPoint;
 
-use super::{Store, StoreError};
+use super::{Store, StoreError, row};
 
 /// What a wallet needs done even if no request uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,8 +16,8 @@ pub enum Work {
     Webhooks,
     /// Payouts are queued.
     Payouts,
-    /// A PSBT is out for signing. The wallet records its broadcast only if it is open then.
-    Draft,
+    /// It has reserved this coin for a PSBT, whose broadcast it must record.
+    Draft(OutPoint),
 }
 
 /// A wallet has a kind of work if one of that kind's queries returns a row.
@@ -35,10 +36,6 @@ const QUERIES: &[(Work, &str)] = &[
     (
         Work::Webhooks,
         "SELECT 1 FROM webhooks WHERE queued > finished LIMIT 1",
-    ),
-    (
-        Work::Draft,
-        "SELECT 1 FROM payments WHERE state = 'draft' LIMIT 1",
     ),
 ];
 
@@ -70,19 +67,32 @@ impl Store {
                 work.push(kind);
             }
         }
+        let reserved: Vec<(Vec<u8>, u32)> = empty_if_missing(
+            sqlx::query_as("SELECT txid, vout FROM reservations")
+                .fetch_all(&mut connection)
+                .await,
+        )?;
+        for (txid, vout) in reserved {
+            let txid = row::hash("reservations", "txid", &txid)?;
+            work.push(Work::Draft(OutPoint::new(txid, vout)));
+        }
         connection.close().await?;
         Ok(Summary { height, work })
     }
 }
 
-/// Runs a query. A table that an older schema lacks counts as empty.
 async fn find_number(
     connection: &mut SqliteConnection,
     query: &'static str,
 ) -> Result<Option<u32>, sqlx::Error> {
-    match sqlx::query_scalar(query).fetch_optional(connection).await {
+    empty_if_missing(sqlx::query_scalar(query).fetch_optional(connection).await)
+}
+
+/// A table that an older schema lacks counts as empty.
+fn empty_if_missing<T: Default>(result: Result<T, sqlx::Error>) -> Result<T, sqlx::Error> {
+    match result {
         Err(sqlx::Error::Database(error)) if error.message().starts_with("no such table") => {
-            Ok(None)
+            Ok(T::default())
         }
         result => result,
     }

@@ -4,7 +4,7 @@ use axum::extract::State;
 use synod_api::wallet::{FinalizePsbt, FinalizedPsbt};
 use synod_service::{ApiError, Json};
 use synod_wallet_core::{bitcoin::consensus::encode::serialize_hex, psbt};
-use synod_wallet_hot::responses::txid_hex;
+use synod_wallet_hot::{responses::txid_hex, store::Work};
 
 use super::{read, refused};
 use crate::{
@@ -43,8 +43,14 @@ pub(crate) async fn finalize(
         let explorer = state.wallets.explorer();
         let sent = explorer.deliver(&transaction, std::future::pending()).await;
         sent.map_err(|error| of_hot(error.into()))?;
-        for wallet in state.wallets.open_ones().await {
-            wallet.hot().record_broadcast(&transaction).await;
+        if let Some(input) = transaction.input.first() {
+            let mut round = state
+                .wallets
+                .round(Work::Draft(input.previous_output))
+                .await;
+            while let Some(wallet) = round.next().await {
+                wallet.hot().record_broadcast(&transaction).await;
+            }
         }
     }
     Ok(Json(FinalizedPsbt {
