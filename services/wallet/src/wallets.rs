@@ -10,6 +10,7 @@ pub(crate) mod events;
 mod listeners;
 mod manage;
 mod messages;
+mod name_locks;
 mod open_wallet;
 mod psbts;
 mod refresh;
@@ -40,12 +41,13 @@ use synod_wallet_offline::{
     exit::{Exit, Failure},
     home::{Home, WalletKind, WalletName},
 };
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use zeroize::Zeroizing;
 
 use self::{
     attempts::PASSPHRASE_ATTEMPTS,
     listeners::Listeners,
+    name_locks::NameLocks,
     registry::{Entry, Registry},
     unlocked::UnlockedKeys,
 };
@@ -61,6 +63,8 @@ use crate::{feed::Feed, webhooks::Webhooks};
 
 /// How often a balance is read while stake or contracts keep changing; then the request gets 503.
 const MAX_BALANCE_READS: usize = 10;
+/// The most wallets that are loaded at a time; others wait.
+const MAX_LOADING: u8 = 16;
 
 /// All wallets of a service.
 #[derive(Debug)]
@@ -68,13 +72,17 @@ pub struct Wallets {
     home: Home,
     explorer: Explorer,
     keep_open: usize,
+    /// Held while a wallet is opened, inspected, renamed or deleted. Locked before `loading` and `registry`.
+    name_locks: NameLocks,
+    loading: Semaphore,
+    /// Every request needs it, so it is not held while a wallet is loaded.
     registry: Mutex<Registry>,
     /// Passphrase attempts by wallet. Locked during an attempt, so that attempts run one at a time.
     attempts: Mutex<RateLimiter<String>>,
     listeners: Listeners,
     feed: Arc<Feed>,
     pub(crate) webhooks: Arc<Webhooks>,
-    /// Locked before `registry`.
+    /// Locked before `name_locks`.
     test_wallets: Mutex<test_wallets::TestWallets>,
 }
 
@@ -85,6 +93,8 @@ impl Wallets {
             home: Home::new(wallet_dir),
             explorer,
             keep_open,
+            name_locks: NameLocks::default(),
+            loading: Semaphore::new(MAX_LOADING.into()),
             registry: Mutex::default(),
             attempts: Mutex::new(RateLimiter::new(PASSPHRASE_ATTEMPTS)),
             listeners: Listeners::default(),
@@ -172,6 +182,7 @@ impl Wallets {
 
     /// Closes the databases of all open wallets. When it returns, their files no longer change.
     pub async fn close(&self) {
+        let _loading = self.loading.acquire_many(MAX_LOADING.into()).await;
         let mut registry = self.registry.lock().await;
         for name in Vec::from_iter(registry.open.keys().cloned()) {
             registry.remove(&name).await;
@@ -183,7 +194,17 @@ impl Wallets {
     /// # Errors
     /// When there is no such wallet or its files are broken.
     pub async fn find(&self, name: &str) -> Result<Arc<OpenWallet>, WalletsError> {
-        self.find_in(&mut *self.registry.lock().await, name).await
+        if let Some(wallet) = self.registry.lock().await.touch(name) {
+            return Ok(wallet);
+        }
+        let _name = self.name_locks.lock(name).await;
+        let mut registry = self.registry.lock().await;
+        if let Some(wallet) = registry.touch(name) {
+            return Ok(wallet);
+        }
+        let access = self.read_access(&registry, name)?;
+        drop(registry);
+        self.insert(name, access).await
     }
 
     /// Opens a wallet of the directory with its keys, for a time or until the service stops. The last call counts.
@@ -201,8 +222,10 @@ impl Wallets {
         if let Some(unlocked) = &mut opening.unlocked {
             unlocked.until = timeout.map(|timeout| Instant::now() + timeout.min(MAX_UNLOCKED));
         }
-        let mut registry = self.registry.lock().await;
-        let wallet = self.insert(&mut registry, name, opening).await?;
+        let _name = self.name_locks.lock(name).await;
+        // It may have been renamed or deleted during the key derivation.
+        self.locate(name)?;
+        let wallet = self.insert(name, opening).await?;
         if let Err(error) = wallet.hot.take_sealed_labels(&mut keystore).await {
             tracing::warn!(wallet = name, %error, "labels of the keystore could not be moved to the database");
         }
@@ -229,14 +252,14 @@ impl Wallets {
         Ok(keystore)
     }
 
+    /// Opens a wallet, or gives an open one new keys. The caller has locked its name.
     async fn insert(
         &self,
-        registry: &mut Registry,
         name: &str,
         opening: WalletAccess,
     ) -> Result<Arc<OpenWallet>, WalletsError> {
         // Unlocking keeps the instance, with its queue of spends and its subscribers.
-        if let Some(Entry { wallet, .. }) = registry.open.get(name)
+        if let Some(Entry { wallet, .. }) = self.registry.lock().await.open.get(name)
             && *wallet.hot.descriptors() == opening.descriptors
             && (wallet.wallet_kind, wallet.is_repeatable)
                 == (opening.wallet_kind, opening.is_seeded())
@@ -245,9 +268,7 @@ impl Wallets {
             wallet.lock_in_time();
             return Ok(Arc::clone(wallet));
         }
-        if !registry.open.contains_key(name) {
-            self.free_place(registry).await?;
-        }
+        let _loading = self.loading.acquire().await;
         let hot = HotWallet::open(
             self.home.dir(),
             name,
@@ -256,15 +277,20 @@ impl Wallets {
         )
         .await?;
         let webhooks = hot.webhooks().list().await.map_err(HotError::from)?;
+        let mut registry = self.registry.lock().await;
+        if !registry.open.contains_key(name)
+            && let Err(error) = self.free_place(&mut registry).await
+        {
+            hot.close().await;
+            return Err(error);
+        }
         self.webhooks.register(name, &webhooks);
         registry.closed.remove(name);
         let has_new_keys = opening.unlocked.is_some();
-        // While the wallet was closed, the command line may have given its name to another.
-        let retained = registry.retained.remove(name).filter(|retained| {
-            !has_new_keys
-                && opening.wallet_kind == WalletKind::Keys
-                && retained.descriptors == opening.descriptors
-        });
+        let retained = registry
+            .retained
+            .remove(name)
+            .filter(|retained| !has_new_keys && retained.belong_to(&opening));
         let wallet = OpenWallet {
             hot,
             birthday: opening.birthday,

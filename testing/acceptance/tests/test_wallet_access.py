@@ -1,10 +1,13 @@
 """Wallet tokens and the closing of idle wallets, in a service that keeps one wallet open."""
 
 import contextlib
+import fcntl
 import http.client
 import json
 import re
+import sqlite3
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from embit import bip32, networks
@@ -210,3 +213,43 @@ def test_a_closed_wallet_pays_its_queued_payouts(service, network):
     service.displace("shop")
     [coin] = wait_for("the payout", lambda: get(f"{network.api}/address/{address}/utxo").json)
     assert coin["value"] == 12_345
+
+
+def test_a_wallet_that_is_slow_to_open_delays_no_other(service):
+    service.watch("shop")
+    service.displace("shop")
+    with service.connect() as waiting:
+        # A command that works on the wallet holds this lock.
+        with (service.directory / ".shop.sqlite.lock").open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            waiting.request("GET", "/v1/wallets/shop", headers=bearer(service.operator))
+            for line in ["GET /other", "GET /third", "GET"]:
+                service.ok(line)
+        assert waiting.getresponse().status == 200
+
+
+def test_callers_that_displace_each_others_wallets_get_distinct_addresses(service):
+    service.watch("shop")
+    with ThreadPoolExecutor(4) as pool:
+        responses = pool.map(lambda name: service.ok(f"POST /{name}/addresses", {}), ["shop", "shop", "other", "third"] * 8)
+        assert len({response["address"] for response in responses}) == 32
+
+
+def test_a_damaged_database_does_not_break_the_list(service):
+    service.watch("shop")
+    service.displace("shop")
+    (service.directory / "shop.sqlite").write_bytes(b"x" * 4096)
+    assert [wallet["name"] for wallet in service.ok("GET")["wallets"]] == ["other", "shop", "third"]
+    assert service.send("GET /shop").status == 500
+
+
+def test_a_closed_wallet_stores_the_broadcast_of_its_psbt(service):
+    service.create_funded("shop")
+    draft = service.ok("POST /shop/psbts", PAYMENT)
+    signed = service.ok("POST /shop/psbts/sign", {"psbt": draft["psbt"]})
+    service.displace("shop")
+    body = {"psbt": signed["psbt"], "broadcast": True}
+    sent = request("POST", f"http://{service.address}/v1/psbts/finalize", body, bearer(service.operator)).json
+    # A request would sync the wallet, and find the transaction in the mempool.
+    with contextlib.closing(sqlite3.connect(service.directory / "shop.sqlite")) as database:
+        assert (bytes.fromhex(sent["hex"]),) in database.execute("SELECT raw FROM transactions").fetchall()

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use synod_service::Shutdown;
 use synod_wallet_hot::store::Work;
 
-use super::{OpenWallet, Wallets, WalletsError, unlocked::current_keys};
+use super::{OpenWallet, Wallets, WalletsError, closed::Inspected, unlocked::current_keys};
 
 /// The pause between two scans of the wallet directory.
 const SCAN_INTERVAL: Duration = Duration::from_secs(30);
@@ -56,7 +56,7 @@ impl Wallets {
         work: Work,
         name: &str,
     ) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
-        let mut registry = self.registry.lock().await;
+        let registry = self.registry.lock().await;
         if let Some(entry) = registry.open.get(name) {
             return Ok(Some(Arc::clone(&entry.wallet)));
         }
@@ -67,7 +67,9 @@ impl Wallets {
         {
             return Ok(None);
         }
-        let opened = self.find_in(&mut registry, name).await;
+        drop(registry);
+        let opened = self.find(name).await;
+        let mut registry = self.registry.lock().await;
         // After a failure, rounds skip the wallet until the next scan discovers it again.
         registry.closed.remove(name);
         if let Some(entry) = registry.open.get_mut(name) {
@@ -122,13 +124,14 @@ impl Wallets {
             if shutdown.is_stopping() {
                 break;
             }
-            let mut registry = self.registry.lock().await;
-            if registry.open.contains_key(name) {
-                self.close_if_expired(&mut registry, name).await;
-                continue;
-            }
-            match self.inspect(&mut registry, name).await {
-                Ok(closed) if closed.is_discovered && closed.work.contains(&Work::Sync) => {
+            match self.inspect(name).await {
+                Ok(Inspected::Open(wallet)) => {
+                    drop(wallet);
+                    self.close_if_expired(name).await;
+                }
+                Ok(Inspected::Closed(closed))
+                    if closed.is_discovered && closed.work.contains(&Work::Sync) =>
+                {
                     discovered.push(name.clone());
                 }
                 Err(error) if reported.insert(name.clone()) => {

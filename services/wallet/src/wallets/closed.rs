@@ -8,7 +8,7 @@ use synod_wallet_core::descriptors::Descriptors;
 use synod_wallet_hot::store::{Store, Work};
 use synod_wallet_offline::home::{DATABASE_ENDING, KEYSTORE_ENDING, WATCH_ONLY_ENDING, WalletKind};
 
-use super::{Wallets, registry::Registry};
+use super::{OpenWallet, Wallets};
 use crate::{
     bodies::{describe_wallet, wallet_body},
     error::of_hot,
@@ -18,7 +18,7 @@ use crate::{
 pub(super) type FileVersion = [Option<(u64, SystemTime)>; 4];
 
 /// The summary of a closed wallet.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct ClosedWallet {
     body: WalletBody,
     pub(super) work: Vec<Work>,
@@ -27,34 +27,54 @@ pub(super) struct ClosedWallet {
     pub(super) is_discovered: bool,
 }
 
+/// A wallet as [`Wallets::inspect`] found it.
+pub(super) enum Inspected {
+    Open(Arc<OpenWallet>),
+    Closed(Box<ClosedWallet>),
+}
+
 impl Wallets {
     /// Describes a wallet without opening it, and without counting that as a use.
     pub(crate) async fn describe(&self, name: &str) -> Result<WalletBody, ApiError> {
-        let mut registry = self.registry.lock().await;
-        let Some(entry) = registry.open.get(name) else {
-            return Ok(self.inspect(&mut registry, name).await?.body.clone());
-        };
-        let wallet = Arc::clone(&entry.wallet);
-        drop(registry);
-        wallet_body(&wallet).await
+        match self.inspect(name).await {
+            Ok(Inspected::Open(wallet)) => wallet_body(&wallet).await,
+            Ok(Inspected::Closed(closed)) => Ok(closed.body),
+            // One damaged database must not fail the list of all wallets. The next scan logs it.
+            Err(_) => {
+                let access = self.read_access(&*self.registry.lock().await, name)?;
+                let watch_only = access.wallet_kind == WalletKind::WatchOnly;
+                describe_wallet(name, &access.descriptors, watch_only, None)
+            }
+        }
     }
 
-    /// Returns the summary of a closed wallet, which is read again if its files have changed.
-    pub(super) async fn inspect<'a>(
-        &self,
-        registry: &'a mut Registry,
-        name: &str,
-    ) -> Result<&'a ClosedWallet, ApiError> {
-        let cached = registry.closed.get(name);
-        if cached.is_none_or(|closed| closed.version != self.file_version(name)) {
-            let access = self.read_access(registry, name)?;
-            let mut closed = self
-                .read_closed(name, &access.descriptors, access.wallet_kind)
-                .await?;
-            closed.is_discovered = true;
-            registry.closed.insert(name.to_owned(), closed);
+    /// Returns an open wallet, or the summary of a closed one, which is read again if its files have changed.
+    pub(super) async fn inspect(&self, name: &str) -> Result<Inspected, ApiError> {
+        if let Some(cached) = self.cached(name).await {
+            return Ok(cached);
         }
-        Ok(&registry.closed[name])
+        let _name = self.name_locks.lock(name).await;
+        if let Some(cached) = self.cached(name).await {
+            return Ok(cached);
+        }
+        let access = self.read_access(&*self.registry.lock().await, name)?;
+        let mut closed = self
+            .read_closed(name, &access.descriptors, access.wallet_kind)
+            .await?;
+        closed.is_discovered = true;
+        let mut registry = self.registry.lock().await;
+        registry.closed.insert(name.to_owned(), closed.clone());
+        Ok(Inspected::Closed(Box::new(closed)))
+    }
+
+    async fn cached(&self, name: &str) -> Option<Inspected> {
+        let registry = self.registry.lock().await;
+        if let Some(entry) = registry.open.get(name) {
+            return Some(Inspected::Open(Arc::clone(&entry.wallet)));
+        }
+        let closed = registry.closed.get(name)?;
+        (closed.version == self.file_version(name))
+            .then(|| Inspected::Closed(Box::new(closed.clone())))
     }
 
     pub(super) async fn read_closed(

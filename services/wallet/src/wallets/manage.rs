@@ -92,9 +92,7 @@ impl Wallets {
         let path = self.home.keystore(&name);
         let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;
         let opening = WalletAccess::of(&keystore)?;
-        let mut registry = self.registry.lock().await;
-        let wallet = self.insert(&mut registry, name.as_str(), opening).await?;
-        drop(registry);
+        let wallet = self.open_new(&name, opening).await?;
         if !is_new && let Err(error) = scan(&self.explorer, wallet.hot()).await {
             // With a given type or account the wallet is made without the explorer too.
             if found.is_some() {
@@ -133,8 +131,7 @@ impl Wallets {
                 until: None,
             }),
         };
-        self.insert(&mut *self.registry.lock().await, name.as_str(), opening)
-            .await
+        self.open_new(&name, opening).await
     }
 
     /// Makes a wallet with new seed words, sealed under a passphrase, and opens it with its keys.
@@ -175,14 +172,25 @@ impl Wallets {
             wallet_kind: WalletKind::WatchOnly,
             unlocked: None,
         };
-        self.insert(&mut *self.registry.lock().await, name.as_str(), opening)
-            .await
+        self.open_new(&name, opening).await
+    }
+
+    async fn open_new(
+        &self,
+        name: &WalletName,
+        opening: WalletAccess,
+    ) -> Result<Arc<OpenWallet>, WalletsError> {
+        let _name = self.name_locks.lock(name.as_str()).await;
+        self.insert(name.as_str(), opening).await
     }
 
     pub(super) async fn free_name(&self, name: &str) -> Result<WalletName, WalletsError> {
         let name = WalletName::parse(name)?;
         self.home.make()?;
-        self.check_free(&*self.registry.lock().await, &name)?;
+        let mut registry = self.registry.lock().await;
+        self.check_free(&registry, &name)?;
+        // A later refusal would leave a wallet whose seed words the caller never got.
+        self.free_place(&mut registry).await?;
         Ok(name)
     }
 
@@ -201,18 +209,20 @@ impl Wallets {
     /// # Errors
     /// When there is no such wallet, the name is taken, or another program uses the wallet.
     pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
+        let names = self.name_locks.lock_both(name, new).await;
         let mut registry = self.registry.lock().await;
         let (old, _) = self.locate(name)?;
         let new = WalletName::parse(new)?;
         self.check_free(&registry, &new)?;
         let closed = self.take(&mut registry, name).await;
         let moved = self.move_files(&old, &new).await;
+        drop(registry);
         let name = if moved.is_ok() { &new } else { &old };
         if let Some(opening) = closed {
-            self.insert(&mut registry, name.as_str(), opening).await?;
+            self.insert(name.as_str(), opening).await?;
         }
         moved?;
-        drop(registry);
+        drop(names);
         self.find(new.as_str()).await
     }
 
@@ -230,14 +240,16 @@ impl Wallets {
                 return Err(WalletsError::Unconfirmed(lost));
             }
         }
+        let _name = self.name_locks.lock(name).await;
         let mut registry = self.registry.lock().await;
         let closed = self.take(&mut registry, name).await;
         let deleted = match hold(&self.home, &known).await {
             Ok(held) => self.home.delete(&held),
             Err(failure) => Err(failure),
         };
+        drop(registry);
         if let (Err(_), Some(opening)) = (&deleted, closed) {
-            self.insert(&mut registry, name, opening).await?;
+            self.insert(name, opening).await?;
         }
         Ok(deleted?)
     }

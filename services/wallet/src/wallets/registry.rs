@@ -75,7 +75,22 @@ pub(super) struct RetainedKeys {
     pub(super) is_seeded: bool,
 }
 
+impl RetainedKeys {
+    /// While the wallet was closed, the command line may have given its name to another.
+    pub(super) fn belong_to(&self, wallet: &WalletAccess) -> bool {
+        wallet.wallet_kind == WalletKind::Keys && self.descriptors == wallet.descriptors
+    }
+}
+
 impl Registry {
+    /// Returns a wallet if it is open, and counts that as a use.
+    pub(super) fn touch(&mut self, name: &str) -> Option<Arc<OpenWallet>> {
+        let entry = self.open.get_mut(name)?;
+        entry.used_at = Instant::now();
+        entry.is_background = false;
+        Some(Arc::clone(&entry.wallet))
+    }
+
     /// Returns the names of the wallets that were opened from a seed.
     pub(super) fn seeded(&self) -> impl Iterator<Item = &String> {
         let open = self
@@ -128,21 +143,6 @@ impl Registry {
 }
 
 impl Wallets {
-    /// As [`Self::find`], for a caller that has locked the registry.
-    pub(super) async fn find_in(
-        &self,
-        registry: &mut Registry,
-        name: &str,
-    ) -> Result<Arc<OpenWallet>, WalletsError> {
-        if let Some(entry) = registry.open.get_mut(name) {
-            entry.used_at = Instant::now();
-            entry.is_background = false;
-            return Ok(Arc::clone(&entry.wallet));
-        }
-        let access = self.read_access(registry, name)?;
-        self.insert(registry, name, access).await
-    }
-
     /// Reads what a closed wallet is opened with.
     pub(super) fn read_access(
         &self,
@@ -169,11 +169,13 @@ impl Wallets {
 
     /// As [`Registry::remove`], but also returns the keys of a wallet that is closed and unlocked.
     pub(super) async fn take(&self, registry: &mut Registry, name: &str) -> Option<WalletAccess> {
-        if registry.retained.contains_key(name) {
-            // A wallet that cannot be opened can still be renamed or deleted.
-            let _ = self.find_in(registry, name).await;
-        }
-        registry.remove(name).await
+        let closed = registry.retained.get(name).and_then(|retained| {
+            // A wallet that cannot be read can still be renamed or deleted.
+            let mut access = self.read_access(registry, name).ok()?;
+            access.unlocked = current_keys(&retained.keys);
+            retained.belong_to(&access).then_some(access)
+        });
+        registry.remove(name).await.or(closed)
     }
 
     /// Closes idle wallets until there is a place for another.
@@ -190,9 +192,10 @@ impl Wallets {
     }
 
     /// Closes a wallet that has been unused for [`IDLE_TIMEOUT`] and has no background work.
-    pub(super) async fn close_if_expired(&self, registry: &mut Registry, name: &str) {
+    pub(super) async fn close_if_expired(&self, name: &str) {
+        let mut registry = self.registry.lock().await;
         if registry.open.get(name).is_some_and(Entry::is_expired) {
-            self.close_idle(registry, name, |closed| closed.work.is_empty())
+            self.close_idle(&mut registry, name, |closed| closed.work.is_empty())
                 .await;
         }
     }

@@ -179,6 +179,7 @@ impl Wallets {
             if loaded {
                 self.open_test_file(&wallet.name).await?;
             } else {
+                let _name = self.name_locks.lock(&wallet.name).await;
                 self.registry.lock().await.remove(&wallet.name).await;
             }
         }

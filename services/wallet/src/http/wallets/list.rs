@@ -1,6 +1,7 @@
 //! `GET /v1/wallets`.
 
 use axum::{extract::State, http::StatusCode};
+use futures_util::future::join_all;
 use synod_api::wallet::WalletList;
 use synod_service::{
     ApiError, Json, Query,
@@ -8,6 +9,9 @@ use synod_service::{
 };
 
 use crate::AppState;
+
+/// The most databases that one request reads at a time.
+const MAX_CONCURRENT_READS: usize = 8;
 
 /// List the wallets
 ///
@@ -30,11 +34,17 @@ pub(crate) async fn list(
 ) -> Result<Json<Paged<WalletList>>, ApiError> {
     let names = query.select(state.wallets.names().await?, ALL, String::clone)?;
     let mut wallets = Vec::new();
-    for name in &names.items {
-        match state.wallets.describe(name).await {
-            // It was renamed or deleted meanwhile.
-            Err(error) if error.status() == StatusCode::NOT_FOUND => {}
-            wallet => wallets.push(wallet?),
+    for chunk in names.items.chunks(MAX_CONCURRENT_READS) {
+        let reads: Vec<_> = chunk
+            .iter()
+            .map(|name| state.wallets.describe(name))
+            .collect();
+        for result in join_all(reads).await {
+            match result {
+                // It was renamed or deleted meanwhile.
+                Err(error) if error.status() == StatusCode::NOT_FOUND => {}
+                wallet => wallets.push(wallet?),
+            }
         }
     }
     Ok(Json(names.into_body(|_| WalletList { wallets })))
