@@ -1,7 +1,7 @@
 //! The canonical transactions and unspent coins of the wallet's transaction graph.
 //!
 //! BDK decides which transactions count, in one pass over the graph. The result is then updated in place while transactions
-//! only arrive, are sent and confirm. After a conflict, an eviction or a reorganization BDK decides again.
+//! arrive, confirm and are dropped. After a reorganization, or when two transactions compete for a coin, BDK decides again.
 
 #[cfg(test)]
 mod tests;
@@ -143,12 +143,17 @@ impl CanonicalView {
         let graph = wallet.graph.graph();
         changed.extend(std::mem::replace(&mut self.unsent, wallet.counted_unsent()));
         changed.extend(&self.unsent);
+        let refunded = self.remove_dropped(wallet, &mut changed)?;
         for &txid in &changed {
             let node = graph.get_tx_node(txid)?;
-            let is_pending = self.unsent.contains(&txid)
-                || (node.last_seen.is_some() && !wallet.is_evicted(txid));
+            let is_pending = self.is_pending(wallet, txid);
+            if graph
+                .direct_conflicts(&node.tx)
+                .any(|(_, other)| !self.is_dropped(wallet, other))
+            {
+                return None;
+            }
             let (height, time) = match wallet.anchor(txid) {
-                _ if graph.direct_conflicts(&node.tx).next().is_some() => return None,
                 Some(anchor) => (Some(anchor.block_id.height), Some(anchor.confirmation_time)),
                 None if is_pending => (None, node.first_seen.or(node.last_seen)),
                 None => return None,
@@ -171,13 +176,71 @@ impl CanonicalView {
                 .filter(|parent| graph.get_tx(*parent).is_some());
             let mut children = graph.tx_spends(txid).flat_map(|(_, children)| children);
             if !known_parents.all(|parent| is_consistent(parent, txid))
-                || !children.all(|child| is_consistent(txid, *child))
+                || !children
+                    .all(|child| is_consistent(txid, *child) || self.is_dropped(wallet, *child))
             {
                 return None;
             }
         }
+        changed.extend(
+            refunded
+                .into_iter()
+                .filter(|txid| self.get(*txid).is_some()),
+        );
         self.index(wallet, changed);
         Some(self)
+    }
+
+    /// Removes dropped transactions from the view and from `changed`, and returns their parents; `None` if that needs a rebuild.
+    fn remove_dropped(
+        &mut self,
+        wallet: &Wallet,
+        changed: &mut BTreeSet<Txid>,
+    ) -> Option<Vec<Txid>> {
+        if changed.iter().any(|txid| self.is_dropped(wallet, *txid)) {
+            // Its ancestors may have counted only because of it.
+            changed.extend(std::mem::take(&mut self.unconfirmed));
+        }
+        let mut refunded = Vec::new();
+        for txid in changed.clone() {
+            if !self.is_dropped(wallet, txid) {
+                continue;
+            }
+            changed.remove(&txid);
+            let Some(known) = self.transactions.remove(&txid) else {
+                continue;
+            };
+            let frees_another = wallet
+                .conflicts(&known.transaction)
+                .iter()
+                .any(|other| !changed.contains(other) && !self.is_dropped(wallet, *other));
+            if frees_another {
+                return None;
+            }
+            for (vout, output) in (0..).zip(&known.transaction.output) {
+                if self.stake_scripts.contains(&output.script_pubkey) {
+                    return None;
+                }
+                self.coins.remove(&OutPoint::new(txid, vout));
+            }
+            refunded.extend(parents(&known.transaction));
+        }
+        Some(refunded)
+    }
+
+    /// Returns whether a transaction is unsent or was last seen in the mempool.
+    fn is_pending(&self, wallet: &Wallet, txid: Txid) -> bool {
+        let node = wallet.graph.graph().get_tx_node(txid);
+        self.unsent.contains(&txid)
+            || (node.is_some_and(|node| node.last_seen.is_some()) && !wallet.is_evicted(txid))
+    }
+
+    /// Returns whether neither a transaction nor a descendant is pending or was ever in a block. BDK then ignores it.
+    fn is_dropped(&self, wallet: &Wallet, txid: Txid) -> bool {
+        let graph = wallet.graph.graph();
+        std::iter::once(txid)
+            .chain(graph.walk_descendants(txid, |_, child| Some(child)))
+            .all(|txid| !self.is_pending(wallet, txid) && !graph.all_anchors().contains_key(&txid))
     }
 
     /// Returns a transaction that counts.

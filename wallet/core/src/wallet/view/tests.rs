@@ -84,7 +84,7 @@ fn after_any_operation_the_view_equals_a_rebuilt_one() {
 }
 
 #[test]
-fn signing_sending_and_confirming_a_payment_need_no_rebuild() {
+fn sent_rejected_replaced_and_confirmed_payments_need_no_rebuild() {
     let assert_updates = |wallet: &Wallet| {
         let (view, changed) = wallet
             .view
@@ -97,12 +97,24 @@ fn signing_sending_and_confirming_a_payment_need_no_rebuild() {
     };
     let mut wallet = funded(ScriptKind::Wpkh, &[500_000]);
     for now in 1..3 {
+        let rejected = pay(&mut wallet, 2_000).expect("funds").unsigned_tx;
+        wallet.apply_unsent(rejected.clone());
+        assert_updates(&wallet);
+        wallet.mark_evicted(rejected.compute_txid(), now);
+        assert_updates(&wallet);
         let transaction = pay(&mut wallet, 1_000).expect("funds").unsigned_tx;
         wallet.apply_unsent(transaction.clone());
         assert_updates(&wallet);
         wallet.apply_unconfirmed(transaction, now);
         assert_updates(&wallet);
     }
-    mine(&mut wallet, 2, 3);
+    // The second deposit replaces the first.
+    let script = wallet.new_address().address.script_pubkey();
+    for sat in [9_000, 8_000] {
+        wallet.apply_unconfirmed(payment_to(&script, &[sat], 77), 3);
+        assert_updates(&wallet);
+        assert_eq!(wallet.balance().pending_sat, sat);
+    }
+    mine(&mut wallet, 3, 4);
     assert_updates(&wallet);
 }
