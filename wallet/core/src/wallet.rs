@@ -279,6 +279,14 @@ impl Wallet {
         revealed.filter_map(at).collect()
     }
 
+    /// Returns how many of the newest receiving addresses in a row are unused.
+    pub fn address_gap(&self) -> usize {
+        (0..self.revealed().external)
+            .rev()
+            .take_while(|index| !self.graph.index.is_used(KeychainKind::External, *index))
+            .count()
+    }
+
     /// Returns the number of revealed addresses: receiving, change.
     pub fn revealed(&self) -> crate::keystore::Revealed {
         let next = |keychain| {

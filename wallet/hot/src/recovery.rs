@@ -7,7 +7,7 @@ use synod_wallet_core::{
     descriptors::Descriptors,
     keys::{AccountKeys, ScriptKind},
     mnemonic::SeedWords,
-    wallet::{IndexedAddress, ScriptQuery, SyncRun, Wallet},
+    wallet::{ScriptQuery, SyncRun, Wallet},
 };
 
 use crate::{
@@ -230,8 +230,8 @@ async fn look(
 const OTHERS_GAP: usize = 20;
 
 /// Reports when the last addresses that were given out are so many without a payment that they may not be found again.
-pub fn gap_warning(addresses: &[IndexedAddress]) -> Option<String> {
-    let unused = addresses.iter().rev().take_while(|at| !at.is_used).count();
+pub fn gap_warning(wallet: &Wallet) -> Option<String> {
+    let unused = wallet.address_gap();
     (unused > OTHERS_GAP).then(|| {
         format!(
             "{unused} addresses in a row are unused: the gap limit is {OTHERS_GAP} in most other wallets and {STOP_GAP} in this one's syncs, so a recovery may miss payments to this address"

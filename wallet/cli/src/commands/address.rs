@@ -56,8 +56,7 @@ async fn given(wallet: &HotWallet, at: &IndexedAddress) -> Result<Output, Failur
 async fn new(hot: &HotSession) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
     let output = given(&wallet, &wallet.new_address().await.map_err(failure)?).await?;
-    let addresses = wallet.addresses().await.map_err(failure)?;
-    let warning = gap_warning(&addresses);
+    let warning = wallet.read(gap_warning).await.map_err(failure)?;
     let warning =
         warning.map(|text| format!("{text}; `synod-wallet address unused` returns an earlier one"));
     Ok(output.warn_all(warning))

@@ -79,6 +79,17 @@ impl HotWallet {
         Ok(self.store.label(reference).await?)
     }
 
+    /// Returns the labels of some addresses, transactions and coins.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn find_labels(&self, references: &[String]) -> Result<Labels, HotError> {
+        Ok(Labels {
+            by_reference: self.store.find_labels(references).await?,
+            ..Labels::default()
+        })
+    }
+
     /// Returns the labels of these transactions; without any, all labels, for a list of addresses or coins.
     ///
     /// # Errors

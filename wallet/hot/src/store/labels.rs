@@ -149,13 +149,13 @@ impl Store {
             .collect()
     }
 
-    /// Returns the labels of some addresses and transactions.
+    /// Returns the labels of some addresses, transactions and coins.
     pub(crate) async fn find_labels(
         &self,
         references: &[String],
     ) -> Result<BTreeMap<String, String>, StoreError> {
         let query = "SELECT reference, label FROM labels \
-             WHERE kind IN ('addr', 'tx') AND reference IN (SELECT value FROM json_each(?))";
+             WHERE kind IN ('addr', 'tx', 'output') AND reference IN (SELECT value FROM json_each(?))";
         let rows: Vec<(String, String)> = sqlx::query_as(query)
             .bind(serde_json::json!(references).to_string())
             .fetch_all(&self.pool)

@@ -48,9 +48,9 @@ pub(crate) async fn create(
     }
     // One that another program had given out may have come with an import.
     let label = wallet.hot().label(&address).await.map_err(of_hot)?;
-    let addresses = wallet.hot().addresses().await.map_err(of_hot)?;
+    let warning = wallet.hot().read(gap_warning).await.map_err(of_hot)?;
     let body = AddressBody {
-        warning: gap_warning(&addresses),
+        warning,
         ..address_body(&given, label.as_deref())
     };
     Ok((StatusCode::CREATED, Json(body)))

@@ -33,8 +33,13 @@ pub(crate) async fn list(
 ) -> Result<Json<AddressPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let addresses = wallet.hot().addresses().await.map_err(of_hot)?;
-    let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     let Page { items, next_cursor } = query.select(addresses, PAGE, |at| at.index)?;
+    let references = Vec::from_iter(items.iter().map(|at| at.address.to_string()));
+    let labels = wallet
+        .hot()
+        .find_labels(&references)
+        .await
+        .map_err(of_hot)?;
     let items = items.iter().map(|at| {
         let label = labels.of_address(&at.address.to_string());
         address_body(at, label)

@@ -38,7 +38,18 @@ pub(crate) async fn list(
     let positions = wallet.hot().positions(&txids).await.map_err(of_hot)?;
     coins.sort_by_cached_key(|(coin, _)| (positions.get(&coin.outpoint.txid), coin.outpoint));
     let Page { items, next_cursor } = query.select(coins, PAGE, |(coin, _)| coin.outpoint)?;
-    let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
+    let references = Vec::from_iter(items.iter().flat_map(|(coin, _)| {
+        [
+            coin.outpoint.to_string(),
+            coin.address.clone(),
+            coin.outpoint.txid.to_string(),
+        ]
+    }));
+    let labels = wallet
+        .hot()
+        .find_labels(&references)
+        .await
+        .map_err(of_hot)?;
     let items = items.iter().map(|coin| coin_body(coin, &labels));
     let items = items.collect::<Result<_, _>>()?;
     Ok(Json(CoinPage { items, next_cursor }))
