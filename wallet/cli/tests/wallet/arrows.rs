@@ -48,10 +48,14 @@ fn the_wallet_depends_on_no_ledger_crate() {
         "synod-time",
         "synod-wallet",
         "synod-wallet-core",
+        "synod-wallet-hot",
         "synod-wallet-offline",
+        "synod-wallet-service",
+        "synod-webhooks",
     ];
     assert_eq!(own, allowed);
-    for banned in ["ring ", "rustls ", "openssl-sys ", "aws-lc-sys "] {
+    // TLS comes from rustls with ring, and from no second library.
+    for banned in ["openssl-sys ", "aws-lc-sys "] {
         assert!(
             !text.contains(&format!("\n{banned}")),
             "{banned}is in the tree"
