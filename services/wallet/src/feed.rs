@@ -10,8 +10,9 @@ use synod_wallet_core::wallet::ChainChange;
 use synod_wallet_hot::explorer::{Explorer, ExplorerError, FeedPage};
 use tokio::sync::Mutex;
 
-/// The size of the changes that are kept for other wallets; older ones are requested again.
-const MAX_BYTES: usize = 2 * 1024 * 1024;
+/// The size of the changes that are kept for other wallets. It equals the explorer's, so that a round over wallets that
+/// are far behind does not download the changes once for each.
+const MAX_BYTES: usize = 8 * 1024 * 1024;
 /// What each change counts in addition to its transactions.
 const OVERHEAD_BYTES: usize = 256;
 /// The pages of one read; beyond them the wallet is synced instead.
@@ -72,11 +73,17 @@ impl Feed {
             buffer.extend(explorer).await?;
         }
         if !buffer.is_unsupported && buffer.index_after(after).is_none() {
-            *buffer = Buffer {
+            let mut longer = Buffer {
                 start: Some(after.to_owned()),
                 ..Buffer::default()
             };
-            buffer.extend(explorer).await?;
+            let result = longer.extend(explorer).await;
+            buffer.failure = longer.failure.take();
+            result?;
+            // One wallet's gap does not discard the changes that the others need.
+            if longer.start.is_some() || longer.is_unsupported {
+                *buffer = longer;
+            }
         }
         if buffer.is_unsupported {
             drop(buffer);
