@@ -113,7 +113,7 @@ impl Wallets {
 
     /// Brings the registry up to date with the directory, and returns the discovered wallets that need a sync. `reported` has
     /// the unreadable wallets that were logged.
-    async fn scan(
+    pub(super) async fn scan(
         &self,
         reported: &mut BTreeSet<String>,
         shutdown: &Shutdown,

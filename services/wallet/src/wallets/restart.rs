@@ -1,8 +1,11 @@
 //! What `synod up` carries across the restart for a snapshot: unlocked keys, event logs and webhook sequence numbers.
 
-use std::sync::{Arc, PoisonError};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, PoisonError},
+};
 
-use synod_service::EventLog;
+use synod_service::{EventLog, Shutdown};
 use synod_wallet_core::descriptors::Descriptors;
 use synod_wallet_hot::store::Work;
 
@@ -75,7 +78,12 @@ impl Wallets {
     /// Unlocks wallets until their old deadlines, and continues their event logs and webhooks.
     pub async fn resume(&self, suspended: &SuspendedWallets, is_reverted: bool) {
         self.webhooks.inherit(&suspended.webhooks);
-        let names = self.webhooks.wallets.borrow().clone();
+        let mut names = self.webhooks.wallets.borrow().clone();
+        if is_reverted {
+            // A snapshot from an earlier run may have webhooks that this process has not seen.
+            let discovered = self.scan(&mut BTreeSet::new(), &Shutdown::new()).await;
+            names.extend(discovered.unwrap_or_default());
+        }
         for name in names {
             if let Ok(wallet) = self.find(&name).await
                 && is_reverted
