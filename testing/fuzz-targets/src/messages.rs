@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use synod_api::{Problem, miner, node, p2p, validator, wallet};
+use synod_api::{Problem, changes, miner, node, p2p, validator, wallet};
 use synod_gossip::wire::{self, FrameReader};
 
 /// A list of headers round-trips.
@@ -86,6 +86,7 @@ const BODIES: &[fn(&[u8])] = &[
     round_trip::<wallet::CreatePayment>,
     round_trip::<wallet::NameCoins>,
     round_trip::<wallet::MendPayment>,
+    round_trip::<changes::ChainChanges>,
 ];
 
 /// A body that parses round-trips.
