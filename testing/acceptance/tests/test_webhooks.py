@@ -1,11 +1,14 @@
 """Events that come from the change feed, and the webhooks of wallets."""
 
 import base64
+import contextlib
 import hmac
+import http.client
 import json
 import random
+import sqlite3
 import threading
-from http.server import BaseHTTPRequestHandler
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import TCPServer
 
 import pytest
@@ -14,6 +17,7 @@ from synod_client import ControlError, Wallet
 from network import SOMEBODY, Network, Process, bearer, free_port, get, post, program, wait_for
 
 OPENING_SAT = 10_000
+PASSPHRASE = "correct horse battery staple"
 REMOVALS = {"payment.replaced", "payment.dropped", "payment.failed"}
 
 
@@ -219,34 +223,158 @@ def test_subscriptions_are_validated_and_limited(network, receiver):
     assert add() == 201
 
 
-def test_a_wallet_that_is_closed_or_not_opened_since_a_crash_gets_its_events(network, receiver, tmp_path):
-    listen = f"127.0.0.1:{free_port()}"
-    url, folder = f"http://{listen}", tmp_path / "own"
+def test_the_feed_is_read_across_pages(network):
+    payer, shop = map(network.control.wallet, ["payer", "shop"])
+    address, start = shop.new_address(), get(f"{network.api}/changes").json["state"]
+    for _ in range(3):
+        network.mine(800)
+    first = payer.pay(address, 5000)
+    bump = payer.bump(first)
+    head = get(f"{network.api}/changes?after={start}").json
+    tail = get(f"{network.api}/changes?after={head['state']}").json
+    assert (head["has_more"], tail["has_more"]) == (True, False)
+    assert sum(len(change["blocks"]) for change in head["changes"] + tail["changes"]) == 2400
+    assert [payment["txid"] for payment in shop.payments(address=address)] == [bump, first]
 
-    def serve():
+
+def test_a_full_outbox_catches_up_when_it_has_capacity(network, proxied, receiver, tmp_path):
+    shop, _ = proxied
+    webhook = shop.add_webhook(receiver.url)["id"]
+
+    def set_backlog(count):
+        with contextlib.closing(sqlite3.connect(tmp_path / "own" / "shop.sqlite")) as database, database:
+            database.execute("UPDATE webhooks SET finished = queued - ?", [count])
+
+    set_backlog(10_000)
+    txid = network.control.wallet("payer").pay(shop.new_address(), 5000)
+    network.control.mine()
+    shop.balance()
+    assert shop.deliveries(webhook) == []
+    set_backlog(0)
+    drain(shop)
+    assert receiver.types(txid) == ["confirmed"]
+
+
+class WalletService:
+    """A wallet service of its own, which keeps one wallet open."""
+
+    def __init__(self, folder, explorer):
+        listen = f"127.0.0.1:{free_port()}"
+        self.url, self.folder = f"http://{listen}", folder / "own"
         arguments = [program("synod-wallet"), "serve", "--listen", listen, "--keep-open", "1"]
-        return Process(arguments, tmp_path / "wallet.log", {"SYNOD_WALLET_DIR": str(folder), "SYNOD_EXPLORER": network.api})
+        self.process = Process(arguments, folder / "wallet.log", {"SYNOD_WALLET_DIR": str(self.folder), "SYNOD_EXPLORER": explorer})
 
-    def create(name):
-        token = (folder / "wallet.token").read_text().strip()
-        created = post(f"{url}/v1/wallets", {"name": name, "passphrase": "correct horse battery staple"}, headers=bearer(token))
+    def create(self, name):
+        wait_for("the service", lambda: get(f"{self.url}/health/ready").status == 200)
+        token = (self.folder / "wallet.token").read_text().strip()
+        created = post(f"{self.url}/v1/wallets", {"name": name, "passphrase": PASSPHRASE}, headers=bearer(token))
         assert created.status == 201, created.text
-        return Wallet(url, token, name)
+        return Wallet(self.url, token, name)
 
-    payer, service = network.control.wallet("payer"), serve()
+
+def test_a_wallet_that_is_closed_or_not_opened_since_a_crash_gets_its_events(network, receiver, tmp_path):
+    payer, service = network.control.wallet("payer"), WalletService(tmp_path, network.api)
     try:
-        wait_for("the service", lambda: get(f"{url}/health/ready").status == 200)
-        shop = create("shop")
+        shop = service.create("shop")
         address = shop.new_address()
         shop.add_webhook(receiver.url)
-        create("other")
+        service.create("other")
         first = payer.pay(address, 5000)
         bump = payer.bump(first)
         wait_for("the fee bump", lambda: receiver.types(bump))
         assert receiver.types(first) == ["seen", "replaced"]
-        service.kill()
+        service.process.kill()
         network.mine()
-        service = serve()
+        service = WalletService(tmp_path, network.api)
         wait_for("the confirmation", lambda: "confirmed" in receiver.types(bump))
     finally:
-        service.stop()
+        service.process.stop()
+
+
+class Proxy(Handler):
+    """Forwards to the explorer. A broadcast goes through the next of the server's `interceptors`, if there is one."""
+
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+
+        def forward():
+            with contextlib.closing(http.client.HTTPConnection(self.server.explorer)) as connection:
+                connection.request(self.command, self.path, body, dict(self.headers))
+                response = connection.getresponse()
+                return response.status, response.read()
+
+        with contextlib.suppress(OSError):
+            interceptors = self.server.interceptors
+            status, content = interceptors.pop()(forward) if self.path == "/api/tx" and interceptors else forward()
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(content)
+
+    def do_GET(self):
+        self.do_POST()
+
+
+@pytest.fixture
+def proxied(network, tmp_path):
+    """A funded wallet, and the interceptors of its broadcasts."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        proxy.explorer, proxy.interceptors = network.pages.removeprefix("http://"), []
+        threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
+        service = WalletService(tmp_path, f"http://127.0.0.1:{proxy.server_port}/api")
+        try:
+            shop = service.create("shop")
+            shop.call("POST", "/unlock", {"passphrase": PASSPHRASE})
+            network.control.faucet(shop.new_address(), 1_000_000)
+            network.control.mine()
+            yield shop, proxy.interceptors
+        finally:
+            service.process.stop()
+            proxy.shutdown()
+
+
+def test_a_payment_that_is_dropped_before_the_response_to_its_broadcast_is_sent_again(network, proxied):
+    shop, interceptors = proxied
+
+    def drop(forward):
+        status, txid = forward()
+        network.control.drop(txid.decode())
+        shop.coins()
+        return status, txid
+
+    interceptors.append(drop)
+    txid = shop.pay(SOMEBODY, 5000)
+    # The node rejects a dropped transaction until the next block.
+    network.mine()
+    shop.balance()
+    assert not interceptors
+    assert get(f"{network.api}/mempool/txids").json == [txid]
+
+
+def test_a_payment_that_is_dropped_during_a_bump_that_fails_is_sent_again(network, proxied, receiver):
+    shop, interceptors = proxied
+    shop.add_webhook(receiver.url)
+    txid = shop.pay(SOMEBODY, 5000)
+
+    def reject(_):
+        network.control.drop(txid)
+        shop.coins()
+        return 400, b'sendrawtransaction RPC error: {"code":-26,"message":"insufficient fee"}'
+
+    interceptors.append(reject)
+    with pytest.raises(ControlError):
+        shop.bump(txid)
+    network.mine()
+    drain(shop)
+    assert get(f"{network.api}/mempool/txids").json == [txid]
+    assert [event["type"] for event in receiver.events] == ["payment.seen", "payment.failed"]
+    assert list(receiver.books()) == [txid]
+
+
+def test_a_rejected_payment_is_reported_as_failed(proxied, receiver):
+    shop, interceptors = proxied
+    shop.add_webhook(receiver.url)
+    interceptors.append(lambda _: (400, b'sendrawtransaction RPC error: {"code":-26,"message":"dust"}'))
+    with pytest.raises(ControlError):
+        shop.pay(SOMEBODY, 6000)
+    drain(shop)
+    assert [event["type"] for event in receiver.events] == ["payment.failed"]

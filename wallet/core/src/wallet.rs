@@ -130,6 +130,8 @@ pub struct Wallet {
     unsent: Vec<Txid>,
     /// Own payments that the mempool lacked at the last sync, parents before children.
     missing: Vec<Txid>,
+    /// The wallet's transactions that the explorer has reported to this process as being in the mempool.
+    in_mempool: BTreeSet<Txid>,
     /// Coins that payments in the making hold.
     held: BTreeSet<OutPoint>,
     /// Coins that their owner has frozen.
@@ -206,6 +208,7 @@ impl Wallet {
             position: SyncPosition::default(),
             unsent: Vec::new(),
             missing: Vec::new(),
+            in_mempool: BTreeSet::new(),
             held: BTreeSet::new(),
             frozen: BTreeSet::new(),
             conflicts: Conflicts::default(),

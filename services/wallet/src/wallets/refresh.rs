@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::wallet::ChainChange;
+use synod_wallet_core::wallet::{ChainChange, Wallet};
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::{HotError, SyncScope},
@@ -23,10 +23,12 @@ pub const SYNC_AGE: Duration = Duration::from_millis(200);
 pub(super) struct SyncState {
     /// When the last complete refresh began.
     refreshed_at: Option<Instant>,
-    /// Whether the feed suffices. After opening it does not: only a sync finds the payments that the mempool has lost.
+    /// Whether the feed suffices. After opening it does not: the files may have been replaced meanwhile.
     is_following: bool,
     /// Whether payments were delivered and events published since the last change.
     is_finished: bool,
+    /// The revision of the database before that. A rejected payment or the command line changes it without the feed.
+    revision: i64,
 }
 
 impl OpenWallet {
@@ -56,7 +58,9 @@ impl OpenWallet {
                 self.sync(explorer).await?;
                 state.is_following = true;
             }
-            if !state.is_finished {
+            let revision = self.hot.revision().await?;
+            if !state.is_finished || state.revision != revision {
+                (state.is_finished, state.revision) = (false, revision);
                 let is_delivered = self.hot.finish_sync(explorer).await?;
                 state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
             }
@@ -74,19 +78,13 @@ impl OpenWallet {
         }
     }
 
-    /// Reports an abandoned payment, and makes the next refresh a sync: if it was a replacement, the mempool may have lost the
-    /// original while that did not count.
-    pub(crate) async fn announce_abandonment(&self) {
-        *self.synced.lock().await = SyncState::default();
-        self.announce_changes(None).await;
-    }
-
     /// Applies the feed's changes; returns whether the wallet is up to date then.
     async fn follow_feed(
         &self,
         explorer: &Explorer,
         state: &mut SyncState,
     ) -> Result<bool, HotError> {
+        let unverified = self.hot.read(Wallet::unverified).await?;
         // The second pass checks the scripts that payments of the first one brought into the lookahead.
         for is_first in [true, false] {
             let Some(position) = self.feed.position(self.hot.name()).await else {
@@ -116,7 +114,14 @@ impl OpenWallet {
                 break;
             }
         }
-        Ok(state.is_following)
+        // Correctness: the feed was read after these were accepted, so the mempool may have lost one that it did not report.
+        let is_verified = unverified.is_empty()
+            || self
+                .hot
+                .read(Wallet::unverified)
+                .await?
+                .is_disjoint(&unverified);
+        Ok(state.is_following && is_verified)
     }
 
     /// Applies changes and publishes the events of each; returns `false` at one that the wallet does not precede.

@@ -46,7 +46,7 @@ impl OpenWallet {
     }
 
     /// Reports the changes since the last call; returns whether that succeeded. Otherwise the next call reports them.
-    pub(super) fn announce_changes<'a>(
+    pub(crate) fn announce_changes<'a>(
         &'a self,
         explorer: Option<&'a Explorer>,
     ) -> BoxFuture<'a, bool> {

@@ -53,9 +53,10 @@ impl Wallet {
         self.is_unsent(txid) || (self.missing.contains(&txid) && self.is_unconfirmed(txid))
     }
 
-    /// Takes over which payments the mempool lacked from the instance that this one replaces; that is not stored.
-    pub fn inherit_missing(&mut self, previous: &Self) {
+    /// Takes over what the mempool had and lacked from the instance that this one replaces; that is not stored.
+    pub fn inherit_mempool(&mut self, previous: &Self) {
         self.missing.clone_from(&previous.missing);
+        self.in_mempool.clone_from(&previous.in_mempool);
     }
 
     /// Returns what keeps a transaction from confirming; a missing ancestor only if nothing else does.

@@ -405,6 +405,11 @@ impl Wallet {
     }
 
     fn finish(&mut self, run: &mut SyncRun, now: u64) {
+        // A transaction that returns stays unverified: the change feed may have removed it after this response.
+        let pending = run.pending.iter().copied();
+        self.in_mempool = pending
+            .filter(|txid| !self.missing.contains(txid) && !self.is_evicted(*txid))
+            .collect();
         self.reconcile_mempool(&run.pending, now);
         self.position.height = run.synced;
         self.thin_blocks();

@@ -78,7 +78,7 @@ impl HotWallet {
             let revision = self.store.revision().await?;
             if state.is_dirty || revision != state.revision {
                 let mut wallet = load(&self.store, &self.descriptors).await?;
-                wallet.inherit_missing(&state.wallet);
+                wallet.inherit_mempool(&state.wallet);
                 wallet.inherit_foreign_costs(&state.wallet);
                 *state = State::new(wallet, revision);
             }

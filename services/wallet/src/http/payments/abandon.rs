@@ -34,6 +34,6 @@ pub(crate) async fn give_up(
     let txid = Txid::from_byte_array(txid.to_internal());
     let given_up = wallet.hot().give_up(txid, Some(state.wallets.explorer()));
     given_up.await.map_err(of_hot)?;
-    wallet.announce_abandonment().await;
+    wallet.announce_changes(None).await;
     Ok(StatusCode::NO_CONTENT)
 }

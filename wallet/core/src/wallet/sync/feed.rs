@@ -97,6 +97,14 @@ impl Wallet {
                 pending.insert(*txid);
             }
         }
+        for txid in change
+            .transactions()
+            .map(|(txid, _)| txid)
+            .chain(&change.removed)
+        {
+            self.in_mempool.remove(txid);
+        }
+        self.in_mempool.extend(&pending);
         applied.is_relevant |= !pending.is_empty() || !applied.new.is_empty();
         if let Some(remaining) = remaining {
             pending.extend(remaining.into_iter().filter(|txid| !self.is_evicted(*txid)));
@@ -104,6 +112,13 @@ impl Wallet {
         }
         applied.has_conflicts = !self.conflicts.replaced.is_empty();
         Some(applied)
+    }
+
+    /// Returns the transactions that count as being in the mempool although the explorer has not reported that: after a
+    /// broadcast, a failed replacement or a write by another process. If later changes do not report one either, its removal
+    /// may have been applied already, and only a sync finds that out.
+    pub fn unverified(&self) -> BTreeSet<Txid> {
+        &self.expected_in_mempool() - &self.in_mempool
     }
 
     /// Adds the unknown ones of some transactions to the history, as having left the network; returns their ids.

@@ -85,3 +85,19 @@ fn new_scripts_need_a_sync_only_for_a_transaction_that_the_feed_lacked() {
     assert!(wallet.accept_new_scripts(&asked, response));
     assert!(wallet.new_scripts().is_none());
 }
+
+#[test]
+fn a_transaction_is_verified_from_its_arrival_in_the_feed_until_its_removal() {
+    let (mut wallet, script, mut change) = synced();
+    let (txid, transaction) = deposit(&script, 500);
+    wallet.apply_unconfirmed(transaction.clone(), NOW);
+    assert_eq!(wallet.unverified(), BTreeSet::from([txid]));
+    change.added.push((txid, transaction.clone()));
+    wallet.apply_change(&change, NOW).expect("it follows");
+    assert!(wallet.unverified().is_empty());
+    change.added.clear();
+    change.removed.insert(txid);
+    wallet.apply_change(&change, NOW).expect("it follows");
+    wallet.apply_unconfirmed(transaction, NOW);
+    assert_eq!(wallet.unverified(), BTreeSet::from([txid]));
+}
