@@ -11,15 +11,16 @@ use synod_node_core::{BlockTemplate, EXTRA_NONCE_BYTES, FoundWork, TemplateParts
 use synod_primitives::{Height, hex};
 use synod_seal::{Mode, Seal, Sections, Slot};
 use synod_testkit::{Author, Payer, SealedSpec, Signer, member_key, open_in_memory};
+use tempfile::NamedTempFile;
 
 use super::Workload;
 use crate::chain;
 use crate::http::Call;
 use crate::programs::{Port, Programs, Service, output, peak_memory_mb, scratch, stop};
-use crate::stats::{Table, grouped};
+use crate::stats::{Table, elapsed_ms, grouped};
 
 pub(super) const METHOD: &str = "Empty raft blocks without certificates are imported into a node and indexed by an explorer; that is the build. Both are then restarted.\n\
-    Memory is the resident peak after the restart and 1,000 reads of blocks across the chain.";
+    Memory is the resident peak after the restart and 1,000 reads of blocks across the chain. A wallet without coins syncs once, is restarted and reads its balance.";
 
 /// The seed of the only member's key.
 const MEMBER: u8 = 1;
@@ -49,7 +50,9 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
             blocks,
         };
         let node = run.node(&spec_file, &file, data.path())?;
-        run.explorer(&node, scratch()?.path())?;
+        let index = scratch()?;
+        let explorer = run.explorer(&node, index.path())?;
+        run.wallet(&explorer, scratch()?.path())?;
     }
     Ok(())
 }
@@ -144,7 +147,7 @@ impl Run<'_> {
         Ok(node)
     }
 
-    fn explorer(&mut self, node: &Service, data: &Path) -> Result<()> {
+    fn explorer(&mut self, node: &Service, data: &Path) -> Result<Service> {
         let (programs, blocks) = (self.programs, self.blocks);
         let start = || {
             let mut command = programs.command("synod-explorer");
@@ -158,7 +161,42 @@ impl Run<'_> {
             .client()?
             .wait_for("/api/blocks/tip/height", |height| *height == blocks)?;
         self.record_build("explorer", first, started, 0.0, data)?;
-        self.record_restart("explorer", &start()?, "/api/blocks")
+        let explorer = start()?;
+        self.record_restart("explorer", &explorer, "/api/blocks")?;
+        Ok(explorer)
+    }
+
+    fn wallet(&mut self, explorer: &Service, data: &Path) -> Result<()> {
+        let (programs, url) = (self.programs, format!("{}/api", explorer.port.url()));
+        let command = || {
+            let mut command = programs.command("synod-wallet");
+            command.args(["--explorer", &url, "--dir"]).arg(data);
+            command
+        };
+        let mut password = NamedTempFile::new()?;
+        password.write_all(b"only for the benchmark")?;
+        output(
+            command()
+                .args(["create", "shop", "--yes", "--password-file"])
+                .arg(password.path()),
+        )?;
+        let start = || -> Result<Service> {
+            let wallet =
+                Service::start(command().args(["serve", "--log", "warn"]), Port::reserve()?)?;
+            let token = fs::read_to_string(data.join("wallet.token"))?;
+            let balance = Call::get("/v1/wallets/shop/balance");
+            wallet
+                .client()?
+                .send(&balance.authorized(&format!("Bearer {}", token.trim()))?)?;
+            Ok(wallet)
+        };
+        let started = Instant::now();
+        self.record_build("wallet", start()?, started, 0.0, data)?;
+        let restarted = Instant::now();
+        let wallet = start()?;
+        self.add("wallet", "start to ready, ms", elapsed_ms(restarted));
+        self.add("wallet", "memory, MB", peak_memory_mb(&wallet.process)?);
+        Ok(())
     }
 
     /// Stops a service that has built its database, and records what that took.
