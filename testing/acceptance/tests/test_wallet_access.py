@@ -253,3 +253,15 @@ def test_a_closed_wallet_stores_the_broadcast_of_its_psbt(service):
     # A request would sync the wallet, and find the transaction in the mempool.
     with contextlib.closing(sqlite3.connect(service.directory / "shop.sqlite")) as database:
         assert (bytes.fromhex(sent["hex"]),) in database.execute("SELECT raw FROM transactions").fetchall()
+
+
+def test_a_closed_wallet_follows_the_reorganization_of_a_recent_payment(service, network):
+    service.create_funded("shop")
+    txid = service.ok("POST /shop/payments", PAYMENT)["txid"]
+    network.control.mine()
+    service.ok("GET /shop/balance")
+    service.displace("shop")
+    network.control.reorg(1, drop=[txid])
+    tip = get(f"{network.api}/blocks/tip/height").json
+    # The list syncs no wallet.
+    wait_for("a sync", lambda: ("shop", tip) in [(wallet["name"], wallet.get("height")) for wallet in service.ok("GET")["wallets"]])

@@ -22,11 +22,14 @@ pub enum Work {
 
 /// A wallet has a kind of work if one of that kind's queries returns a row.
 const QUERIES: &[(Work, &str)] = &[
+    // A payment is followed up to six confirmations, so that it is sent again if a reorganization loses it.
     // A PSBT stays a draft, or is released, when its transaction reaches the network.
     (
         Work::Sync,
         "SELECT 1 FROM payments LEFT JOIN transactions USING (txid) WHERE state = 'signed' \
-         OR (last_seen > coalesce(last_evicted, 0) AND txid NOT IN (SELECT txid FROM anchors)) LIMIT 1",
+         OR (last_seen > coalesce(last_evicted, 0) AND txid NOT IN ( \
+         SELECT txid FROM anchors JOIN blocks USING (height) \
+         WHERE hash = block_hash AND height + 5 <= (SELECT max(height) FROM blocks))) LIMIT 1",
     ),
     (
         Work::Payouts,
