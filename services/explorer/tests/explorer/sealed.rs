@@ -206,6 +206,7 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
     ] {
         assert!(one.contains(part), "{part}");
     }
+    assert!(!one.contains("{count} slots"));
     let finality = page(&explorer, "/finality").await;
     for part in [
         "75.0 %",

@@ -167,7 +167,7 @@ fn work_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> V
     let mut facts = vec![
         fact(t.sealed, text::grouped(body.sealed)),
         fact(t.missed, text::grouped(body.missed)),
-        fact(t.counted_slots, counted),
+        fact(t.slots_counted, counted),
     ];
     facts.extend(
         details

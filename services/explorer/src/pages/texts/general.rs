@@ -406,6 +406,7 @@ catalogue! {
     next_slot: "Next slot", "下一时隙";
     next_slots: "Next slots", "接下来的时隙";
     no_turns: "No slots are assigned yet.", "目前尚无已确定的时隙。";
+    slots_counted: "Slots counted", "统计的时隙数";
     counted_slots: "Sealed and missed: of the {count} slots up to the latest block", "出块与错过数：统计截至最新区块的 {count} 个时隙";
     sealing: "Sealing", "出块";
     seal: "Seal", "区块签名";
