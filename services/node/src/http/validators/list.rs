@@ -156,8 +156,14 @@ fn details(rank: u32, summary: &ValidatorSummary, emission: &Emission) -> Valida
         .map(|bond| emission.commission_percent(bond.commission_percent));
     details.commission_percent = commission;
     details.rewards_sat = Some(satoshis(emission.rewards_sat(summary.sealed)));
-    details.yield_percent = commission
-        .and_then(|percent| emission.yield_percent(summary.sealed, summary.amount_sat, percent));
+    // Recent blocks say nothing about a validator that has lost its seat since.
+    let sealed = if state == KeyState::Active {
+        summary.sealed
+    } else {
+        0
+    };
+    details.yield_percent =
+        commission.and_then(|percent| emission.yield_percent(sealed, summary.amount_sat, percent));
     details
 }
 
