@@ -2,6 +2,7 @@
 
 mod founder;
 mod status;
+mod withdraw_all;
 
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
@@ -135,6 +136,9 @@ pub(crate) struct RedelegateArgs {
 pub(crate) struct WithdrawArgs {
     /// Stake outputs as TXID:VOUT [default: up to 100 that have finished unbonding]
     outputs: Vec<OutPoint>,
+    /// Withdraw everything that has finished unbonding, in as many transactions as it takes
+    #[arg(long, conflicts_with_all = ["outputs", "dry_run", "psbt", "output"])]
+    all: bool,
     #[command(flatten)]
     transaction: TransactionArgs,
 }
@@ -177,6 +181,7 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
     hot.session.public_wallet()?.descriptors.stake_owner()?;
     let wallet = hot.fresh_wallet().await?;
     let mut staking = Staking::new(&wallet, &hot.explorer).await?;
+    let withdraws_all = matches!(&command, StakeCommand::Withdraw(args) if args.all);
     let Some((request, args)) = request(command)? else {
         return Ok(status::output(&staking.status().await?));
     };
@@ -187,10 +192,15 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
             estimate.map_err(|e| explorer_failure(&e))?
         }
     };
+    let overrides = args.submit.allow.overrides();
+    if withdraws_all {
+        return Box::pin(withdraw_all::run(
+            hot, &wallet, &staking, fee_rate, overrides,
+        ))
+        .await;
+    }
     staking.is_forced = args.allow_any_validator;
-    let (order, risk) = staking
-        .order(&request, fee_rate, args.submit.allow.overrides())
-        .await?;
+    let (order, risk) = staking.order(&request, fee_rate, overrides).await?;
     if let Some(risk) = risk.filter(|_| args.submit.dry_run || !hot.session.yes) {
         eprintln!("{risk}");
     }

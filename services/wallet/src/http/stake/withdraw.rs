@@ -17,7 +17,8 @@ use crate::{
 
 /// Withdraw stake
 ///
-/// Returns all stake whose unbonding period is over to the wallet's balance, or the listed `outputs`, which may be votes.
+/// Returns stake and rewards whose unbonding period is over to the wallet's balance, or the listed `outputs`, which may be votes.
+/// One call spends up to 100 outputs; repeat it with a new idempotency key until it fails with `nothing-free`.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/stake/withdraw",

@@ -1,0 +1,68 @@
+//! `stake withdraw --all`. A delegator gets an output per block of its validator, far more than one transaction spends.
+
+use std::pin::pin;
+
+use serde_json::json;
+use synod_wallet_core::{bitcoin::FeeRate, psbt::Overrides, wallet::MAX_STAKE_INPUTS};
+use synod_wallet_hot::{
+    hot::HotWallet,
+    staking::{StakeRequest, Staking},
+};
+use synod_wallet_offline::{
+    commands::psbt::ask,
+    exit::{Exit, Failure},
+    output::Output,
+};
+
+use crate::{
+    commands::{HotSession, failure, submit::payment_output},
+    interrupt,
+};
+
+/// Has the first withdrawal reviewed, then withdraws until nothing is free. A failure also lists what was sent.
+pub(super) async fn run(
+    hot: &HotSession,
+    wallet: &HotWallet,
+    staking: &Staking<'_>,
+    fee_rate: FeeRate,
+    overrides: Overrides,
+) -> Result<Output, Failure> {
+    let request = StakeRequest::Withdraw(Vec::new());
+    let (mut order, _) = staking.order(&request, fee_rate, overrides).await?;
+    let preview = wallet.preview_order(&order).await.map_err(failure)?;
+    let question = "Withdraw this, and the rest at the same fee rate?";
+    ask(&hot.session, &preview.review, false, question)?;
+    let keys = hot.session.wallet_keys()?;
+
+    let mut signal = pin!(interrupt::defer());
+    let (mut txids, mut fee_sat) = (Vec::new(), 0_u64);
+    let result: Result<(), Failure> = async {
+        loop {
+            let paid = wallet
+                .pay_order(&keys, hot.network(), &order, interrupt::defer())
+                .await
+                .map_err(failure)?;
+            txids.push(paid.txid.to_string());
+            fee_sat += paid.fee_sat.unwrap_or(0);
+            payment_output(&paid)?;
+            // Every block can release another reward, so waiting for none to be left might never end.
+            if paid.transaction.input.len() < MAX_STAKE_INPUTS {
+                return Ok(());
+            }
+            order = tokio::select! {
+                biased;
+                () = &mut signal => return Err(Failure::new(Exit::Interrupted, "interrupted", "interrupted")),
+                next = staking.order(&request, fee_rate, overrides) => next?.0,
+            };
+        }
+    }
+    .await;
+
+    let data = json!({"txids": txids, "fee_sat": fee_sat});
+    match result {
+        Err(error) if error.code() != "nothing-free" => {
+            Err(error.with_output(data, txids.join("\n")))
+        }
+        _ => Ok(Output::new(data, txids.join("\n")).of_payment()),
+    }
+}
