@@ -97,7 +97,9 @@ pub(crate) fn problem(states: &BTreeMap<HashHex, KeyState>) -> Option<String> {
 
 fn remedy(state: KeyState) -> Option<&'static str> {
     match state {
-        KeyState::Jailed => Some("register it again with `synod-wallet stake renew`"),
+        KeyState::Jailed => {
+            Some("run `synod-wallet stake renew` once, and wait for its jail term to end")
+        }
         KeyState::Exhausted => {
             Some("bond a new key, or have the network run `synod-node recover --renew-keys`")
         }
