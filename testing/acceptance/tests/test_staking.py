@@ -1,10 +1,10 @@
-"""Founding a network with stake, and the rewards of a delegator."""
+"""Founding a network with stake, the rewards of a delegator, and the failover of a validator."""
 
 import subprocess
 import tomllib
 
 import documented
-from network import PATIENCE_S, Network, Person, get, program
+from network import PATIENCE_S, SOMEBODY, Network, Person, Process, bearer, free_port, get, post, program, wait_for
 from reader import Reader
 
 COIN = 100_000_000
@@ -59,5 +59,51 @@ def test_a_delegator_earns_its_share_and_withdraws_it(tmp_path):
         assert person.json("balance")["spendable_sat"] == before + 10 * COIN - fee
         status = person.json("stake", "status")
         assert status["earned_sat"] - status["rewards_sat"] == 10 * COIN
+
+        # More rewards than one transaction spends.
+        mine(100)
+        withdrawn = person.json("stake", "withdraw", "--all", "--yes")
+        assert [len(get(f"{network.api}/tx/{txid}").json["vin"]) for txid in withdrawn["txids"]] == [100, 1]
+        person.hot("stake", "withdraw", "--all", "--yes", code=3)
     finally:
+        assert network.stop() == 0
+
+
+def test_a_new_validator_takes_the_seat_and_leaves_a_cut_off_node(tmp_path):
+    network = Network(tmp_path, "--engine", "dpos", "--nodes", "3", "--validators", "1", "--slot-time", "1s", "--ephemeral")
+    person, listen, validator = Person(tmp_path, network), f"127.0.0.1:{free_port()}", None
+    key_options = ["--data", tmp_path / "validator", "--passphrase-file", tmp_path / "password"]
+    command = [program("synod-validator"), "run", *key_options, "--listen", listen, "--payout", SOMEBODY, "--watch-slots", "0"]
+    for node in network.endpoints["nodes"][1:]:
+        (tmp_path / node["name"]).write_text(node["token"])
+        command += ["--node", node["url"], "--node-token-file", tmp_path / node["name"]]
+
+    def status():
+        return get(f"http://{listen}/v1/status").json
+
+    try:
+        created = person.run("synod-validator", "key", "new", *key_options, "--node", network.node())
+        key = dict(line.split(maxsplit=1) for line in created.splitlines())
+        validator = Process(command, tmp_path / "validator.log")
+        wait_for("the first node to be used", lambda: status()["node"] == network.node(1))
+        person.run("synod", "net", "partition", "node-2/node-1,node-3", "--data", tmp_path / "data")
+        wallet = network.endpoints["wallet"]
+        bond = {"amount_sat": 100 * COIN, "delegate": key["key"], "anchor": key["anchor"], "name": "new", "commission_percent": 7}
+        assert post(f"{wallet['url']}/v1/wallets/faucet/stake/bond", bond, headers=bearer(wallet["token"])).status == 201
+        wait_for("blocks through the other node", lambda: status()["sealed"] >= 2)
+        assert status()["node"] == network.node(2)
+        person.run("synod", "net", "heal", "--data", tmp_path / "data")
+        wait_for("the return to the first node", lambda: status()["node"] == network.node(1))
+
+        def displaced():
+            listed = get(f"{network.node()}/v1/validators").json["validators"]
+            return listed[1]["state"] == "standby" and listed
+
+        new, old = wait_for("the handover", displaced)
+        assert (new["commission_percent"], new["state"]) == (7, "active")
+        assert old["sealed"] > 0
+        assert old["yield_percent"] == 0
+    finally:
+        if validator:
+            validator.stop()
         assert network.stop() == 0
