@@ -16,6 +16,8 @@ def test_founders_start_a_long_lived_pos_network(tmp_path):
     try:
         for command in documented.typed("docs/tutorial-founders.md"):
             text = command.text.replace("--engine dpos", "--engine pos").replace('"final":true', '"final"')
+            if "create-network" in text:
+                assert "shorter than 256 blocks" in reader.type(f"{text} --unbonding 14")[1]
             code, output = reader.type(text)
             assert code == 0, f"{text}\n{output}"
             if "stake validators" in text:

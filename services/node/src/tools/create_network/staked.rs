@@ -19,6 +19,8 @@ use crate::clock;
 const HALF_SUPPLY_SAT: u64 = 1_050_000_000_000_000;
 /// The part of a founder's allocation that is bonded.
 const BONDED_PERCENT: u64 = 90;
+/// The shortest period. Less is probably a forgotten unit, and as an unbonding period leaves no time for evidence.
+const MIN_PERIOD_BLOCKS: u32 = 256;
 
 /// The options of a network with stake.
 #[derive(Clone, Debug, Args)]
@@ -67,14 +69,14 @@ pub(super) fn new_spec(
         kind.name
     );
     let share_sat = HALF_SUPPLY_SAT / u64::from(count);
-    let interval = network.stake.halving.div_ceil(network.block_time);
+    let interval = period_blocks("--halving", network.stake.halving, network.block_time)?;
     let mut text = format!(
         "base = \"sealed\"\nname = {:?}\nengine = {:?}\n{}\
          [subsidy]\ninitial_sat = {}\nhalving_interval = {interval}\nbootstrap_sat = {share_sat}\n\
          [bootstrap]\ntime = {}\nblocks = {count}\nkey = \"{}\"\n",
         network.name,
         kind.name,
-        engine_table(kind, network, count),
+        engine_table(kind, network, count)?,
         HALF_SUPPLY_SAT / 2 / u64::from(interval),
         u32::try_from(clock::now())?.saturating_sub(count),
         key.id(),
@@ -94,7 +96,7 @@ pub(super) fn new_spec(
     Ok((synod_registry::parse_spec(&text)?, payouts))
 }
 
-fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> String {
+fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> Result<String> {
     let seats = match network.stake.seats {
         seats if kind.has_elections => format!(
             "seats = {}\njail_needs_quorum = true\n",
@@ -103,13 +105,22 @@ fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> Strin
         Some(seats) => format!("max_validators = {seats}\n"),
         None => String::new(),
     };
-    format!(
+    Ok(format!(
         "[{}]\nrules_version = {}\nslot_s = {}\nunbonding_blocks = {}\n{seats}",
         kind.name,
         StakeSettings::LATEST_RULES,
         network.block_time,
-        network.stake.unbonding.div_ceil(network.block_time),
-    )
+        period_blocks("--unbonding", network.stake.unbonding, network.block_time)?,
+    ))
+}
+
+fn period_blocks(option: &str, seconds: u32, slot_s: u32) -> Result<u32> {
+    let blocks = seconds.div_ceil(slot_s);
+    ensure!(
+        blocks >= MIN_PERIOD_BLOCKS,
+        "{option} {seconds}s is shorter than {MIN_PERIOD_BLOCKS} blocks; write days as in 14d"
+    );
+    Ok(blocks)
 }
 
 fn read(file: &Path) -> Result<Founder> {
