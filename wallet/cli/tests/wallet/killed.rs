@@ -157,16 +157,20 @@ fn kill_at_writes(prepared: &Prepared, words: &[&str], set: impl Fn(), check: im
     let writes: u64 = writes.trim().parse().expect("a number");
     assert!(writes > 5, "{writes}");
     let tries = synod_harness::sweep_size("SYNOD_KILLS", 8);
-    let step = usize::try_from((writes / tries).max(1)).expect("small");
-    let mut kills = 0;
-    for at in (1..=writes).rev().step_by(step) {
+    let (mut at, mut step, mut kills) = (writes, writes / tries, 0);
+    while at > 0 {
         set();
         let mut command = prepared.command(words);
         disk.kill_at(&mut command, &wallets, at);
         let ended = command.status().expect("runs");
-        // One run may write a little less than another, and ends before the last points.
-        kills += usize::from(ended.code().is_none());
+        if ended.code().is_none() {
+            kills += 1;
+        } else {
+            // The process may exit before SQLite's closing checkpoint, so spread the kills over the earlier writes.
+            step = at / tries;
+        }
         check(&format!("killed at write {at} of {writes}"));
+        at = at.saturating_sub(step.max(1));
     }
     assert!(kills > 4, "only {kills} were killed");
 }
