@@ -1,9 +1,5 @@
 use bdk_wallet::{
-    bitcoin::{
-        BlockHash,
-        hashes::Hash as _,
-        secp256k1::rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::SliceRandom as _},
-    },
+    bitcoin::{BlockHash, hashes::Hash as _},
     chain::{BlockId, ConfirmationBlockTime},
 };
 
@@ -32,24 +28,24 @@ fn mine(wallet: &mut Wallet, count: usize, now: u64) {
 #[test]
 fn after_any_operation_the_view_equals_a_rebuilt_one() {
     for seed in 0..60 {
-        let mut random = StdRng::seed_from_u64(seed);
         let mut wallet = funded(ScriptKind::Wpkh, &[50_000; 3]);
         let script = wallet.new_address().address.script_pubkey();
         for step in 2..60 {
             let now = u64::from(step);
+            let choices = BlockHash::hash(format!("{seed} {step}").as_bytes()).to_byte_array();
+            let choose = |index: usize, count: usize| usize::from(choices[index]) % count.max(1);
             let mut new = payment_to(&script, &[now, 1_000], step);
             let coins = Vec::from_iter(wallet.view().coins.keys().copied());
-            if let Some(coin) = coins.choose(&mut random)
-                && random.gen_bool(0.7)
+            if let Some(coin) = coins.get(choose(0, coins.len()))
+                && choose(1, 10) < 7
             {
                 new.input[0].previous_output = *coin;
             }
-            let pending = wallet
-                .view()
-                .unconfirmed()
-                .choose(&mut random)
+            let unconfirmed = wallet.view().unconfirmed();
+            let pending = unconfirmed
+                .get(choose(2, unconfirmed.len()))
                 .map(|known| known.transaction.as_ref().clone());
-            match (random.gen_range(0..12), pending) {
+            match (choose(3, 12), pending) {
                 (0, Some(old)) => wallet.mark_evicted(old.compute_txid(), now),
                 (1, Some(old)) => wallet.apply_unconfirmed(
                     Transaction {
@@ -63,7 +59,7 @@ fn after_any_operation_the_view_equals_a_rebuilt_one() {
                     ..new
                 }),
                 (3 | 4, Some(old)) => wallet.apply_unconfirmed(old, now),
-                (5 | 6, _) => mine(&mut wallet, random.gen_range(1..5), now),
+                (5 | 6, _) => mine(&mut wallet, 1 + choose(4, 4), now),
                 (7, _) => {
                     let height = wallet.height().saturating_sub(1);
                     wallet
