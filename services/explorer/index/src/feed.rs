@@ -129,11 +129,13 @@ impl Feed {
 
     /// Returns the transactions whose removal was reported recently.
     pub(crate) fn recently_removed(&self) -> HashSet<Txid> {
-        let recent = self.entries.iter().rev().take(RECENT_ENTRIES);
-        recent
-            .flat_map(|entry| &entry.delta.removed)
-            .copied()
-            .collect()
+        let mut txids = HashSet::new();
+        for entry in self.entries.iter().rev().take(RECENT_ENTRIES) {
+            let short_lived = entry.delta.short_lived.iter();
+            txids.extend(short_lived.map(|pooled| pooled.transaction.txid()));
+            txids.extend(entry.delta.removed.iter().copied());
+        }
+        txids
     }
 }
 

@@ -385,11 +385,17 @@ impl Follower {
             return Ok(());
         }
         (self.is_pool_stale, self.was_reconcile_put_off) = (false, false);
-        // The list has the result of all events so far, but not the transactions that came and went.
-        let mut short_lived = self.mempool_updates.take().short_lived;
+        // The list has the result of all events so far, but not the transactions that came and went. The event of such a
+        // removal may still be on its way.
+        let PendingChanges {
+            mut added,
+            mut short_lived,
+            ..
+        } = self.mempool_updates.take();
+        added.retain(|txid| !wanted.contains(txid));
         short_lived.retain(|txid| !wanted.contains(txid));
         self.update_pool(PendingChanges {
-            added: theirs,
+            added: [theirs, added].concat(),
             removed: gone,
             short_lived,
         })
