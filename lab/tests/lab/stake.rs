@@ -81,6 +81,13 @@ fn finality_continues_after_a_restarted_quorum_votes_for_its_stale_tip() {
 }
 
 #[test]
+fn finality_continues_after_a_restart_at_the_checkpoint_of_two_epochs() {
+    let run = "pos rules=2 seed=616 profile=wan: 3024ms retire 1; 6987ms lose-duties 0; 15787ms bond 2 115%; \
+               49707ms kill 1; 51s start 1; 217792ms heal; 218792ms pay all";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(

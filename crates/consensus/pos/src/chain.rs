@@ -31,6 +31,7 @@ impl ProofOfStake {
                 _ => {}
             }
         }
+        self.advance_root();
         vec![self.next_slot_timer()]
     }
 
@@ -210,10 +211,14 @@ impl ProofOfStake {
         let Some(finality) = self.checkpoints.finality else {
             return;
         };
-        if finality.block == self.tree.root || !self.is_connected(&finality.block) {
+        if !self.is_connected(&finality.block) {
             return;
         }
+        // Correctness: after empty epochs, a restored state can have the final block with an earlier epoch.
         self.checkpoints.justified.insert(finality.checkpoint());
+        if finality.block == self.tree.root {
+            return;
+        }
         let epoch = finality.epoch;
         if let Some(snapshot) = self.snapshot(&finality.block.hash, epoch) {
             self.snapshots.rooted.insert(epoch, snapshot);
