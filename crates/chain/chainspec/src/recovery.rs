@@ -21,6 +21,8 @@ pub struct Recovery {
     pub excluded: Vec<[u8; 20]>,
     /// With stake: whether keys may renew their hash chains from the next block on, as under rules version 2.
     pub renew_keys: bool,
+    /// Under `pos` with rules version 1: an epoch whose checkpoint is that block, and is justified without votes.
+    pub justified_epoch: Option<u64>,
 }
 
 impl Recovery {
@@ -40,13 +42,15 @@ impl Recovery {
     }
 
     fn network_id(&self, before: ChainId) -> ChainId {
-        let parts: [&[u8]; 6] = [
+        let epoch = self.justified_epoch.map(u64::to_le_bytes);
+        let parts: [&[u8]; 7] = [
             &before.0,
             &self.height.0.to_le_bytes(),
             self.hash.as_bytes(),
             self.members.as_flattened(),
             self.excluded.as_flattened(),
             if self.renew_keys { &[1] } else { &[] },
+            epoch.as_slice().as_flattened(),
         ];
         ChainId(tagged_hash("synod/recovery/1", &parts))
     }
@@ -92,6 +96,9 @@ pub(crate) struct RecoveryFile {
     /// Under `pos` and `dpos` with rules version 1: validator keys no longer expire.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     renew_keys: bool,
+    /// Under `pos`, with `renew_keys`: the epoch from which finality resumes after a halt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    justified_epoch: Option<u64>,
 }
 
 impl From<&Recovery> for RecoveryFile {
@@ -102,6 +109,7 @@ impl From<&Recovery> for RecoveryFile {
             members: recovery.members.iter().map(hex::encode).collect(),
             excluded: recovery.excluded.iter().map(hex::encode).collect(),
             renew_keys: recovery.renew_keys,
+            justified_epoch: recovery.justified_epoch,
         }
     }
 }
@@ -142,6 +150,7 @@ impl RecoveryFile {
             members: sorted(&self.members)?,
             excluded: sorted(&self.excluded)?,
             renew_keys: self.renew_keys,
+            justified_epoch: self.justified_epoch,
         })
     }
 

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use synod_engine::{Connected, FinalBlock, Output, Record, STATE_RECORD, StoredBlock};
 use synod_primitives::{BlockHash, Height, Reader};
-use synod_seal::{Epoch, Evidence, Reveal, Seal, SealedHeader, Slot, Statement, find_seal};
+use synod_seal::{
+    Checkpoint, Epoch, Evidence, Reveal, Seal, SealedHeader, Slot, Statement, find_seal,
+};
 
 use crate::ProofOfStake;
 use crate::electorate::Electorate;
@@ -32,7 +34,28 @@ impl ProofOfStake {
             }
         }
         self.advance_root();
+        self.justify_recovery();
         vec![self.next_slot_timer()]
+    }
+
+    /// Justifies the checkpoint that a recovery at the tip names.
+    ///
+    /// Correctness: expired keys keep voting, but no block records those links. Without a later source that all
+    /// nodes share, restarted validators could disagree on it for good, and a new node could justify nothing.
+    fn justify_recovery(&mut self) {
+        let hash = self.active.state.tip.hash;
+        if !self.has_handover()
+            && let Some(recovery) = self
+                .rules
+                .recoveries
+                .iter()
+                .find(|recovery| recovery.hash == hash)
+            && let Some(epoch) = recovery.justified_epoch.map(Epoch)
+        {
+            self.checkpoints
+                .justified
+                .insert(Checkpoint { epoch, hash });
+        }
     }
 
     /// The state may be older than what was final last, never newer.
@@ -133,6 +156,7 @@ impl ProofOfStake {
             }
         }
         self.advance_root();
+        self.justify_recovery();
         outputs.extend(self.evaluate());
         outputs
     }

@@ -93,6 +93,7 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         members: Vec::new(),
         excluded: Vec::new(),
         renew_keys: changes.renew_keys,
+        justified_epoch: None,
     };
     let now = Millis(clock::now_ms());
     if let Some(overview) = engine.members(now) {
@@ -110,6 +111,13 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         let kept = replaced.into_iter().flat_map(|it| &it.excluded);
         recovery.excluded.extend(kept);
         recovery.renew_keys |= replaced.is_some_and(|earlier| earlier.renew_keys);
+        // The tip is final if checkpoint votes have continued without blocks.
+        let is_halted = engine.finalized() == Some(overview.at);
+        let has_checkpoints = engine
+            .finality()
+            .is_some_and(|finality| finality.finalized_epoch.is_some());
+        recovery.justified_epoch =
+            (recovery.renew_keys && is_halted && has_checkpoints).then_some(overview.epoch.0);
     } else {
         bail!("{} has no quorum that could be lost", engine.name());
     }
@@ -206,6 +214,7 @@ mod tests {
             hash: BlockHash::ZERO,
             members: vec![[member; 32]],
             renew_keys: false,
+            justified_epoch: None,
             excluded: Vec::new(),
         };
         for (stored, wanted, tip, is_allowed) in [

@@ -3,8 +3,9 @@
 use std::time::Instant;
 
 use synod_chainspec::Recovery;
+use synod_engine::{Input, Millis, Output, TimerId};
 use synod_seal::HashChain;
-use synod_testkit::{Author, SealedChain, Signer, open_in_memory};
+use synod_testkit::{Author, SealedChain, Signer, open_in_memory, submit};
 
 use super::{Chain, ENGINES, spec};
 
@@ -48,23 +49,81 @@ fn rules_version_1_rejects_a_renewal() {
     }
 }
 
+fn recover(chain: &mut Chain, justified_epoch: Option<u64>) {
+    let (tip, mut spec) = (chain.node.view(), chain.author.spec.clone());
+    spec.recoveries.push(Recovery {
+        height: tip.height,
+        hash: tip.hash,
+        members: Vec::new(),
+        excluded: Vec::new(),
+        renew_keys: true,
+        justified_epoch,
+    });
+    assert_eq!(spec.chain_id(), chain.author.spec.chain_id());
+    assert_ne!(spec.network_id(), chain.author.spec.network_id());
+    chain.author.spec = synod_registry::parse_spec(&spec.format()).expect("a valid spec");
+    chain.restart();
+}
+
+/// Runs slots in which the validators vote but seal nothing, as with expired keys.
+fn vote_without_blocks(chain: &mut Chain, slots: u64) {
+    for _ in 0..slots {
+        chain.slot += 1;
+        let now = Millis::from_seconds(chain.author.slot_time(chain.slot));
+        let mut inputs = vec![Input::Timer(TimerId(1)), Input::Keys(chain.author.keys())];
+        while let Some(input) = inputs.pop() {
+            for output in chain.node.handle(now, input).expect("storage works") {
+                if let Output::SignVote { key, link } = output {
+                    inputs.extend(chain.author.vote(key, link).map(Input::Voted));
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn finality_survives_restarts_in_empty_epochs() {
+    for version in [1, 2] {
+        let mut chain = Chain::new(spec("pos", version));
+        chain.run(8);
+        let height = chain.node.view().height;
+        for _ in 0..3 {
+            vote_without_blocks(&mut chain, 12);
+            assert_eq!(chain.final_height(), height);
+            chain.restart();
+        }
+        chain.run(20);
+        assert!(chain.final_height() > height, "version {version}");
+    }
+}
+
+#[test]
+fn a_new_node_finalizes_past_a_long_halt_only_from_the_recoverys_checkpoint() {
+    for justified_epoch in [None, Some(11)] {
+        let mut chain = short_lived("pos", 1);
+        let mut blocks = chain.run(5);
+        let height = chain.node.view().height;
+        // Epoch 11 ends with slot 48.
+        vote_without_blocks(&mut chain, 43);
+        recover(&mut chain, justified_epoch);
+        blocks.extend(chain.run(20));
+        assert!(chain.final_height() > height);
+
+        let mut newcomer = Chain::new(chain.author.spec.clone());
+        for block in &blocks {
+            submit(&mut newcomer.node, block, block.header().time.into()).expect("a valid block");
+        }
+        assert_eq!(newcomer.final_height() > height, justified_epoch.is_some());
+    }
+}
+
 #[test]
 fn a_recovery_revives_expired_keys_under_the_same_chain_id() {
     for engine in ENGINES {
         let mut chain = short_lived(engine, 1);
         assert_eq!(chain.run(5).len(), 5);
-        let (tip, mut spec) = (chain.node.view(), chain.author.spec.clone());
-        spec.recoveries.push(Recovery {
-            height: tip.height,
-            hash: tip.hash,
-            members: Vec::new(),
-            excluded: Vec::new(),
-            renew_keys: true,
-        });
-        assert_eq!(spec.chain_id(), chain.author.spec.chain_id());
-        assert_ne!(spec.network_id(), chain.author.spec.network_id());
-        chain.author.spec = synod_registry::parse_spec(&spec.format()).expect("a valid spec");
-        chain.restart();
+        let tip = chain.node.view();
+        recover(&mut chain, None);
         assert_eq!(chain.run(20).len(), 20, "{engine}");
         assert!(chain.final_height() > tip.height, "{engine}");
     }
