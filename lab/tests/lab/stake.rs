@@ -88,6 +88,13 @@ fn finality_continues_after_a_restart_at_the_checkpoint_of_two_epochs() {
 }
 
 #[test]
+fn fork_choice_ends_when_a_branch_refutes_its_presumed_checkpoint() {
+    let run = "pos rules=2 seed=428 profile=wan".parse().expect("a run");
+    let found = search(&run, None, 1, drop);
+    assert!(found.is_none(), "{found:?}");
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(

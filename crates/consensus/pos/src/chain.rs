@@ -224,10 +224,27 @@ impl ProofOfStake {
     pub(crate) fn disconnect(&mut self, hash: BlockHash) -> Vec<Output> {
         let is_tip = self.active.state.tip.hash == hash;
         if let Some(undo) = self.active.undos.pop_if(|_| is_tip) {
+            self.take_voted_snapshots();
             self.active.state.disconnect(undo);
             self.recent.disconnect(self.active.state.slot);
         }
         Vec::new()
+    }
+
+    /// Keeps the validators that the tip decides for the targets of known votes.
+    ///
+    /// Correctness: a link that they refute would otherwise be presumed again once the node has left this branch,
+    /// and lead it back.
+    fn take_voted_snapshots(&mut self) {
+        let tip = self.active.state.tip.hash;
+        for (epoch, link) in self.votes.by_link().into_keys() {
+            let slot = self.rules.schedule.snapshot_slot(epoch);
+            if self.tree.last_at(&link.target.hash, slot) == Some(tip)
+                && let Some(snapshot) = self.snapshot(&tip, epoch)
+            {
+                self.snapshots.taken.insert((epoch, tip), snapshot);
+            }
+        }
     }
 
     /// Moves the root of the tree up to the final block, once that is connected.

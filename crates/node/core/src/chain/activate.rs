@@ -1,5 +1,7 @@
 //! Fork choice: activates the best branch.
 
+use std::collections::BTreeSet;
+
 use synod_ledger::SignatureCache;
 use synod_primitives::Work;
 use synod_storage::{Durability, StorageError};
@@ -34,7 +36,11 @@ impl Chain {
     /// Moves to the branch that the engine prefers, until none is preferred to the tip, whose scripts
     /// may still run; [`Chain::activate_best`] comes after it.
     pub(crate) fn connect_best(&mut self, cache: &dyn SignatureCache) -> Result<(), StorageError> {
-        while let Some(best) = self.preferred_leaf() {
+        // Correctness: an engine's preference can depend on the active branch, so a repeated move ends the search.
+        let mut moves = BTreeSet::new();
+        while let Some(best) = self.preferred_leaf()
+            && moves.insert((self.tree.tip(), best))
+        {
             self.move_towards(best, cache)?;
         }
         Ok(())
