@@ -46,6 +46,14 @@ impl Network {
             && self.stake.jailed.iter().any(|at| self.node(*at).is_some())
         {
             self.apply(&Step::Start(vec![Step::ALL]));
+            // Their final blocks may be older than the trust period by now.
+            for node in self
+                .machines
+                .iter_mut()
+                .filter_map(|machine| machine.node.as_mut())
+            {
+                node.chain_mut().trust_stored_chain();
+            }
         }
     }
 

@@ -95,6 +95,14 @@ fn fork_choice_ends_when_a_branch_refutes_its_presumed_checkpoint() {
 }
 
 #[test]
+fn a_delegate_that_a_handover_needs_returns_after_the_trust_period() {
+    let run = "dpos rules=2 seed=588 profile=wan: 13480ms split 1,2/0,3; 16855ms kill 0; 24510ms heal; \
+               127954ms split 2/others; 177504ms unbond 2; 300s kill 1; 300s clock all 0s; 300s start 0,2,3; \
+               300s heal; 301s pay 0,2,3; 360s pay 0,2,3";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(
