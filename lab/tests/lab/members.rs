@@ -1,6 +1,7 @@
 //! Permissioned networks with full and slow disks, full blocks, and members that leave.
 
 use synod_lab::Case;
+use synod_testkit::member_key;
 
 use crate::recovery::replay;
 
@@ -61,6 +62,31 @@ fn the_others_continue_when_the_last_messages_of_a_removed_member_are_lost() {
         }
     }
     assert!(halted.is_empty(), "{halted:#?}");
+}
+
+#[test]
+fn a_second_approval_replaces_the_first_without_a_message_storm() {
+    for engine in ["bft", "raft", "paxos"] {
+        // Without a quorum, neither change is decided.
+        let run = format!("{engine} nodes=8: 2s kill 4,5,6,7; 3s remove 6; 3001ms remove 7");
+        let mut network = run.parse::<Case>().expect("a run").start();
+        let mut steps = 0..50_000;
+        assert!(
+            network.run_while(10 * SECOND, |_| steps.next().is_some()),
+            "{run}"
+        );
+        for node in 0..4 {
+            let chain = network.node(node).expect("it runs").chain();
+            let overview = chain.engine().members(network.time()).expect("members");
+            let proposed: Vec<_> = overview
+                .proposed
+                .iter()
+                .map(|(change, keys)| (change.leaves, keys.len()))
+                .collect();
+            // Key seeds count from 1.
+            assert_eq!(proposed, [(Some(member_key(8)), 4)], "{run}");
+        }
+    }
 }
 
 #[test]

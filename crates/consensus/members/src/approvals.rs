@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use synod_engine::Millis;
 use synod_seal::{ApprovedChange, MemberChange, SealKey, Signature};
 
 use crate::chain::MemberChain;
@@ -10,15 +11,27 @@ use crate::chain::MemberChain;
 /// releases ignore it.
 pub(crate) const WITHDRAWAL: &[u8] = &[0xff, 0xff, 0xff, 0xff, 5];
 
+/// How long an approval that has replaced another is not replaced in turn.
+///
+/// Correctness: approvals carry no order, so relayed copies of two of them would replace each other without end. A
+/// member repeats its current approval, which therefore prevails.
+const HOLD_MS: u64 = 1_000;
+
 /// The change that each member approves at present: one each, so that memory is bounded.
 #[derive(Clone, Debug, Default)]
 pub struct Approvals {
     by_member: BTreeMap<SealKey, (MemberChange, Signature)>,
+    held_until: BTreeMap<SealKey, Millis>,
 }
 
 impl Approvals {
     /// Adds approvals; returns whether one of them is new.
-    pub(crate) fn add(&mut self, approved: &ApprovedChange, chain: &MemberChain) -> bool {
+    pub(crate) fn add(
+        &mut self,
+        approved: &ApprovedChange,
+        chain: &MemberChain,
+        now: Millis,
+    ) -> bool {
         let members = chain.members();
         let change = approved.change;
         let is_possible = change.number == chain.changes() && members.after(&change).is_some();
@@ -36,9 +49,19 @@ impl Approvals {
             return false;
         }
         for (key, signature) in &approved.approvals {
-            self.by_member.insert(*key, (change, *signature));
+            let previous = self.by_member.insert(*key, (change, *signature));
+            if previous.is_some_and(|previous| previous != (change, *signature)) {
+                self.held_until.insert(*key, now.plus(HOLD_MS));
+            }
         }
         true
+    }
+
+    /// Returns whether a member's approval was replaced too recently to accept another from a peer.
+    pub(crate) fn is_held(&self, member: &SealKey, now: Millis) -> bool {
+        self.held_until
+            .get(member)
+            .is_some_and(|until| now < *until)
     }
 
     pub(crate) fn remove(&mut self, member: &SealKey) {
@@ -74,6 +97,8 @@ impl Approvals {
     pub(crate) fn prune(&mut self, chain: &MemberChain) {
         self.by_member
             .retain(|_, (change, _)| change.number == chain.changes());
+        self.held_until
+            .retain(|key, _| self.by_member.contains_key(key));
     }
 
     pub(crate) fn len(&self) -> usize {

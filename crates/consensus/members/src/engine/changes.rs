@@ -10,17 +10,24 @@ use crate::protocol::Protocol;
 
 impl<P: Protocol> PermissionedEngine<P> {
     pub(super) fn receive_approvals(&mut self, mut approved: ApprovedChange) {
-        // A peer may still relay the approval that this member has withdrawn.
-        if self.has_withdrawn() {
-            approved
-                .approvals
-                .retain(|(key, _)| Some(*key) != self.link.own_key());
-        }
+        let (known, now) = (&self.link.approvals, self.clock.now());
+        // A peer may still relay an approval that this member has withdrawn or replaced.
+        let own = self
+            .link
+            .own_key()
+            .filter(|own| self.has_withdrawn() || known.of(own).is_some());
+        approved
+            .approvals
+            .retain(|(key, _)| Some(*key) != own && !known.is_held(key, now));
         self.add_approvals(&approved);
     }
 
     fn add_approvals(&mut self, approved: &ApprovedChange) {
-        if self.link.approvals.add(approved, &self.chain) {
+        if self
+            .link
+            .approvals
+            .add(approved, &self.chain, self.clock.now())
+        {
             // Relayed for members that are not connected to the sender.
             let message = Message::of_change(approved);
             self.link.outputs.push(Output::Broadcast(message));
