@@ -214,11 +214,22 @@ async fn elections_and_disk_syncs_are_reported() {
     }
 }
 
-/// A member that ignored a forwarded payment would request it again, at least when it is the next proposer.
+/// A member that ignored a forwarded payment would request it again. So may one that has it in a block already, which
+/// is why there is no quorum.
 #[tokio::test]
 async fn a_forwarded_payment_is_posted_only_once() {
     const PAYMENTS: u32 = 8;
-    let (_deployment, nodes) = network("bft", &["a", "b"]).await;
+    let deployment = Deployment(Data::new());
+    deployment.create("raft", &["a", "b", "c", "d"]);
+    let nodes = deployment.start(&["a", "b"], SPEC);
+    nodes[1].until_height(nodes[0].height().await).await;
+    for node in &nodes {
+        node.wait_for("/v1/members", |status| {
+            let mut members = status["members"].as_array().into_iter().flatten();
+            members.any(|member| member["last_heard_ms"].is_number())
+        })
+        .await;
+    }
     let (receiver, sender) = (&nodes[0], &nodes[1]);
     for height in 1..=PAYMENTS {
         let raw = sender.raw(sender.hash_at(height).await).await;
@@ -227,8 +238,8 @@ async fn a_forwarded_payment_is_posted_only_once() {
         let value = coinbase.outputs()[0].value.sat() - 1_000;
         let payment = Draft::new(&[coinbase.outpoint(0)], &[value]).build();
         sender.submit(&payment).await;
-        sender
-            .wait_for("/v1/mempool", |mempool| mempool["transactions"] == 0)
+        receiver
+            .wait_for("/v1/mempool", |mempool| mempool["transactions"] == height)
             .await;
     }
     let response = receiver
