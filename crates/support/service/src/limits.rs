@@ -35,6 +35,9 @@ pub struct Limits {
     pub max_streams_per_address: usize,
     /// The grace period for open requests at shutdown.
     pub grace: Duration,
+    /// How old a connection without a request must be for a shutdown to close it. Connection pools open spare ones,
+    /// so a longer time delays every restart.
+    pub first_request_grace: Duration,
 }
 
 /// Routes that cost about the same and have a limit of their own.
@@ -63,6 +66,7 @@ impl Default for Limits {
             max_streams: 512,
             max_streams_per_address: 64,
             grace: Duration::from_secs(10),
+            first_request_grace: Duration::from_millis(25),
         }
     }
 }

@@ -30,8 +30,6 @@ use crate::{Limits, Shutdown};
 
 /// The wait after the operating system refused a connection (no file descriptor is left).
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
-/// How long a shutdown lets a new connection take to send its first request.
-const FIRST_REQUEST_GRACE: Duration = Duration::from_millis(250);
 /// The most header lines of a request.
 const MAX_HEADER_LINES: usize = 100;
 
@@ -184,7 +182,7 @@ impl Connection {
         let may_close = async {
             self.soft.stopping().await;
             // Correctness: clients expect an idle connection to be closed, but report an error for a new one.
-            let _ = timeout_at(accepted_at + FIRST_REQUEST_GRACE, has_request).await;
+            let _ = timeout_at(accepted_at + self.limits.first_request_grace, has_request).await;
         };
         tokio::pin!(connection, may_close);
         let mut is_ending = false;

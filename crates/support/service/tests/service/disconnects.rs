@@ -83,7 +83,11 @@ async fn a_shutdown_waits_for_the_change() {
 #[tokio::test]
 async fn a_shutdown_answers_the_first_request_of_an_accepted_connection() {
     let router = Router::new().route("/", any(|| async { "done" }));
-    let server = start(router, Limits::default()).await;
+    let limits = Limits {
+        first_request_grace: TIMEOUT,
+        ..Limits::default()
+    };
+    let server = start(router, limits).await;
     let mut stream = server.connect().await;
     // Connections are accepted in order.
     assert_eq!(server.get("/").await.status, 200);
