@@ -103,6 +103,21 @@ fn a_delegate_that_a_handover_needs_returns_after_the_trust_period() {
 }
 
 #[test]
+fn a_node_counts_the_votes_of_a_validator_that_only_a_side_branch_has() {
+    let run = "pos rules=2 seed=650 profile=wan: 8570ms retire 2; 24241ms split 0/others; 24936ms bond 0 622%; \
+               25743ms bond 0 256%; 117371ms bond 3 720%; 173280ms unbond 3; 240468ms clock all 0s; \
+               240468ms start 0,1,3; 240468ms heal; 241468ms pay 0,1,3";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
+fn an_outgoing_validator_resends_its_deciding_vote_after_a_partition() {
+    let run = "pos rules=2 seed=688 profile=wan: 12610ms retire 3; 22497ms retire 0; 33046ms split 0/others; \
+               176940ms heal; 177940ms pay all";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(

@@ -70,8 +70,26 @@ impl ProofOfStake {
                 outputs.extend(self.vote(key, slot));
             }
         }
+        let schedule = self.rules.schedule;
+        if slot.0 == schedule.checkpoint_slot(schedule.epoch_of(slot)).0 + 1 {
+            outputs.extend(self.resend_justifying_votes());
+        }
         outputs.push(self.next_slot_timer());
         outputs
+    }
+
+    /// Resends the votes for justified checkpoints that no block of the active chain carries.
+    ///
+    /// Correctness: after a partition, only this node may have the deciding vote, and an outgoing validator has no
+    /// block to put it in. The others would keep voting from an earlier source.
+    fn resend_justifying_votes(&self) -> Vec<Output> {
+        let included = &self.active.state.included;
+        self.votes
+            .for_blocks()
+            .filter(|vote| self.checkpoints.justified.contains(&vote.link.target))
+            .filter(|vote| !included.contains(&(vote.link, vote.key)))
+            .map(|vote| Output::Broadcast(vote_message(vote)))
+            .collect()
     }
 
     /// Forgets requests that were made while the clock was far ahead, so that they do not hold a key back until

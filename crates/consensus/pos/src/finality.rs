@@ -59,14 +59,19 @@ impl ProofOfStake {
     }
 
     /// Returns whether a vote is one that could count: for an epoch between the final one and the
-    /// next, by a validator of the active chain.
+    /// next, by a validator of the active chain or of its target's branch.
     fn could_count(&self, vote: &Vote) -> bool {
         let schedule = &self.rules.schedule;
         let current = schedule.epoch_of(schedule.slot_at(self.now));
         let epoch = vote.link.target.epoch;
         let finalized = self.checkpoints.finality.map_or(Epoch(0), |it| it.epoch);
         let is_near = epoch > finalized && epoch.0 <= current.0.saturating_add(1);
-        is_near && self.is_voter(&vote.key.delegate_hash(), epoch)
+        let delegate = vote.key.delegate_hash();
+        is_near
+            && (self.is_voter(&delegate, epoch)
+                || self
+                    .snapshot(&vote.link.target.hash, epoch)
+                    .is_some_and(|validators| validators.find(&delegate).is_some()))
     }
 
     /// Adds the votes of a side branch's block that can make that branch the preferred one. Without them a node would
