@@ -118,6 +118,13 @@ fn an_outgoing_validator_resends_its_deciding_vote_after_a_partition() {
 }
 
 #[test]
+fn a_deciding_vote_that_arrives_many_epochs_late_reaches_a_block() {
+    let run = "pos rules=2 seed=737 profile=wan: 5034ms withhold 3; 33842ms kill 0; 170531ms heal; 201415ms kill 1; \
+               277554ms clock all 0s; 277554ms start 0,1,2; 277554ms heal; 278554ms pay 0,1,2";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(

@@ -225,10 +225,23 @@ impl ProofOfStake {
         let is_tip = self.active.state.tip.hash == hash;
         if let Some(undo) = self.active.undos.pop_if(|_| is_tip) {
             self.take_voted_snapshots();
+            self.restore_late_votes(&hash);
             self.active.state.disconnect(undo);
             self.recent.disconnect(self.active.state.slot);
         }
         Vec::new()
+    }
+
+    /// Returns the votes for finalized epochs in a disconnected block to the pool, for another block to carry.
+    fn restore_late_votes(&mut self, hash: &BlockHash) {
+        if let Some(finality) = self.checkpoints.finality
+            && let Some(node) = self.tree.find(hash)
+            && let Ok(seal) = find_seal(&node.block.coinbase)
+        {
+            let votes = seal.sections.votes();
+            self.votes
+                .add_late(votes.filter(|vote| vote.link.target.epoch <= finality.epoch));
+        }
     }
 
     /// Keeps the validators that the tip decides for the targets of known votes.
@@ -270,14 +283,16 @@ impl ProofOfStake {
             .retain(|undo| undo.block.height > finality.block.height);
         self.snapshots.taken.retain(|(it, _), _| *it >= epoch);
         self.snapshots.rooted.retain(|it, _| *it >= epoch);
-        self.checkpoints.justified.retain(|it| it.epoch >= epoch);
         self.checkpoints
             .electorates
             .retain(|checkpoint, _| checkpoint.epoch >= epoch);
         let included = &mut self.active.state.included;
         self.votes
-            .prune(epoch, |vote| included.contains(&(vote.link, vote.key)));
+            .prune(epoch, &self.checkpoints.justified, |vote| {
+                included.contains(&(vote.link, vote.key))
+            });
         included.retain(|(link, _)| link.target.epoch > epoch);
+        self.checkpoints.justified.retain(|it| it.epoch >= epoch);
     }
 
     /// Returns whether a block is on the active chain.

@@ -1,8 +1,8 @@
 //! The pool of checkpoint votes above the finalized checkpoint.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use synod_seal::{Epoch, SealKey, Vote, VoteLink, contradicts_votes};
+use synod_seal::{Checkpoint, Epoch, SealKey, Vote, VoteLink, contradicts_votes};
 
 /// The most votes that are kept of one key for one target epoch: one, and one that proves its
 /// key guilty and counts as well, so that all nodes can come to the same sum.
@@ -14,8 +14,6 @@ pub(crate) const MAX_VOTE_EPOCHS: usize = 64;
 const MAX_KEYS_PER_EPOCH: usize = 256;
 /// The most votes for finalized epochs that wait for a block.
 const MAX_LATE_VOTES: usize = 4 * MAX_KEYS_PER_EPOCH;
-/// For how many finalized epochs they wait.
-const LATE_EPOCHS: u64 = 4;
 /// The most votes in memory.
 pub(crate) const MAX_VOTES: usize =
     MAX_VOTE_EPOCHS * MAX_KEYS_PER_EPOCH * MAX_VOTES_PER_KEY + MAX_LATE_VOTES;
@@ -113,15 +111,30 @@ impl Votes {
 
     /// Stops counting votes whose target is not after an epoch.
     ///
-    /// Correctness: those that no block carries yet stay available for blocks. A node that syncs later has no other
-    /// source for them, and with one link missing it could never justify another checkpoint.
-    pub(crate) fn prune(&mut self, finalized: Epoch, is_included: impl Fn(&Vote) -> bool) {
-        let is_pruned = |vote: &&Vote| vote.link.target.epoch <= finalized;
-        let is_recent = |vote: &&Vote| finalized.0 - vote.link.target.epoch.0 < LATE_EPOCHS;
-        let pruned = self.for_blocks().filter(is_pruned).filter(is_recent);
-        let late = pruned.filter(|vote| !is_included(vote));
-        self.late = late.take(MAX_LATE_VOTES).copied().collect();
+    /// Correctness: those for justified checkpoints stay available until a block carries them. A node that syncs later
+    /// has no other source for them, and with one link missing it could never justify another checkpoint.
+    pub(crate) fn prune(
+        &mut self,
+        finalized: Epoch,
+        justified: &BTreeSet<Checkpoint>,
+        is_included: impl Fn(&Vote) -> bool,
+    ) {
+        let pruned: Vec<Vote> = self
+            .iter()
+            .filter(|vote| vote.link.target.epoch <= finalized)
+            .filter(|vote| justified.contains(&vote.link.target) && !is_included(vote))
+            .copied()
+            .collect();
+        self.late.retain(|vote| !is_included(vote));
+        self.add_late(pruned);
         self.epochs.retain(|epoch, _| *epoch > finalized);
+    }
+
+    /// Keeps votes for finalized epochs until a block carries them; the oldest give way.
+    pub(crate) fn add_late(&mut self, votes: impl IntoIterator<Item = Vote>) {
+        self.late.extend(votes);
+        let surplus = self.late.len().saturating_sub(MAX_LATE_VOTES);
+        self.late.drain(..surplus);
     }
 
     pub(crate) fn len(&self) -> usize {
