@@ -125,6 +125,14 @@ fn a_deciding_vote_that_arrives_many_epochs_late_reaches_a_block() {
 }
 
 #[test]
+fn a_block_of_the_epoch_before_the_final_one_stays_valid() {
+    let run = "pos rules=2 liars=1 seed=2935 profile=wan: 0s slow 0,1,2,3,4 2039ms; 9164ms clock 2 -20441682ms; \
+               17081ms clock 4 -1452129ms; 17906ms pay 0; 21064ms clock 2 0s; 26748ms clock 4 0s; \
+               29629ms cut 0,1,2,3,4/4; 300s clock all 0s; 300s start all; 300s heal; 301s pay 0,1,2,3,4";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
 fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
     let plan = "1s delegate 3 10%; 2s equivocate 3; 20s unbond 3; 40s report 0";
     assert_eq!(

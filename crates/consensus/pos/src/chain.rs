@@ -274,15 +274,19 @@ impl ProofOfStake {
             return;
         }
         let epoch = finality.epoch;
-        if let Some(snapshot) = self.snapshot(&finality.block.hash, epoch) {
-            self.snapshots.rooted.insert(epoch, snapshot);
+        // Consensus: a block that came too late for the votes follows the final one in an epoch before the final epoch.
+        let first = self.rules.schedule.epoch_of(Slot(finality.slot.0 + 1));
+        for needed in [first, Epoch(first.0 + 1).min(epoch), epoch] {
+            if let Some(snapshot) = self.snapshot(&finality.block.hash, needed) {
+                self.snapshots.rooted.insert(needed, snapshot);
+            }
         }
         self.tree.set_root(finality.block, finality.slot);
         self.active
             .undos
             .retain(|undo| undo.block.height > finality.block.height);
-        self.snapshots.taken.retain(|(it, _), _| *it >= epoch);
-        self.snapshots.rooted.retain(|it, _| *it >= epoch);
+        self.snapshots.taken.retain(|(kept, _), _| *kept >= first);
+        self.snapshots.rooted.retain(|kept, _| *kept >= first);
         self.checkpoints
             .electorates
             .retain(|checkpoint, _| checkpoint.epoch >= epoch);
