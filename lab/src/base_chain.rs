@@ -99,7 +99,7 @@ impl BaseChain {
 
     pub(crate) fn build(spec: ChainSpec, coins: u32, payer: Option<Payer>) -> Self {
         let coins = coins.min(MAX_COINS);
-        let mut maker = Maker {
+        let mut builder = ChainBuilder {
             author: Author::new(spec.clone(), &[]).paying_to(Payer::new().script()),
             node: open_in_memory(&spec, START.into()),
             blocks: Vec::new(),
@@ -110,9 +110,9 @@ impl BaseChain {
         let mut made = None;
         if coins > 0 {
             // The coinbase that pays the coins, then what it has to wait for, then the coins.
-            maker.make(bonds + 1);
-            let coinbase = maker.blocks.last().map(|it| it.transactions()[0].clone());
-            maker.make(if is_mined { POW_MATURITY - 1 } else { 0 });
+            builder.make(bonds + 1);
+            let coinbase = builder.blocks.last().map(|it| it.transactions()[0].clone());
+            builder.make(if is_mined { POW_MATURITY - 1 } else { 0 });
             let coinbase = coinbase.expect("a block was made");
             let mut split = Payer::new().split(&coinbase, coins);
             if payer.is_none() {
@@ -120,19 +120,19 @@ impl BaseChain {
                 let outputs: Vec<TxOut> = outputs.collect();
                 split = Payer::new().spend(&coinbase, split.inputs()[0].prevout.vout, &outputs);
             }
-            maker.admit(&split);
-            maker.make(1);
+            builder.admit(&split);
+            builder.make(1);
             made = Some(split);
         }
         if let Some(bootstrap) = &spec.consensus.bootstrap {
-            maker.make(bootstrap.blocks - maker.blocks.len() as u32);
+            builder.make(bootstrap.blocks - builder.blocks.len() as u32);
         }
         let start_ms = match spec.consensus.engine.slot_s() {
-            Some(_) => maker.author.slot_time(0) * 1000,
-            None => u64::from(START) * 1000 + maker.blocks.len() as u64 * 1000,
+            Some(_) => builder.author.slot_time(0) * 1000,
+            None => u64::from(START) * 1000 + builder.blocks.len() as u64 * 1000,
         };
         Self {
-            blocks: maker
+            blocks: builder
                 .blocks
                 .iter()
                 .map(|it| Arc::new(SentBlock::new(it)))
@@ -187,14 +187,14 @@ pub(crate) fn unlocked(value: Amount) -> TxOut {
     }
 }
 
-/// Makes the first blocks.
-struct Maker {
+/// Builds the initial blocks.
+struct ChainBuilder {
     author: Author,
     node: Node,
     blocks: Vec<Block>,
 }
 
-impl Maker {
+impl ChainBuilder {
     fn make(&mut self, count: u32) {
         for _ in 0..count {
             let block = if self.author.spec.consensus.bootstrap.is_some() {

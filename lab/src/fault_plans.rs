@@ -65,7 +65,7 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
     let down = (0..tolerated.saturating_sub(byzantine))
         .map(|_| live.remove(random.index(live.len())))
         .collect();
-    let mut drawer = Drawer {
+    let mut generator = PlanGenerator {
         skewed: all[random.index(all.len())],
         end: END,
         engine,
@@ -74,20 +74,20 @@ pub(crate) fn draw(case: &Case, byzantine: Option<u8>) -> FaultPlan {
         down,
         steps: Vec::new(),
     };
-    drawer.faults();
+    generator.faults();
     if case.rules.is_some() {
-        drawer.stake_changes(&live);
+        generator.stake_changes(&live);
     }
     if let Some(fault) = member_fault {
-        drawer.member_fault(fault);
+        generator.member_fault(fault);
     }
-    let mut healing = drawer.healing();
+    let mut healing = generator.healing();
     if is_exodus {
-        healing.extend(drawer.exodus());
+        healing.extend(generator.exodus());
     }
     FaultPlan {
         byzantine,
-        faults: drawer.steps,
+        faults: generator.steps,
         healing,
     }
 }
@@ -106,7 +106,7 @@ fn tolerated(engine: &EngineKind, nodes: u8) -> u8 {
     (nodes - 1) / if only_crashes { 2 } else { 3 }
 }
 
-struct Drawer {
+struct PlanGenerator {
     engine: &'static EngineKind,
     /// When the faults end.
     end: Micros,
@@ -119,7 +119,7 @@ struct Drawer {
     steps: Vec<(Micros, Step)>,
 }
 
-impl Drawer {
+impl PlanGenerator {
     /// Draws a time in whole milliseconds, as plans are written.
     fn time(&mut self, from: Micros, to: Micros) -> Micros {
         (from + self.random.below(to - from)) / 1_000 * 1_000

@@ -1,6 +1,6 @@
 //! The faults that are added to the runs of permissioned engines: of disks, membership and block size.
 
-use super::{Drawer, END, INTRODUCTION, SECOND};
+use super::{END, INTRODUCTION, PlanGenerator, SECOND};
 use crate::case::Case;
 use crate::plan::Step;
 use crate::queue::Micros;
@@ -31,7 +31,7 @@ impl Fault {
     }
 }
 
-impl Drawer {
+impl PlanGenerator {
     pub(super) fn member_fault(&mut self, fault: Fault) {
         // Two full blocks are consecutive only after the regular payments.
         let earliest = if fault == Fault::FullBlocks {

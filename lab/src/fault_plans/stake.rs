@@ -4,7 +4,7 @@
 //! have less than a third of every validator set, and any conflicting finality is a violation.
 //! When everybody unbonds, any node may be the last validator, so those runs have no node that stays faulty.
 
-use super::{Drawer, SECOND};
+use super::{PlanGenerator, SECOND};
 use crate::case::Case;
 use crate::plan::Step;
 use crate::plan::stake::{MAX_PERCENT, StakeStep};
@@ -18,7 +18,7 @@ pub(super) fn is_exodus(case: &Case) -> bool {
     case.rules > Some(1) && case.seed.is_multiple_of(EXODUS_RUNS)
 }
 
-impl Drawer {
+impl PlanGenerator {
     /// Every node unbonds during the faults. Returns the steps after the healing: the remaining stake is unbonded, and
     /// some epochs later a successor bonds, which has to finalize a payment.
     pub(super) fn exodus(&mut self) -> [(Micros, Step); 4] {

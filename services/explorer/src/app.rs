@@ -136,14 +136,14 @@ async fn follow_and_serve(
         tasks.push(tokio::spawn(server));
     }
     let awaited = config.esplora_waits_for_index.then(|| explorer.clone());
-    let kit = Arc::new(Kit {
+    let context = Arc::new(ServerContext {
         config,
         health,
         metrics,
     });
-    let main = kit.spawn_main(listeners.main, explorer.clone());
+    let main = context.spawn_main(listeners.main, explorer.clone());
     let root = listeners.esplora_root.map(|listener| {
-        let server = kit.serve(listener, Kit::root, &explorer);
+        let server = context.serve(listener, ServerContext::root, &explorer);
         tokio::spawn(async move {
             if let Some(explorer) = awaited {
                 explorer.first_catch_up().await;
@@ -219,13 +219,13 @@ fn other_nodes(config: &ExplorerConfig) -> Result<Arc<[Node]>, ExplorerError> {
 }
 
 /// What both listeners share.
-struct Kit {
+struct ServerContext {
     config: ExplorerConfig,
     health: Health,
     metrics: Metrics,
 }
 
-impl Kit {
+impl ServerContext {
     /// Starts to build a router, and returns the server of it.
     ///
     /// Speed: the routers take as long as a short chain takes to index, so all are made side by side.
@@ -236,8 +236,8 @@ impl Kit {
         explorer: &Explorer,
     ) -> impl Future<Output = std::io::Result<()>> + use<> {
         let (stop, limits) = (explorer.shutdown.clone(), self.config.limits.clone());
-        let (kit, explorer) = (Arc::clone(self), explorer.clone());
-        let router = tokio::task::spawn_blocking(move || build(kit, explorer));
+        let (context, explorer) = (Arc::clone(self), explorer.clone());
+        let router = tokio::task::spawn_blocking(move || build(context, explorer));
         async move { serve(listener, ignore_trailing_slash(router.await?), stop, limits).await }
     }
 

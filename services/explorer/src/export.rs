@@ -4,7 +4,7 @@
 //! `transactions/first_height=20000/part-0.parquet`. Heights, ids and values are columns as well, so that every file can be
 //! read on its own. An export comes from one snapshot of the index.
 
-mod sheet;
+mod table_writer;
 mod tables;
 
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{IndexLocation, Store};
 use synod_records::Payload;
 
-use self::sheet::partition_folder;
+use self::table_writer::partition_folder;
 use self::tables::Tables;
 
 /// Blocks of one partition.
@@ -86,7 +86,7 @@ impl Export {
 
 /// Returns whether an earlier export left a partition that is incomplete or ends in a block of another branch.
 async fn is_outdated(snapshot: &mut Snapshot, out: &Path, first: u32) -> anyhow::Result<bool> {
-    let path = partition_folder(&out.join(tables::BLOCKS_FOLDER), first).join(sheet::FILE);
+    let path = partition_folder(&out.join(tables::BLOCKS_FOLDER), first).join(table_writer::FILE);
     if !path.exists() {
         return Ok(false);
     }

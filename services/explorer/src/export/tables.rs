@@ -13,7 +13,7 @@ use synod_primitives::TxOut;
 use synod_records::Change;
 use synod_script::esplora_type;
 
-use super::sheet::{Column, FILE, Kind, PARTITION_PREFIX, Sheet};
+use super::table_writer::{Column, FILE, Kind, PARTITION_PREFIX, TableWriter};
 use crate::http::esplora::body::address_of;
 
 pub(super) const BLOCKS_FOLDER: &str = "blocks";
@@ -83,23 +83,23 @@ const RECORDS: [Column; 9] = [
 
 /// The files of a partition.
 pub(super) struct Tables {
-    blocks: Sheet,
-    transactions: Sheet,
-    inputs: Sheet,
-    outputs: Sheet,
-    records: Sheet,
+    blocks: TableWriter,
+    transactions: TableWriter,
+    inputs: TableWriter,
+    outputs: TableWriter,
+    records: TableWriter,
 }
 
 impl Tables {
     pub(super) fn create(out: &Path, first: u32) -> anyhow::Result<Self> {
-        let sheet = |name: &str, columns| Sheet::create(&out.join(name), first, columns);
+        let writer = |name: &str, columns| TableWriter::create(&out.join(name), first, columns);
         let [blocks, transactions, inputs, outputs, records] = FOLDERS;
         Ok(Self {
-            blocks: sheet(blocks, &BLOCKS)?,
-            transactions: sheet(transactions, &TRANSACTIONS)?,
-            inputs: sheet(inputs, &INPUTS)?,
-            outputs: sheet(outputs, &OUTPUTS)?,
-            records: sheet(records, &RECORDS)?,
+            blocks: writer(blocks, &BLOCKS)?,
+            transactions: writer(transactions, &TRANSACTIONS)?,
+            inputs: writer(inputs, &INPUTS)?,
+            outputs: writer(outputs, &OUTPUTS)?,
+            records: writer(records, &RECORDS)?,
         })
     }
 

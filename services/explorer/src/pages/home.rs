@@ -82,7 +82,7 @@ fn range(block: &ProjectedBlock) -> String {
 #[template(path = "home.html")]
 struct Home {
     page: Page,
-    glance: Glance,
+    summary: Summary,
     consensus: ConsensusCard,
     projected: Vec<ProjectedTile>,
     /// The blocks before the finality line, how many more there are, and those behind it.
@@ -97,7 +97,7 @@ struct Home {
 }
 
 /// The chain and the mempool in a few numbers.
-struct Glance {
+struct Summary {
     height: String,
     since_last: Html,
     spacing: Option<String>,
@@ -110,7 +110,7 @@ struct Glance {
     median: String,
 }
 
-impl Glance {
+impl Summary {
     async fn of(
         explorer: &Explorer,
         blocks: &[BlockRecord],
@@ -174,7 +174,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let page = Home {
         page,
         consensus,
-        glance: Glance::of(explorer, &blocks, &recent, &pool, t).await,
+        summary: Summary::of(explorer, &blocks, &recent, &pool, t).await,
         projected: projected.into_iter().take(PROJECTED).rev().collect(),
         tiles,
         skipped,

@@ -29,7 +29,7 @@ use crate::http::state::{Explorer, Permitted};
 
 /// Which inputs and outputs are asked for: one of each, which the page then has.
 #[derive(Clone, Copy, Deserialize)]
-pub(crate) struct WantedRows {
+pub(crate) struct RowsQuery {
     #[serde(default)]
     inputs: usize,
     #[serde(default)]
@@ -112,17 +112,17 @@ pub(crate) async fn transaction(
     Permitted(explorer): Permitted,
     visit: Visit,
     Path(txid): Path<String>,
-    PageQuery(wanted): PageQuery<WantedRows>,
+    PageQuery(rows): PageQuery<RowsQuery>,
 ) -> Response {
     let t = visit.language.texts();
     let Ok(txid) = txid.parse::<Txid>() else {
         return not_found_page(&explorer, &visit, t.not_found, t.search_none);
     };
-    let outcome = show(&explorer, &visit, txid, wanted).await;
+    let outcome = show(&explorer, &visit, txid, rows).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, wanted: WantedRows) -> PageResult {
+async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let mut snapshot = explorer.snapshot().await?;
     let dropped = snapshot.reader.last_drop(txid).await?;
@@ -155,7 +155,7 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, wanted: WantedRows
         more: more(&view, dropped, t),
         flow: flow::draw(&view, t),
         relatives: Relatives::of(&snapshot, &view, t),
-        ends: ends(explorer, &view, &spends, wanted, t),
+        ends: ends(explorer, &view, &spends, rows, t),
         rivals,
         write,
         naming: Naming::new(explorer, "tx", &txid.to_string(), name),
@@ -168,11 +168,11 @@ fn ends(
     explorer: &Explorer,
     view: &TxView,
     spends: &[Option<Outspend>],
-    wanted: WantedRows,
+    rows: RowsQuery,
     t: &Texts,
 ) -> Ends {
     let (transaction, names) = (&view.transaction, &explorer.names);
-    let (txid, WantedRows { inputs, outputs }) = (transaction.txid(), wanted);
+    let (txid, RowsQuery { inputs, outputs }) = (transaction.txid(), rows);
     let inputs_part = Part::with(inputs, transaction.inputs().len(), |row| {
         format!("/tx/{txid}?inputs={row}&outputs={outputs}#inputs")
     });

@@ -4,5 +4,5 @@ mod feeds;
 mod lightning;
 mod mining;
 mod routes;
-mod typed;
+mod user_input;
 mod websocket;

@@ -36,10 +36,10 @@ async fn open(part_transactions: u32) -> Opened {
 }
 
 /// Numbers that are the same in every run.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: usize) -> usize {
+impl Rng {
+    fn below(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -62,19 +62,19 @@ fn coins(chain: &Chain) -> Vec<(OutPoint, i64)> {
 }
 
 /// Mines a block with some payments, of which one may spend another.
-fn mine(chain: &mut Chain, dice: &mut Dice, note: u32) {
+fn mine(chain: &mut Chain, rng: &mut Rng, note: u32) {
     let mut coins = coins(chain);
     let mut payments = Vec::new();
-    for _ in 0..dice.roll(4) {
+    for _ in 0..rng.below(4) {
         if coins.is_empty() {
             break;
         }
-        let mut inputs = vec![coins.swap_remove(dice.roll(coins.len()))];
-        if dice.roll(2) == 0 && !coins.is_empty() {
-            inputs.push(coins.swap_remove(dice.roll(coins.len())));
+        let mut inputs = vec![coins.swap_remove(rng.below(coins.len()))];
+        if rng.below(2) == 0 && !coins.is_empty() {
+            inputs.push(coins.swap_remove(rng.below(coins.len())));
         }
         let sat: i64 = inputs.iter().map(|(_, sat)| sat).sum();
-        let mut script = || p2wpkh(u8::try_from(dice.roll(SCRIPTS.into())).expect("few"));
+        let mut script = || p2wpkh(u8::try_from(rng.below(SCRIPTS.into())).expect("few"));
         let outputs = [(script(), sat / 3), (script(), sat / 2)];
         let inputs: Vec<OutPoint> = inputs.into_iter().map(|(coin, _)| coin).collect();
         let payment = pay(&inputs, &outputs);
@@ -134,7 +134,7 @@ async fn contents(snapshots: &Snapshots, chain: &Chain) -> Vec<String> {
 
 #[tokio::test]
 async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
-    let mut dice = Dice(7);
+    let mut rng = Rng(7);
     let mut chain = Chain::genesis();
     let mut moving = open(7).await;
     moving
@@ -143,7 +143,7 @@ async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
         .await
         .expect("indexed");
     for round in 0..90 {
-        let back = u32::try_from([0, 0, 1, 3, 12][dice.roll(5)]).expect("few");
+        let back = u32::try_from([0, 0, 1, 3, 12][rng.below(5)]).expect("few");
         let height = chain.height().saturating_sub(back);
         let switch = (height < chain.height()).then_some(BranchSwitch {
             fork_height: height,
@@ -154,8 +154,8 @@ async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
             new_work: Work::ZERO,
         });
         chain = chain.fork_at(height);
-        for _ in 0..=dice.roll(3) + back as usize / 2 {
-            mine(&mut chain, &mut dice, round);
+        for _ in 0..=rng.below(3) + back as usize / 2 {
+            mine(&mut chain, &mut rng, round);
         }
         let blocks = chain.blocks[height as usize + 1..].to_vec();
         let moved = moving.indexer.advance(switch, blocks, 0, false);

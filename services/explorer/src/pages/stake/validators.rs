@@ -60,7 +60,7 @@ pub(super) struct SlotRow {
 
 /// All validators in a few numbers.
 #[derive(Default)]
-struct Glance {
+struct Summary {
     engine: String,
     count: String,
     seats: String,
@@ -78,7 +78,7 @@ struct Glance {
 struct Validators {
     page: Page,
     has_validators: bool,
-    glance: Glance,
+    summary: Summary,
     rows: Vec<Row>,
     turns: Vec<SlotRow>,
     /// The last slots, and whose they were.
@@ -145,7 +145,7 @@ fn without(explorer: &Explorer, visit: &Visit) -> Validators {
     Validators {
         page: frame(explorer, visit, false),
         has_validators: false,
-        glance: Glance::default(),
+        summary: Summary::default(),
         rows: Vec::new(),
         turns: Vec::new(),
         slots: Html::default(),
@@ -161,7 +161,7 @@ fn full(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, slots: Html) 
     Validators {
         page: frame(explorer, visit, true),
         has_validators: true,
-        glance: Glance::of(explorer, found, t),
+        summary: Summary::of(explorer, found, t),
         rows: rows.map(|it| Row::of(it, active, t)).collect(),
         turns: turns(found, TURNS, now, t),
         slots,
@@ -169,7 +169,7 @@ fn full(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, slots: Html) 
     }
 }
 
-impl Glance {
+impl Summary {
     fn of(explorer: &Explorer, found: &ValidatorPage, t: &Texts) -> Self {
         let counted = html::text(&text::grouped(found.counted_slots));
         let (totals, last) = (&found.totals, explorer.follower.final_height());

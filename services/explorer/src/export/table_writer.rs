@@ -89,14 +89,14 @@ struct Values {
 }
 
 /// A file in the making.
-pub(super) struct Sheet {
+pub(super) struct TableWriter {
     writer: SerializedFileWriter<File>,
     columns: Vec<(Kind, Values)>,
     rows: usize,
     text_bytes: usize,
 }
 
-impl Sheet {
+impl TableWriter {
     /// Creates the file of a partition: `DIR/first_height=N/part-0.parquet`.
     pub(super) fn create(folder: &Path, first: u32, columns: &[Column]) -> anyhow::Result<Self> {
         let folder = partition_folder(folder, first);
