@@ -24,7 +24,9 @@ pub use self::backups::{
 pub use self::codes::{
     CodeFormat, DrawPsbt, DrawnCode, DrawnPsbt, ImageFormat, ScanPsbt, ScannedPsbt,
 };
-pub use self::coins::{CoinBody, CoinPage, MAX_NAMED_COINS, MendPayment, Mending, NameCoins};
+/// The earlier name of [`FeeBumpKind`].
+pub use self::coins::FeeBumpKind as Mending;
+pub use self::coins::{CoinBody, CoinPage, FeeBumpKind, MAX_NAMED_COINS, MendPayment, NameCoins};
 pub use self::contracts::{
     CompileContract, ContractBranch, ContractCoinBody, ContractFileBody, ContractFileBranch,
     ContractKeyBody, ContractSpendBody, ContractStatus, ContractWait, LookUpContract,

@@ -62,14 +62,14 @@ pub(crate) fn funding(
 /// Reads what is to be done about an unconfirmed payment, and finds its wallet.
 pub(crate) async fn amend_request(
     state: &AppState,
-    (wallet, txid, amendment): (String, HashHex, wire::Mending),
+    (wallet, txid, amendment): (String, HashHex, wire::FeeBumpKind),
     body: &wire::MendPayment,
 ) -> Result<(Arc<OpenWallet>, AmendRequest), ApiError> {
     let request = AmendRequest {
         amendment: match amendment {
-            wire::Mending::Bump => Amendment::Bump,
-            wire::Mending::Cancel => Amendment::Cancel,
-            wire::Mending::Cpfp => Amendment::Cpfp,
+            wire::FeeBumpKind::Bump => Amendment::Bump,
+            wire::FeeBumpKind::Cancel => Amendment::Cancel,
+            wire::FeeBumpKind::Cpfp => Amendment::Cpfp,
         },
         txid: Txid::from_byte_array(txid.to_internal()),
         fee_rate: body.fee_rate_sat_vb.map(fee_rate).transpose()?,

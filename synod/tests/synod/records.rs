@@ -8,7 +8,7 @@ use synod_api::records::{
     Consistency, CreateStore, Record, RecordQuery, RecordState, RecordWrite, SetWriters,
     WriteRecords,
 };
-use synod_api::wallet::{MendPayment, Mending};
+use synod_api::wallet::{FeeBumpKind, MendPayment};
 use synod_api::{ClientError, HashHex};
 
 use crate::support::Network;
@@ -192,7 +192,9 @@ async fn writes_are_ordinary_transactions_that_payments_leave_alone() {
     // A shuffled replacement would have another author in half of the cases.
     for _ in 0..8 {
         let bump = MendPayment::default();
-        let bumped = wallets.mend("bob", (version, Mending::Bump), &bump).await;
+        let bumped = wallets
+            .mend("bob", (version, FeeBumpKind::Bump), &bump)
+            .await;
         version = bumped.expect("bumped").txid;
         let record = registry.read("once", Consistency::Latest).await;
         assert_eq!(record.map(|it| it.version), Some(version));

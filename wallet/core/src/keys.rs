@@ -1,6 +1,6 @@
 //! The private keys of one account (BIP44, 49, 84, 86; coin type 1).
 
-mod first;
+mod first_addresses;
 mod script_kind;
 
 use std::fmt;

@@ -1,7 +1,7 @@
 //! Seed words (BIP39) of every length and language, with or without a passphrase.
 
 mod electrum;
-mod written;
+mod parse;
 
 use std::borrow::Cow;
 
@@ -142,7 +142,7 @@ impl SeedWords {
     /// # Errors
     /// See [`MnemonicError`].
     pub fn parse(text: &str) -> Result<Self, MnemonicError> {
-        let (words, language) = written::read(&normalized(text))?;
+        let (words, language) = parse::read(&normalized(text))?;
         Ok(Self {
             words,
             language,

@@ -1,9 +1,10 @@
 //! PSBT (BIP174, BIP370) decoding, review, signing and finalizing.
 //!
 //! Types enforce the order: [`review`] computes what a PSBT pays and its findings, [`Review::permit`] accepts or refuses it,
-//! and only a [`Permitted`] can be signed. Raw transactions of test wallets are the one exception.
+//! and only a [`ApprovedPsbt`] can be signed. Raw transactions of test wallets are the one exception.
 
 mod amounts;
+mod chain_state;
 mod codec;
 mod compare;
 mod context;
@@ -11,7 +12,6 @@ mod contract;
 mod fees;
 mod finalize;
 mod finding;
-mod horizon;
 mod limits;
 mod ownership;
 mod restore;
@@ -29,19 +29,19 @@ mod views;
 
 pub(crate) use self::sign::sign_unreviewed;
 pub use self::{
+    chain_state::ChainState,
     codec::{MAX_PSBT_BYTES, decode, encode_base64, encode_binary},
     compare::{Comparison, claimed_signers, combine, compare},
     context::{Context, KeychainPosition},
     contract::ContractView,
     finalize::finalize,
     finding::{Finding, Severity},
-    horizon::Horizon,
     limits::{
         FEE_SHARE_FLOOR_SAT, MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT,
         MAX_INDEX_AHEAD, RECOVERY_GAP, WARN_FEE_SHARE_PERCENT,
     },
     restore::restore_coins,
-    review::{Overrides, Permitted, Review, review, spends_from},
+    review::{ApprovedPsbt, Overrides, Review, review, spends_from},
     sign::{Signed, Signer},
     stake::RegistrationView,
     verify::wrong_signatures,

@@ -16,7 +16,7 @@ use crate::{
     NETWORK,
     descriptors::{DescriptorError, Descriptors, SignerKey},
     keys::{AccountKeys, COIN_TYPE, SHARED_PURPOSE, ScriptKind},
-    psbt::{Permitted, PsbtError, Signed, Signer},
+    psbt::{ApprovedPsbt, PsbtError, Signed, Signer},
 };
 
 /// Derives the key that a seed brings into a shared wallet: `m/48'/1'/ACCOUNT'/2'` (BIP48), `/1'` within P2SH, for taproot
@@ -59,7 +59,7 @@ pub enum WalletKeys {
 }
 
 impl Signer for WalletKeys {
-    fn sign(&self, permitted: Permitted) -> Result<Signed, PsbtError> {
+    fn sign(&self, permitted: ApprovedPsbt) -> Result<Signed, PsbtError> {
         match self {
             Self::Account(keys) => keys.sign(permitted),
             Self::Shared(keys) => keys.sign(permitted),

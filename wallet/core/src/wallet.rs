@@ -12,21 +12,22 @@ mod blocks;
 mod build;
 mod builder_wallet;
 mod bump;
-mod child;
 mod conflicts;
+mod cpfp;
 mod data;
 mod delivery;
 mod double_spend;
 mod effective_rate;
 mod esplora;
 mod funding;
+mod listings;
 mod notes;
 mod observe;
 mod own;
 mod payments;
 mod preconditions;
 mod raw;
-mod raw_views;
+mod raw_listings;
 mod records;
 mod recovery;
 mod restore;
@@ -36,7 +37,6 @@ mod stake;
 mod stake_bump;
 mod sync;
 mod view;
-mod views;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -53,20 +53,20 @@ pub use self::{
     ancestry::{MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
     build::{BuildError, MAX_RECIPIENTS, Payment, Recipient},
     bump::{Replacement, check_replacement_fee},
-    child::MAX_CHILD_COINS,
     conflicts::Conflicts,
+    cpfp::MAX_CHILD_COINS,
     delivery::Obstacle,
     funding::{Funding, MAX_NAMED_COINS},
+    listings::{Balance, CoinView, HistoryEntry, TransactionState},
     observe::{Location, Observation, Observed},
     payments::{Direction, Progress},
     preconditions::Preconditions,
     raw::{Funded, RawFunding},
-    raw_views::{RawCoin, RawTransaction},
+    raw_listings::{RawCoin, RawTransaction},
     size::MAX_TRANSACTION_VB,
     stake::{MAX_STAKE_INPUTS, StakeAction, StakePlan, own_scripts},
     stake_bump::{StakeReplacement, is_stake_transaction, stake_tag},
     sync::{Applied, ChainChange, NewScripts, ScriptQuery, ScriptUpdate, SyncPosition, SyncRun},
-    views::{Balance, CoinView, HistoryEntry, TransactionState},
 };
 use self::{
     blocks::KnownBlocks,

@@ -1,7 +1,7 @@
 //! The wallet directory: its wallets and the paths of their files.
 
 mod contracts;
-mod moves;
+mod rename;
 
 use std::{
     fs,
@@ -13,7 +13,7 @@ use clap::Args;
 
 pub use self::{
     contracts::MAX_CONTRACTS,
-    moves::{WalletLock, in_use},
+    rename::{WalletLock, in_use},
 };
 use crate::exit::{Exit, Failure};
 

@@ -21,8 +21,8 @@ use super::{ClientError, SLOW_TIMEOUT};
 use crate::HashHex;
 use crate::wallet::{
     AddressBody, AddressPage, BalanceBody, CoinPage, CreatePayment, CreatePsbt, CreateWallet,
-    HistoryPage, MendPayment, Mending, NameCoins, NewAddress, PaymentBody, PsbtBody, UnlockWallet,
-    WalletBody, WalletList,
+    FeeBumpKind, HistoryPage, MendPayment, NameCoins, NewAddress, PaymentBody, PsbtBody,
+    UnlockWallet, WalletBody, WalletList,
 };
 
 /// A client of the wallet service's routes; all of them need the token.
@@ -171,7 +171,7 @@ impl WalletClient {
     pub async fn mend(
         &self,
         name: &str,
-        (txid, mending): (HashHex, Mending),
+        (txid, mending): (HashHex, FeeBumpKind),
         how: &MendPayment,
     ) -> Result<PaymentBody, ClientError> {
         let (txid, mending) = (txid.to_string(), mending.to_string());
@@ -184,7 +184,7 @@ impl WalletClient {
     pub async fn mend_psbt(
         &self,
         name: &str,
-        (txid, mending): (HashHex, Mending),
+        (txid, mending): (HashHex, FeeBumpKind),
         how: &MendPayment,
     ) -> Result<PsbtBody, ClientError> {
         let (txid, mending) = (txid.to_string(), mending.to_string());

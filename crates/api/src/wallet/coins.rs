@@ -57,7 +57,7 @@ pub struct NameCoins {
 /// How an unconfirmed payment is bumped or cancelled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Mending {
+pub enum FeeBumpKind {
     /// Replaces it with the same payment at a higher fee (RBF).
     Bump,
     /// Replaces it by one to the wallet itself.
@@ -66,7 +66,7 @@ pub enum Mending {
     Cpfp,
 }
 
-impl fmt::Display for Mending {
+impl fmt::Display for FeeBumpKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Bump => "bump",

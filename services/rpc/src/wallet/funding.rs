@@ -7,7 +7,7 @@ use bitcoin::{Amount, Transaction, TxOut};
 use serde_json::{Value, json};
 use synod_api::AmountSat;
 use synod_api::wallet::raw::{FundTransaction, SendTransaction};
-use synod_api::wallet::{MendPayment, Mending};
+use synod_api::wallet::{FeeBumpKind, MendPayment};
 
 use super::addresses::check_type;
 use super::fees::{FeeOptions, FeeRate};
@@ -239,7 +239,7 @@ pub(super) async fn bumpfee(call: Call) -> Result<Value> {
     };
     let bumped = wallet
         .client
-        .mend(&wallet.name, (txid, Mending::Bump), &how);
+        .mend(&wallet.name, (txid, FeeBumpKind::Bump), &how);
     let bumped = bumped.await.map_err(|error| match error.code() {
         Some("later-payments") => {
             Code::INVALID_PARAMETER.error("Transaction has descendants in the wallet")

@@ -7,7 +7,7 @@ use synod_wallet_core::{
     descriptors::SignerKey,
     keys::ScriptKind,
     keystore::{Keystore, KeystoreError, KeystoreKey},
-    psbt::{self, Finding, Horizon, PsbtError, Review, Signed},
+    psbt::{self, ChainState, Finding, PsbtError, Review, Signed},
 };
 use synod_wallet_hot::inputs::lacks_proof;
 use synod_wallet_offline::{
@@ -59,8 +59,8 @@ impl Wallets {
             Some(shared) => self.find(shared.public.name.as_str()).await?,
             None => wallet,
         };
-        let horizon = owner.hot.horizon(Some(&self.explorer), &psbt).await?;
-        blocking(move || sign(&session, &name, &key, psbt, horizon)).await
+        let chain_state = owner.hot.chain_state(Some(&self.explorer), &psbt).await?;
+        blocking(move || sign(&session, &name, &key, psbt, chain_state)).await
     }
 
     /// Returns the public key that an unlocked wallet brings into a shared wallet of a kind, at an account number.
@@ -119,10 +119,10 @@ fn sign(
     name: &WalletName,
     key: &KeystoreKey,
     psbt: Psbt,
-    horizon: Horizon,
+    chain_state: ChainState,
 ) -> Result<SigningOutcome, WalletsError> {
     let approve = |mut review: Review| {
-        review.set_horizon(horizon);
+        review.set_chain_state(chain_state);
         approve_unattended(review)
     };
     let mut keystore = reopen(&session.home, name, key)?;

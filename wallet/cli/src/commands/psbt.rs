@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     bitcoin::Psbt,
-    psbt::{Horizon, Review},
+    psbt::{ChainState, Review},
 };
 use synod_wallet_hot::{inputs::lacks_proof, store::PaymentRow};
 use synod_wallet_offline::{
@@ -48,13 +48,13 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         }
         PsbtCommand::Local(offline::PsbtCommand::Inspect(args)) => {
             let psbt = read_whole(hot, &args.file).await?;
-            let horizon = horizon(hot, &psbt).await;
-            return offline::inspect(&hot.session, &args, psbt, horizon);
+            let chain_state = chain_state(hot, &psbt).await;
+            return offline::inspect(&hot.session, &args, psbt, chain_state);
         }
         PsbtCommand::Local(offline::PsbtCommand::Sign(args)) => {
             let psbt = read_whole(hot, &args.file).await?;
-            let horizon = horizon(hot, &psbt).await;
-            return offline::run_sign(&hot.session, &args, psbt, horizon);
+            let chain_state = chain_state(hot, &psbt).await;
+            return offline::run_sign(&hot.session, &args, psbt, chain_state);
         }
         PsbtCommand::Local(command @ offline::PsbtCommand::Qr(_)) => {
             // Codes may be shown for long: Ctrl-C must be handled meanwhile.
@@ -87,15 +87,15 @@ async fn read_whole(hot: &HotSession, file: &str) -> Result<Psbt, Failure> {
 }
 
 /// Returns what the wallet that a PSBT spends from knows for its review; without such a wallet, what a cold one does.
-async fn horizon(hot: &HotSession, psbt: &Psbt) -> Horizon {
+async fn chain_state(hot: &HotSession, psbt: &Psbt) -> ChainState {
     let known = async {
         let public = offline::wallet_for(&hot.session, psbt).ok()??;
         let mut owner = hot.clone();
         owner.session.wallet = Some(public.name.as_str().to_owned());
         let wallet = owner.wallet().await.ok()?;
-        wallet.horizon(hot.network(), psbt).await.ok()
+        wallet.chain_state(hot.network(), psbt).await.ok()
     };
-    known.await.unwrap_or_else(offline::offline_horizon)
+    known.await.unwrap_or_else(offline::offline_chain_state)
 }
 
 /// Prints the review of an unsigned payment and returns its PSBT.

@@ -3,7 +3,8 @@
 use synod_api::{
     AmountSat, WalletClient,
     wallet::{
-        CreatePayment, CreatePsbt, CreateWallet, MendPayment, Mending, Recipient, TransactionState,
+        CreatePayment, CreatePsbt, CreateWallet, FeeBumpKind, MendPayment, Recipient,
+        TransactionState,
     },
 };
 use synod_wallet_core::{
@@ -257,16 +258,16 @@ async fn unconfirmed_payments_are_mended() {
         ..MendPayment::default()
     };
     let low = client
-        .mend("faucet", (first.txid, Mending::Bump), &rate(1.0))
+        .mend("faucet", (first.txid, FeeBumpKind::Bump), &rate(1.0))
         .await;
     assert_eq!(code(low), (422, "fee-too-low".to_owned()));
     let child = client
-        .mend("faucet", (first.txid, Mending::Cpfp), &rate(20.0))
+        .mend("faucet", (first.txid, FeeBumpKind::Cpfp), &rate(20.0))
         .await
         .expect("a child");
     assert_eq!(child.state, TransactionState::Pending);
     let named = client
-        .mend("faucet", (first.txid, Mending::Bump), &rate(90.0))
+        .mend("faucet", (first.txid, FeeBumpKind::Bump), &rate(90.0))
         .await;
     assert_eq!(code(named), (422, "later-payments".to_owned()));
     let anyway = MendPayment {
@@ -274,12 +275,12 @@ async fn unconfirmed_payments_are_mended() {
         ..MendPayment::default()
     };
     let draft = client
-        .mend_psbt("faucet", (first.txid, Mending::Cancel), &anyway)
+        .mend_psbt("faucet", (first.txid, FeeBumpKind::Cancel), &anyway)
         .await
         .expect("a PSBT");
     assert!(psbt::decode(draft.psbt.as_bytes()).is_ok());
     let cancelled = client
-        .mend("faucet", (first.txid, Mending::Cancel), &anyway)
+        .mend("faucet", (first.txid, FeeBumpKind::Cancel), &anyway)
         .await
         .expect("cancelled");
     let balance = client.balance("faucet").await.expect("balance");
@@ -288,7 +289,7 @@ async fn unconfirmed_payments_are_mended() {
         1_000_000 - cancelled.fee_sat.to_sat()
     );
     let gone = client
-        .mend("faucet", (first.txid, Mending::Cancel), &anyway)
+        .mend("faucet", (first.txid, FeeBumpKind::Cancel), &anyway)
         .await;
     assert_eq!(code(gone), (404, "tx-unknown".to_owned()));
     running.stop().await;

@@ -4,7 +4,7 @@ use serde_json::Value;
 use synod_api::{
     AmountSat, HashHex, WalletClient,
     wallet::{
-        CreatePayment, CreatePsbt, CreateWallet, FinalizePsbt, MendPayment, Mending,
+        CreatePayment, CreatePsbt, CreateWallet, FeeBumpKind, FinalizePsbt, MendPayment,
         PaymentDirection as Direction, SignPsbt, WalletPayment, WalletPaymentState as State,
     },
 };
@@ -137,8 +137,8 @@ async fn an_outgoing_payment_shows_its_recipient_and_its_replacements_also_in_ev
     assert_eq!(next().await, ("payment", first));
     let mut chain = vec![paid.txid];
     for (mending, direction, label) in [
-        (Mending::Bump, Direction::Outgoing, Some("rent")),
-        (Mending::Cancel, Direction::Internal, None),
+        (FeeBumpKind::Bump, Direction::Outgoing, Some("rent")),
+        (FeeBumpKind::Cancel, Direction::Internal, None),
     ] {
         let (old, how) = (chain[0], MendPayment::default());
         let key = mending.to_string();

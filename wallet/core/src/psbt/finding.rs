@@ -3,7 +3,7 @@
 use bdk_wallet::bitcoin::{Txid, absolute, relative};
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
-use super::horizon::{delay_text, lock_text};
+use super::chain_state::{delay_text, lock_text};
 use super::limits::{
     MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, WARN_FEE_SHARE_PERCENT,
 };

@@ -6,10 +6,10 @@ use serde::Serialize;
 use super::{
     Finding, PsbtError, Severity,
     amounts::{Coin, coin},
+    chain_state::{ChainState, lock_texts},
     context::{Context, KeychainPosition},
     contract::{ContractView, OwnContract, own_contracts, witness_size_vb},
     fees::{OutputSums, check_fee, expected_size_vb, fee},
-    horizon::{Horizon, lock_texts},
     ownership::{check_inputs, input_positions, input_views, output_views},
     search::search,
     stake::{OwnStake, RegistrationView, check_outputs, check_stake, own_stakes, registration},
@@ -95,7 +95,7 @@ pub struct Review {
 
 /// A PSBT that passed review and may be signed.
 #[derive(Debug)]
-pub struct Permitted {
+pub struct ApprovedPsbt {
     pub(super) psbt: Psbt,
     pub(super) prevouts: Vec<TxOut>,
     pub(super) places: Vec<Option<KeychainPosition>>,
@@ -105,7 +105,7 @@ pub struct Permitted {
     revealed: Revealed,
 }
 
-impl Permitted {
+impl ApprovedPsbt {
     /// Returns what to remember once it is signed.
     pub fn record(&self) -> &SignedRecord {
         &self.record
@@ -184,7 +184,7 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
         own_contracts: contracts,
     };
     review.check_history(context.signed);
-    review.set_horizon(Horizon::default());
+    review.set_chain_state(ChainState::default());
     review
 }
 
@@ -258,7 +258,7 @@ impl Review {
     ///
     /// # Errors
     /// [`PsbtError::Refused`] with every finding that is not allowed.
-    pub fn permit(self, overrides: Overrides) -> Result<Permitted, PsbtError> {
+    pub fn permit(self, overrides: Overrides) -> Result<ApprovedPsbt, PsbtError> {
         let mut refused = self.refusals(overrides);
         if self.inputs.iter().all(|input| !input.is_own) {
             refused.push(Finding::NothingToSign);
@@ -273,7 +273,7 @@ impl Review {
             .flatten()
             .map(|coin| coin.output)
             .collect();
-        Ok(Permitted {
+        Ok(ApprovedPsbt {
             psbt: self.psbt,
             prevouts,
             places: self.places,

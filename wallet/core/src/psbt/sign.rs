@@ -10,7 +10,7 @@ use bdk_wallet::bitcoin::{
 };
 
 use super::{
-    Permitted, PsbtError,
+    ApprovedPsbt, PsbtError,
     context::KeychainPosition,
     contract::sign_contract,
     signature::{sign_ecdsa, sign_schnorr},
@@ -24,11 +24,11 @@ pub trait Signer {
     ///
     /// # Errors
     /// When a key does not fit, or a signature does not verify.
-    fn sign(&self, permitted: Permitted) -> Result<Signed, PsbtError>;
+    fn sign(&self, permitted: ApprovedPsbt) -> Result<Signed, PsbtError>;
 }
 
 impl Signer for AccountKeys {
-    fn sign(&self, permitted: Permitted) -> Result<Signed, PsbtError> {
+    fn sign(&self, permitted: ApprovedPsbt) -> Result<Signed, PsbtError> {
         permitted.sign(self)
     }
 }
@@ -42,7 +42,7 @@ pub struct Signed {
     pub inputs: Vec<usize>,
 }
 
-impl Permitted {
+impl ApprovedPsbt {
     /// Signs the wallet's own inputs; each signature is verified before it is given out.
     ///
     /// # Errors

@@ -13,7 +13,7 @@ use bdk_wallet::{
 };
 
 use super::{
-    Permitted, PsbtError,
+    ApprovedPsbt, PsbtError,
     context::KeychainPosition,
     sign::{Signed, Signer, is_final},
     signature::{sign_ecdsa, sign_schnorr},
@@ -21,7 +21,7 @@ use super::{
 use crate::{keys::ScriptKind, signers::SharedKeys};
 
 impl Signer for SharedKeys {
-    fn sign(&self, permitted: Permitted) -> Result<Signed, PsbtError> {
+    fn sign(&self, permitted: ApprovedPsbt) -> Result<Signed, PsbtError> {
         let mut psbt = permitted.psbt;
         let transaction = psbt.unsigned_tx.clone();
         let mut cache = SighashCache::new(&transaction);

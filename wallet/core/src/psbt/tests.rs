@@ -1,6 +1,6 @@
 //! Attacks on a signer, K07 to K11 of the project's catalogue, and the honest way through.
 
-mod horizon;
+mod chain_state;
 mod multisig;
 mod stake;
 

@@ -8,7 +8,7 @@ use synod_wallet_core::{
     descriptors::Descriptors,
     keys::AccountKeys,
     payment_text::PaymentText,
-    psbt::{self, Context, Horizon, Permitted, Review},
+    psbt::{self, ApprovedPsbt, ChainState, Context, Review},
     wallet::Wallet,
 };
 use synod_wallet_offline::exit::{Exit, Failure};
@@ -28,7 +28,7 @@ pub struct UnsignedSpend {
     /// How many coins stay in the contract for now.
     pub rest: usize,
     /// The chain state for reviewing its timelocks.
-    pub horizon: Horizon,
+    pub chain_state: ChainState,
     /// The requested rate, if the fee includes unconfirmed ancestors.
     effective_rate: Option<FeeRate>,
 }
@@ -75,13 +75,13 @@ impl ContractSpender<'_, '_> {
 impl UnsignedSpend {
     /// Takes one that was built before.
     pub async fn again((psbt, rest): (Psbt, usize), wallet: &HotWallet) -> Result<Self, Failure> {
-        let mut horizon = wallet.horizon(None, &psbt).await.map_err(failure)?;
+        let mut chain_state = wallet.chain_state(None, &psbt).await.map_err(failure)?;
         // It was built here, so its lock is the tip or that of its branch.
-        horizon.height = Some(psbt.unsigned_tx.lock_time.to_consensus_u32());
+        chain_state.height = Some(psbt.unsigned_tx.lock_time.to_consensus_u32());
         Ok(Self {
             psbt,
             rest,
-            horizon,
+            chain_state,
             effective_rate: None,
         })
     }
@@ -91,10 +91,10 @@ impl UnsignedSpend {
         let context = Context {
             descriptors: Some(descriptors),
             signed: &[],
-            revealed: self.horizon.revealed,
+            revealed: self.chain_state.revealed,
         };
         let mut review = psbt::review(self.psbt.clone(), context);
-        review.set_horizon(self.horizon);
+        review.set_chain_state(self.chain_state);
         review.effective_fee_rate_sat_per_kvb = self
             .effective_rate
             .map(|rate| rate.to_sat_per_kwu().saturating_mul(4));
@@ -113,7 +113,7 @@ pub fn read_address(text: &str) -> Result<Address, Failure> {
 }
 
 /// Signs as the last one and makes the transaction.
-pub fn sign(permitted: Permitted, keys: &AccountKeys) -> Result<Transaction, Failure> {
+pub fn sign(permitted: ApprovedPsbt, keys: &AccountKeys) -> Result<Transaction, Failure> {
     let signed = permitted.sign(keys)?;
     Ok(psbt::finalize(signed.psbt)?.1)
 }

@@ -64,7 +64,7 @@ pub(super) fn is_same_request(stored: &str, repeated: &str) -> bool {
 }
 
 /// What became of a request id.
-pub(super) enum Earlier {
+pub(super) enum RequestOutcome {
     /// This attempt is in the network, or is being delivered.
     Paid(Box<Paid>),
     /// A new attempt can be made. The earlier ones, newest first, were rejected or abandoned.
@@ -100,7 +100,7 @@ impl HotWallet {
         &self,
         wallet: &Wallet,
         intent: &Intent,
-    ) -> Result<Earlier, HotError> {
+    ) -> Result<RequestOutcome, HotError> {
         let mut rows = Vec::new();
         for row in self.stored_attempts(intent).await? {
             // After a rejection, another request can build the identical transaction, which then pays only that request.
@@ -115,7 +115,7 @@ impl HotWallet {
             }
         }
         let Some(newest) = rows.first() else {
-            return Ok(Earlier::Unpaid(rows));
+            return Ok(RequestOutcome::Unpaid(rows));
         };
         let attempts = rows.iter().filter_map(Attempt::stored).collect();
         let attempts = self.with_bumps(wallet, attempts).await?;
@@ -127,7 +127,7 @@ impl HotWallet {
             {
                 return Err(HotError::RequestMismatch);
             }
-            return Ok(Earlier::Paid(Box::new(paid)));
+            return Ok(RequestOutcome::Paid(Box::new(paid)));
         }
         let is_given_up = matches!(newest.state, PaymentState::Failed | PaymentState::Released);
         if !is_given_up
@@ -142,7 +142,7 @@ impl HotWallet {
                 .unwrap_or("it was cancelled, or other payments spent its coins");
             return Err(HotError::RequestFailed(reason.to_owned()));
         }
-        Ok(Earlier::Unpaid(rows))
+        Ok(RequestOutcome::Unpaid(rows))
     }
 
     /// Returns a transaction or its fee bump, if one is in the network or is being delivered.

@@ -4,13 +4,13 @@ use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
     payment_text::PaymentText,
-    psbt::{self, Context, Horizon, Overrides, Review, Signer},
+    psbt::{self, ChainState, Context, Overrides, Review, Signer},
     wallet::{BuildError, Preconditions, Wallet},
 };
 
 use super::{
     HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
-    attempts::{Earlier, exposed},
+    attempts::{RequestOutcome, exposed},
     now_unix,
     payment_id::continued_by,
 };
@@ -199,11 +199,11 @@ impl HotWallet {
                 .find_earlier(&locked.state.wallet, &order.intent())
                 .await?
             {
-                Earlier::Paid(paid) => {
+                RequestOutcome::Paid(paid) => {
                     drop((locked, turn));
                     return Ok(Prepared::Repeat(Box::new(paid.with_fee(explorer).await)));
                 }
-                Earlier::Unpaid(earlier) => earlier,
+                RequestOutcome::Unpaid(earlier) => earlier,
             };
             let preview = self.build(&locked, order, &earlier).await?;
             Ok(Prepared::Ready(Box::new(Ready {
@@ -222,7 +222,7 @@ impl HotWallet {
     pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
         let turn = self.turn().await?;
         let locked = self.lock().await?;
-        let Earlier::Unpaid(earlier) = self
+        let RequestOutcome::Unpaid(earlier) = self
             .find_earlier(&locked.state.wallet, &preview.intent)
             .await?
         else {
@@ -336,7 +336,7 @@ impl HotWallet {
         review.notes = notes;
         review.set_payees(&order.payees);
         wallet.review_ancestors(&mut review);
-        review.set_horizon(Horizon {
+        review.set_chain_state(ChainState {
             height: Some(wallet.height()),
             now_unix: now_unix(),
             revealed: wallet.revealed(),

@@ -8,11 +8,13 @@ use std::{
 use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Psbt, Transaction, Txid},
-    psbt::{Horizon, Overrides, Review, Signer},
+    psbt::{ChainState, Overrides, Review, Signer},
     wallet::{Funding, Payment, Recipient},
 };
 
-use super::{HotError, HotWallet, Intent, Order, Prepared, Preview, attempts::Earlier, now_unix};
+use super::{
+    HotError, HotWallet, Intent, Order, Prepared, Preview, attempts::RequestOutcome, now_unix,
+};
 use crate::{
     explorer::{Explorer, ExplorerError},
     store::PaymentRow,
@@ -229,11 +231,11 @@ impl HotWallet {
     ///
     /// # Errors
     /// When the database fails.
-    pub async fn horizon(
+    pub async fn chain_state(
         &self,
         explorer: Option<&Explorer>,
         psbt: &Psbt,
-    ) -> Result<Horizon, HotError> {
+    ) -> Result<ChainState, HotError> {
         let locked = self.lock().await?;
         let (mut height, revealed) = (
             Some(locked.state.wallet.height()),
@@ -247,7 +249,7 @@ impl HotWallet {
                 None => None,
             };
         }
-        Ok(Horizon {
+        Ok(ChainState {
             height,
             now_unix: now_unix(),
             revealed,
@@ -286,8 +288,8 @@ impl HotWallet {
         let locked = self.lock().await?;
         Ok(
             match self.find_earlier(&locked.state.wallet, intent).await? {
-                Earlier::Paid(paid) => Some(*paid),
-                Earlier::Unpaid(_) => None,
+                RequestOutcome::Paid(paid) => Some(*paid),
+                RequestOutcome::Unpaid(_) => None,
             },
         )
     }

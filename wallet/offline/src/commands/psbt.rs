@@ -17,7 +17,7 @@ use synod_wallet_core::{
     bitcoin::{Psbt, bip32::Fingerprint, consensus::encode::serialize_hex},
     codes::MAX_IMAGE_BYTES,
     keystore::Revealed,
-    psbt::{self, Context, Horizon, Overrides},
+    psbt::{self, ChainState, Context, Overrides},
 };
 
 pub use self::{
@@ -152,11 +152,11 @@ pub struct FinalizeArgs {
 pub fn run(session: &Session, command: &PsbtCommand) -> Result<Output, Failure> {
     match command {
         PsbtCommand::Inspect(args) => {
-            inspect(session, args, read_psbt(&args.file)?, offline_horizon())
+            inspect(session, args, read_psbt(&args.file)?, offline_chain_state())
         }
         PsbtCommand::Verify(args) => verify(args),
         PsbtCommand::Sign(args) => {
-            run_sign(session, args, read_psbt(&args.file)?, offline_horizon())
+            run_sign(session, args, read_psbt(&args.file)?, offline_chain_state())
         }
         PsbtCommand::Combine(args) => combine(args),
         PsbtCommand::Finalize(args) => finalize(args, read_psbt(&args.file)?),
@@ -165,11 +165,11 @@ pub fn run(session: &Session, command: &PsbtCommand) -> Result<Output, Failure> 
 }
 
 /// Returns what a reviewer without a network knows: the time.
-pub fn offline_horizon() -> Horizon {
+pub fn offline_chain_state() -> ChainState {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    Horizon {
+    ChainState {
         now_unix: now.map_or(0, |since| since.as_secs()),
-        ..Horizon::default()
+        ..ChainState::default()
     }
 }
 
@@ -204,7 +204,7 @@ pub fn inspect(
     session: &Session,
     args: &InspectArgs,
     psbt: Psbt,
-    horizon: Horizon,
+    chain_state: ChainState,
 ) -> Result<Output, Failure> {
     let public = wallet_for(session, &psbt)?;
     let is_complete = psbt::finalize(psbt.clone()).is_ok();
@@ -217,7 +217,7 @@ pub fn inspect(
             revealed: Revealed::default(),
         },
     );
-    review.set_horizon(horizon);
+    review.set_chain_state(chain_state);
     if args.require_complete && !is_complete {
         return Err(Failure::new(
             Exit::Incomplete,

@@ -6,7 +6,7 @@ use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, EventStream};
 use crate::wallet::{
-    FullWalletEvent, FullWalletPaymentPage, MendPayment, Mending, PaymentBody, WalletPayment,
+    FeeBumpKind, FullWalletEvent, FullWalletPaymentPage, MendPayment, PaymentBody, WalletPayment,
     WalletPaymentPage,
 };
 
@@ -43,7 +43,7 @@ impl WalletClient {
     pub async fn mend_once(
         &self,
         name: &str,
-        (txid, mending): (HashHex, Mending),
+        (txid, mending): (HashHex, FeeBumpKind),
         how: &MendPayment,
         idempotency_key: &str,
     ) -> Result<PaymentBody, ClientError> {

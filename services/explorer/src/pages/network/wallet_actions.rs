@@ -2,7 +2,7 @@
 
 use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_api::wallet::{
-    CreatePayment, CreateWallet, DelegateStake, MendPayment, Mending, Recipient, UnbondStake,
+    CreatePayment, CreateWallet, DelegateStake, FeeBumpKind, MendPayment, Recipient, UnbondStake,
     UnlockWallet, WithdrawStake,
 };
 use synod_api::{AmountSat, WalletClient};
@@ -104,7 +104,7 @@ async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), 
         "bump" => {
             let txid = form.text("txid").parse().map_err(|_| invalid("txid"))?;
             wallets
-                .mend(wallet, (txid, Mending::Bump), &MendPayment::default())
+                .mend(wallet, (txid, FeeBumpKind::Bump), &MendPayment::default())
                 .await?;
         }
         _ => return stake(wallets, wallet, form).await,

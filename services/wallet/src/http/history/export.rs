@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug, Clone, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Wanted {
+pub(crate) struct ExportQuery {
     /// Sort order.
     #[serde(default)]
     #[param(inline)]
@@ -43,7 +43,7 @@ pub(crate) struct Wanted {
     operation_id = "exportHistory",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name."), Wanted),
+    params(("name" = String, Path, description = "The wallet's name."), ExportQuery),
     responses(
         (status = 200, description = "The CSV file.", body = String, content_type = "text/csv"),
         WalletProblem,
@@ -53,12 +53,12 @@ pub(crate) struct Wanted {
 pub(crate) async fn export(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    Query(wanted): Query<Wanted>,
+    Query(query): Query<ExportQuery>,
 ) -> Result<Response, ApiError> {
     let selection = Selection {
-        order: wanted.order,
-        since: date(wanted.since.as_deref())?,
-        until: date(wanted.until.as_deref())?,
+        order: query.order,
+        since: date(query.since.as_deref())?,
+        until: date(query.until.as_deref())?,
     };
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;

@@ -6,7 +6,7 @@ use axum::{
 };
 use synod_api::{
     HashHex,
-    wallet::{FullPaymentBody, MendPayment, Mending},
+    wallet::{FeeBumpKind, FullPaymentBody, MendPayment},
 };
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::hot::Intent;
@@ -35,7 +35,7 @@ use crate::{
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("txid" = HashHex, Path, description = "The unconfirmed transaction."),
-        ("mending" = inline(Mending), Path, description = "The action."),
+        ("mending" = inline(FeeBumpKind), Path, description = "The action."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
     ),
     request_body = MendPayment,
@@ -48,7 +48,7 @@ use crate::{
 )]
 pub(crate) async fn amend(
     State(state): State<AppState>,
-    Path(payment): Path<(String, HashHex, Mending)>,
+    Path(payment): Path<(String, HashHex, FeeBumpKind)>,
     headers: HeaderMap,
     Json(body): Json<MendPayment>,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {

@@ -3,7 +3,7 @@
 use axum::{extract::State, http::StatusCode};
 use synod_api::{
     HashHex,
-    wallet::{MendPayment, Mending, PsbtBody},
+    wallet::{FeeBumpKind, MendPayment, PsbtBody},
 };
 use synod_service::{ApiError, Json, Path};
 
@@ -27,7 +27,7 @@ use crate::{
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("txid" = HashHex, Path, description = "The unconfirmed transaction."),
-        ("mending" = inline(Mending), Path, description = "The action."),
+        ("mending" = inline(FeeBumpKind), Path, description = "The action."),
     ),
     request_body = MendPayment,
     responses(
@@ -38,7 +38,7 @@ use crate::{
 )]
 pub(crate) async fn amend_psbt(
     State(state): State<AppState>,
-    Path(payment): Path<(String, HashHex, Mending)>,
+    Path(payment): Path<(String, HashHex, FeeBumpKind)>,
     Json(body): Json<MendPayment>,
 ) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;

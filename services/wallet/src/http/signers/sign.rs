@@ -43,16 +43,16 @@ pub(crate) async fn sign_psbt(
     let (signer, mut psbt) = (fingerprint(&signer)?, read(&body.psbt)?);
     let wallet = state.wallets.find(&name).await?;
     state.wallets.prove_amounts(&wallet, &mut psbt).await?;
-    let horizon = wallet
+    let chain_state = wallet
         .hot()
-        .horizon(Some(state.wallets.explorer()), &psbt)
+        .chain_state(Some(state.wallets.explorer()), &psbt)
         .await;
-    let horizon = horizon.map_err(crate::error::of_hot)?;
+    let chain_state = chain_state.map_err(crate::error::of_hot)?;
     let signed = call_device(&state, move || {
         let descriptors = wallet.hot().descriptors();
         sign_on_device((signer, descriptors), psbt, |review| {
             let mut review = review.clone();
-            review.set_horizon(horizon);
+            review.set_chain_state(chain_state);
             check_unattended(&review)
         })
     });

@@ -183,7 +183,7 @@ fn sign(
         let approval = offline::Approval {
             allow: args.submit.allow,
             is_stdin_taken: args.is_stdin_taken(),
-            horizon: draft.horizon,
+            chain_state: draft.chain_state,
         };
         let (signed, warnings) = offline::sign(&hot.session, draft.psbt, approval)?;
         return Ok((signed.psbt, warnings));

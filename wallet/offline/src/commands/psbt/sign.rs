@@ -4,7 +4,7 @@ use serde_json::json;
 use synod_wallet_core::{
     bitcoin::Psbt,
     keystore::Keystore,
-    psbt::{self, Context, Horizon, Overrides, Permitted, PsbtError, Review, Signed},
+    psbt::{self, ApprovedPsbt, ChainState, Context, Overrides, PsbtError, Review, Signed},
 };
 
 use super::{
@@ -25,12 +25,12 @@ pub fn run_sign(
     session: &Session,
     args: &SignArgs,
     psbt: Psbt,
-    horizon: Horizon,
+    chain_state: ChainState,
 ) -> Result<Output, Failure> {
     let approval = Approval {
         allow: args.allow,
         is_stdin_taken: args.file == "-",
-        horizon,
+        chain_state,
     };
     if let Some(signer) = args.signer {
         return device::sign(session, args, signer, psbt, approval);
@@ -94,7 +94,7 @@ pub fn sign_with(
 }
 
 /// What may be signed, and its warnings.
-pub type Approved = (Permitted, Vec<String>);
+pub type Approved = (ApprovedPsbt, Vec<String>);
 
 /// Approves a review without prompting; any warning is a refusal.
 ///
@@ -125,7 +125,7 @@ pub struct Approval {
     /// Whether standard input carries data other than the password.
     pub is_stdin_taken: bool,
     /// What is known of the chain and the wallet.
-    pub horizon: Horizon,
+    pub chain_state: ChainState,
 }
 
 impl Approval {
@@ -145,7 +145,7 @@ impl Approval {
         session: &Session,
         review: &mut Review,
     ) -> Result<Vec<String>, Failure> {
-        review.set_horizon(self.horizon);
+        review.set_chain_state(self.chain_state);
         let refusals = review.refusals(self.allow.overrides());
         if !refusals.is_empty() {
             eprintln!("{}", render(review));

@@ -5,7 +5,7 @@ use bdk_wallet::{
     bitcoin::{Psbt, Sequence, absolute::LockTime},
 };
 
-use super::{Finding, Horizon, payment, reviewed};
+use super::{ChainState, Finding, payment, reviewed};
 use crate::{keys::ScriptKind, keystore::Revealed, wallet::tests::keys};
 
 const KIND: ScriptKind = ScriptKind::Wpkh;
@@ -13,7 +13,7 @@ const NOW: u32 = 1_800_000_000;
 
 fn warnings(psbt: &Psbt, height: Option<u32>, internal: u32) -> Vec<&'static str> {
     let mut review = reviewed(psbt, KIND, &[]);
-    review.set_horizon(Horizon {
+    review.set_chain_state(ChainState {
         height,
         now_unix: NOW.into(),
         revealed: Revealed {

@@ -13,7 +13,7 @@ use crate::{dates::utc, keystore::Revealed, text::counted, wallet::LOOKAHEAD};
 
 /// What a reviewer knows of the chain and of the wallet's addresses.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Horizon {
+pub struct ChainState {
     /// The height of the chain; `None` offline.
     pub height: Option<u32>,
     /// The current time (Unix seconds).
@@ -69,7 +69,7 @@ pub(super) fn lock_texts(transaction: &Transaction) -> Vec<String> {
 
 impl Review {
     /// Evaluates locks and address indexes again, with what is known of the chain and the wallet.
-    pub fn set_horizon(&mut self, horizon: Horizon) {
+    pub fn set_chain_state(&mut self, chain_state: ChainState) {
         self.findings.retain(|finding| {
             !matches!(
                 finding,
@@ -77,19 +77,19 @@ impl Review {
             )
         });
         self.notes.retain(|note| !note.ends_with(BEYOND_SYNC));
-        self.findings.extend(self.distant_lock(horizon));
+        self.findings.extend(self.distant_lock(chain_state));
         self.findings.extend(self.distant_delay());
-        self.check_indexes(horizon.revealed);
+        self.check_indexes(chain_state.revealed);
     }
 
-    fn distant_lock(&self, horizon: Horizon) -> Option<Finding> {
+    fn distant_lock(&self, chain_state: ChainState) -> Option<Finding> {
         let lock = absolute_lock(&self.psbt.unsigned_tx)?;
         let mut contracts = self.own_contracts.iter().flatten();
         if contracts.any(|contract| contract.requires_lock) {
             return None;
         }
-        let limit = match (lock, horizon.height) {
-            (LockTime::Seconds(_), _) => horizon.now_unix + DISTANT_SECONDS,
+        let limit = match (lock, chain_state.height) {
+            (LockTime::Seconds(_), _) => chain_state.now_unix + DISTANT_SECONDS,
             (_, Some(height)) => u64::from(height) + u64::from(DISTANT_BLOCKS),
             (_, None) => u64::from(self.proven_height()) + u64::from(DISTANT_BLOCKS_OFFLINE),
         };
