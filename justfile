@@ -6,7 +6,7 @@ default:
 ci:
     .ci/run
 
-# The same without referees and outside clients.
+# The same without Bitcoin Core's code and third-party clients.
 quick:
     ./test.sh --quick
 

@@ -11,7 +11,7 @@ cd "$(dirname "$0")"
 source testing/steps.sh
 
 workspace=(--workspace --locked)
-with_core=("${workspace[@]}" --features synod-referees/bitcoin-core)
+with_core=("${workspace[@]}" --features synod-differential/bitcoin-core)
 separate=(services/lightning testing/compat testing/fuzz)
 export SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug}
 # A short, seeded run shows that every target builds and starts; it needs no optimization.

@@ -5,7 +5,7 @@
 #   testing/fuzz/run.sh --build                  only builds
 #
 # Inputs that reach something new are kept under testing/fuzz/found/TARGET (not committed); seeds come
-# from testing/fuzz-targets/corpus. Needs a C++ compiler. With FUZZ_FEATURES=referees the target
+# from testing/fuzz-targets/corpus. Needs a C++ compiler. With FUZZ_FEATURES=differential the target
 # core_interpreter asks the code of Bitcoin Core beside ours. FUZZ_OPTIONS are passed to libFuzzer.
 set -euo pipefail
 cd "$(dirname "$0")"

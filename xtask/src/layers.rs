@@ -324,7 +324,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ("synod-features", &[]),
     ("xtask", &[]),
     (
-        "synod-referees",
+        "synod-differential",
         &[
             "synod-primitives",
             "synod-sigcheck",

@@ -35,7 +35,8 @@ pub use duty::{
 };
 pub use event::{Event, EventKind, NewestEvent, RemovalReason, Topic};
 pub use evidence::{
-    Contradiction, EvidenceBody, EvidencePage, EvidenceStatus, SubmitEvidence, SubmittedEvidence,
+    Contradiction, EvidenceBody, EvidenceKind, EvidencePage, EvidenceStatus, SubmitEvidence,
+    SubmittedEvidence,
 };
 pub use finality::{CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag};
 pub use members::{

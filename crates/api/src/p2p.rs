@@ -105,9 +105,13 @@ pub struct Announcement {
     pub transactions: Vec<HashHex>,
 }
 
+/// The released name of [`TransactionRequests`].
+pub use TransactionRequests as Wanted;
+
 /// What the receiver of an announcement requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Wanted {
+#[schema(as = Wanted)]
+pub struct TransactionRequests {
     /// Transactions to post to `/p2p/v1/push/transactions`.
     pub send: Vec<HashHex>,
     /// Transactions that are in flight from another peer, or whose parents are missing: to be

@@ -32,7 +32,7 @@ const TRUST_TIP: &str = "tip";
 
 /// How far the routes for tests control a node's clock and blocks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Steering {
+pub enum DevControl {
     /// Where blocks are signed, the clock cannot be moved.
     #[default]
     Off,
@@ -110,7 +110,7 @@ pub struct NodeConfig {
     pub extra_nonce: Option<u64>,
     /// Set by a program that runs the whole network in one process.
     #[serde(skip)]
-    pub steering: Steering,
+    pub dev_control: DevControl,
     /// Kept by a program that restarts the service within its process.
     #[serde(skip)]
     pub idempotency_keys: synod_service::IdempotencyKeys,
@@ -208,7 +208,7 @@ impl NodeConfig {
             allowed_origin: Vec::new(),
             dev: false,
             extra_nonce: None,
-            steering: Steering::Off,
+            dev_control: DevControl::Off,
             idempotency_keys: synod_service::IdempotencyKeys::default(),
             trust_checkpoint: Vec::new(),
             threads: None,

@@ -19,7 +19,7 @@ use synod_primitives::{Height, PeerId};
 
 use self::stability::Stability;
 use crate::clock;
-use crate::config::Steering;
+use crate::config::DevControl;
 use crate::http::chain::is_syncing;
 use crate::locks::lock;
 use crate::state::AppState;
@@ -165,7 +165,7 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
     } else if !is_syncing(state, &view) {
         let stall = consensus::stall(&state.spec, &view, monitor.started, now);
         // No block is due unless it is requested.
-        let stall = stall.filter(|_| state.stake.steering != Steering::OnRequest);
+        let stall = stall.filter(|_| state.stake.dev_control != DevControl::OnRequest);
         let lag = consensus::finality_lag(&state.spec, &view);
         all.extend([(Kind::Halted, stall), (Kind::FinalityLag, lag)]);
     }

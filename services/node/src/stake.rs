@@ -23,7 +23,7 @@ use synod_ledger::StakeRules;
 use synod_node_core::MemberDuties;
 use tokio::sync::{mpsc, watch};
 
-use crate::config::Steering;
+use crate::config::DevControl;
 
 pub(crate) use bootstrap::seal_bootstrap_paying;
 pub use bootstrap::{BootstrapError, seal_bootstrap};
@@ -42,7 +42,7 @@ const MAX_OUTGOING: usize = 1024;
 #[derive(Clone)]
 pub struct StakeState {
     /// How far tests control the clock and the blocks.
-    pub(crate) steering: Steering,
+    pub(crate) dev_control: DevControl,
     /// The last slot for which a test has requested a block.
     pub(crate) requested_slot: Arc<AtomicU64>,
     /// What validators should sign.
@@ -140,7 +140,7 @@ pub fn connect(
     spec: &ChainSpec,
     saved: Option<&Bytes>,
     member: Option<MemberDuties>,
-    steering: Steering,
+    dev_control: DevControl,
     now_ms: u64,
 ) -> (EngineDriver, StakeChannels) {
     let (outgoing, peer_messages) = mpsc::channel(MAX_OUTGOING);
@@ -150,7 +150,7 @@ pub fn connect(
         evidence: Arc::new(EvidencePool::restore(spec.chain_id().0, saved)),
         slots: SlotSchedule::of_spec(spec),
         has_messages: spec.consensus.engine.kind().is_sealed(),
-        steering,
+        dev_control,
         requested_slot: Arc::default(),
         peer_messages: Arc::default(),
         outgoing,

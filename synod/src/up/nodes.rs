@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 use synod_api::{NodeClient, Payout};
 use synod_node::app::TOKEN_FILE;
-use synod_node::config::Steering;
+use synod_node::config::DevControl;
 use synod_node::{NodeConfig, OpenedNode};
 use synod_service::DataDir;
 use tokio::sync::mpsc;
@@ -128,10 +128,10 @@ fn config(data: &DataDir, network: &Network, index: u16, payout: &Payout) -> Res
     config.idempotency_keys = network.memory.idempotency_keys(&config.data);
     config.allowed_origin.clone_from(&network.allowed_origins);
     token::of_service(data.path(), &config.data.join(TOKEN_FILE))?;
-    config.steering = if network.is_manual {
-        Steering::OnRequest
+    config.dev_control = if network.is_manual {
+        DevControl::OnRequest
     } else {
-        Steering::Clock
+        DevControl::Clock
     };
     // Sides of a partition mine different blocks, and yet the same ones in each run.
     config.extra_nonce = Some(u64::from(index) << 32);

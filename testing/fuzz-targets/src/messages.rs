@@ -64,7 +64,7 @@ const BODIES: &[fn(&[u8])] = &[
     round_trip::<miner::MinerStatus>,
     round_trip::<wallet::BalanceBody>,
     round_trip::<Problem>,
-    round_trip::<p2p::Wanted>,
+    round_trip::<p2p::TransactionRequests>,
     round_trip::<p2p::CompactAnswer>,
     round_trip::<p2p::Posted>,
     round_trip::<p2p::Addresses>,

@@ -12,7 +12,7 @@ static TARGET: OnceLock<Target> = OnceLock::new();
 
 fn target() -> Target {
     let name = std::env::var("FUZZ_TARGET").unwrap_or_default();
-    #[cfg(feature = "referees")]
+    #[cfg(feature = "differential")]
     if name == "core_interpreter" {
         return core_interpreter;
     }
@@ -25,12 +25,12 @@ fn target() -> Target {
 }
 
 /// Bitcoin Core's own code has the same verdict on any spend.
-#[cfg(feature = "referees")]
+#[cfg(feature = "differential")]
 fn core_interpreter(bytes: &[u8]) {
-    use synod_referees::judge::{Case, Tally};
+    use synod_differential::compare::{Case, Tally};
     use synod_script::template::ANCHOR_PROGRAM;
     let (tx, spent, flags) = synod_fuzz_targets::spend(bytes);
-    // The one rule that changed between the code of the referee and version 28.
+    // The one rule that changed between Core 26, whose code is linked, and Core 28.
     if spent.script_pubkey.as_bytes().ends_with(&ANCHOR_PROGRAM) {
         return;
     }
@@ -38,7 +38,7 @@ fn core_interpreter(bytes: &[u8]) {
         tx,
         spent: vec![spent],
     };
-    Tally::default().judge(&case, &[flags]);
+    Tally::default().compare(&case, &[flags]);
 }
 
 fuzz_target!(|bytes: &[u8]| TARGET.get_or_init(target)(bytes));

@@ -25,7 +25,7 @@ pub struct EvidenceBody {
     /// HASH160 of the key as bonds name it.
     pub delegate: KeyHashHex,
     /// How the statements contradict each other.
-    pub contradiction: Contradiction,
+    pub contradiction: EvidenceKind,
     /// The slot of the first sealed block, or the target epoch of the first vote.
     pub first_at: u64,
     /// The slot or target epoch of the second statement.
@@ -45,12 +45,16 @@ pub struct EvidenceBody {
 /// How two statements contradict each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Contradiction {
+#[schema(as = Contradiction)]
+pub enum EvidenceKind {
     /// Two blocks of one slot, or two of which the later denies the earlier.
     Seals,
     /// A double vote (two for one target epoch) or a surround vote.
     Votes,
 }
+
+/// The released name of [`EvidenceKind`].
+pub use EvidenceKind as Contradiction;
 
 /// The status of a piece of evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]

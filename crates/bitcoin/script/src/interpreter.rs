@@ -11,8 +11,8 @@ mod locktime;
 mod machine;
 mod multisig;
 mod script_code;
-mod shuffle;
 mod stack;
+mod stack_ops;
 mod taproot;
 mod witness;
 

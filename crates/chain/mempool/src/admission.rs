@@ -3,6 +3,7 @@
 //! The checks run in Core's order, the cheap ones first and scripts last (attack catalogue
 //! M15), so that the same transaction is refused with the same code.
 
+mod batch;
 mod candidate;
 mod chain_limits;
 mod fees;
@@ -11,7 +12,6 @@ mod replacement;
 mod scripts;
 mod stages;
 mod standard;
-mod together;
 mod truc;
 
 pub(crate) use candidate::{AdmissionContext, Candidate};

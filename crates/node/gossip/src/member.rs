@@ -8,7 +8,7 @@
 //!
 //! Security: a signature also covers the chain, the receiver, its run and a sequence number, so a
 //! request cannot be replayed, neither to the same node, nor after its restart, nor to another one.
-//! The format is in `docs/adr/0010-members-sign-what-they-say.md`.
+//! The format is in `docs/adr/0010-members-sign-requests-and-responses.md`.
 //!
 //! [`MemberHello`]: synod_api::p2p::MemberHello
 

@@ -4,7 +4,6 @@
 
 mod announcements;
 pub mod clocks;
-mod conduct;
 mod connections;
 pub mod eviction;
 mod inbound;
@@ -12,6 +11,7 @@ mod members;
 mod peer;
 mod peers;
 pub(crate) mod penalty;
+mod scoring;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;

@@ -88,7 +88,7 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         &spec,
         evidence.as_ref(),
         member,
-        config.steering,
+        config.dev_control,
         clock::now_ms(),
     );
     let Running {

@@ -19,8 +19,8 @@ use synod_service::docs::with_problems;
 use synod_service::{ApiError, Token, idempotent, routes};
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::config::Steering;
-use crate::http::problems::{LoopbackProblem, SteeringProblem};
+use crate::config::DevControl;
+use crate::http::problems::{DevControlProblem, LoopbackProblem};
 use crate::state::AppState;
 
 /// What these routes have changed.
@@ -84,11 +84,11 @@ fn step_routes() -> OpenApiRouter<AppState> {
 
 /// Refuses to move a clock that the rest of the network does not share.
 fn check_shared_clock(state: &AppState) -> Result<(), ApiError> {
-    if state.stake.steering != Steering::Off {
+    if state.stake.dev_control != DevControl::Off {
         return Ok(());
     }
     let detail = "The clock can only be moved in a network of `synod up`, whose services share it.";
-    Err(SteeringProblem::OwnClock.error(detail))
+    Err(DevControlProblem::OwnClock.error(detail))
 }
 
 fn on_loopback(routes: OpenApiRouter<AppState>) -> OpenApiRouter<AppState> {

@@ -182,7 +182,7 @@ synod_service::problems! {
     }
 
     /// Why a test cannot move the clock or request blocks.
-    SteeringProblem {
+    DevControlProblem {
         /// The node does not run under `synod up`
         OwnClock = 409 => "clock-not-shared",
         /// The network's engine has no slots

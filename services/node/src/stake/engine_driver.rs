@@ -18,7 +18,7 @@ use super::EVIDENCE_RECORD;
 use super::StakeState;
 use super::messages::{Outgoing, encode_engine};
 use crate::clock;
-use crate::config::Steering;
+use crate::config::DevControl;
 
 /// The most blocks that are searched for unbonding stake at the start, which takes a few seconds at
 /// most.
@@ -154,7 +154,7 @@ impl EngineDriver {
     }
 
     fn is_on_request(&self) -> bool {
-        self.stake.steering == Steering::OnRequest
+        self.stake.dev_control == DevControl::OnRequest
     }
 
     fn process_output(

@@ -2,7 +2,7 @@
 
 use synod_api::HashHex;
 use synod_api::node::{
-    Contradiction, DelegateStatus, DutiesQuery, EvidenceStatus, OutputStatus, SealDuty,
+    DelegateStatus, DutiesQuery, EvidenceKind, EvidenceStatus, OutputStatus, SealDuty,
     SubmitEvidence,
 };
 use synod_fixtures::Key;
@@ -104,7 +104,7 @@ async fn a_planted_equivocator_is_slashed_by_the_next_block_and_never_seals_agai
     .await;
     let known = node.open_client.evidence().await.expect("a page").evidence;
     assert_eq!(known[0].delegate, delegate(1));
-    assert_eq!(known[0].contradiction, Contradiction::Seals);
+    assert_eq!(known[0].contradiction, EvidenceKind::Seals);
     assert_eq!((known[0].first_at, known[0].second_at), (slot, slot));
     assert_eq!(known[0].status, EvidenceStatus::Open);
     // Whoever is shown the evidence takes it, once.

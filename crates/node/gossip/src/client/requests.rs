@@ -9,8 +9,8 @@ use synod_api::HashHex;
 use synod_api::node::BlockRef;
 use synod_api::p2p::{
     Addresses, Announcement, BlockTransactionsRequest, BlocksRequest, CompactAnswer, Handshake,
-    HeadersRequest, MAX_ADDRESSES, MAX_JSON_BYTES, MessagesTaken, Posted, TransactionsRequest,
-    Wanted,
+    HeadersRequest, MAX_ADDRESSES, MAX_JSON_BYTES, MessagesTaken, Posted, TransactionRequests,
+    TransactionsRequest,
 };
 use synod_primitives::{BlockHash, Header, Txid, Wtxid};
 
@@ -119,7 +119,7 @@ impl PeerClient {
         let announcement = Announcement {
             transactions: wtxids_to_hex(wtxids),
         };
-        let wanted: Wanted = self.post_for_json("announce", &announcement).await?;
+        let wanted: TransactionRequests = self.post_for_json("announce", &announcement).await?;
         Ok(AnnouncementReply {
             send: wtxids_from_hex(&wanted.send),
             retry: wtxids_from_hex(&wanted.retry),
@@ -134,7 +134,7 @@ impl PeerClient {
         &self,
         raws: &[Bytes],
     ) -> Result<TransactionsReply, ClientError> {
-        let wanted: Wanted = self.post_frames("push/transactions", raws).await?;
+        let wanted: TransactionRequests = self.post_frames("push/transactions", raws).await?;
         let parents = wanted.parents.iter();
         Ok(TransactionsReply {
             retry: wtxids_from_hex(&wanted.retry),

@@ -4,7 +4,7 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use synod_api::node::{Contradiction, EvidenceBody, EvidenceStatus};
+use synod_api::node::{EvidenceBody, EvidenceKind, EvidenceStatus};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
@@ -102,8 +102,8 @@ impl EvidenceRow {
             format!("{first}, {second}")
         };
         let offence = match body.contradiction {
-            Contradiction::Seals => format!("{} {at}", t.two_seals),
-            Contradiction::Votes => format!("{} {at}", t.two_votes),
+            EvidenceKind::Seals => format!("{} {at}", t.two_seals),
+            EvidenceKind::Votes => format!("{} {at}", t.two_votes),
         };
         let (class, words) = match body.status {
             EvidenceStatus::Open => ("pending", t.evidence_open),

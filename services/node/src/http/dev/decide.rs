@@ -10,9 +10,9 @@ use synod_service::{ApiError, Json};
 use tokio::time::{Instant, timeout};
 
 use crate::clock;
-use crate::config::Steering;
+use crate::config::DevControl;
 use crate::http::error;
-use crate::http::problems::SteeringProblem;
+use crate::http::problems::DevControlProblem;
 use crate::state::AppState;
 
 /// How long the members may take for the blocks of one request.
@@ -28,14 +28,14 @@ const DECISION_POLL: Duration = Duration::from_millis(500);
                    given height. Send the same request to all members. Only under `bft`, `raft` and `paxos`.",
     security(("bearer" = [])),
     request_body = DevDecide,
-    responses((status = 204, description = "The chain has that height"), SteeringProblem)
+    responses((status = 204, description = "The chain has that height"), DevControlProblem)
 )]
 pub(crate) async fn decide_blocks(
     State(state): State<AppState>,
     Json(request): Json<DevDecide>,
 ) -> Result<StatusCode, ApiError> {
     if !state.spec.consensus.engine.kind().has_members {
-        return Err(SteeringProblem::NoMembers.error("This network's engine has no members."));
+        return Err(DevControlProblem::NoMembers.error("This network's engine has no members."));
     }
     decide_up_to(&state, request.height).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -45,7 +45,7 @@ pub(crate) async fn decide_blocks(
 pub(super) async fn decide_up_to(state: &AppState, height: u32) -> Result<(), ApiError> {
     let mut tips = state.chain.tip_changes();
     let deadline = Instant::now() + DECISION_LIMIT;
-    let moves_clock = state.stake.steering == Steering::OnRequest;
+    let moves_clock = state.stake.dev_control == DevControl::OnRequest;
     while state.chain.view().height.0 < height {
         if Instant::now() >= deadline {
             let detail = "Timed out waiting for the members to finalize the blocks.";

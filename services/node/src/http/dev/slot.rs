@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::clock;
 use crate::http::error;
-use crate::http::problems::SteeringProblem;
+use crate::http::problems::DevControlProblem;
 use crate::state::AppState;
 
 /// How long validators have for the duties of a slot. One that is stopped or refuses misses the slot.
@@ -27,7 +27,7 @@ const DUTY_POLL: Duration = Duration::from_millis(1);
                    Only for `pos` and `dpos` under `synod up`.",
     security(("bearer" = [])),
     request_body = DevForward,
-    responses((status = 200, description = "The clock", body = DevClock), SteeringProblem)
+    responses((status = 200, description = "The clock", body = DevClock), DevControlProblem)
 )]
 pub(crate) async fn run_slot(
     State(state): State<AppState>,
@@ -35,7 +35,7 @@ pub(crate) async fn run_slot(
 ) -> Result<Json<DevClock>, ApiError> {
     super::check_shared_clock(&state)?;
     let Some(slots) = state.stake.slots else {
-        return Err(SteeringProblem::NoSlots.error("This network's engine has no slots."));
+        return Err(DevControlProblem::NoSlots.error("This network's engine has no slots."));
     };
     let since_ms = (u64::from(request.unix) * 1000).saturating_sub(slots.start_ms);
     let slot = since_ms / slots.slot_ms + 1;

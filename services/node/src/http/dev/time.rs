@@ -6,7 +6,7 @@ use synod_api::node::{DevClock, DevForward, DevTime};
 use synod_service::{ApiError, Json};
 
 use crate::clock;
-use crate::http::problems::SteeringProblem;
+use crate::http::problems::DevControlProblem;
 use crate::state::AppState;
 
 /// Shows the clock.
@@ -47,7 +47,7 @@ pub(crate) async fn set_time(Json(request): Json<DevTime>) -> StatusCode {
                    keeps running. Only under `synod up`, where all nodes and validators share the clock.",
     security(("bearer" = [])),
     request_body = DevForward,
-    responses((status = 200, description = "The clock", body = DevClock), SteeringProblem)
+    responses((status = 200, description = "The clock", body = DevClock), DevControlProblem)
 )]
 pub(crate) async fn forward_time(
     State(state): State<AppState>,

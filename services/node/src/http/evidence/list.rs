@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use synod_api::node::{Contradiction, EvidenceBody, EvidencePage, EvidenceStatus};
+use synod_api::node::{EvidenceBody, EvidenceKind, EvidencePage, EvidenceStatus};
 use synod_api::{HashHex, HexBytes, KeyHashHex};
 use synod_seal::{Evidence, SealKey, Statement, find_seal};
 use synod_service::page::{ALL, CursorGone, PageQuery};
@@ -96,10 +96,10 @@ pub(super) fn delegate(key: &SealKey) -> KeyHashHex {
     KeyHashHex::from_bytes(key.delegate_hash().0)
 }
 
-fn contradiction(evidence: &Evidence) -> Contradiction {
+fn contradiction(evidence: &Evidence) -> EvidenceKind {
     match evidence.first {
-        Statement::Block(_) => Contradiction::Seals,
-        Statement::Vote(_) => Contradiction::Votes,
+        Statement::Block(_) => EvidenceKind::Seals,
+        Statement::Vote(_) => EvidenceKind::Votes,
     }
 }
 

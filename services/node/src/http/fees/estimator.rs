@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::clock;
-use crate::config::Steering;
+use crate::config::DevControl;
 use crate::http::mempool::read;
 use crate::state::AppState;
 
@@ -48,7 +48,7 @@ impl Estimator {
             let mempool = read(state);
             (mempool.generation(), mempool.len())
         };
-        let may_lag = state.stake.steering == Steering::Off || entries > MAX_CURRENT_ENTRIES;
+        let may_lag = state.stake.dev_control == DevControl::Off || entries > MAX_CURRENT_ENTRIES;
         let is_valid =
             |it: &&Estimated| it.generation == generation || (may_lag && it.at.elapsed() < MAX_AGE);
         if let Some(estimated) = last.as_ref().filter(is_valid) {

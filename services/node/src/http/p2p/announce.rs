@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use synod_api::HashHex;
-use synod_api::p2p::{Announcement, MAX_ANNOUNCED_TRANSACTIONS, Wanted};
+use synod_api::p2p::{Announcement, MAX_ANNOUNCED_TRANSACTIONS, TransactionRequests};
 use synod_primitives::Wtxid;
 use synod_service::{ApiError, Json};
 
@@ -19,7 +19,7 @@ use crate::state::AppState;
                    was asked for them.",
     request_body = Announcement,
     responses(
-        (status = 200, description = "The transactions to post and to announce again", body = Wanted),
+        (status = 200, description = "The transactions to post and to announce again", body = TransactionRequests),
         SessionProblem,
     )
 )]
@@ -27,7 +27,7 @@ pub(crate) async fn handle_announcement(
     State(state): State<AppState>,
     PeerSession(peer): PeerSession,
     Json(announcement): Json<Announcement>,
-) -> Result<Json<Wanted>, ApiError> {
+) -> Result<Json<TransactionRequests>, ApiError> {
     if announcement.transactions.len() > MAX_ANNOUNCED_TRANSACTIONS {
         return Err(ApiError::bad_request(
             "Too many transactions are announced at once.",
@@ -43,7 +43,7 @@ pub(crate) async fn handle_announcement(
         .registry()
         .count_traffic(peer, 32 * wtxids.len(), 0);
     let wanted = state.peers.relay().handle_announcement(peer, &wtxids);
-    Ok(Json(Wanted {
+    Ok(Json(TransactionRequests {
         send: hex(&wanted.send),
         retry: hex(&wanted.retry),
         parents: Vec::new(),

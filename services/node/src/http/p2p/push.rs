@@ -2,7 +2,9 @@
 
 use axum::extract::State;
 use synod_api::HashHex;
-use synod_api::p2p::{MAX_REQUESTED_BLOCKS, MAX_REQUESTED_TRANSACTIONS, Posted, Wanted};
+use synod_api::p2p::{
+    MAX_REQUESTED_BLOCKS, MAX_REQUESTED_TRANSACTIONS, Posted, TransactionRequests,
+};
 use synod_gossip::wire::{self, WireError};
 use synod_service::{ApiError, Json};
 
@@ -71,7 +73,7 @@ pub(crate) async fn handle_blocks(
                    little-endian.",
     request_body(content = Vec<u8>, content_type = "application/octet-stream"),
     responses(
-        (status = 200, description = "Transactions to announce again, and parents to post", body = Wanted),
+        (status = 200, description = "Transactions to announce again, and parents to post", body = TransactionRequests),
         SessionProblem,
     )
 )]
@@ -79,13 +81,13 @@ pub(crate) async fn handle_transactions(
     State(state): State<AppState>,
     PeerSession(peer): PeerSession,
     BinaryBody(body): BinaryBody,
-) -> Result<Json<Wanted>, ApiError> {
+) -> Result<Json<TransactionRequests>, ApiError> {
     state.peers.registry().count_traffic(peer, body.len(), 0);
     let raws =
         wire::read_frames(body, MAX_REQUESTED_TRANSACTIONS).map_err(|error| refused(&error))?;
     let outcome = state.peers.relay().handle_transactions(peer, raws).await;
     let parents = outcome.parents.iter();
-    Ok(Json(Wanted {
+    Ok(Json(TransactionRequests {
         send: Vec::new(),
         retry: hex(&outcome.retry),
         parents: parents

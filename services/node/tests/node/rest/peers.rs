@@ -1,11 +1,11 @@
 //! The peer protocol, between real nodes and against fake peers.
 
+mod announcements;
 mod backlog;
 mod hostile;
 mod ipv6;
 mod limits;
 mod members;
-mod news;
 mod orphans;
 mod rows;
 mod sealed;

@@ -3,7 +3,7 @@
 mod blocks;
 mod branches;
 mod chain;
+mod invalid_requests;
 mod mempool;
-mod questions;
 mod templates;
 mod transactions;

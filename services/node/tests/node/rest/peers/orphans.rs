@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 use synod_api::HashHex;
-use synod_api::p2p::{Announcement, TransactionsRequest, Wanted};
+use synod_api::p2p::{Announcement, TransactionRequests, TransactionsRequest};
 use synod_gossip::wire;
 use synod_gossip::wire::StreamMessage;
 use synod_primitives::Transaction;
@@ -127,9 +127,9 @@ async fn a_peer_that_lacks_the_parents_of_what_it_is_sent_gets_them() {
     let wanted = wtxid(&child);
     let announce = async move |Json(news): Json<Announcement>| {
         let is_wanted = |it: &HashHex| *it == wanted;
-        Json(Wanted {
+        Json(TransactionRequests {
             send: news.transactions.into_iter().filter(is_wanted).collect(),
-            ..Wanted::default()
+            ..TransactionRequests::default()
         })
     };
     let sent = Arc::new(Mutex::new(Vec::new()));
@@ -143,9 +143,9 @@ async fn a_peer_that_lacks_the_parents_of_what_it_is_sent_gets_them() {
             Vec::new()
         };
         notes.lock().expect("a list").push(body);
-        Json(Wanted {
+        Json(TransactionRequests {
             parents: missing,
-            ..Wanted::default()
+            ..TransactionRequests::default()
         })
     };
     let router = axum::Router::new()

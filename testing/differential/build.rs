@@ -5,7 +5,7 @@ fn main() {}
 
 #[cfg(feature = "bitcoin-core")]
 fn main() {
-    println!("cargo:rerun-if-changed=core/referee.cpp");
+    println!("cargo:rerun-if-changed=core/shim.cpp");
     println!("cargo:rerun-if-changed=build.rs");
     let core = core_sources();
     // Parts of Core that libbitcoinconsensus leaves out.
@@ -21,9 +21,9 @@ fn main() {
         .warnings(false)
         .include(&core)
         .include(core.join("secp256k1/include"))
-        .file("core/referee.cpp")
+        .file("core/shim.cpp")
         .files(parts.map(|part| core.join(part)))
-        .compile("referee");
+        .compile("shim");
 }
 
 /// Finds the sources in the package that cargo downloaded for the dependency.

@@ -1,4 +1,4 @@
-//! Validators that are away, that come back, and that run twice.
+//! Validators that are offline, that return, and that run twice.
 
 use synod_api::NodeClient;
 use synod_harness::until;

@@ -1,4 +1,4 @@
-//! Transactions and blocks on their way, and addresses.
+//! The relay of transactions, blocks and peer addresses.
 
 use bytes::Bytes;
 use serde_json::json;

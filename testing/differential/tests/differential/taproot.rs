@@ -1,12 +1,12 @@
 //! Taproot spends whose shape is at an edge: control blocks, annexes, keys of unknown kinds,
 //! opcodes that succeed.
 
+use synod_differential::bench::{Bench, SETS};
+use synod_differential::compare::Case;
+use synod_differential::lock::{self, Lock, Unlock};
+use synod_differential::script::{Argument, Puzzle, Version};
+use synod_differential::spend;
 use synod_primitives::{Amount, Script, Transaction, TxIn, TxOut, Witness};
-use synod_referees::bench::{Bench, SETS};
-use synod_referees::judge::Case;
-use synod_referees::lock::{self, Lock, Unlock};
-use synod_referees::script::{Argument, Puzzle, Version};
-use synod_referees::spend;
 
 /// The bytes of a control block without a path, and of each step.
 const CONTROL_SIZE: usize = 33;
@@ -58,14 +58,14 @@ fn control_blocks_of_every_length() {
             let mut bytes = control.clone();
             bytes.resize(length, 7);
             let case = with_witness(&output, &[script.clone(), bytes]);
-            bench.tally.judge(&case, &SETS);
+            bench.tally.compare(&case, &SETS);
         }
         for at in 0..control.len().min(CONTROL_SIZE + STEP_SIZE) {
             for flip in [1, 2, 0x40, 0x80] {
                 let mut bytes = control.clone();
                 bytes[at] ^= flip;
                 let case = with_witness(&output, &[script.clone(), bytes]);
-                bench.tally.judge(&case, &SETS);
+                bench.tally.compare(&case, &SETS);
             }
         }
     }
@@ -87,14 +87,14 @@ fn annexes_of_every_shape() {
             vec![first.to_vec(), script.clone(), control.clone()],
         ];
         for items in spends {
-            bench.tally.judge(&with_witness(&output, &items), &SETS);
+            bench.tally.compare(&with_witness(&output, &items), &SETS);
             for second in annexes {
                 let items = [&items[..], &[second.to_vec()]].concat();
-                bench.tally.judge(&with_witness(&output, &items), &SETS);
+                bench.tally.compare(&with_witness(&output, &items), &SETS);
             }
         }
     }
-    bench.tally.judge(&with_witness(&output, &[]), &SETS);
+    bench.tally.compare(&with_witness(&output, &[]), &SETS);
     bench.tally.print("annexes");
     assert!(bench.tally.valid() > 0 && bench.tally.verdicts.len() > 2);
 }
@@ -131,7 +131,7 @@ fn keys_of_every_length_in_tapscript() {
                         script: script.to_vec(),
                         arguments: vec![first, Argument::Data(key.clone())],
                     };
-                    bench.judge_puzzle(Version::Tap, puzzle);
+                    bench.compare_puzzle(Version::Tap, puzzle);
                 }
             }
         }
@@ -155,9 +155,9 @@ fn opcodes_that_succeed_wherever_they_stand() {
             &[0x4d, 0x01, 0x00, opcode, 0x51],
         ];
         for script in scripts {
-            bench.judge(Version::Tap, script.to_vec(), vec![]);
-            bench.judge(Version::Tap, script.to_vec(), vec![vec![1], vec![7; 521]]);
-            bench.judge(Version::Tap, script.to_vec(), vec![vec![]; 1_001]);
+            bench.compare(Version::Tap, script.to_vec(), vec![]);
+            bench.compare(Version::Tap, script.to_vec(), vec![vec![1], vec![7; 521]]);
+            bench.compare(Version::Tap, script.to_vec(), vec![vec![]; 1_001]);
         }
     }
     bench.tally.print("opcodes that succeed");
@@ -186,7 +186,7 @@ fn leaves_of_unknown_versions_are_not_run() {
             };
             let lock = Lock { output, unlock };
             let case = spend::spend(&mut bench.random, &bench.signer, &[lock]);
-            bench.tally.judge(&case, &SETS);
+            bench.tally.compare(&case, &SETS);
         }
     }
     bench.tally.print("leaves of unknown versions");

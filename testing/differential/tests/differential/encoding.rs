@@ -5,11 +5,11 @@ use bitcoin::hashes::Hash;
 use bitcoin::sighash::{Annex, EcdsaSighashType, Prevouts, SighashCache, TapSighashType};
 use bitcoin::taproot::TapLeafHash;
 use bytes::Bytes;
+use synod_differential::compare::Case;
+use synod_differential::random::Random;
+use synod_differential::signer::Signer;
+use synod_differential::{core, rounds, spend};
 use synod_primitives::Transaction;
-use synod_referees::judge::Case;
-use synod_referees::random::Random;
-use synod_referees::signer::Signer;
-use synod_referees::{core, rounds, spend};
 use synod_script::sighash::annex_hash;
 use synod_script::{
     LeafPosition, SpendContext, TaprootSpend, legacy_sighash, segwit_v0_sighash, taproot_sighash,

@@ -3,7 +3,7 @@
 use synod_primitives::{Amount, Script, TxOut, Witness};
 use synod_script::Flags;
 
-use crate::judge::{Case, Tally};
+use crate::compare::{Case, Tally};
 use crate::lock::{self, Lock, Unlock};
 use crate::random::Random;
 use crate::script::{Puzzle, Version};
@@ -35,15 +35,15 @@ impl Bench {
     }
 
     /// Compares the results for a script with byte arguments.
-    pub fn judge(&mut self, version: Version, script: Vec<u8>, arguments: Vec<Vec<u8>>) {
-        self.judge_puzzle(version, Puzzle::new(script, arguments));
+    pub fn compare(&mut self, version: Version, script: Vec<u8>, arguments: Vec<Vec<u8>>) {
+        self.compare_puzzle(version, Puzzle::new(script, arguments));
     }
 
     /// Compares the results for a script with its arguments.
-    pub fn judge_puzzle(&mut self, version: Version, puzzle: Puzzle) {
+    pub fn compare_puzzle(&mut self, version: Version, puzzle: Puzzle) {
         let lock = lock::of_version(&mut self.random, &self.signer, version, puzzle);
         let case = spend::spend(&mut self.random, &self.signer, &[lock]);
-        self.tally.judge(&case, &SETS);
+        self.tally.compare(&case, &SETS);
     }
 
     /// Makes a transaction of one input for a locking script that nothing was signed for.

@@ -9,30 +9,26 @@ use synod_primitives::{Transaction, TxOut};
 use synod_script::Flags;
 
 #[repr(C)]
-struct RefereeSpend {
+struct ShimSpend {
     opaque: [u8; 0],
 }
 
 unsafe extern "C" {
-    fn referee_spend_new(
+    fn shim_spend_new(
         tx: *const u8,
         tx_length: usize,
         spent: *const u8,
         spent_length: usize,
-    ) -> *mut RefereeSpend;
-    fn referee_spend_free(spend: *mut RefereeSpend);
-    fn referee_spend_verify(
-        spend: *const RefereeSpend,
-        input: c_uint,
-        flags: c_uint,
-    ) -> *const c_char;
-    fn referee_spend_sigop_cost(spend: *const RefereeSpend, flags: c_uint) -> c_ulonglong;
-    fn referee_decode(bytes: *const u8, length: usize, txid: *mut u8, wtxid: *mut u8) -> c_int;
-    fn referee_sigops(bytes: *const u8, length: usize, accurate: c_int) -> c_uint;
-    fn referee_form(bytes: *const u8, length: usize) -> c_uint;
-    fn referee_check_transaction(bytes: *const u8, length: usize) -> *const c_char;
-    fn referee_block(bytes: *const u8, length: usize, out: *mut BlockFacts) -> c_int;
-    fn referee_target(bits: c_uint, target: *mut u8, again: *mut c_uint) -> c_int;
+    ) -> *mut ShimSpend;
+    fn shim_spend_free(spend: *mut ShimSpend);
+    fn shim_spend_verify(spend: *const ShimSpend, input: c_uint, flags: c_uint) -> *const c_char;
+    fn shim_spend_sigop_cost(spend: *const ShimSpend, flags: c_uint) -> c_ulonglong;
+    fn shim_decode(bytes: *const u8, length: usize, txid: *mut u8, wtxid: *mut u8) -> c_int;
+    fn shim_sigops(bytes: *const u8, length: usize, accurate: c_int) -> c_uint;
+    fn shim_form(bytes: *const u8, length: usize) -> c_uint;
+    fn shim_check_transaction(bytes: *const u8, length: usize) -> *const c_char;
+    fn shim_block(bytes: *const u8, length: usize, out: *mut BlockFacts) -> c_int;
+    fn shim_target(bits: c_uint, target: *mut u8, again: *mut c_uint) -> c_int;
 }
 
 /// What Core computes for a block without context; hashes are in internal byte order.
@@ -59,7 +55,7 @@ pub fn check_transaction(tx: &Transaction) -> String {
     assert!(bitcoinconsensus::version() > 0);
     let raw = tx.raw();
     // SAFETY: the range is valid for the call; the text is copied before the next one.
-    let text = unsafe { CStr::from_ptr(referee_check_transaction(raw.as_ptr(), raw.len())) };
+    let text = unsafe { CStr::from_ptr(shim_check_transaction(raw.as_ptr(), raw.len())) };
     text.to_str().expect("ASCII").to_owned()
 }
 
@@ -69,7 +65,7 @@ pub fn block(bytes: &[u8]) -> Option<BlockFacts> {
     assert!(bitcoinconsensus::version() > 0);
     let mut facts = BlockFacts::default();
     // SAFETY: the range is valid for the call, which writes one value of this layout.
-    let is_block = unsafe { referee_block(bytes.as_ptr(), bytes.len(), &raw mut facts) };
+    let is_block = unsafe { shim_block(bytes.as_ptr(), bytes.len(), &raw mut facts) };
     (is_block == 1).then_some(facts)
 }
 
@@ -80,7 +76,7 @@ pub fn target(bits: u32) -> Option<([u8; 32], u32)> {
     assert!(bitcoinconsensus::version() > 0);
     let (mut target, mut again) = ([0; 32], 0);
     // SAFETY: both places are valid for the call, which writes 32 bytes and one number.
-    let is_target = unsafe { referee_target(bits, target.as_mut_ptr(), &raw mut again) };
+    let is_target = unsafe { shim_target(bits, target.as_mut_ptr(), &raw mut again) };
     target.reverse();
     (is_target == 1).then_some((target, again))
 }
@@ -89,7 +85,7 @@ pub fn target(bits: u32) -> Option<([u8; 32], u32)> {
 pub const VALID: &str = "No error";
 
 /// A transaction as Core read it, with the outputs that it spends.
-pub struct Spend(NonNull<RefereeSpend>);
+pub struct Spend(NonNull<ShimSpend>);
 
 impl Spend {
     /// Hands a transaction to Core.
@@ -107,7 +103,7 @@ impl Spend {
         let raw = tx.raw();
         // SAFETY: both ranges are valid for the call, which copies what it needs.
         let spend =
-            unsafe { referee_spend_new(raw.as_ptr(), raw.len(), outputs.as_ptr(), outputs.len()) };
+            unsafe { shim_spend_new(raw.as_ptr(), raw.len(), outputs.as_ptr(), outputs.len()) };
         Self(NonNull::new(spend).expect("Core reads what we write"))
     }
 
@@ -121,7 +117,7 @@ impl Spend {
         let input = c_uint::try_from(input).expect("few inputs");
         // SAFETY: the spend lives as long as self; the text is copied before the next call.
         let text =
-            unsafe { CStr::from_ptr(referee_spend_verify(self.0.as_ptr(), input, flags.bits())) };
+            unsafe { CStr::from_ptr(shim_spend_verify(self.0.as_ptr(), input, flags.bits())) };
         text.to_str().expect("ASCII").to_owned()
     }
 
@@ -129,14 +125,14 @@ impl Spend {
     #[must_use]
     pub fn sigop_cost(&self, flags: Flags) -> u64 {
         // SAFETY: the spend lives as long as self.
-        unsafe { referee_spend_sigop_cost(self.0.as_ptr(), flags.bits()) }
+        unsafe { shim_spend_sigop_cost(self.0.as_ptr(), flags.bits()) }
     }
 }
 
 impl Drop for Spend {
     fn drop(&mut self) {
         // SAFETY: it was made by the shim and is freed once.
-        unsafe { referee_spend_free(self.0.as_ptr()) }
+        unsafe { shim_spend_free(self.0.as_ptr()) }
     }
 }
 
@@ -185,7 +181,7 @@ pub fn decode(bytes: &[u8]) -> Option<([u8; 32], [u8; 32])> {
     let (mut txid, mut wtxid) = ([0; 32], [0; 32]);
     // SAFETY: the range is valid for the call, both targets hold 32 bytes.
     let is_transaction = unsafe {
-        referee_decode(
+        shim_decode(
             bytes.as_ptr(),
             bytes.len(),
             txid.as_mut_ptr(),
@@ -199,7 +195,7 @@ pub fn decode(bytes: &[u8]) -> Option<([u8; 32], [u8; 32])> {
 #[must_use]
 pub fn sigops(script: &[u8], accurate: bool) -> u64 {
     // SAFETY: the range is valid for the call.
-    u64::from(unsafe { referee_sigops(script.as_ptr(), script.len(), c_int::from(accurate)) })
+    u64::from(unsafe { shim_sigops(script.as_ptr(), script.len(), c_int::from(accurate)) })
 }
 
 /// The properties of a script that need no execution.
@@ -219,7 +215,7 @@ pub struct Form {
 #[must_use]
 pub fn form(script: &[u8]) -> Form {
     // SAFETY: the range is valid for the call.
-    let bits = unsafe { referee_form(script.as_ptr(), script.len()) };
+    let bits = unsafe { shim_form(script.as_ptr(), script.len()) };
     Form {
         is_push_only: bits & 1 != 0,
         is_unspendable: bits & 2 != 0,

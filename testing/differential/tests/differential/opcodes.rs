@@ -1,21 +1,21 @@
 //! Every opcode under every version's rules, on stacks of every depth; and random scripts.
 
-use synod_referees::judge::{Tally, flag_sets};
-use synod_referees::random::Random;
-use synod_referees::script::{Argument, Puzzle, Version};
-use synod_referees::signer::{KeyForm, Signer};
-use synod_referees::{lock, rounds, spend};
+use synod_differential::compare::{Tally, flag_sets};
+use synod_differential::random::Random;
+use synod_differential::script::{Argument, Puzzle, Version};
+use synod_differential::signer::{KeyForm, Signer};
+use synod_differential::{lock, rounds, spend};
 
 const VERSIONS: [Version; 3] = [Version::Base, Version::V0, Version::Tap];
 /// The deepest stack that an opcode but CHECKMULTISIG looks at.
 const DEEPEST: usize = 6;
 
-struct Maker {
+struct CaseBuilder {
     random: Random,
     signer: Signer,
 }
 
-impl Maker {
+impl CaseBuilder {
     fn new(seed: u64) -> Self {
         Self {
             random: Random::new(seed),
@@ -67,32 +67,32 @@ impl Maker {
         ]))
     }
 
-    fn judge(&mut self, tally: &mut Tally, version: Version, script: Vec<u8>, depth: usize) {
+    fn compare(&mut self, tally: &mut Tally, version: Version, script: Vec<u8>, depth: usize) {
         let arguments = (0..depth).map(|_| self.argument(version)).collect();
         let puzzle = Puzzle { script, arguments };
         let lock = lock::of_version(&mut self.random, &self.signer, version, puzzle);
         let case = spend::spend(&mut self.random, &self.signer, &[lock]);
         let sets = flag_sets(&mut self.random);
-        tally.judge(&case, &sets);
+        tally.compare(&case, &sets);
     }
 }
 
 #[test]
 fn every_opcode_does_what_it_does_in_core() {
-    let mut maker = Maker::new(2);
+    let mut builder = CaseBuilder::new(2);
     for version in VERSIONS {
         let mut tally = Tally::default();
         for opcode in 0..=255 {
             for depth in 0..=DEEPEST {
                 for _ in 0..rounds(5) {
-                    let length = maker.random.below(4);
-                    let after = maker.random.bytes(length);
+                    let length = builder.random.below(4);
+                    let after = builder.random.bytes(length);
                     let tails: [&[u8]; 5] = [&[], &[], &[0x51], &[0x68], &after];
-                    let tail = maker.random.pick(&tails);
+                    let tail = builder.random.pick(&tails);
                     let heads: [&[u8]; 4] = [&[], &[], &[0x51, 0x63], &[0x00, 0x63]];
-                    let head = maker.random.pick(&heads);
+                    let head = builder.random.pick(&heads);
                     let script = [head, &[opcode], tail].concat();
-                    maker.judge(&mut tally, version, script, depth);
+                    builder.compare(&mut tally, version, script, depth);
                 }
             }
         }
@@ -103,14 +103,14 @@ fn every_opcode_does_what_it_does_in_core() {
 
 #[test]
 fn random_scripts_have_the_verdict_of_core() {
-    let mut maker = Maker::new(3);
+    let mut builder = CaseBuilder::new(3);
     for version in VERSIONS {
         let mut tally = Tally::default();
         for _ in 0..rounds(4_000) {
-            let length = 1 + maker.random.below(24);
-            let script = (0..length).map(|_| opcode(&mut maker.random)).collect();
-            let depth = maker.random.below(12);
-            maker.judge(&mut tally, version, script, depth);
+            let length = 1 + builder.random.below(24);
+            let script = (0..length).map(|_| opcode(&mut builder.random)).collect();
+            let depth = builder.random.below(12);
+            builder.compare(&mut tally, version, script, depth);
         }
         tally.print(&format!("random scripts, {version:?}"));
         assert!(tally.valid() > 0 && tally.verdicts.len() > 15);

@@ -59,14 +59,14 @@ CScript MakeScript(const unsigned char* bytes, size_t length)
 
 extern "C" {
 
-// A transaction with the outputs that it spends, ready to be judged.
-struct RefereeSpend {
+// A transaction with the outputs that it spends, ready to be verified.
+struct ShimSpend {
     CTransaction tx;
     std::vector<CTxOut> spent;
     PrecomputedTransactionData shared;
 };
 
-RefereeSpend* referee_spend_new(const unsigned char* tx_bytes, size_t tx_length,
+ShimSpend* shim_spend_new(const unsigned char* tx_bytes, size_t tx_length,
                                 const unsigned char* spent_bytes, size_t spent_length)
 {
     try {
@@ -80,7 +80,7 @@ RefereeSpend* referee_spend_new(const unsigned char* tx_bytes, size_t tx_length,
             spent_reader >> spent.back();
         }
         if (spent.size() != tx.vin.size()) return nullptr;
-        auto* spend = new RefereeSpend{std::move(tx), std::move(spent), {}};
+        auto* spend = new ShimSpend{std::move(tx), std::move(spent), {}};
         spend->shared.Init(spend->tx, std::vector<CTxOut>(spend->spent), /*force=*/true);
         return spend;
     } catch (const std::exception&) {
@@ -88,10 +88,10 @@ RefereeSpend* referee_spend_new(const unsigned char* tx_bytes, size_t tx_length,
     }
 }
 
-void referee_spend_free(RefereeSpend* spend) { delete spend; }
+void shim_spend_free(ShimSpend* spend) { delete spend; }
 
 // Answers Core's sentence on the verdict.
-const char* referee_spend_verify(const RefereeSpend* spend, unsigned int input, unsigned int flags)
+const char* shim_spend_verify(const ShimSpend* spend, unsigned int input, unsigned int flags)
 {
     static thread_local std::string text;
     const CTxOut& spent = spend->spent.at(input);
@@ -104,7 +104,7 @@ const char* referee_spend_verify(const RefereeSpend* spend, unsigned int input, 
 }
 
 // The sum that a block's limit counts.
-unsigned long long referee_spend_sigop_cost(const RefereeSpend* spend, unsigned int flags)
+unsigned long long shim_spend_sigop_cost(const ShimSpend* spend, unsigned int flags)
 {
     unsigned long long cost = 0;
     for (const CTxIn& txin : spend->tx.vin) cost += 4ull * txin.scriptSig.GetSigOpCount(false);
@@ -120,7 +120,7 @@ unsigned long long referee_spend_sigop_cost(const RefereeSpend* spend, unsigned 
 }
 
 // Answers 1 and the ids when the bytes are a transaction.
-int referee_decode(const unsigned char* bytes, size_t length, unsigned char* txid, unsigned char* wtxid)
+int shim_decode(const unsigned char* bytes, size_t length, unsigned char* txid, unsigned char* wtxid)
 {
     try {
         Reader reader(bytes, length);
@@ -134,13 +134,13 @@ int referee_decode(const unsigned char* bytes, size_t length, unsigned char* txi
     }
 }
 
-unsigned int referee_sigops(const unsigned char* bytes, size_t length, int accurate)
+unsigned int shim_sigops(const unsigned char* bytes, size_t length, int accurate)
 {
     return MakeScript(bytes, length).GetSigOpCount(accurate != 0);
 }
 
 // Bits: pushes only, unspendable, pay-to-script-hash, witness program; above them its version.
-unsigned int referee_form(const unsigned char* bytes, size_t length)
+unsigned int shim_form(const unsigned char* bytes, size_t length)
 {
     const CScript script = MakeScript(bytes, length);
     int version = 0;
@@ -152,7 +152,7 @@ unsigned int referee_form(const unsigned char* bytes, size_t length)
 }
 
 // Answers Core's reject reason for a transaction by itself, nothing for a good one.
-const char* referee_check_transaction(const unsigned char* bytes, size_t length)
+const char* shim_check_transaction(const unsigned char* bytes, size_t length)
 {
     static thread_local std::string reason;
     Reader reader(bytes, length);
@@ -163,7 +163,7 @@ const char* referee_check_transaction(const unsigned char* bytes, size_t length)
 }
 
 // What Core finds out about a block by itself.
-struct RefereeBlock {
+struct ShimBlock {
     unsigned char hash[32];
     unsigned char root[32];
     unsigned char witness_root[32];
@@ -174,7 +174,7 @@ struct RefereeBlock {
 };
 
 // Answers 1 and what there is to say when the bytes are a block.
-int referee_block(const unsigned char* bytes, size_t length, RefereeBlock* out)
+int shim_block(const unsigned char* bytes, size_t length, ShimBlock* out)
 {
     try {
         Reader reader(bytes, length);
@@ -198,7 +198,7 @@ int referee_block(const unsigned char* bytes, size_t length, RefereeBlock* out)
 }
 
 // Answers 1 and the target, little-endian, when the bits are one: not zero, not negative, in range.
-int referee_target(unsigned int bits, unsigned char* target, unsigned int* again)
+int shim_target(unsigned int bits, unsigned char* target, unsigned int* again)
 {
     bool negative = false, overflow = false;
     arith_uint256 number;

@@ -7,7 +7,7 @@ use synod_script::{
     taproot_sighash,
 };
 
-use crate::judge::Case;
+use crate::compare::Case;
 use crate::lock::{self, Lock, Unlock, Wrap};
 use crate::random::Random;
 use crate::script::{Argument, Puzzle};

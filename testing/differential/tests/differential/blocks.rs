@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use bitcoin::consensus::{deserialize, serialize};
 use bitcoin::hashes::Hash;
 use bytes::Bytes;
+use synod_differential::random::Random;
+use synod_differential::signer::Signer;
+use synod_differential::{core, rounds, spend};
 use synod_ledger::{check_transaction, find_witness_commitment, witness_commitment_script};
 use synod_primitives::{
     Amount, Block, BlockHash, CompactTarget, Header, MerkleRoot, OutPoint, Script, Transaction,
     TxIn, TxOut, Witness,
 };
-use synod_referees::random::Random;
-use synod_referees::signer::Signer;
-use synod_referees::{core, rounds, spend};
 
 /// The most payments of a block here.
 const MAX_PAYMENTS: usize = 9;

@@ -1,10 +1,10 @@
 //! Spends of every output type, intact and mutated.
 
-use synod_referees::judge::{Tally, flag_sets};
-use synod_referees::mutation::mutate;
-use synod_referees::random::Random;
-use synod_referees::signer::Signer;
-use synod_referees::{rounds, spend};
+use synod_differential::compare::{Tally, flag_sets};
+use synod_differential::mutation::mutate;
+use synod_differential::random::Random;
+use synod_differential::signer::Signer;
+use synod_differential::{rounds, spend};
 
 #[test]
 fn spends_of_every_form_have_the_verdict_of_core() {
@@ -13,10 +13,10 @@ fn spends_of_every_form_have_the_verdict_of_core() {
     let mut tally = Tally::default();
     for _ in 0..rounds(4_000) {
         let case = spend::make(&mut random, &signer);
-        tally.judge(&case, &flag_sets(&mut random));
+        tally.compare(&case, &flag_sets(&mut random));
         for _ in 0..2 {
             let damaged = mutate(&mut random, &case);
-            tally.judge(&damaged, &flag_sets(&mut random));
+            tally.compare(&damaged, &flag_sets(&mut random));
         }
     }
     tally.print("spends");

@@ -1,12 +1,12 @@
 //! Limits: at each of them, and one past it.
 
+use synod_differential::bench::{Bench, SETS, with_input};
+use synod_differential::core::Spend;
+use synod_differential::lock::{self, Lock};
+use synod_differential::script::{Argument, Puzzle, Version};
+use synod_differential::signer::KeyForm;
+use synod_differential::spend;
 use synod_primitives::{Amount, Script, TxOut, Witness};
-use synod_referees::bench::{Bench, SETS, with_input};
-use synod_referees::core::Spend;
-use synod_referees::lock::{self, Lock};
-use synod_referees::script::{Argument, Puzzle, Version};
-use synod_referees::signer::KeyForm;
-use synod_referees::spend;
 use synod_script::{
     Flags, Immediate, Opcode, ScriptBuilder, SpendContext, hash160, template, verify_input,
 };
@@ -18,8 +18,8 @@ fn sizes_and_counts() {
     let mut bench = Bench::new(4);
     for version in VERSIONS {
         for nops in [200, 201, 202, 1000] {
-            bench.judge(version, [vec![0x61; nops], vec![0x51]].concat(), vec![]);
-            bench.judge(
+            bench.compare(version, [vec![0x61; nops], vec![0x51]].concat(), vec![]);
+            bench.compare(
                 version,
                 [vec![0x51, 0x64], vec![0x61; nops], vec![0x68, 0x51]].concat(),
                 vec![],
@@ -28,7 +28,7 @@ fn sizes_and_counts() {
         for size in [9_999, 10_000, 10_001, 20_000] {
             let mut script = vec![0; size - 1];
             script.push(0x51);
-            bench.judge(version, script, vec![]);
+            bench.compare(version, script, vec![]);
             // Of long pushes, which leave few items behind.
             let push = ScriptBuilder::new()
                 .push(&[7; 520])
@@ -37,23 +37,23 @@ fn sizes_and_counts() {
             let mut script = push.repeat(size / push.len());
             script.resize(size - 1, 0x61);
             script.push(0x51);
-            bench.judge(version, script, vec![]);
+            bench.compare(version, script, vec![]);
         }
         for length in [519, 520, 521, 70_000] {
             let push = ScriptBuilder::new().push(&vec![7; length]).into_bytes();
-            bench.judge(version, push.clone(), vec![]);
-            bench.judge(
+            bench.compare(version, push.clone(), vec![]);
+            bench.compare(
                 version,
                 [&[0x00, 0x63], &push[..], &[0x68, 0x51]].concat(),
                 vec![],
             );
-            bench.judge(version, vec![0x75, 0x51], vec![vec![7; length]]);
+            bench.compare(version, vec![0x75, 0x51], vec![vec![7; length]]);
         }
         for length in 0..8 {
             for opcode in [0x8b, 0x93, 0xa5, 0x79, 0x7a, 0xb1, 0xb2, 0xae, 0xba] {
                 let number = vec![1; length];
                 let script = vec![0x76, 0x76, opcode, 0x51];
-                bench.judge(version, script, vec![vec![], number]);
+                bench.compare(version, script, vec![vec![], number]);
             }
         }
     }
@@ -65,16 +65,16 @@ fn stacks() {
     let mut bench = Bench::new(5);
     for version in VERSIONS {
         for items in [999, 1000, 1001] {
-            bench.judge(version, vec![0x51; items], vec![]);
+            bench.compare(version, vec![0x51; items], vec![]);
             // The alternative stack counts as well.
             let script = [vec![0x51; items - 1], vec![0x6b; 100], vec![0x51]].concat();
-            bench.judge(version, script, vec![]);
+            bench.compare(version, script, vec![]);
             let script = [
                 vec![0x51, 0x51, 0x51],
                 vec![0x6f; (items - 3) / 3],
                 vec![0x76; 2],
             ];
-            bench.judge(version, script.concat(), vec![]);
+            bench.compare(version, script.concat(), vec![]);
         }
     }
     let firsts: [&[u8]; 14] = [
@@ -110,7 +110,7 @@ fn stacks() {
                 ] {
                     let mut arguments = vec![vec![1]; count];
                     arguments.push(top.to_vec());
-                    bench.judge(version, first.to_vec(), arguments);
+                    bench.compare(version, first.to_vec(), arguments);
                 }
             }
         }
@@ -146,7 +146,7 @@ fn keys_of_multisig() {
                     let without_dummy = arguments[1..].to_vec();
                     for arguments in [arguments, without_dummy] {
                         let script = script.clone();
-                        bench.judge_puzzle(version, Puzzle { script, arguments });
+                        bench.compare_puzzle(version, Puzzle { script, arguments });
                     }
                 }
             }
@@ -179,12 +179,12 @@ fn the_budget_of_tapscript() {
                     Argument::Data(key.clone()),
                     Argument::Data(vec![9; padding]),
                 ];
-                bench.judge_puzzle(Version::Tap, Puzzle { script, arguments });
+                bench.compare_puzzle(Version::Tap, Puzzle { script, arguments });
             }
         }
         // Empty signatures cost nothing.
         let script = [[0x6e, 0xac, 0x75].repeat(300), vec![0x6d, 0x51]].concat();
-        bench.judge(Version::Tap, script, vec![vec![], key]);
+        bench.compare(Version::Tap, script, vec![vec![], key]);
     }
     bench.tally.print("the budget of tapscript");
     assert!(bench.tally.verdicts[budget] > 100 && bench.tally.valid() > 100);
@@ -206,7 +206,7 @@ fn leaf_versions_and_depths() {
             };
             let lock = Lock { output, unlock };
             let case = spend::spend(&mut bench.random, &bench.signer, &[lock]);
-            bench.tally.judge(&case, &SETS);
+            bench.tally.compare(&case, &SETS);
         }
     }
     bench.tally.print("leaf versions and depths");
@@ -238,7 +238,7 @@ fn witness_programs_of_every_version_and_length() {
                     for script_sig in &pushes {
                         for witness in [Witness::EMPTY, Witness::from_items(&[[1]])] {
                             let case = with_input(&case, script_sig.clone(), witness);
-                            bench.tally.judge(&case, &SETS);
+                            bench.tally.compare(&case, &SETS);
                         }
                     }
                 }
@@ -246,12 +246,12 @@ fn witness_programs_of_every_version_and_length() {
         }
     }
     bench.tally.print("witness programs");
-    // The rule that changed since the referee's version: Core 28 lets pay-to-anchor pass.
+    // The rule that changed since Core 26: Core 28 lets pay-to-anchor pass.
     let case = bench.case(anchor);
     let context = SpendContext::new(&case.tx, case.spent.clone());
     let ours = verify_input(&context, 0, Flags::STANDARD, &mut Immediate);
     assert_eq!(ours, Ok(()));
     let theirs = Spend::new(&case.tx, &case.spent).verify(0, Flags::STANDARD);
     assert_eq!(theirs, "Witness version reserved for soft-fork upgrades");
-    bench.tally.judge(&case, &[Flags::MANDATORY, Flags::NONE]);
+    bench.tally.compare(&case, &[Flags::MANDATORY, Flags::NONE]);
 }

@@ -2,7 +2,7 @@
 
 use synod_primitives::{Amount, Script, Transaction, TxIn, Witness};
 
-use crate::judge::Case;
+use crate::compare::Case;
 use crate::random::Random;
 
 /// Changes, inserts or removes one byte of a script, or inserts an opcode.

@@ -64,35 +64,35 @@ impl Tally {
     ///
     /// # Panics
     /// On the first difference.
-    pub fn judge(&mut self, case: &Case, flag_sets: &[Flags]) {
+    pub fn compare(&mut self, case: &Case, flag_sets: &[Flags]) {
         let context = SpendContext::new(&case.tx, case.spent.clone());
-        let referee = core::Spend::new(&case.tx, &case.spent);
+        let reference = core::Spend::new(&case.tx, &case.spent);
         for input in 0..case.tx.inputs().len() {
             for flags in flag_sets {
-                self.judge_input(case, &context, &referee, (input, *flags));
+                self.compare_input(case, &context, &reference, (input, *flags));
             }
         }
         for flags in flag_sets {
             let ours = synod_script::transaction_sigop_cost(&case.tx, &case.spent, *flags);
             assert_eq!(
                 ours,
-                referee.sigop_cost(*flags),
+                reference.sigop_cost(*flags),
                 "sigops of {}",
                 describe(case)
             );
         }
     }
 
-    fn judge_input(
+    fn compare_input(
         &mut self,
         case: &Case,
         context: &SpendContext<'_>,
-        referee: &core::Spend,
+        reference: &core::Spend,
         (input, flags): (usize, Flags),
     ) {
         let verdict = verify_input(context, input, flags, &mut Immediate);
         let ours = verdict.map_or_else(|error| error.to_string(), |()| core::VALID.to_owned());
-        let theirs = referee.verify(input, flags);
+        let theirs = reference.verify(input, flags);
         assert_eq!(ours, theirs, "input {input}, {flags}, {}", describe(case));
         let mut checks = Deferred::default();
         let passed = verify_input(context, input, flags, &mut checks).is_ok();

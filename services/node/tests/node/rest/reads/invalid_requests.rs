@@ -1,4 +1,4 @@
-//! What is refused, and how.
+//! The error responses to invalid read requests.
 
 use crate::rest::support::{TestNode, UNKNOWN, genesis};
 

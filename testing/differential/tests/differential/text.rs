@@ -4,8 +4,8 @@ use std::str::FromStr;
 
 use bitcoin::address::NetworkUnchecked;
 use bitcoin::hashes::Hash;
-use synod_referees::random::Random;
-use synod_referees::{core, rounds};
+use synod_differential::random::Random;
+use synod_differential::{core, rounds};
 use synod_script::{
     Address, Asm, Network, count_sigops, esplora_type, hash160, is_p2sh, is_push_only,
     is_unspendable, template, witness_program,

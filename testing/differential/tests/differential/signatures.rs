@@ -1,8 +1,8 @@
 //! Signatures in odd places and forms.
 
+use synod_differential::bench::{Bench, SETS, with_input};
+use synod_differential::signer::KeyForm;
 use synod_primitives::{Script, Witness};
-use synod_referees::bench::{Bench, SETS, with_input};
-use synod_referees::signer::KeyForm;
 use synod_script::{Opcode, ScriptBuilder, SpendContext, legacy_sighash};
 
 #[test]
@@ -19,7 +19,7 @@ fn high_s() {
         let signature = [&bench.signer.ecdsa_high(1, digest)[..], &[1]].concat();
         let script_sig = ScriptBuilder::new().push(&signature).into_script();
         let case = with_input(&case, script_sig, Witness::EMPTY);
-        bench.tally.judge(&case, &SETS);
+        bench.tally.compare(&case, &SETS);
     }
     bench.tally.print("high S");
     assert_eq!(
@@ -66,7 +66,7 @@ fn signatures_inside_their_script() {
                 case.spent[0].script_pubkey = Script::new(script);
                 let script_sig = ScriptBuilder::new().push(&signature).into_script();
                 let case = with_input(&case, script_sig, Witness::EMPTY);
-                bench.tally.judge(&case, &SETS);
+                bench.tally.compare(&case, &SETS);
             }
         }
     }
@@ -111,7 +111,7 @@ fn checks_in_the_unlocking_script() {
                     .raw(&check)
                     .into_script();
                 let case = with_input(&case, script_sig, Witness::EMPTY);
-                bench.tally.judge(&case, &SETS);
+                bench.tally.compare(&case, &SETS);
             }
         }
     }
