@@ -3,12 +3,9 @@
 use std::io::{self, ErrorKind, Write as _};
 use std::process::ExitCode;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::failure::{Exit, Failure};
-
-/// The version of the JSON document, which has the members of `synod-wallet`'s.
-const SCHEMA_VERSION: u32 = 1;
 
 /// A result in its two forms.
 #[derive(Debug)]
@@ -76,13 +73,8 @@ fn print_json(outcome: &Result<CommandOutput, Failure>) -> io::Result<()> {
 
 /// Returns what `--json` prints.
 pub(crate) fn document(output: Option<&CommandOutput>, error: Option<&Value>) -> Value {
-    json!({
-        "schema_version": SCHEMA_VERSION,
-        "ok": error.is_none(),
-        "data": output.map(|it| &it.data),
-        "warnings": output.map_or(&[][..], |it| &it.warnings),
-        "error": error,
-    })
+    let warnings = output.map_or(&[][..], |output| &output.warnings);
+    synod_cli_output::envelope(output.map(|output| &output.data), warnings, error)
 }
 
 fn print_text(outcome: &Result<CommandOutput, Failure>) -> io::Result<()> {

@@ -81,12 +81,18 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("synod-atomic-file", &[]),
+    ("synod-cli-output", &[]),
     ("synod-time", &[]),
     ("synod-keyfile", &["synod-atomic-file"]),
     ("synod-schema", &[]),
     (
         "synod-sqlite",
-        &["synod-primitives", "synod-schema", "synod-storage"],
+        &[
+            "synod-atomic-file",
+            "synod-primitives",
+            "synod-schema",
+            "synod-storage",
+        ],
     ),
     ("synod-prerequisites", &[]),
     ("synod-faults", &["synod-prerequisites"]),
@@ -205,7 +211,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ("synod-wallet-core", &["synod-records", "synod-keyfile"]),
     (
         "synod-wallet-offline",
-        &["synod-keyfile", "synod-wallet-core"],
+        &["synod-cli-output", "synod-keyfile", "synod-wallet-core"],
     ),
     (
         "synod-wallet-hot",
@@ -249,6 +255,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod",
         &[
+            "synod-cli-output",
             "synod-primitives",
             "synod-chainspec",
             "synod-seal",

@@ -10,9 +10,6 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use synod_api::ClientError;
 
-/// The version of the JSON document.
-const SCHEMA_VERSION: u32 = 1;
-
 /// How a command failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
@@ -121,12 +118,6 @@ pub(crate) fn print(outcome: &Result<Option<Answer>, Failure>, as_json: bool) ->
 
 fn print_json(data: Option<&Value>, failure: Option<&Failure>) -> io::Result<()> {
     let error = failure.map(|it| json!({"code": it.code, "message": it.message, "hint": it.hint}));
-    let document = json!({
-        "schema_version": SCHEMA_VERSION,
-        "ok": error.is_none(),
-        "data": data,
-        "warnings": [],
-        "error": error,
-    });
+    let document = synod_cli_output::envelope(data, &[], error.as_ref());
     writeln!(io::stdout(), "{document}")
 }

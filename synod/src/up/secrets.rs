@@ -1,12 +1,11 @@
 //! Owner-only files, and the seed of a network's keys.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use synod_primitives::{hex, tagged_hash};
-use synod_service::atomic_file::{self, Mode};
+use synod_service::atomic_file::{self, Mode, private};
 
 use crate::layout::SEED_FILE;
 
@@ -31,9 +30,8 @@ pub(super) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_B
     let path = data.join(SEED_FILE);
     let given = text.map(|text| tagged_hash("synod/up/seed", &[text.as_bytes()]));
     if path.exists() {
-        let mode = fs::metadata(&path)?.permissions().mode();
         ensure!(
-            mode & 0o077 == 0,
+            !private::is_exposed(&fs::metadata(&path)?),
             "{} is readable by others; run chmod 600 on it",
             path.display()
         );

@@ -1,7 +1,5 @@
 //! The one token that all services of a network accept.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -25,7 +23,7 @@ pub(super) fn of_network(data: &Path) -> Result<Token> {
 /// One of the files cannot be used.
 pub(super) fn of_service(data: &Path, token_file: &Path) -> Result<Token> {
     let folder = token_file.parent().unwrap_or(data);
-    let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
+    let created = synod_service::atomic_file::private::create_directory(folder);
     created.with_context(|| format!("creating {}", folder.display()))?;
     Ok(of_network(data)?.share(token_file)?)
 }

@@ -8,9 +8,6 @@ use serde_json::{Value, json};
 
 use crate::exit::{Exit, Failure};
 
-/// Version of the JSON envelope.
-pub const SCHEMA_VERSION: u32 = 1;
-
 /// A result with its two forms and its warnings.
 #[derive(Debug)]
 pub struct Output {
@@ -147,14 +144,11 @@ pub fn print(mut outcome: Result<Output, Failure>, as_json: bool) -> ExitCode {
 
 fn print_json(outcome: Result<Output, Failure>) -> std::io::Result<()> {
     let envelope = match outcome {
-        Ok(output) => json!({
-            "schema_version": SCHEMA_VERSION, "ok": true, "data": output.data,
-            "warnings": output.warnings, "error": null,
-        }),
-        Err(failure) => json!({
-            "schema_version": SCHEMA_VERSION, "ok": false, "data": failure.output().map(|(data, _)| data),
-            "warnings": [], "error": failure,
-        }),
+        Ok(output) => synod_cli_output::envelope(Some(&output.data), &output.warnings, None),
+        Err(failure) => {
+            let data = failure.output().map(|(data, _)| data);
+            synod_cli_output::envelope(data, &[], Some(&json!(failure)))
+        }
     };
     writeln!(std::io::stdout().lock(), "{envelope}")
 }

@@ -1,14 +1,14 @@
 //! Checkpoints, backups and size statistics, concurrent with the writer.
 
-use std::fs::{DirBuilder, File};
-use std::os::unix::fs::DirBuilderExt as _;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
+use synod_atomic_file::private;
 
-use crate::directory::{DATABASE_FILE, DataDirectory, create_private};
+use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::StoreError;
 use crate::mark::MarkFile;
 use crate::row::Columns;
@@ -192,15 +192,12 @@ pub(crate) async fn copy(
     connection: &mut SqliteConnection,
     directory: &Path,
 ) -> Result<(), StoreError> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(directory)?;
+    private::create_directory(directory)?;
     let path = directory.join(DATABASE_FILE);
     if length(&path)? > 0 {
         return Err(StoreError::Exists(path));
     }
-    let file = create_private(&path)?;
+    let file = private::open_or_create(&path)?;
     let name = path
         .to_str()
         .ok_or_else(|| StoreError::Inconsistent("the path of a backup is not UTF-8".to_owned()))?;

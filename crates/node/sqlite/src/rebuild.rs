@@ -6,11 +6,12 @@ use std::path::Path;
 use bytes::Bytes;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
+use synod_atomic_file::private;
 use synod_primitives::Height;
 
 use crate::blocks;
 use crate::connection::{check_kind, connect};
-use crate::directory::{DATABASE_FILE, DataDirectory, create_private, is_database};
+use crate::directory::{DATABASE_FILE, DataDirectory, is_database};
 use crate::error::{OpenError, StoreError};
 use crate::identity::{Identity, load_identity, other_network};
 use crate::mark::{self, MarkFile};
@@ -140,7 +141,7 @@ pub async fn install_rebuilt(directory: &Path, built: &Path) -> Result<(), OpenE
     count_above(&source, last_commit(&target).await).await?;
     check_closed(&source)?;
     let complete = source.path().join(COMPLETE);
-    create_private(&complete)
+    private::open_or_create(&complete)
         .and_then(|file| file.sync_all())
         .and_then(|()| File::open(source.path())?.sync_all())
         .map_err(|source| OpenError::Directory {

@@ -6,6 +6,8 @@
 //!
 //! Must never know: what the files contain, any of our crates.
 
+pub mod private;
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};

@@ -3,11 +3,11 @@
 use std::{
     fs::{File, OpenOptions},
     io::{self, Read, Write},
-    os::unix::fs::{MetadataExt, OpenOptionsExt},
+    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 
-use synod_atomic_file::{AtomicFile, Mode};
+use synod_atomic_file::{AtomicFile, Mode, private};
 
 use super::{NoRandomness, random_bytes};
 
@@ -58,7 +58,7 @@ pub fn read_private_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, Private
     if !metadata.is_file() {
         return Err(PrivateFileError::NotRegular(path.to_owned()));
     }
-    if metadata.mode() & 0o077 != 0 {
+    if private::is_exposed(&metadata) {
         return Err(PrivateFileError::Permissions(path.to_owned()));
     }
     let mut bytes = Vec::new();

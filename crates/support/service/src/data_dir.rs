@@ -1,11 +1,10 @@
 //! A service's data directory, locked against other processes.
 
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::TryLockError;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The file whose lock indicates that the directory is in use.
-const LOCK_FILE: &str = "lock";
+use synod_atomic_file::private::{self, DirectoryLock};
 
 /// Why a data directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -27,18 +26,7 @@ pub enum DataDirError {
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
-    /// Correctness: the system frees the lock when the process ends in any way, so a crash
-    /// leaves nothing to clean up.
-    lock: File,
-}
-
-impl Drop for DataDir {
-    /// Correctness: a child process has a copy of every descriptor until it runs its program, and closing ours
-    /// alone would leave the lock to that copy.
-    fn drop(&mut self) {
-        // Where this fails, the lock still ends with the last descriptor.
-        let _ = self.lock.unlock();
-    }
+    _lock: DirectoryLock,
 }
 
 impl DataDir {
@@ -51,20 +39,11 @@ impl DataDir {
             path: path.to_owned(),
             error,
         };
-        let mut builder = fs::DirBuilder::new();
-        builder.recursive(true);
-        #[cfg(unix)]
-        std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-        builder.create(path).map_err(io)?;
-        let mut options = OpenOptions::new();
-        options.write(true).create(true).truncate(false);
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let lock = options.open(path.join(LOCK_FILE)).map_err(io)?;
-        match lock.try_lock() {
-            Ok(()) => Ok(Self {
+        private::create_directory(path).map_err(io)?;
+        match DirectoryLock::acquire(path) {
+            Ok(lock) => Ok(Self {
                 path: path.to_owned(),
-                lock,
+                _lock: lock,
             }),
             Err(TryLockError::WouldBlock) => Err(DataDirError::InUse(path.to_owned())),
             Err(TryLockError::Error(error)) => Err(io(error)),
@@ -89,15 +68,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_of_the_descriptor_in_a_child_does_not_keep_the_lock() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let first = DataDir::open(folder.path()).expect("opens");
-        let _inherited = first.lock.try_clone().expect("a copy");
-        drop(first);
-        DataDir::open(folder.path()).expect("opens again");
-    }
-
-    #[test]
     fn a_second_user_is_refused_until_the_first_is_gone() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("deep/data");
@@ -118,7 +88,7 @@ mod tests {
     fn a_file_in_the_way_is_one_sentence() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("file");
-        fs::write(&path, "").expect("written");
+        std::fs::write(&path, "").expect("written");
         assert!(matches!(DataDir::open(&path), Err(DataDirError::Io { .. })));
     }
 }

@@ -5,7 +5,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use synod_atomic_file::{AtomicFile, Mode};
+use synod_atomic_file::{AtomicFile, Mode, private};
 
 /// Why a secret could not be read or created.
 #[derive(Debug, thiserror::Error)]
@@ -37,7 +37,7 @@ pub fn read_secret(path: &Path, max_bytes: usize) -> Result<Option<String>, Secr
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(io(error)),
     };
-    if is_exposed(&file).map_err(io)? {
+    if private::is_exposed(&file.metadata().map_err(io)?) {
         return Err(SecretFileError::Exposed(path.to_owned()));
     }
     let mut text = String::new();
@@ -74,17 +74,6 @@ fn write_new(path: &Path, secret: &str) -> io::Result<()> {
     let mut file = AtomicFile::create(path, &suffix, Mode::Private)?;
     file.write_all(format!("{secret}\n").as_bytes())?;
     file.commit_new()
-}
-
-#[cfg(unix)]
-fn is_exposed(file: &File) -> io::Result<bool> {
-    use std::os::unix::fs::MetadataExt;
-    Ok(file.metadata()?.mode() & 0o077 != 0)
-}
-
-#[cfg(not(unix))]
-fn is_exposed(_: &File) -> io::Result<bool> {
-    Ok(false)
 }
 
 #[cfg(test)]

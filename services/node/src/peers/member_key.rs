@@ -50,9 +50,7 @@ pub fn save_member_key(data: &Path, secret: [u8; 32]) -> Result<()> {
 }
 
 fn create_directory(data: &Path) -> Result<()> {
-    let mut directory = std::fs::DirBuilder::new();
-    std::os::unix::fs::DirBuilderExt::mode(directory.recursive(true), 0o700)
-        .create(data)
+    synod_service::atomic_file::private::create_directory(data)
         .with_context(|| format!("the data directory {}", data.display()))
 }
 

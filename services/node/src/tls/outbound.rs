@@ -1,9 +1,8 @@
 //! Connections to peers: a Unix socket for each, which leads to it through TLS.
 
 use std::collections::BTreeMap;
-use std::fs::{DirBuilder, remove_file};
+use std::fs::remove_file;
 use std::io;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -57,10 +56,7 @@ impl Tunnels {
             let why = format!("the path of the data directory may have {most} bytes at most");
             return Err(io::Error::other(why));
         }
-        DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&folder)?;
+        synod_service::atomic_file::private::create_directory(&folder)?;
         Ok(Self {
             folder,
             connector: TlsConnector::from(Arc::clone(&certificates.client)),

@@ -201,11 +201,7 @@ impl KeyFile {
 }
 
 fn make_directory(directory: &Path) -> Result<(), KeyFileError> {
-    use std::os::unix::fs::DirBuilderExt as _;
-    fs::DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(directory)
+    synod_service::atomic_file::private::create_directory(directory)
         .map_err(|error| io_error(directory, error))
 }
 

@@ -41,6 +41,7 @@ fn the_wallet_depends_on_no_ledger_crate() {
     let allowed = [
         "synod-api",
         "synod-atomic-file",
+        "synod-cli-output",
         "synod-keyfile",
         "synod-records",
         "synod-schema",

@@ -91,6 +91,7 @@ fn no_ledger_crate_is_in_the_cold_tree() {
         own,
         [
             "synod-atomic-file",
+            "synod-cli-output",
             "synod-keyfile",
             "synod-records",
             "synod-wallet-cold",

@@ -1,0 +1,19 @@
+//! The JSON document that every command prints with `--json`.
+//!
+//! It is a crate of its own because the cold wallet may not depend on `synod-api`.
+
+use serde_json::{Value, json};
+
+const SCHEMA_VERSION: u32 = 1;
+
+/// Returns the document of a command's result. A failed command may still have `data`.
+#[must_use]
+pub fn envelope(data: Option<&Value>, warnings: &[String], error: Option<&Value>) -> Value {
+    json!({
+        "schema_version": SCHEMA_VERSION,
+        "ok": error.is_none(),
+        "data": data,
+        "warnings": warnings,
+        "error": error,
+    })
+}
