@@ -3,6 +3,7 @@
 use synod_explorer_index::index::{BranchSwitch, Indexer};
 use synod_explorer_index::snapshot::Snapshots;
 use synod_explorer_index::store::{IndexLocation, Store, Tip};
+use synod_harness::Random;
 use synod_primitives::{Block, OutPoint, Work, sha256};
 use tempfile::TempDir;
 
@@ -35,19 +36,6 @@ async fn open(part_transactions: u32) -> Opened {
     }
 }
 
-/// Numbers that are the same in every run.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, sides: usize) -> usize {
-        self.0 = self
-            .0
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1);
-        usize::try_from(self.0 >> 33).expect("31 bits") % sides
-    }
-}
-
 /// Outputs that nothing on the chain spends, with their values.
 fn coins(chain: &Chain) -> Vec<(OutPoint, i64)> {
     let mut coins = Vec::new();
@@ -62,19 +50,19 @@ fn coins(chain: &Chain) -> Vec<(OutPoint, i64)> {
 }
 
 /// Mines a block with some payments, of which one may spend another.
-fn mine(chain: &mut Chain, rng: &mut Rng, note: u32) {
+fn mine(chain: &mut Chain, random: &mut Random, note: u32) {
     let mut coins = coins(chain);
     let mut payments = Vec::new();
-    for _ in 0..rng.below(4) {
+    for _ in 0..random.index(4) {
         if coins.is_empty() {
             break;
         }
-        let mut inputs = vec![coins.swap_remove(rng.below(coins.len()))];
-        if rng.below(2) == 0 && !coins.is_empty() {
-            inputs.push(coins.swap_remove(rng.below(coins.len())));
+        let mut inputs = vec![coins.swap_remove(random.index(coins.len()))];
+        if random.index(2) == 0 && !coins.is_empty() {
+            inputs.push(coins.swap_remove(random.index(coins.len())));
         }
         let sat: i64 = inputs.iter().map(|(_, sat)| sat).sum();
-        let mut script = || p2wpkh(u8::try_from(rng.below(SCRIPTS.into())).expect("few"));
+        let mut script = || p2wpkh(u8::try_from(random.index(SCRIPTS.into())).expect("few"));
         let outputs = [(script(), sat / 3), (script(), sat / 2)];
         let inputs: Vec<OutPoint> = inputs.into_iter().map(|(coin, _)| coin).collect();
         let payment = pay(&inputs, &outputs);
@@ -134,7 +122,7 @@ async fn contents(snapshots: &Snapshots, chain: &Chain) -> Vec<String> {
 
 #[tokio::test]
 async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
-    let mut rng = Rng(7);
+    let mut random = Random::new(7);
     let mut chain = Chain::genesis();
     let mut moving = open(7).await;
     moving
@@ -143,7 +131,7 @@ async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
         .await
         .expect("indexed");
     for round in 0..90 {
-        let back = u32::try_from([0, 0, 1, 3, 12][rng.below(5)]).expect("few");
+        let back = u32::try_from([0, 0, 1, 3, 12][random.index(5)]).expect("few");
         let height = chain.height().saturating_sub(back);
         let switch = (height < chain.height()).then_some(BranchSwitch {
             fork_height: height,
@@ -154,8 +142,8 @@ async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
             new_work: Work::ZERO,
         });
         chain = chain.fork_at(height);
-        for _ in 0..=rng.below(3) + back as usize / 2 {
-            mine(&mut chain, &mut rng, round);
+        for _ in 0..=random.index(3) + back as usize / 2 {
+            mine(&mut chain, &mut random, round);
         }
         let blocks = chain.blocks[height as usize + 1..].to_vec();
         let moved = moving.indexer.advance(switch, blocks, 0, false);

@@ -1,5 +1,6 @@
 //! Payments are never lost or doubled: what is kept, sent again, replaced and given up, and what the wallet shows of it.
 
+use synod_harness::Random;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{Address, Amount, FeeRate, ScriptBuf, Txid},
@@ -329,26 +330,13 @@ async fn addresses_that_another_copy_used_are_found_with_their_past() {
     assert_eq!(test.wallet.new_address().await.expect("address").index, 41);
 }
 
-/// Numbers that look random, the same for the same seed (SplitMix64).
-struct SplitMix(u64);
-
-impl SplitMix {
-    fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % end
-    }
-}
-
 /// Whatever happens, balance, coins, history, the largest possible payment and the explorer agree.
 #[tokio::test(flavor = "multi_thread")]
 async fn all_that_a_wallet_shows_agrees_after_random_payments_replacements_and_reorganisations() {
     let seeds = synod_harness::sweep_size("SYNOD_SEEDS", 3);
     for seed in 0..seeds {
         let test = TestWallet::new(&[400_000, 300_000, 200_000]).await;
-        let mut random = SplitMix(seed);
+        let mut random = Random::new(seed);
         let mut done = Vec::new();
         for _ in 0..30 {
             done.push(step(&test, &mut random).await);
@@ -358,7 +346,7 @@ async fn all_that_a_wallet_shows_agrees_after_random_payments_replacements_and_r
     }
 }
 
-async fn step(test: &TestWallet, random: &mut SplitMix) -> &'static str {
+async fn step(test: &TestWallet, random: &mut Random) -> &'static str {
     let wallet = &test.wallet;
     let own = wallet.unused_address().await.expect("address").address;
     let sat = 1_000 + random.below(150_000);
@@ -433,12 +421,12 @@ async fn step(test: &TestWallet, random: &mut SplitMix) -> &'static str {
     }
 }
 
-fn pick<'a, T>(items: &'a [T], random: &mut SplitMix) -> Option<&'a T> {
+fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
     let count = u64::try_from(items.len()).expect("small");
     items.get(usize::try_from(random.below(count.max(1))).expect("small"))
 }
 
-async fn amend_any(test: &TestWallet, random: &mut SplitMix, ways: &[Amendment]) -> &'static str {
+async fn amend_any(test: &TestWallet, random: &mut Random, ways: &[Amendment]) -> &'static str {
     let mut pending = test.wallet.history().await.expect("history");
     pending.retain(|it| it.height.is_none());
     if let Some(pending) = pick(&pending, random) {

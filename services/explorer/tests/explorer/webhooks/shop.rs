@@ -4,12 +4,13 @@
 //! every checkpoint the books must come to equal what the node has. `SYNOD_SHOP_SEEDS=N` runs more seeds.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 use synod_api::HashHex;
 use synod_explorer::ExplorerConfig;
+use synod_harness::{Process, Random};
 use synod_primitives::{Amount, Block, OutPoint, Script, Transaction, TxIn, TxOut, Witness};
 use tempfile::TempDir;
 
@@ -74,18 +75,8 @@ impl Shop {
     }
 }
 
-/// The explorer's process; dropping it is a `kill -9`.
-struct Process(Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 struct Model {
-    random: u64,
+    random: Random,
     node: RealNode,
     data: TempDir,
     explorer: Option<Process>,
@@ -123,7 +114,7 @@ impl Model {
         let (_, webhook) = subscribe(&explorer, &body).await;
         explorer.stop().await.expect("a clean stop");
         Self {
-            random: seed,
+            random: Random::new(seed),
             secret: webhook["secret"].as_str().expect("a secret").to_owned(),
             explorer: None,
             shop: Shop::default(),
@@ -137,15 +128,6 @@ impl Model {
         }
     }
 
-    /// Returns a number below a bound, from a linear congruential generator.
-    fn below(&mut self, bound: usize) -> usize {
-        self.random = self
-            .random
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
-        (self.random >> 33) as usize % bound
-    }
-
     async fn start_explorer(&mut self) {
         if self.explorer.is_some() {
             return;
@@ -157,8 +139,7 @@ impl Model {
             .args(["--node", &self.node.url, "--data"])
             .arg(self.data.path());
         command.args(database.iter().flat_map(|url| ["--database", url]));
-        let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn();
-        self.explorer = Some(Process(child.expect("the explorer starts")));
+        self.explorer = Some(Process::spawn(&mut command).expect("the explorer starts"));
     }
 
     /// Spends a coin: `sat` to a mark and the rest to a customer. The fee grows, so that it replaces its conflicts.
@@ -201,20 +182,20 @@ impl Model {
 
     /// Picks one of the last transactions.
     fn recent(&mut self) -> Option<Transaction> {
-        let back = self.below(3);
+        let back = self.random.index(3);
         self.sent.iter().rev().nth(back).cloned()
     }
 
     async fn pay(&mut self) {
         let coin = self.fresh_coins.pop().expect("a coin for each step");
-        let sat = 100_000_000 + i64::try_from(self.below(1_000_000)).expect("small");
+        let sat = 100_000_000 + i64::try_from(self.random.index(1_000_000)).expect("small");
         self.spend(coin, SHOP, sat).await;
     }
 
     /// Spends an output of a recent transaction: the shop's to a supplier, or change to the shop.
     async fn spend_output(&mut self) {
         if let Some(parent) = self.recent() {
-            let (vout, mark) = [(0, CUSTOMER), (1, SHOP)][self.below(2)];
+            let (vout, mark) = [(0, CUSTOMER), (1, SHOP)][self.random.index(2)];
             self.spend(parent.outpoint(vout), mark, 10_000_000).await;
         }
     }
@@ -222,7 +203,7 @@ impl Model {
     /// Bumps the fee of a recent transaction, or cancels it.
     async fn replace(&mut self) {
         if let Some(old) = self.recent() {
-            let mark = [SHOP, CUSTOMER, CUSTOMER][self.below(3)];
+            let mark = [SHOP, CUSTOMER, CUSTOMER][self.random.index(3)];
             self.spend(old.inputs()[0].prevout, mark, old.outputs()[0].value.sat())
                 .await;
         }
@@ -236,7 +217,7 @@ impl Model {
     }
 
     async fn reorganize(&mut self, tag: u8) {
-        let depth = (1 + self.below(DEPTH + 2)).min(self.blocks.len());
+        let depth = (1 + self.random.index(DEPTH + 2)).min(self.blocks.len());
         if let Some(first) = self.blocks.split_off(self.blocks.len() - depth).first() {
             let invalidated = self
                 .node
@@ -245,7 +226,7 @@ impl Model {
             invalidated.await.expect("invalidated");
         }
         // A shared index does not follow a node to a chain with less work.
-        if self.below(3) == 0 && database_for(self.data.path()).await.is_none() {
+        if self.random.index(3) == 0 && database_for(self.data.path()).await.is_none() {
             self.checkpoint().await;
         }
         self.replace().await;
@@ -309,12 +290,12 @@ impl Model {
     }
 
     async fn step(&mut self, tag: u8) {
-        match self.below(16) {
+        match self.random.index(16) {
             0..=3 => self.pay().await,
             4 | 5 => self.spend_output().await,
             6..=8 => self.replace().await,
             9 | 10 => {
-                let count = 1 + self.below(2);
+                let count = 1 + self.random.index(2);
                 self.mine(count, tag).await;
             }
             11 | 12 => self.reorganize(tag).await,
@@ -322,11 +303,11 @@ impl Model {
             14 => self.receiver.set_mode(Mode::Down),
             _ => self.receiver.set_mode(Mode::LosesAcknowledgements),
         }
-        if self.below(3) == 0 {
+        if self.random.index(3) == 0 {
             self.checkpoint().await;
         } else {
             // Faults hit the explorer at any point of its work.
-            tokio::time::sleep(Duration::from_millis(self.below(200) as u64)).await;
+            tokio::time::sleep(Duration::from_millis(self.random.index(200) as u64)).await;
         }
     }
 }

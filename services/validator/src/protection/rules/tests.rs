@@ -163,23 +163,17 @@ fn no_two_delegate_seals_that_are_signed_contradict_each_other() {
             || a.height > b.previously_sealed
             || a.prevoted > b.prevoted
     };
-    let mut state = 11u64;
-    let mut roll = |below: u64| {
-        state = state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1);
-        (state >> 33) % below
-    };
+    let mut random = synod_harness::Random::new(11);
     let small = |number: u64| u32::try_from(number).expect("small");
     let mut signed_in_all = 0;
     for _ in 0..2_000 {
         let (mut marks, mut signed) = (Marks::default(), Vec::<SealRecord>::new());
         for step in 0..40 {
             let asked = SealRecord {
-                slot: step + roll(3),
-                height: small(roll(12)),
-                previously_sealed: small(roll(14)),
-                prevoted: small(roll(5)),
+                slot: step + random.below(3),
+                height: small(random.below(12)),
+                previously_sealed: small(random.below(14)),
+                prevoted: small(random.below(5)),
                 ..seal(Mode::Dpos, 0, 0, u8::try_from(step).expect("small"))
             };
             if check_seal(&marks, None, &asked) == Ok(Decision::Sign) {
@@ -199,18 +193,12 @@ fn no_two_delegate_seals_that_are_signed_contradict_each_other() {
 #[test]
 fn no_two_votes_that_are_signed_contradict_each_other() {
     let nests = |a: &VoteRecord, b: &VoteRecord| a.source < b.source && b.target < a.target;
-    let mut state = 5u64;
-    let mut roll = |below: u64| {
-        state = state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1);
-        (state >> 33) % below
-    };
+    let mut random = synod_harness::Random::new(5);
     let mut signed_in_all = 0;
     for _ in 0..1_000 {
         let (mut marks, mut signed) = (Marks::default(), Vec::<VoteRecord>::new());
         for step in 0..40 {
-            let asked = vote(roll(3 + step), roll(4 + step));
+            let asked = vote(random.below(3 + step), random.below(4 + step));
             if check_vote(&marks, None, None, &asked) == Ok(Decision::Sign) {
                 for before in &signed {
                     assert_ne!(before.target, asked.target);
