@@ -29,6 +29,7 @@ use tokio::task::JoinHandle;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
+use crate::access::{Editors, Role};
 use crate::config::ExplorerConfig;
 use crate::document::Document;
 use crate::error::ExplorerError;
@@ -117,8 +118,8 @@ async fn follow_and_serve(
         polled_health: tokio::sync::watch::Sender::default(),
         configured_retarget: config.retarget,
         names: config.names.clone(),
-        is_editable: is_editable(&config, &listeners),
-        is_editable_by_proxy: config.is_editable == Some(true),
+        editors: Editors::new(&config, &listeners.main),
+        role: Role::Viewer,
         other_nodes: other_nodes(&config)?,
         peers_source: config.peers_source.clone().map(Arc::new),
         console: config.console.clone(),
@@ -202,14 +203,6 @@ fn spawn_tasks(
         )));
     }
     tasks
-}
-
-/// Returns whether visitors may change anything: by default where only programs of this machine reach the pages.
-fn is_editable(config: &ExplorerConfig, listeners: &Listeners) -> bool {
-    let address = listeners.main.local_addr();
-    let is_local = address.is_ok_and(|it| it.ip().is_loopback());
-    let is_alone = is_local && config.access.allowed_hosts.is_empty();
-    config.is_editable.unwrap_or(is_alone)
 }
 
 fn other_nodes(config: &ExplorerConfig) -> Result<Arc<[Node]>, ExplorerError> {

@@ -9,6 +9,7 @@
 //! May depend on: `synod-explorer-index`, `synod-api`, `synod-service`, `synod-primitives`, `synod-script`, `synod-seal`.
 //! Must never know: the node's database, ledger rules, keys.
 
+mod access;
 mod app;
 mod config;
 mod consensus_health;

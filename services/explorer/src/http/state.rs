@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::extract::FromRequestParts;
-use axum::http::request::Parts;
 use futures_util::future::BoxFuture;
 use synod_api::NodeClient;
 use synod_api::node::Retarget;
@@ -18,11 +16,11 @@ use synod_explorer_index::store::{NamedRef, Store, StoreError};
 use synod_service::Shutdown;
 use tokio::sync::watch;
 
+use crate::access::{Editors, Role};
 use crate::consensus_health::ConsensusHealth;
 use crate::console::Console;
 use crate::faucet::Faucet;
 use crate::fees::FeeCache;
-use crate::proxy;
 use crate::webhooks::FeedPositions;
 
 /// The service as its handlers see it.
@@ -46,10 +44,9 @@ pub(crate) struct Explorer {
     /// Writes what visitors ask for.
     pub(crate) records: Records,
     pub(crate) webhook_positions: FeedPositions,
-    /// Whether visitors may change anything.
-    pub(crate) is_editable: bool,
-    /// Whether that holds for visitors who come through a reverse proxy too.
-    pub(crate) is_editable_by_proxy: bool,
+    pub(crate) editors: Editors,
+    /// Set by [`crate::access::WithRole`].
+    pub(crate) role: Role,
     /// Further nodes whose tips are shown.
     pub(crate) other_nodes: Arc<[Node]>,
     /// The followed node with its token.
@@ -58,26 +55,6 @@ pub(crate) struct Explorer {
     /// The announced payment channels.
     pub(crate) lightning: Arc<Lightning>,
     pub(crate) shutdown: Shutdown,
-}
-
-/// The service with the permissions of one request; handlers that read `is_editable` extract this.
-///
-/// Security: a proxy on the same machine makes every visitor look like a local program.
-pub(crate) struct Permitted(pub(crate) Explorer);
-
-impl FromRequestParts<Explorer> for Permitted {
-    type Rejection = std::convert::Infallible;
-
-    async fn from_request_parts(
-        parts: &mut Parts,
-        explorer: &Explorer,
-    ) -> Result<Self, Self::Rejection> {
-        let mut explorer = explorer.clone();
-        if proxy::is_forwarded(parts) {
-            explorer.is_editable = explorer.is_editable_by_proxy;
-        }
-        Ok(Self(explorer))
-    }
 }
 
 impl Explorer {

@@ -24,7 +24,8 @@ use super::parts::{Fact, ROWS, fact, height_with_finality, mono};
 use super::qr::qr;
 use super::search_input;
 use super::texts::Texts;
-use crate::http::state::{Explorer, Permitted};
+use crate::access::WithRole;
+use crate::http::state::Explorer;
 
 /// Rows of history on one page.
 const PAGE: u32 = ROWS as u32;
@@ -117,7 +118,7 @@ struct Subject {
 
 /// Shows an address.
 pub(crate) async fn address(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     visit: Visit,
     Path(text): Path<String>,
     PageQuery(cursor): PageQuery<Cursor>,
@@ -142,7 +143,7 @@ pub(crate) async fn address(
 
 /// Shows a script that has no address, by its hash.
 pub(crate) async fn script(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     visit: Visit,
     Path(hash): Path<String>,
     PageQuery(cursor): PageQuery<Cursor>,

@@ -19,10 +19,11 @@ use super::parts::{Fact, fact, mono};
 use super::summary::payment;
 use super::table::{Table, untrusted};
 use super::texts::Texts;
+use crate::access::WithRole;
 use crate::http::esplora::body::address_of;
 use crate::http::esplora::broadcast;
 use crate::http::native::webhooks;
-use crate::http::state::{Explorer, Permitted};
+use crate::http::state::Explorer;
 
 /// Blocks that one press of the button mines at most.
 const MAX_BLOCKS: u32 = 100;
@@ -64,7 +65,7 @@ impl DeveloperPage {
 }
 
 /// Shows the forms.
-pub(crate) async fn developer(Permitted(explorer): Permitted, visit: Visit) -> Response {
+pub(crate) async fn developer(WithRole(explorer): WithRole, visit: Visit) -> Response {
     let outcome = show(&explorer, &visit, "", None).await;
     page_or_error(&explorer, &visit, outcome)
 }
@@ -76,7 +77,7 @@ pub(crate) async fn form() -> Redirect {
 
 /// `POST /developer/transaction`: looks at a transaction, tests it, or sends it.
 pub(crate) async fn transaction(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     visit: Visit,
     body: Bytes,
 ) -> Response {
@@ -159,9 +160,9 @@ async fn show(
         raw: raw.to_owned(),
         preview,
         refused: refused.map(|(form, reason)| Refused { form, reason }),
-        can_mine: explorer.is_editable && explorer.follower.can_mine(),
+        can_mine: explorer.may_edit() && explorer.follower.can_mine(),
         payout: payout.unwrap_or_default(),
-        is_editable: explorer.is_editable,
+        is_editable: explorer.may_edit(),
         webhooks,
     };
     let status = match page.refused {
@@ -215,10 +216,10 @@ impl Preview {
 }
 
 /// `POST /developer/mine`: has the node mine blocks, and leads to the last one.
-pub(crate) async fn mine(Permitted(explorer): Permitted, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn mine(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
     let (form, t) = (Form::parse(&body), visit.language.texts());
     let count = form.text("blocks").parse().unwrap_or(0);
-    let refusal = if !explorer.is_editable || !explorer.follower.can_mine() {
+    let refusal = if !explorer.may_edit() || !explorer.follower.can_mine() {
         t.mining_off.to_owned()
     } else if (1..=MAX_BLOCKS).contains(&count) {
         match explorer.node.mine(count, form.text("payout")).await {
@@ -236,7 +237,7 @@ pub(crate) async fn mine(Permitted(explorer): Permitted, visit: Visit, body: Byt
 }
 
 /// `GET /webhooks.csv`: the webhooks without their secrets, for those whom the page shows them.
-pub(crate) async fn webhooks_table(Permitted(explorer): Permitted, visit: Visit) -> Response {
+pub(crate) async fn webhooks_table(WithRole(explorer): WithRole, visit: Visit) -> Response {
     let outcome = webhooks::visible(&explorer).await.map(|webhooks| {
         let mut table = Table::new(&["url", "address"]);
         for it in webhooks.iter().map(|it| &it.subscription) {
@@ -248,7 +249,7 @@ pub(crate) async fn webhooks_table(Permitted(explorer): Permitted, visit: Visit)
 }
 
 /// `POST /developer/webhooks`: adds a webhook, or removes one.
-pub(crate) async fn webhook(Permitted(explorer): Permitted, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn webhook(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
     let form = Form::parse(&body);
     let changed = match form.text("remove").parse() {
         Ok(id) => webhooks::remove(&explorer, id).await,

@@ -16,8 +16,9 @@ use super::parts::ROWS;
 use super::preferences::is_own_path;
 use super::table::{Table, untrusted};
 use super::texts::Texts;
+use crate::access::WithRole;
 use crate::http::native::names::keep;
-use crate::http::state::{Explorer, Permitted};
+use crate::http::state::Explorer;
 
 /// Which part of the list is asked for.
 #[derive(Deserialize)]
@@ -54,7 +55,7 @@ pub(super) fn link_to(name: &NamedRef, t: &Texts) -> (&'static str, Html) {
 
 /// Lists the names.
 pub(crate) async fn names(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     visit: Visit,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
@@ -80,7 +81,7 @@ fn show(explorer: &Explorer, visit: &Visit, from: usize, refusal: Option<String>
     };
     let page = NamesPage {
         page: Page::new(explorer, &frame, t.names).api("/v1/names".to_owned()),
-        is_editable: explorer.is_editable,
+        is_editable: explorer.may_edit(),
         refusal,
         rows: all[from..end].iter().map(row).collect(),
         earlier: (from > 0).then(|| href(from - ROWS)),
@@ -90,7 +91,7 @@ fn show(explorer: &Explorer, visit: &Visit, from: usize, refusal: Option<String>
 }
 
 /// `POST /names`: sets one name, or those of a file of labels.
-pub(crate) async fn give(Permitted(explorer): Permitted, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn give(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
     let (form, t) = (Form::parse(&body), visit.language.texts());
     let given = match form.text("labels") {
         "" => {
@@ -130,7 +131,7 @@ fn kind_of(reference: &str) -> &'static str {
 }
 
 /// `GET /names.jsonl`: all names as labels, for wallets and other explorers.
-pub(crate) async fn file(Permitted(explorer): Permitted) -> Response {
+pub(crate) async fn file(WithRole(explorer): WithRole) -> Response {
     let headers = [
         (header::CONTENT_TYPE, "application/jsonl"),
         (
@@ -143,7 +144,7 @@ pub(crate) async fn file(Permitted(explorer): Permitted) -> Response {
 }
 
 /// `GET /names.csv`: all names as a table.
-pub(crate) async fn table(Permitted(explorer): Permitted) -> Response {
+pub(crate) async fn table(WithRole(explorer): WithRole) -> Response {
     let mut table = Table::new(&["name", "type", "ref"]);
     for it in explorer.names.list() {
         table.row(&[

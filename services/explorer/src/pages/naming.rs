@@ -27,7 +27,7 @@ impl Naming {
             _ => "validator",
         };
         Self {
-            is_editable: explorer.is_editable,
+            is_editable: explorer.may_edit(),
             kind,
             reference: reference.to_owned(),
             label: name.unwrap_or_default(),

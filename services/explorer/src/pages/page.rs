@@ -8,6 +8,7 @@ use axum::response::{IntoResponse, Response};
 use super::assets;
 use super::status::Status;
 use super::texts::{Language, Texts};
+use crate::access::Role;
 use crate::http::state::Explorer;
 
 /// What pages may load: their own files and nothing else.
@@ -54,6 +55,7 @@ pub(crate) struct Visit {
     pub(crate) theme: Theme,
     /// Path and query of the page.
     pub(crate) path: String,
+    role: Role,
 }
 
 /// Finds a value in the `Cookie` headers.
@@ -76,7 +78,7 @@ fn in_query<'q>(query: &'q str, name: &str) -> Option<&'q str> {
 }
 
 impl Visit {
-    fn of(parts: &Parts) -> Self {
+    fn new(parts: &Parts, role: Role) -> Self {
         let headers = &parts.headers;
         let query = parts.uri.query().unwrap_or_default();
         let accepted = headers
@@ -99,15 +101,19 @@ impl Visit {
             language,
             theme,
             path,
+            role,
         }
     }
 }
 
-impl<S: Sync> FromRequestParts<S> for Visit {
+impl FromRequestParts<Explorer> for Visit {
     type Rejection = std::convert::Infallible;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Self::Rejection> {
-        Ok(Self::of(parts))
+    async fn from_request_parts(
+        parts: &mut Parts,
+        explorer: &Explorer,
+    ) -> Result<Self, Self::Rejection> {
+        Ok(Self::new(parts, Role::new(explorer, parts)))
     }
 }
 
@@ -138,6 +144,7 @@ pub(crate) struct Page {
     pub(crate) status: Status,
     /// The API route with the same data.
     pub(crate) api: Option<String>,
+    role: Role,
 }
 
 impl Page {
@@ -172,7 +179,25 @@ impl Page {
             worker: assets::worker_path(),
             section: "",
             api: None,
+            role: visit.role,
             status: Status::new(engine, explorer.consensus_health(), t),
+        }
+    }
+
+    /// The name of the visitor's role.
+    pub(crate) fn role_label(&self) -> &'static str {
+        match self.role {
+            Role::Viewer => self.t.network_page.view_only,
+            Role::Editor => self.t.role_editor,
+            Role::Operator => self.t.role_operator,
+        }
+    }
+
+    /// What the visitor may do outside the Network page.
+    pub(crate) fn role_text(&self) -> &'static str {
+        match self.role {
+            Role::Viewer => self.t.role_viewer_text,
+            Role::Editor | Role::Operator => self.t.role_editor_text,
         }
     }
 
@@ -240,7 +265,10 @@ mod tests {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        Visit::of(&request.body(()).expect("a request").into_parts().0)
+        Visit::new(
+            &request.body(()).expect("a request").into_parts().0,
+            Role::Viewer,
+        )
     }
 
     #[test]

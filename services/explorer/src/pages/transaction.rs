@@ -25,7 +25,8 @@ use super::records::WriteCard;
 use super::relatives::Relatives;
 use super::summary::Progress;
 use super::texts::Texts;
-use crate::http::state::{Explorer, Permitted};
+use crate::access::WithRole;
+use crate::http::state::Explorer;
 
 /// Which inputs and outputs are asked for: one of each, which the page then has.
 #[derive(Clone, Copy, Deserialize)]
@@ -109,7 +110,7 @@ struct UnknownPage {
 
 /// Shows a transaction.
 pub(crate) async fn transaction(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     visit: Visit,
     Path(txid): Path<String>,
     PageQuery(rows): PageQuery<RowsQuery>,

@@ -7,8 +7,8 @@ use synod_api::node::{Template, TemplateTransaction};
 use synod_primitives::{Transaction, Txid, hex, merkle, sha256d};
 use utoipa::ToSchema;
 
+use crate::access::WithRole;
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
-use crate::http::state::Permitted;
 
 /// The node wants an address for its coinbase transaction, of which nothing is passed on.
 const ANY_ADDRESS: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
@@ -88,8 +88,8 @@ pub(crate) struct EntryBody {
         (status = 403, description = "Visitors may not mine, or blocks are sealed.", body = String, content_type = "text/plain"),
     ),
 )]
-pub(crate) async fn block_template(Permitted(explorer): Permitted) -> HandlerResult {
-    if !explorer.is_editable {
+pub(crate) async fn block_template(WithRole(explorer): WithRole) -> HandlerResult {
+    if !explorer.may_edit() {
         return Err(Refusal::forbidden("mining REST endpoints are disabled"));
     }
     let network = explorer.follower.network();

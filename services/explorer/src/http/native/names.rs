@@ -10,8 +10,9 @@ use synod_service::page::{ALL, CursorGone, PageQuery};
 use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
+use crate::access::WithRole;
 use crate::http::reply::Refusal;
-use crate::http::state::{Explorer, Permitted};
+use crate::http::state::Explorer;
 
 /// Names in one request.
 const MAX_NAMES: usize = 10_000;
@@ -82,7 +83,7 @@ fn all(explorer: &Explorer) -> Vec<NameBody> {
     responses((status = 200, description = "All names.", body = Vec<NameBody>), NameProblem),
 )]
 pub(crate) async fn give(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Json(asked): Json<Vec<NameBody>>,
 ) -> Result<Body<Vec<NameBody>>, ApiError> {
     let named = asked.iter();
@@ -95,7 +96,7 @@ pub(crate) async fn give(
 
 /// Keeps names that visitors give.
 pub(crate) async fn keep(explorer: &Explorer, names: Vec<NamedRef>) -> Result<(), ApiError> {
-    if !explorer.is_editable {
+    if !explorer.may_edit() {
         let detail = "This explorer is read-only for visitors.";
         return Err(NameProblem::ReadOnly
             .error(detail)

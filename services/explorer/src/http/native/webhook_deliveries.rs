@@ -6,7 +6,7 @@ use synod_service::{ApiError, Path, Query};
 use synod_webhooks::{Delivery, DeliveryPage, DeliveryProblems, DeliveryQuery, list_deliveries};
 
 use super::webhooks::{WebhookProblem, check_editable};
-use crate::http::state::Permitted;
+use crate::access::WithRole;
 use crate::webhooks::{IndexOutbox, new_sender};
 
 /// List the deliveries of a webhook
@@ -25,7 +25,7 @@ use crate::webhooks::{IndexOutbox, new_sender};
     responses((status = 200, description = "A page of the log.", body = DeliveryPage), WebhookProblem),
 )]
 pub(crate) async fn list(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Path(id): Path<i64>,
     Query(query): Query<DeliveryQuery>,
 ) -> Result<Body<Paged<DeliveryPage>>, ApiError> {
@@ -50,7 +50,7 @@ pub(crate) async fn list(
     responses((status = 200, description = "The message with its new status.", body = Delivery), WebhookProblem, DeliveryProblems),
 )]
 pub(crate) async fn resend(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Path((id, sequence)): Path<(i64, i64)>,
 ) -> Result<Body<Delivery>, ApiError> {
     check_editable(&explorer)?;
@@ -75,7 +75,7 @@ pub(crate) async fn resend(
     responses((status = 200, description = "The message with its new status.", body = Delivery), WebhookProblem, DeliveryProblems),
 )]
 pub(crate) async fn skip(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Path((id, sequence)): Path<(i64, i64)>,
 ) -> Result<Body<Delivery>, ApiError> {
     check_editable(&explorer)?;

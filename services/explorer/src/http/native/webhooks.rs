@@ -17,9 +17,10 @@ use synod_webhooks::{
 };
 use utoipa::ToSchema;
 
+use crate::access::WithRole;
 use crate::http::esplora::parse;
 use crate::http::reply::Refusal;
-use crate::http::state::{Explorer, Permitted};
+use crate::http::state::Explorer;
 
 const MAX_WEBHOOKS: u32 = 100;
 /// Characters of a secret.
@@ -148,12 +149,12 @@ pub(super) fn check_editable(explorer: &Explorer) -> Result<(), ApiError> {
     let detail = "This explorer is read-only for visitors.";
     let refusal = || WebhookProblem::ReadOnly.error(detail);
     let refusal = || refusal().with_hint("Start it with --editable true to allow it.");
-    explorer.is_editable.then_some(()).ok_or_else(refusal)
+    explorer.may_edit().then_some(()).ok_or_else(refusal)
 }
 
 /// Lists the webhooks; none for a visitor who may not change them.
 pub(crate) async fn visible(explorer: &Explorer) -> Result<Vec<Webhook>, StoreError> {
-    if !explorer.is_editable {
+    if !explorer.may_edit() {
         return Ok(Vec::new());
     }
     explorer.store.begin().await?.webhooks().await
@@ -216,7 +217,7 @@ pub(crate) async fn remove(explorer: &Explorer, id: i64) -> Result<(), ApiError>
     responses((status = 200, description = "The webhooks.", body = Vec<WebhookBody>), WebhookProblem, CursorGone),
 )]
 pub(crate) async fn list(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Query(query): Query<PageQuery>,
 ) -> Result<Response, ApiError> {
     check_editable(&explorer)?;
@@ -240,7 +241,7 @@ pub(crate) async fn list(
     responses((status = 201, description = "The webhook.", body = WebhookBody), WebhookProblem),
 )]
 pub(crate) async fn create(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Json(asked): Json<AddBody>,
 ) -> Result<(StatusCode, Body<WebhookBody>), ApiError> {
     Ok((StatusCode::CREATED, Body(add(&explorer, asked).await?)))
@@ -256,7 +257,7 @@ pub(crate) async fn create(
     responses((status = 204, description = "The webhook was removed."), WebhookProblem),
 )]
 pub(crate) async fn delete(
-    Permitted(explorer): Permitted,
+    WithRole(explorer): WithRole,
     Path(id): Path<i64>,
 ) -> Result<StatusCode, ApiError> {
     remove(&explorer, id).await?;

@@ -49,6 +49,10 @@ catalogue! {
     mempool_empty: "The mempool is empty.", "内存池为空。";
     mempool_empty_more: "New transactions go into the next block.", "现在发出的交易将进入下一个区块。";
     not_projected: "The transactions in the mempool do not reach this block.", "内存池中的交易不足以排到该区块。";
+    role_editor: "Editor", "编辑者";
+    role_operator: "Operator", "操作员";
+    role_viewer_text: "You can read, broadcast signed transactions and use the faucet, if there is one.", "您可以查看数据、广播已签名的交易，以及使用水龙头（如有）。";
+    role_editor_text: "You can set names, manage webhooks, and mine on a development node.", "您可以设置名称、管理 Webhook，并在开发节点上挖矿。";
     node_unreachable: "The node is unreachable, so this page may be out of date.", "节点没有响应：此处显示的内容可能已过时。";
     only_genesis: "This chain has only its genesis block. New blocks appear here automatically.", "此链目前只有创世区块，新区块会自动出现在这里。";
     latest_transactions: "Latest transactions", "最新交易";
