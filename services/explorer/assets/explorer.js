@@ -3,9 +3,15 @@
 "use strict";
 (() => {
   const words = document.body.dataset;
-  let skew = 0;
+  let networkNow;
+  const setClock = ({ clock, stopped }) => {
+    const skew = clock * 1000 - Date.now();
+    networkNow = () => stopped === "true" ? clock * 1000 : Date.now() + skew;
+  };
+  setClock(words);
 
   const ago = (seconds) => {
+    if (seconds < -5) return words.future;
     if (seconds < 5) return words.now;
     if (seconds < 120) return `${Math.floor(seconds)} ${words.s}`;
     if (seconds < 7200) return `${Math.floor(seconds / 60)} ${words.min}`;
@@ -15,10 +21,10 @@
   };
 
   const tick = () => {
-    const now = Date.now() + skew;
+    const now = networkNow();
     for (const time of document.querySelectorAll("time[datetime]")) {
       const seconds = (now - Date.parse(time.dateTime)) / 1000;
-      const text = seconds < 0 ? `${words.in} ${Math.ceil(-seconds)} s` : ago(seconds);
+      const text = seconds < 0 && "countdown" in time.dataset ? `${words.in} ${Math.ceil(-seconds)} s` : ago(seconds);
       if (time.textContent !== text) time.textContent = text;
     }
   };
@@ -69,9 +75,8 @@
   // Replaces the parts of this page that differ from a fresh copy of it.
   const refresh = async () => {
     const response = await fetch(location.href, { headers: { accept: "text/html" } });
-    const date = response.headers.get("date");
-    if (date) skew = Date.parse(date) - Date.now();
     const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
+    setClock(fresh.body.dataset);
     const parts = [...document.querySelectorAll("[data-live]")];
     // A transaction has appeared where none was known, or has gone: the whole page is another.
     if (!document.querySelector("[data-reload]") !== !fresh.querySelector("[data-reload]")) {

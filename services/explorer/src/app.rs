@@ -6,12 +6,10 @@
 //! one that watches a database server; one server for each listener, and one task for each Electrum session.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
 
 use axum::Router;
 use axum::routing::any;
 use futures_util::future::join_all;
-use prometheus_client::metrics::gauge::Gauge;
 use synod_api::NodeClient;
 use synod_explorer_index::clock::Clock;
 use synod_explorer_index::follow::Follower;
@@ -36,7 +34,7 @@ use crate::error::ExplorerError;
 use crate::fees::{self, FeeCache};
 use crate::http::state::Explorer;
 use crate::http::{esplora, native, v1};
-use crate::{consensus_health, electrum, proxy, shared_database, webhooks};
+use crate::{consensus_health, electrum, proxy, readiness, shared_database, webhooks};
 
 /// The file of the index in the data directory.
 const INDEX: &str = "explorer.sqlite";
@@ -103,9 +101,14 @@ async fn follow_and_serve(
         Some(client) => Node::switchable(client.clone()),
         None => Node::new(NodeClient::new(&config.node_url)?),
     };
-    let (clock, catch_up_timeout) = (Clock::System, config.catch_up_timeout);
-    let (follower, handle) =
-        Follower::new(indexer, node.clone(), live.clone(), clock, catch_up_timeout);
+    let (clock, catch_up_timeout) = (Clock::default(), config.catch_up_timeout);
+    let (follower, handle) = Follower::new(
+        indexer,
+        node.clone(),
+        live.clone(),
+        clock.clone(),
+        catch_up_timeout,
+    );
     let explorer = Explorer {
         snapshots,
         store,
@@ -186,7 +189,7 @@ fn spawn_tasks(
     metrics: &Metrics,
 ) -> Vec<JoinHandle<()>> {
     let mut tasks = vec![
-        tokio::spawn(keep_health(
+        tokio::spawn(readiness::watch(
             explorer.clone(),
             health.clone(),
             metrics.clone(),
@@ -334,48 +337,4 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
     document.merge(routes);
     document.merge(streams);
     synod_service::docs::complete(document)
-}
-
-/// Keeps health checks and gauges until shutdown.
-async fn keep_health(explorer: Explorer, health: Health, metrics: Metrics) {
-    let (node, index) = (health.check("node"), health.check("index"));
-    let height = Gauge::<i64, AtomicI64>::default();
-    let count = Gauge::<i64, AtomicI64>::default();
-    metrics.register(|registry| {
-        registry.register(
-            "explorer_index_height",
-            "Height of the index",
-            height.clone(),
-        );
-        registry.register(
-            "explorer_mempool_count",
-            "Transactions in the mempool",
-            count.clone(),
-        );
-    });
-    let (mut progress, mut views) = (explorer.follower.progress(), explorer.snapshots.changes());
-    loop {
-        let now = *progress.borrow_and_update();
-        views.borrow_and_update();
-        if now.is_connected {
-            node.pass();
-        } else {
-            node.fail("the node is unreachable");
-        }
-        if now.is_index_failing {
-            index.fail("the index database failed; see the log for the cause");
-        } else if now.has_caught_up {
-            index.pass();
-        } else {
-            index.fail("the index is behind the node");
-        }
-        let pool = explorer.snapshots.pool();
-        height.set(pool.tip.map_or(-1, |tip| i64::from(tip.height)));
-        count.set(i64::try_from(pool.len()).unwrap_or(i64::MAX));
-        tokio::select! {
-            () = explorer.shutdown.stopping() => return,
-            Ok(()) = progress.changed() => {}
-            Ok(()) = views.changed() => {}
-        }
-    }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use synod_api::HashHex;
 use synod_api::node::{ChainStatus, MemberRole, MemberStatus};
-use synod_explorer_index::follow::LiveEvent;
+use synod_explorer_index::follow::{LiveEvent, NodeFault};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::http::state::Explorer;
@@ -37,7 +37,9 @@ pub(crate) enum ConsensusHealth {
     Unknown,
     /// The index cannot follow the node.
     NodeUnreachable,
-    /// The index has not reached the node's tip since the start.
+    /// The node has pruned blocks that the index needs.
+    NodePruned,
+    /// The index is behind the node.
     Indexing,
     /// The node is behind its peers.
     Syncing,
@@ -86,9 +88,12 @@ impl ConsensusHealth {
 impl Explorer {
     /// Returns the health as of the last poll, unless the index does not follow the node.
     pub(crate) fn consensus_health(&self) -> ConsensusHealth {
-        if !self.follower.is_connected() {
+        let progress = *self.follower.progress().borrow();
+        if progress.fault == Some(NodeFault::Pruned) {
+            ConsensusHealth::NodePruned
+        } else if !progress.is_connected {
             ConsensusHealth::NodeUnreachable
-        } else if !self.follower.has_caught_up() {
+        } else if !progress.has_caught_up || progress.lag.is_some() {
             ConsensusHealth::Indexing
         } else {
             *self.polled_health.borrow()

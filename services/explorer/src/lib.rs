@@ -24,6 +24,7 @@ mod handle;
 mod http;
 mod pages;
 mod proxy;
+mod readiness;
 mod settings;
 mod shared_database;
 mod webhooks;

@@ -1,20 +1,88 @@
-//! The service's only source of wall-clock time.
+//! The service's only sources of wall-clock time: the machine's clock, and the network's.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
-/// A source of the present time.
-#[derive(Clone, Copy, Debug)]
-pub enum Clock {
-    /// The machine's clock.
-    System,
+use tokio::time::timeout;
+
+use crate::node::Node;
+
+/// How long to wait for the node's time.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a reading is reused, so that a busy explorer sends few requests.
+const MAX_AGE: Duration = Duration::from_millis(10);
+/// The wait after a node did not respond, and after one without development routes refused.
+const RETRY_FAILED: Duration = Duration::from_secs(3);
+const RETRY_REFUSED: Duration = Duration::from_secs(600);
+/// Differences up to this many seconds come from rounding and latency.
+const TOLERANCE_S: u64 = 1;
+
+/// The machine's time in Unix seconds.
+pub fn system_time() -> i64 {
+    let since = UNIX_EPOCH.elapsed().unwrap_or_default();
+    i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
+}
+
+/// The network's clock: that of a development node, which can be stopped and moved, or else the machine's. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct Clock {
+    setting: Arc<Mutex<Setting>>,
+    next_reading: Arc<tokio::sync::Mutex<Option<Instant>>>,
+}
+
+/// How the network's clock differs from the machine's.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Setting {
+    stopped_at: Option<i64>,
+    ahead_s: i64,
 }
 
 impl Clock {
     /// Unix seconds.
-    pub fn now(self) -> i64 {
-        let since = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
-        i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
+    pub fn now(&self) -> i64 {
+        let setting = self.setting();
+        setting
+            .stopped_at
+            .unwrap_or_else(|| system_time() + setting.ahead_s)
+    }
+
+    /// Returns whether the clock is stopped at a set time.
+    pub fn is_stopped(&self) -> bool {
+        self.setting().stopped_at.is_some()
+    }
+
+    pub(crate) fn setting(&self) -> Setting {
+        *self.lock()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Setting> {
+        self.setting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads the node's clock. The last setting stays if that fails.
+    pub async fn sync(&self, node: &Node) {
+        let mut next_reading = self.next_reading.lock().await;
+        if next_reading.is_some_and(|next| Instant::now() < next) {
+            return;
+        }
+        let wait = match timeout(TIMEOUT, node.clock()).await {
+            Ok(Ok(reading)) => {
+                self.set(reading.unix.into(), reading.is_fixed);
+                MAX_AGE
+            }
+            Ok(Err(error)) if !error.is_transient() => RETRY_REFUSED,
+            Ok(Err(_)) => MAX_AGE,
+            Err(_) => RETRY_FAILED,
+        };
+        *next_reading = Some(Instant::now() + wait);
+    }
+
+    fn set(&self, unix: i64, is_stopped: bool) {
+        let ahead_s = if is_stopped { 0 } else { unix - system_time() };
+        let mut setting = self.lock();
+        setting.stopped_at = is_stopped.then_some(unix);
+        if setting.ahead_s.abs_diff(ahead_s) > TOLERANCE_S {
+            setting.ahead_s = ahead_s;
+        }
     }
 }

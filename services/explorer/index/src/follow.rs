@@ -11,9 +11,10 @@ mod handle;
 mod identity;
 mod live;
 mod mempool_updates;
+mod monitor;
 mod run;
 
-pub use handle::FollowerHandle;
+pub use handle::{FollowerHandle, Lag, NodeFault, Progress};
 pub use identity::IdentityError;
 pub use live::Live;
 pub use live::LiveEvent;

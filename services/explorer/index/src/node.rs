@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use bytes::{Buf as _, Bytes};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    BlockRef, ChainStatus, ChainTip, EvidencePage, FinalityProof, FinalityStatus, MemberStatus,
-    MemberVotes, MempoolStatus, PackageResult, Retarget, Template, TemplateQuery, Topic,
-    ValidatorDetails, ValidatorPage, ValidatorsQuery,
+    BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityProof, FinalityStatus,
+    MemberStatus, MemberVotes, MempoolStatus, PackageResult, Retarget, Template, TemplateQuery,
+    Topic, ValidatorDetails, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
@@ -320,6 +320,11 @@ impl Node {
     /// Returns whether the node mines blocks on request, as development nodes do.
     pub async fn can_mine(&self) -> bool {
         self.client().dev_clock().await.is_ok()
+    }
+
+    /// Reads the clock of a development node.
+    pub(crate) async fn clock(&self) -> Result<DevClock, ClientError> {
+        self.client().dev_clock().await
     }
 
     /// Has the node mine blocks that pay an address; returns their hashes.

@@ -135,23 +135,34 @@ pub(crate) fn sats(sat: i64) -> String {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<time datetime="{{ iso }}" title="{{ utc }}">{{ words }}</time>"#
+    source = r#"<time datetime="{{ iso }}" title="{{ utc }}"{% if is_countdown %} data-countdown{% endif %}>{{ words }}</time>"#
 )]
 struct Time<'a> {
     iso: String,
     utc: String,
     words: &'a str,
+    is_countdown: bool,
 }
 
-/// A relative time; the date is in the title.
+/// A countdown to a timestamp; the date is in the title.
 pub(crate) fn time(unix: i64, words: &str) -> Html {
     let (iso, utc) = (text::iso_time(unix), text::utc_time(unix));
-    Html::of(&Time { iso, utc, words })
+    Html::of(&Time {
+        iso,
+        utc,
+        words,
+        is_countdown: true,
+    })
 }
 
 /// The age of a timestamp; the date is in the title.
 pub(crate) fn age(unix: i64, now: i64, t: &Texts) -> Html {
-    time(unix, &ago(unix, now, t))
+    Html::of(&Time {
+        iso: text::iso_time(unix),
+        utc: text::utc_time(unix),
+        words: &ago(unix, now, t),
+        is_countdown: false,
+    })
 }
 
 #[derive(Template)]

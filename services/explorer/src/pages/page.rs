@@ -4,6 +4,8 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use futures_util::FutureExt as _;
+use synod_explorer_index::clock::Clock;
 
 use super::assets;
 use super::status::Status;
@@ -113,6 +115,9 @@ impl FromRequestParts<Explorer> for Visit {
         parts: &mut Parts,
         explorer: &Explorer,
     ) -> Result<Self, Self::Rejection> {
+        if explorer.follower.is_connected() {
+            explorer.clock.sync(&explorer.node).boxed().await;
+        }
         Ok(Self::new(parts, Role::new(explorer, parts)))
     }
 }
@@ -144,6 +149,7 @@ pub(crate) struct Page {
     pub(crate) status: Status,
     /// The API route with the same data.
     pub(crate) api: Option<String>,
+    pub(crate) clock: Clock,
     role: Role,
 }
 
@@ -179,6 +185,7 @@ impl Page {
             worker: assets::worker_path(),
             section: "",
             api: None,
+            clock: explorer.clock.clone(),
             role: visit.role,
             status: Status::new(engine, explorer.consensus_health(), t),
         }

@@ -19,9 +19,9 @@ impl Status {
     pub(crate) fn new(engine: Option<&str>, health: ConsensusHealth, t: &Texts) -> Self {
         let text = |text| Some(html::text(text));
         let (class, state, cause) = match health {
-            ConsensusHealth::Unknown | ConsensusHealth::NodeUnreachable => {
-                ("quiet", t.health_unknown, None)
-            }
+            ConsensusHealth::Unknown
+            | ConsensusHealth::NodeUnreachable
+            | ConsensusHealth::NodePruned => ("quiet", t.health_unknown, None),
             ConsensusHealth::Indexing | ConsensusHealth::Syncing => {
                 ("quiet", t.health_syncing, None)
             }
@@ -46,6 +46,7 @@ impl Status {
         });
         let notice = match health {
             ConsensusHealth::NodeUnreachable => text(t.node_unreachable),
+            ConsensusHealth::NodePruned => text(t.node_pruned),
             ConsensusHealth::Indexing => text(t.indexing),
             _ => summary.clone().zip(cause).map(|(summary, cause)| {
                 html::sentence(t.health_notice, &[("summary", summary), ("cause", cause)])

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use synod_explorer_index::clock::system_time;
 use synod_explorer_index::store::{Role, StoreError, WebhookFormat};
 use synod_service::ApiError;
 use synod_webhooks::{Attempt, Credential, Outbox, OutboxState, Outcome, Sender, WebhookMessage};
@@ -77,7 +78,7 @@ impl Outbox for IndexOutbox {
     }
 
     fn now(&self) -> i64 {
-        self.explorer.clock.now()
+        system_time()
     }
 
     async fn may_deliver(&self) -> Result<bool, ApiError> {

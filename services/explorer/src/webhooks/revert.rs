@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use anyhow::Result;
+use synod_explorer_index::clock::system_time;
 use synod_explorer_index::store::{ScanResult, WebhookFormat};
 
 use super::messages::Messages;
@@ -26,7 +27,7 @@ pub(super) async fn resume(explorer: &Explorer, control: &WebhookControl) -> Res
         let pending = reader.webhook_messages(webhook.id, i64::MAX, count).await?;
         let used = sequences.get(&webhook.id).copied();
         webhook.queued = webhook.queued.max(used.unwrap_or(0));
-        let mut messages = Messages::new(&webhook, explorer.clock.now());
+        let mut messages = Messages::new(&webhook, system_time());
         if webhook.subscription.format == WebhookFormat::Events {
             messages.add_block("network.reverted", webhook.cursor.tip)?;
         }

@@ -22,6 +22,26 @@ pub(super) struct Submitted {
     pub(super) shown: oneshot::Sender<()>,
 }
 
+/// Why a node that responds cannot be followed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NodeFault {
+    /// It has pruned a block that the index needs.
+    Pruned,
+    /// It refused a request with this HTTP status.
+    Refused(u16),
+    /// A response was malformed or contradicted an earlier one.
+    InvalidResponse,
+}
+
+/// The heights of an index that has lacked a block of the node for several seconds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Lag {
+    /// The height that readers see.
+    pub served: u32,
+    /// The node's height.
+    pub node: u32,
+}
+
 /// How far the index has followed the node.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Progress {
@@ -31,6 +51,10 @@ pub struct Progress {
     pub is_connected: bool,
     /// The database failed, and the index has not caught up since.
     pub is_index_failing: bool,
+    /// Why the last attempt to follow a reachable node failed.
+    pub fault: Option<NodeFault>,
+    /// Set while the index does not keep up.
+    pub lag: Option<Lag>,
     /// The node reports its newest event.
     pub(super) reports_newest_event: bool,
     /// So many blocks are missing that reads do not wait for them.
@@ -42,7 +66,7 @@ pub struct Progress {
 impl Progress {
     /// Returns whether a read may wait for what the node has just done.
     fn can_be_awaited(&self) -> bool {
-        let is_following = self.is_connected && !self.is_index_failing;
+        let is_following = self.is_connected && !self.is_index_failing && self.fault.is_none();
         self.has_caught_up && is_following && self.reports_newest_event && !self.is_far_behind
     }
 }
@@ -57,8 +81,8 @@ pub(super) struct Shared {
     pub(super) can_mine: AtomicBool,
     /// The height of the last final block.
     pub(super) final_height: ArcSwapOption<u32>,
-    /// A read found the node unreachable.
-    pub(super) unreachable: Notify,
+    /// Makes the follower read the node's chain again.
+    pub(super) recheck: Notify,
     query: NewestEventQuery,
 }
 
@@ -86,7 +110,7 @@ impl Shared {
             retarget: ArcSwapOption::default(),
             can_mine: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
-            unreachable: Notify::new(),
+            recheck: Notify::new(),
             query: NewestEventQuery {
                 node,
                 reads: AtomicU64::new(0),
@@ -121,10 +145,10 @@ impl Shared {
     }
 
     /// Lets reads go on without the node until the follower has reached it again.
-    fn report_unreachable(&self) {
+    pub(super) fn report_unreachable(&self) {
         self.progress
             .send_modify(|progress| progress.is_connected = false);
-        self.unreachable.notify_one();
+        self.recheck.notify_one();
     }
 }
 

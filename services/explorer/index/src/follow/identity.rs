@@ -2,8 +2,9 @@
 
 use synod_api::node::StakeTerms;
 
+use super::handle::NodeFault;
 use crate::index::{IndexError, Indexer};
-use crate::node::NodeChain;
+use crate::node::{NodeChain, NodeError};
 use crate::store::Tip;
 
 /// Why the index does not belong to the node.
@@ -123,13 +124,28 @@ impl Network {
 pub(crate) enum FollowError {
     /// The node returned no usable response; trying again may help.
     #[error(transparent)]
-    Node(#[from] crate::node::NodeError),
+    Node(#[from] NodeError),
     /// The index could not be written.
     #[error(transparent)]
     Index(#[from] IndexError),
     /// The node is not the one that the index belongs to.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+}
+
+impl FollowError {
+    /// Classifies an error that the node caused; `None` if it is unreachable or unavailable.
+    pub(super) fn node_fault(&self) -> Option<NodeFault> {
+        let Self::Node(NodeError::Client(error)) = self else {
+            return Some(NodeFault::InvalidResponse);
+        };
+        match error.status() {
+            _ if error.is_transient() => None,
+            _ if error.code() == Some("block-pruned") => Some(NodeFault::Pruned),
+            Some(status) => Some(NodeFault::Refused(status)),
+            None => Some(NodeFault::InvalidResponse),
+        }
+    }
 }
 
 #[cfg(test)]

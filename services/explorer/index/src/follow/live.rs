@@ -32,7 +32,7 @@ pub enum LiveEvent {
         /// Their virtual bytes.
         vsize: u64,
     },
-    /// The health of consensus or of the connection to the node, which pages show, has changed.
+    /// The health of consensus or of the connection to the node, finality or the network's clock has changed.
     Health,
     /// This subscriber missed events and should reload its state.
     Resync,

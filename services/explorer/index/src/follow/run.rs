@@ -15,7 +15,8 @@ use super::handle::{FollowerHandle, Progress, Shared, Submitted};
 use super::identity::{self, FollowError, Network};
 use super::live::{Live, LiveEvent};
 use super::mempool_updates::{MempoolChange, MempoolUpdates, PendingChanges};
-use crate::clock::Clock;
+use super::monitor;
+use crate::clock::{Clock, system_time};
 use crate::index::{Adoption, IndexError, Indexer, PoolUpdate};
 use crate::node::{Node, NodeChain};
 
@@ -103,10 +104,18 @@ impl Follower {
         let (sender, mut updates) = mpsc::channel(events::QUEUE);
         let reader = events::read_events(self.node.clone(), sender, shutdown.clone());
         let reader = tokio::spawn(reader);
+        let monitor = tokio::spawn(monitor::run(
+            self.node.clone(),
+            self.indexer.snapshots(),
+            self.shared.clone(),
+            self.clock.clone(),
+            self.live.clone(),
+        ));
         self.migrate(&shutdown).await;
         let result = self.follow(&mut updates, &shutdown).await;
         drop(updates);
         reader.abort();
+        monitor.abort();
         self.indexer.close().await;
         result
     }
@@ -164,7 +173,7 @@ impl Follower {
                     for item in batch.drain(..) { self.handle_update(item); }
                     Ok(())
                 }
-                () = self.shared.unreachable.notified() => {
+                () = self.shared.recheck.notified() => {
                     self.is_behind = true;
                     Ok(())
                 }
@@ -173,7 +182,7 @@ impl Follower {
                     Ok(())
                 }
                 _ = sample.tick(), if self.is_at_tip => {
-                    let sampled = self.indexer.sample_mempool(self.clock.now()).await;
+                    let sampled = self.indexer.sample_mempool(system_time()).await;
                     sampled.map_err(FollowError::from)
                 }
                 _ = poll.tick() => {
@@ -198,17 +207,17 @@ impl Follower {
             return;
         }
         let Progress { has_caught_up, .. } = *self.shared.progress.borrow();
+        let height = self.indexer.tip().map_or(0, |tip| tip.height);
         let (event_id, is_at_tip) = (self.event_id, self.is_at_tip);
         self.change_progress(|progress| {
             progress.event_id = event_id;
             progress.is_index_failing = false;
+            progress.fault = None;
+            progress.lag = progress.lag.filter(|lag| height < lag.node);
             progress.has_caught_up |= is_at_tip;
         });
-        if let Some(tip) = self.indexer.tip()
-            && is_at_tip
-            && !has_caught_up
-        {
-            tracing::info!(height = tip.height, "the index has caught up with the node");
+        if is_at_tip && !has_caught_up {
+            tracing::info!(height, "the index has caught up with the node");
         }
     }
 
@@ -228,8 +237,13 @@ impl Follower {
                 tracing::warn!(%error, "cannot write the index; retrying");
             }
         } else {
-            self.change_progress(|progress| progress.is_connected = false);
-            if before.is_connected || !before.has_caught_up {
+            let fault = error.node_fault();
+            self.change_progress(|progress| {
+                progress.is_connected &= fault.is_some();
+                progress.fault = fault;
+            });
+            let is_unreachable = fault.is_none() && (before.is_connected || !before.has_caught_up);
+            if is_unreachable || fault != before.fault {
                 tracing::warn!(%error, node = self.node.url(), "cannot follow the node; retrying");
             }
         }
@@ -264,7 +278,8 @@ impl Follower {
     }
 
     async fn advance(&mut self) -> Result<(), FollowError> {
-        let chain = self.node.chain().await?;
+        let (chain, ()) = tokio::join!(self.node.chain(), self.clock.sync(&self.node));
+        let chain = chain?;
         self.check_identity(&chain).await?;
         match self.indexer.adopt().await? {
             Adoption::Nothing => {}
@@ -275,12 +290,15 @@ impl Follower {
             }
         }
         let finalized = chain.status.finalized.map(|it| Arc::new(it.height));
-        self.shared.final_height.store(finalized);
+        let is_newly_final = self.shared.final_height.swap(finalized.clone()) != finalized;
         self.indexer.finalize(chain.final_block()).await?;
         let height = self.indexer.tip().map_or(0, |tip| tip.height);
         let missing = chain.tip.height.saturating_sub(height);
         self.change_progress(|progress| progress.is_far_behind = missing > FAR_BEHIND);
         if self.indexer.tip() == Some(chain.tip) {
+            if is_newly_final {
+                self.live.announce(LiveEvent::Health);
+            }
             self.is_behind = false;
             self.is_at_tip = true;
             return Ok(());
@@ -321,6 +339,7 @@ impl Follower {
             Step::Reorganized { .. } => self.is_pool_stale = true,
             Step::Advanced => {}
         }
+        self.change_progress(|progress| progress.fault = None);
         self.announce(step);
         Ok(())
     }
@@ -419,6 +438,7 @@ impl Follower {
         let Some(update) = changes.fetch(&self.node, &self.indexer.pool()).await? else {
             return Ok(());
         };
+        self.clock.sync(&self.node).await;
         let unknown = self.indexer.update_pool(update, self.clock.now()).await?;
         if !unknown.is_empty() {
             // Their inputs are in a block that the index does not have yet.
@@ -468,6 +488,7 @@ impl Follower {
     /// Shows a transaction that the node accepted through this explorer.
     async fn show(&mut self, submitted: Submitted) -> Result<(), FollowError> {
         let Submitted { transaction, shown } = submitted;
+        self.clock.sync(&self.node).await;
         let now = self.clock.now();
         let update = || PoolUpdate {
             added: vec![transaction.clone()],

@@ -94,6 +94,10 @@ impl Indexer {
         Ok(indexer)
     }
 
+    pub(crate) fn snapshots(&self) -> Snapshots {
+        self.snapshots.clone()
+    }
+
     /// Writes names and webhooks.
     pub fn records(&self) -> Records {
         let writer = Arc::downgrade(&self.writer);

@@ -2,6 +2,7 @@
 
 use axum::extract::{Path, State};
 use serde::Serialize;
+use synod_explorer_index::clock::system_time;
 use synod_explorer_index::store::MempoolSample;
 use utoipa::ToSchema;
 
@@ -83,7 +84,7 @@ pub(crate) async fn statistics(
     Path(interval): Path<String>,
 ) -> HandlerResult {
     let (since, every) =
-        period(&interval, explorer.clock.now()).ok_or_else(|| Refusal::bad("Invalid interval"))?;
+        period(&interval, system_time()).ok_or_else(|| Refusal::bad("Invalid interval"))?;
     let mut snapshot = explorer.snapshot().await?;
     let samples = snapshot.reader.mempool_samples(since, every).await?;
     let bodies: Vec<StatisticBody> = samples.into_iter().map(StatisticBody::of).collect();

@@ -1,6 +1,7 @@
 //! Updates of the mempool chart, one point a minute.
 
 use serde_json::{Value, json};
+use synod_explorer_index::clock::system_time;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::MempoolSample;
 
@@ -55,7 +56,7 @@ impl Client {
         &self,
         snapshot: &mut Snapshot,
     ) -> Result<Option<MempoolSample>, Refusal> {
-        let since = self.explorer.clock.now() - 2 * MINUTE;
+        let since = system_time() - 2 * MINUTE;
         let samples = snapshot.reader.mempool_samples(since, MINUTE).await?;
         Ok(samples.into_iter().next())
     }
