@@ -33,13 +33,12 @@
     if (!navigator.clipboard) return;
     for (const name of root.querySelectorAll("[data-copy]:not(body)")) {
       if (name.querySelector("button")) continue;
-      const text = name.textContent.trim();
       const button = document.createElement("button");
       button.type = "button";
       button.className = "copy";
       button.textContent = words.copy;
       button.addEventListener("click", async () => {
-        await navigator.clipboard.writeText(text);
+        await navigator.clipboard.writeText([...button.parentNode.childNodes].slice(0, -1).map((node) => node.textContent).join("").trim());
         button.textContent = words.copied;
         setTimeout(() => { button.textContent = words.copy; }, 1500);
       });
@@ -47,85 +46,82 @@
     }
   };
 
+  const keyOf = (node) => {
+    if (!node.attributes) return "";
+    const isPlainRow = node.matches("li,tr") && !node.querySelector("form,details");
+    return node.getAttribute("id") || node.dataset.node || node.querySelector("[id]")?.getAttribute("id")
+      || isPlainRow && node.querySelector("a")?.getAttribute("href") || "";
+  };
+
   // Changes only the nodes that differ, which keeps focus, typed text, a click in progress and running animations.
   const patch = (node, other) => {
-    const wanted = [...other.childNodes];
-    while (node.childNodes.length > wanted.length) node.lastChild.remove();
-    wanted.forEach((next, i) => {
-      const child = node.childNodes[i];
-      if (!child) return node.append(next);
-      if (child.nodeName !== next.nodeName) return child.replaceWith(next);
-      if (child.isEqualNode(next)) return;
-      if (!child.attributes) return child.replaceWith(next);
-      for (const name of child.getAttributeNames()) if (!next.hasAttribute(name)) child.removeAttribute(name);
-      for (const { name, value } of next.attributes) if (child.getAttribute(name) !== value) child.setAttribute(name, value);
-      patch(child, next);
-    });
+    if (node.isEqualNode(other)) return;
+    if (!node.attributes) { node.data = other.data; return; }
+    if (node.hasAttribute("data-keep")) return;
+    if (node.matches("details")) other.open = node.open;
+    for (const name of node.getAttributeNames()) if (!other.hasAttribute(name)) node.removeAttribute(name);
+    for (const { name, value } of other.attributes) if (node.getAttribute(name) !== value) node.setAttribute(name, value);
+    const keys = new Map([...node.childNodes, ...other.childNodes].map((child) => [child, keyOf(child)]));
+    const wanted = new Set([...other.childNodes].map((child) => keys.get(child)));
+    for (const child of [...node.children]) if (keys.get(child) && !wanted.has(keys.get(child))) child.remove();
+    const rest = [...node.childNodes];
+    for (const next of [...other.childNodes]) {
+      const isSame = (child) => child.nodeName === next.nodeName && keys.get(child) === keys.get(next);
+      const place = rest.findIndex((child) => isSame(child) || !keys.get(next) && (keys.get(child) || !next.attributes));
+      if (place >= 0 && isSame(rest[place])) {
+        for (const skipped of rest.splice(0, place)) skipped.remove();
+        patch(rest.shift(), next);
+      } else {
+        showArrival(node.insertBefore(next, rest[0] ?? null));
+      }
+    }
+    for (const child of rest) child.remove();
   };
 
   // Lets new blocks grow into the strip.
-  const showArrivals = (part, before) => {
-    if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
-    for (const tile of part.querySelectorAll(".strip a.tile:not(.next)")) {
-      if (before.querySelector(`[href="${tile.getAttribute("href")}"]`)) continue;
-      tile.animate({ opacity: [0, 1], transform: ["translateX(-40%) scale(.8)", "none"] }, { duration: 450, easing: "ease-out" });
-    }
+  const showArrival = (node) => {
+    if (!node.matches?.(".strip > li") || matchMedia("(prefers-reduced-motion: reduce)").matches) return;
+    node.querySelector("a.tile:not(.next)")
+      ?.animate({ opacity: [0, 1], transform: ["translateX(-40%) scale(.8)", "none"] }, { duration: 450, easing: "ease-out" });
   };
 
   // Replaces the parts of this page that differ from a fresh copy of it.
   const refresh = async () => {
-    const response = await fetch(location.href, { headers: { accept: "text/html" } });
+    const response = await fetch(location.href, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(60000) });
     const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
+    if (!fresh.body.dataset.clock) throw new Error(`HTTP ${response.status}`);
     setClock(fresh.body.dataset);
-    const parts = [...document.querySelectorAll("[data-live]")];
-    // A transaction has appeared where none was known, or has gone: the whole page is another.
-    if (!document.querySelector("[data-reload]") !== !fresh.querySelector("[data-reload]")) {
-      location.reload();
-      return;
+    addCopy(fresh);
+    const parts = ["header.top", "#notice"];
+    if (words.posted !== "true") {
+      const scripts = (page) => [...page.scripts].map((script) => script.getAttribute("src")).join();
+      if (response.redirected || scripts(fresh) !== scripts(document)) return location.reload();
+      parts.push("title", "main", "body > footer > p");
     }
-    for (const part of parts) {
-      const other = fresh.getElementById(part.id);
-      if (!other) continue;
-      if (part.dataset.live === "patch") { patch(part, other); continue; }
-      const open = [...part.querySelectorAll("details")].map((it) => it.open);
-      const before = part.cloneNode(true);
-      before.querySelectorAll("button.copy").forEach((it) => it.remove());
-      const plain = (node) => node.innerHTML.replace(/<time[^>]*>[^<]*/g, "").replace(/ open=""/g, "").replace(/\s+/g, " ");
-      if (plain(before) === plain(other)) continue;
-      const focus = part.contains(document.activeElement) && document.activeElement;
-      if (focus && focus.matches("input,button")) continue;
-      const reachable = () => [...part.querySelectorAll("a[href],summary,[tabindex]")];
-      const place = reachable().indexOf(focus);
-      const strip = part.querySelector(".strip");
-      const left = strip ? strip.scrollLeft : 0;
-      part.innerHTML = other.innerHTML;
-      part.querySelectorAll("details").forEach((it, i) => { it.open = open[i] || false; });
-      if (strip) part.querySelector(".strip").scrollLeft = left;
-      showArrivals(part, before);
-      if (place >= 0) {
-        // Whoever reads with the keyboard stays at the same link, or at its place in the list.
-        const same = reachable().find((it) => it.matches("a") && it.href === focus.href);
-        (same || reachable()[place] || reachable().pop())?.focus({ preventScroll: true });
-      }
-    }
-    addCopy(document);
+    for (const part of parts) patch(document.querySelector(part), fresh.querySelector(part));
     tick();
   };
 
+  // Fee estimates and health trail an event by up to a second; names and chart samples change without one.
+  const SETTLE_MS = 1500;
+  const IDLE_MS = 30000;
+  let timer;
   let waiting = false;
   let running = false;
   let paused = false;
-  let missed = false;
-  const changed = async () => {
+  let missed = true;
+  const update = async (nextMs) => {
     if (paused || document.hidden) { missed = true; return; }
     if (running) { waiting = true; return; }
     running = true;
-    try { await refresh(); } catch { /* the next event tries again */ }
+    clearTimeout(timer);
+    try { await refresh(); } catch { nextMs = SETTLE_MS; }
+    timer = setTimeout(update, nextMs, IDLE_MS);
     setTimeout(() => { running = false; if (waiting) { waiting = false; changed(); } }, 400);
   };
+  const changed = () => update(SETTLE_MS);
 
   const listen = () => {
-    if (!document.querySelector("[data-live]")) return;
     const live = document.querySelector(".live");
     const receive = ({ data }) => {
       if (data === "changed") return changed();
@@ -144,7 +140,7 @@
       worker.onerror = poll;
     } catch { poll(); }
     // The state of other nodes changes without an event.
-    if (document.querySelector("[data-poll]")) setInterval(changed, 1000);
+    setInterval(() => document.querySelector("[data-poll]") && changed(), 1000);
     addEventListener("operated", changed);
     const button = document.getElementById("pause");
     button.addEventListener("click", () => {

@@ -19,8 +19,6 @@ use crate::http::state::Explorer;
 struct Failure {
     page: Page,
     text: String,
-    /// Whether the page reloads itself.
-    is_temporary: bool,
 }
 
 /// Renders a 404 page.
@@ -47,7 +45,6 @@ pub(super) fn refusal_page(
         &Failure {
             page,
             text: text.to_owned(),
-            is_temporary: false,
         },
     )
 }
@@ -60,20 +57,13 @@ pub(super) fn error_page(
 ) -> Response {
     let refusal: Refusal = error.into();
     let t = visit.language.texts();
-    let (title, text, is_temporary) = match refusal.status {
-        StatusCode::SERVICE_UNAVAILABLE => (t.unavailable, t.unavailable_text.to_owned(), true),
-        StatusCode::BAD_REQUEST => (t.bad_request, t.bad_request_text.to_owned(), false),
-        _ => (t.failed, t.failed_text.to_owned(), false),
+    let (title, text) = match refusal.status {
+        StatusCode::SERVICE_UNAVAILABLE => (t.unavailable, t.unavailable_text.to_owned()),
+        StatusCode::BAD_REQUEST => (t.bad_request, t.bad_request_text.to_owned()),
+        _ => (t.failed, t.failed_text.to_owned()),
     };
     let page = Page::new(explorer, visit, title);
-    respond(
-        refusal.status,
-        &Failure {
-            page,
-            text,
-            is_temporary,
-        },
-    )
+    respond(refusal.status, &Failure { page, text })
 }
 
 /// What a page's query asks for; one that cannot be read gets an error page.

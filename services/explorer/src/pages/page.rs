@@ -2,7 +2,7 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt as _;
 use synod_explorer_index::clock::Clock;
@@ -57,6 +57,7 @@ pub(crate) struct Visit {
     pub(crate) theme: Theme,
     /// Path and query of the page.
     pub(crate) path: String,
+    is_posted: bool,
     role: Role,
 }
 
@@ -103,6 +104,7 @@ impl Visit {
             language,
             theme,
             path,
+            is_posted: parts.method == Method::POST,
             role,
         }
     }
@@ -150,6 +152,8 @@ pub(crate) struct Page {
     /// The API route with the same data.
     pub(crate) api: Option<String>,
     pub(crate) clock: Clock,
+    /// It shows the result of a form, which a live update could not fetch again.
+    pub(crate) is_posted: bool,
     role: Role,
 }
 
@@ -185,6 +189,7 @@ impl Page {
             worker: assets::worker_path(),
             section: "",
             api: None,
+            is_posted: visit.is_posted,
             clock: explorer.clock.clone(),
             role: visit.role,
             status: Status::new(engine, explorer.consensus_health(), t),
