@@ -3,7 +3,7 @@
 mod entry;
 mod project;
 mod relatives;
-mod sample;
+pub(crate) mod sample;
 mod sharded;
 mod view;
 mod writes;

@@ -14,7 +14,8 @@ use tokio::time::timeout;
 
 use crate::feed::{Feed, FeedEntry};
 use crate::pool::PoolView;
-use crate::store::{Reader, Store, StoreError, Tip, WriteTx};
+use crate::pool::sample::Peak;
+use crate::store::{MempoolPoint, Reader, Store, StoreError, Tip, WriteTx};
 
 /// How often a reader tries beside the writer before it makes the writer wait.
 const FREE_TRIES: usize = 4;
@@ -53,6 +54,7 @@ pub struct Snapshots {
     views: Arc<ArcSwap<Views>>,
     /// Locked while the settled view is replaced, so that it always ends at that view.
     feed: Arc<Mutex<Feed>>,
+    peak: Arc<Mutex<Peak>>,
     /// Held by the writer while it commits, and by readers that it has overtaken too often.
     commit: Arc<RwLock<()>>,
     /// The number of the newest view.
@@ -89,6 +91,7 @@ impl Snapshots {
             store,
             views: Arc::new(ArcSwap::from_pointee(views)),
             feed: Arc::default(),
+            peak: Arc::default(),
             commit: Arc::default(),
             newest: Arc::default(),
             // Every hasher of the standard library has random keys.
@@ -122,6 +125,28 @@ impl Snapshots {
 
     pub(crate) fn feed(&self) -> MutexGuard<'_, Feed> {
         self.feed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn peak(&self) -> MutexGuard<'_, Peak> {
+        self.peak.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stores the mempool's peak, and then starts a new one. Only the writer calls it, so no view is missed in between.
+    pub(crate) fn flush_peak(
+        &self,
+        store: impl FnOnce(&Peak) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        let ended = self.peak().clone();
+        store(&ended)?;
+        let mut next = Peak::default();
+        next.observe(&self.pool());
+        *self.peak() = next;
+        Ok(())
+    }
+
+    /// Returns what the stored mempool history lacks: the peak since its last sample, and the current state.
+    pub fn recent_mempool_points(&self) -> [MempoolPoint; 2] {
+        self.peak().points(&self.pool())
     }
 
     /// Watches for changes of what readers see.
@@ -234,6 +259,7 @@ impl Snapshots {
 
     fn show(&self, views: Views) {
         let newest = views.settled.sequence;
+        self.peak().observe(&views.settled);
         let mut feed = self.feed();
         feed.append(&self.pool(), &views.settled);
         self.views.store(Arc::new(views));

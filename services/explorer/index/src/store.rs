@@ -48,7 +48,7 @@ pub(crate) use kv_read::{KeyRange, VersionRow};
 pub(crate) use kv_rows::Grant;
 pub(crate) use left_transactions::LeftTransaction;
 pub(crate) use legacy_tables::SeenBlock;
-pub use mempool_history::MempoolSample;
+pub use mempool_history::{MempoolPoint, MempoolSample};
 pub(crate) use open::Reader;
 pub use open::{IndexLocation, Store};
 pub use read_blocks::{BlockRecord, Tip};

@@ -93,7 +93,7 @@ pub fn rate(sat_vb: f64) -> String {
 pub fn bytes(count: u64) -> String {
     if count < 1000 {
         format!("{count} B")
-    } else if count < 1_000_000 {
+    } else if count < 999_995 {
         format!("{:.2} kB", count as f64 / 1e3)
     } else {
         format!("{:.2} MB", count as f64 / 1e6)

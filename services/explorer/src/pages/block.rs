@@ -203,15 +203,18 @@ async fn map(
     if record.stale.is_some() {
         return Ok(Html::default());
     }
-    let sizes = snapshot.reader.tx_sizes(record.height).await?;
-    let places = (0..)
-        .zip(sizes)
-        .skip(1)
-        .map(|(position, it)| MappedTransaction {
-            vsize: it.size as f64,
-            rate: it.fee_sat as f64 / it.size.max(1) as f64,
+    let payments = snapshot
+        .reader
+        .block_transactions(record.height, 1, record.tx_count)
+        .await?;
+    let places = (1..).zip(payments).map(|(position, stored)| {
+        let vsize = stored.transaction.weight().vsize() as f64;
+        MappedTransaction {
+            vsize,
+            rate: stored.fee_sat as f64 / vsize,
             href: format!("/block/{}/{position}", record.height),
-        });
+        }
+    });
     Ok(block_map::draw(places.collect(), t))
 }
 

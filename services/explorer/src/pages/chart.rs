@@ -35,11 +35,12 @@ struct Chart<'a> {
     to: Html,
 }
 
-/// Draws values at timestamps in Unix seconds, the oldest first; nothing where there are no two.
+/// Draws values at timestamps in Unix seconds, the oldest first; nothing where there are no two. The time axis shows
+/// ages at `now`, or dates without it.
 pub(super) fn line(
     title: &str,
     values: &[(i64, f64)],
-    (now, t): (i64, &Texts),
+    (now, t): (Option<i64>, &Texts),
     text: impl Fn(f64) -> String,
 ) -> Html {
     let ([(begin, _), ..], [.., (end, latest)]) = (values, values) else {
@@ -59,6 +60,10 @@ pub(super) fn line(
         |(time, value): &(i64, f64)| format!("{:.0} {:.0}", x(*time), HEIGHT - 2.0 - value * scale);
     let label =
         |(time, value): &(i64, f64)| (x(*time), format!("{} · {}", text(*value), utc_time(*time)));
+    let axis = |time| match now {
+        Some(now) => html::age(time, now, t),
+        None => html::text(&utc_time(time)),
+    };
     let points: Vec<String> = values.iter().map(point).collect();
     let line = format!("M{}", points.join("L"));
     Html::of(&Chart {
@@ -69,8 +74,8 @@ pub(super) fn line(
         area: format!("{line}V{HEIGHT}H0Z"),
         line,
         tooltips: tooltips(values, label),
-        from: html::age(*begin, now, t),
-        to: html::age(*end, now, t),
+        from: axis(*begin),
+        to: axis(*end),
     })
 }
 
@@ -105,7 +110,7 @@ mod tests {
     fn a_line_is_drawn_from_two_values_on() {
         let t = Language::English.texts();
         let draw = |values: &[(i64, f64)]| {
-            line("Size", values, (0, t), |value| format!("{value} B")).to_string()
+            line("Size", values, (None, t), |value| format!("{value} B")).to_string()
         };
         assert!(draw(&[]).is_empty() && draw(&[(1, 5.0)]).is_empty());
         let flat = draw(&[(0, 0.0), (60, 0.0)]);

@@ -5,9 +5,10 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
+use synod_explorer_index::clock::system_time;
 use synod_explorer_index::explore::BlockRange;
 use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::{MempoolSample, StoreError};
+use synod_explorer_index::store::{MempoolPoint, StoreError};
 use synod_explorer_index::text::{self, whole};
 
 use super::chart;
@@ -30,9 +31,8 @@ const PERIODS: [Period; 7] = [
     ALL,
 ];
 const ALL: Period = Period::new("all", "", None);
-/// The seconds between the mempool samples of a chart: the first of these that gives [`MIN_SAMPLES`].
-const SAMPLE_STEPS: [i64; 4] = [43_200, 3600, 300, 60];
-const MIN_SAMPLES: usize = 24;
+/// The most stored points of a mempool chart.
+const MEMPOOL_POINTS: i64 = 200;
 
 #[derive(Clone, Copy)]
 struct Period {
@@ -94,21 +94,31 @@ fn chosen(span: &Span) -> Period {
     PERIODS.into_iter().find(is_chosen).unwrap_or(ALL)
 }
 
-/// Reads the samples since a timestamp, the oldest first. The step follows the recorded history, which may be far shorter
-/// than the period.
+/// Reads the mempool's history up to its current state, the oldest point first.
+///
+/// It is dated by the machine's clock: while the network's is stopped, all of it would fall on one instant.
 async fn mempool_history(
+    explorer: &Explorer,
     snapshot: &mut Snapshot,
-    since: i64,
-) -> Result<Vec<MempoolSample>, StoreError> {
-    let mut samples = Vec::new();
-    for every in SAMPLE_STEPS {
-        samples = snapshot.reader.mempool_samples(since, every).await?;
-        if samples.len() >= MIN_SAMPLES {
-            break;
-        }
+    period: Period,
+) -> Result<Vec<MempoolPoint>, StoreError> {
+    let since = period
+        .seconds
+        .map_or(0, |seconds| system_time() - i64::from(seconds));
+    let recent = explorer.snapshots.recent_mempool_points();
+    // The peak may have been stored since the snapshot was taken.
+    snapshot.reader.restart().await?;
+    let mut points = snapshot
+        .reader
+        .mempool_points(since, MEMPOOL_POINTS)
+        .await?;
+    for mut point in recent {
+        point.time = point
+            .time
+            .max(points.last().map_or(0, |last| last.time + 1));
+        points.push(point);
     }
-    samples.reverse();
-    Ok(samples)
+    Ok(points)
 }
 
 /// Shows blocks and the mempool over time.
@@ -136,8 +146,7 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult 
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of_last(period.seconds).await?;
     let block_ranges = snapshot.block_ranges(from).await?;
-    let since = period.seconds.map_or(0, |it| now - i64::from(it));
-    let samples = mempool_history(&mut snapshot, since).await?;
+    let samples = mempool_history(explorer, &mut snapshot, period).await?;
     let is_short = period.seconds.is_some_and(|it| it < DAY);
     let api_span = if is_short { "24h" } else { span };
     let api = format!("/api/v1/mining/blocks/sizes-weights/{api_span}");
@@ -154,11 +163,7 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult 
         choices: PERIODS.into_iter().map(choice).collect(),
         span,
         charts: of_blocks(&block_ranges, now, t),
-        // A line needs two points.
-        mempool: match samples.len() {
-            0 | 1 => Vec::new(),
-            _ => of_mempool(&samples, now, t),
-        },
+        mempool: of_mempool(&samples, t),
         rows: block_ranges
             .iter()
             .rev()
@@ -169,29 +174,30 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult 
 }
 
 fn bytes(value: f64) -> String {
-    text::bytes(whole(value))
+    text::bytes(whole(value.round()))
+}
+
+/// Formats an average with at most one decimal.
+fn average(value: f64) -> String {
+    format!("{value:.1}").trim_end_matches(".0").to_owned()
 }
 
 fn of_blocks(block_ranges: &[BlockRange], now: i64, t: &Texts) -> Vec<Html> {
     let line = |title, value: fn(&BlockRange) -> Option<f64>, text: fn(f64) -> String| {
-        let points = block_ranges.iter();
-        let points = points.filter_map(|it| Some((i64::from(it.time), value(it)?)));
         // Block 0 is years older than the others.
-        let points: Vec<(i64, f64)> = points.skip(usize::from(block_ranges.len() > 2)).collect();
-        chart::line(title, &points, (now, t), text)
+        let points = block_ranges.iter().filter(|range| range.bounds.1 > 0);
+        let points = points.filter_map(|it| Some((i64::from(it.time), value(it)?)));
+        let points: Vec<(i64, f64)> = points.collect();
+        chart::line(title, &points, (Some(now), t), text)
     };
     vec![
         line(
             t.interval_title,
             |it| it.interval_s,
-            |value| format!("{value:.0} s"),
+            |value| format!("{} s", average(value)),
         ),
         line(t.size, |it| Some(it.size), bytes),
-        line(
-            t.transactions,
-            |it| Some(it.tx_count),
-            |value| format!("{value:.0}"),
-        ),
+        line(t.transactions, |it| Some(it.tx_count), average),
         line(
             t.fees,
             |it| Some(it.fees_sat),
@@ -205,17 +211,13 @@ fn of_blocks(block_ranges: &[BlockRange], now: i64, t: &Texts) -> Vec<Html> {
     ]
 }
 
-fn of_mempool(samples: &[MempoolSample], now: i64, t: &Texts) -> Vec<Html> {
-    let line = |title, value: fn(&MempoolSample) -> f64, text: fn(f64) -> String| {
+fn of_mempool(samples: &[MempoolPoint], t: &Texts) -> Vec<Html> {
+    let line = |title, value: fn(&MempoolPoint) -> f64, text: fn(f64) -> String| {
         let points = samples.iter().map(|it| (it.time, value(it)));
-        chart::line(title, &points.collect::<Vec<_>>(), (now, t), text)
+        chart::line(title, &points.collect::<Vec<_>>(), (None, t), text)
     };
     vec![
-        line(
-            t.waiting,
-            |it| it.tx_count as f64,
-            |value| format!("{value:.0}"),
-        ),
+        line(t.waiting, |it| it.tx_count as f64, average),
         line(
             t.vsize,
             |it| it.vsize as f64,
@@ -232,13 +234,15 @@ fn of_mempool(samples: &[MempoolSample], now: i64, t: &Texts) -> Vec<Html> {
 impl Row {
     fn of(it: &BlockRange, now: i64, t: &Texts) -> Self {
         let (first, last) = it.bounds;
-        let interval = it.interval_s.map(|seconds| format!("{seconds:.0} s"));
+        let interval = it
+            .interval_s
+            .map(|seconds| format!("{} s", average(seconds)));
         Self {
             first: html::height_link(first),
             last: (last > first).then(|| html::height_link(last)),
             when: html::age(i64::from(it.time), now, t),
             interval: interval.unwrap_or_else(|| "–".to_owned()),
-            tx_count: format!("{:.0}", it.tx_count),
+            tx_count: average(it.tx_count),
             size: bytes(it.size),
             fees: text::grouped(whole(it.fees_sat.round())),
             rate: text::rate(it.rates[3]),

@@ -8,7 +8,7 @@ use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::pool::{PoolView, ProjectedBlock, Projection};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, ReorgRecord};
-use synod_explorer_index::text;
+use synod_explorer_index::{statistics, text};
 
 use super::consensus_card::ConsensusCard;
 use super::failure::{PageResult, page_or_error};
@@ -69,7 +69,7 @@ impl ProjectedTile {
 fn range(block: &ProjectedBlock) -> String {
     let rates = block.rate_range();
     let ends = [rates.first(), rates.last()].map(|rate| rate.copied().unwrap_or(0.0));
-    let [low, high] = ends.map(|rate| format!("{rate:.0}"));
+    let [low, high] = ends.map(|rate| text::rate(rate).trim_end_matches(".0").to_owned());
     if low == high {
         low
     } else {
@@ -257,9 +257,9 @@ fn interval_chart(recent: &[(&BlockRecord, &BlockRecord)], t: &Texts) -> (Html, 
     if seconds.is_empty() {
         return (Html::default(), String::new());
     }
-    let mut sorted = seconds.clone();
-    sorted.sort_unstable();
-    let median = format!("{} s", sorted[sorted.len() / 2]);
+    let mut sorted: Vec<f64> = seconds.iter().map(|value| *value as f64).collect();
+    sorted.sort_by(f64::total_cmp);
+    let median = format!("{} s", statistics::median(&sorted));
     let title = format!("{}: {} {median}", t.interval_chart, t.median);
     (bars(&seconds, &title), median)
 }

@@ -105,8 +105,7 @@ pub(crate) struct Tile {
 impl Tile {
     pub(crate) fn of(explorer: &Explorer, record: &BlockRecord, t: &Texts) -> Self {
         let now = explorer.clock.now();
-        let vsize = record.weight.div_ceil(4);
-        let rate = record.fees_sat as f64 / vsize.max(1) as f64;
+        let rate = record.rates.unwrap_or_default().median();
         Self {
             href: format!("/block/{}", record.hash),
             height: text::grouped(u64::from(record.height)),

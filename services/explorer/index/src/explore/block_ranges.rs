@@ -50,7 +50,8 @@ impl Snapshot {
         let blocks = self.reader.blocks_at(&heights).await?;
         let rewards = self.reader.rewards_at(&heights).await?;
         let mut block_ranges = Vec::with_capacity(ranges.len());
-        let mut before: Option<&BlockRecord> = None;
+        let parent = self.reader.block_at(from.saturating_sub(1)).await?;
+        let mut before = parent.as_ref();
         for (first, end) in ranges {
             let start = blocks.partition_point(|block| block.height < first);
             let stop = blocks.partition_point(|block| block.height < end);
@@ -83,16 +84,23 @@ fn summarize(
     let count = blocks.len() as f64;
     let average = |value: fn(&BlockRecord) -> f64| blocks.iter().map(value).sum::<f64>() / count;
     // The first block of a test network is years younger than block 0.
-    let begin = before.filter(|it| it.height > 0).unwrap_or(&blocks[0]);
+    let begin = before
+        .into_iter()
+        .chain(blocks)
+        .find(|block| block.height > 0)
+        .unwrap_or(last);
     let passed = f64::from(last.header.time.saturating_sub(begin.header.time));
     let count_passed = last.height - begin.height;
     let mut rates = [0.0; 7];
-    for block in blocks {
+    // A block without payments has no fee rate.
+    let paying = blocks.iter().filter(|block| block.tx_count > 1);
+    let paying_count = paying.clone().count() as f64;
+    for block in paying {
         let of_block = block.rates.unwrap_or_default().0;
         rates
             .iter_mut()
             .zip(of_block)
-            .for_each(|(sum, rate)| *sum += rate / count);
+            .for_each(|(sum, rate)| *sum += rate / paying_count);
     }
     BlockRange {
         height: first.midpoint(last.height),

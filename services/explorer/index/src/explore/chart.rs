@@ -77,6 +77,8 @@ impl Snapshot {
 
     /// Measures the hash rate from a height on.
     pub async fn hash_rates(&mut self, from: u32) -> Result<Vec<HashRate>, ExploreError> {
+        // Block 0 is years older than block 1.
+        let from = from.max(1);
         let span = self.tip.height.saturating_sub(from);
         let points = span.min(POINTS);
         let height = |point: u32| {
@@ -91,10 +93,10 @@ impl Snapshot {
             .collect())
     }
 
-    /// Measures the hash rate over the last blocks; 0 while there is only one.
+    /// Measures the hash rate over the last blocks, without block 0; 0 until there are two.
     pub async fn present_hash_rate(&mut self) -> Result<f64, ExploreError> {
         let heights = [
-            self.tip.height.saturating_sub(HASH_RATE_BLOCKS),
+            self.tip.height.saturating_sub(HASH_RATE_BLOCKS).max(1),
             self.tip.height,
         ];
         let blocks = self.reader.blocks_at(&heights).await?;

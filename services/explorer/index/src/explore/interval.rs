@@ -34,7 +34,10 @@ impl Snapshot {
             return Ok(0);
         };
         let tip = self.reader.block_at(self.tip.height).await?;
-        let end = tip.map_or(0, |tip| tip.median_time);
-        self.first_since(end.saturating_sub(seconds)).await
+        // The median time would lag a jump of the clock by several blocks.
+        let end = tip.map_or(0, |tip| tip.header.time);
+        let before = end.saturating_sub(seconds).saturating_sub(1);
+        let last = self.last_until(before).await?;
+        Ok(last.height + u32::from(last.header.time <= before))
     }
 }

@@ -163,9 +163,15 @@ impl Follower {
         sample.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut batch = Vec::with_capacity(UPDATE_BATCH);
         loop {
+            let has_caught_up = self.shared.progress.borrow().has_caught_up;
             let result = tokio::select! {
                 biased;
                 () = shutdown.stopping() => return Ok(()),
+                // Before the work, which never runs out under load.
+                _ = sample.tick(), if has_caught_up => {
+                    let sampled = self.indexer.sample_mempool(system_time()).await;
+                    sampled.map_err(FollowError::from)
+                }
                 Some(submitted) = self.submitted.recv() => self.show(submitted).await,
                 () = std::future::ready(()), if self.has_work() => self.work().await,
                 count = updates.recv_many(&mut batch, UPDATE_BATCH), if !updates.is_closed() => {
@@ -180,10 +186,6 @@ impl Follower {
                 () = self.indexer.overtaken() => {
                     self.is_behind = true;
                     Ok(())
-                }
-                _ = sample.tick(), if self.is_at_tip => {
-                    let sampled = self.indexer.sample_mempool(system_time()).await;
-                    sampled.map_err(FollowError::from)
                 }
                 _ = poll.tick() => {
                     self.is_behind = true;

@@ -37,7 +37,7 @@ pub struct Indexer {
     /// The node's last final block, which the index may not have yet.
     final_block: Option<Tip>,
     /// The virtual bytes that had arrived in the mempool at the last sample.
-    sampled: u64,
+    sampled: Option<u64>,
 }
 
 /// How far another explorer has moved a shared index.
@@ -86,7 +86,7 @@ impl Indexer {
             snapshots,
             end: None,
             final_block: None,
-            sampled: 0,
+            sampled: None,
         };
         let blocks = indexer.write(|writer| writer.last_blocks(MEDIAN_SPAN));
         indexer.end = End::of(&blocks.await?);
@@ -201,13 +201,16 @@ impl Indexer {
     /// # Errors
     /// The database failed.
     pub(crate) async fn sample_mempool(&mut self, now: i64) -> Result<(), IndexError> {
-        let pool = self.snapshots.pool();
-        let arrived = pool.arrived_vsize().saturating_sub(self.sampled);
-        self.sampled = pool.arrived_vsize();
+        let snapshots = self.snapshots();
+        let total = snapshots.pool().arrived_vsize();
+        // What was in the mempool at the start did not arrive within a minute.
+        let arrived = total.saturating_sub(self.sampled.replace(total).unwrap_or(total));
         let kept = self.write(move |writer| {
-            let tx = writer.begin()?;
-            tx.keep_sample(&pool.sample(now / 60 * 60, arrived))?;
-            tx.commit()
+            snapshots.flush_peak(|peak| {
+                let tx = writer.begin()?;
+                tx.keep_sample(&peak.sample(now / 60 * 60, arrived))?;
+                tx.commit()
+            })
         });
         Ok(kept.await?)
     }

@@ -7,12 +7,16 @@ use std::collections::{BinaryHeap, HashMap, HashSet};
 
 use synod_primitives::Txid;
 
+use super::entry::PoolEntry;
 use super::view::PoolView;
+use crate::statistics::{median, percentiles};
 
 /// The space for transactions in a block, in vbytes: a million less the coinbase's thousand.
 const BLOCK_VSIZE: u64 = 999_000;
 /// Projected blocks; the last one holds all the rest.
 const MAX_BLOCKS: usize = 8;
+/// Packages that are passed over for lack of space before a block counts as full.
+const MAX_DEFERRED: usize = 1000;
 /// Width of a bin of the fee histogram, in vbytes.
 const BIN_VSIZE: u64 = 50_000;
 
@@ -44,20 +48,12 @@ impl ProjectedBlock {
 
     /// The median fee rate in sat/vB.
     pub fn median_rate(&self) -> f64 {
-        self.rate_at(50)
-    }
-
-    /// The fee rate that `percent` of the transactions do not exceed.
-    fn rate_at(&self, percent: usize) -> f64 {
-        let last = self.rates.len().saturating_sub(1);
-        self.rates.get(last * percent / 100).copied().unwrap_or(0.0)
+        median(&self.rates)
     }
 
     /// Seven fee rates from the lowest to the highest.
     pub fn rate_range(&self) -> Vec<f64> {
-        [0, 10, 25, 50, 75, 90, 100]
-            .map(|percent| self.rate_at(percent))
-            .to_vec()
+        percentiles(&self.rates).to_vec()
     }
 }
 
@@ -87,43 +83,39 @@ pub struct ProjectedPosition {
 impl Projection {
     /// Projects the blocks of a view.
     pub(super) fn of(view: &PoolView) -> Self {
-        let mut blocks: Vec<ProjectedBlock> = Vec::new();
-        let mut places = HashMap::with_capacity(view.len());
-        let mut taken = Vec::with_capacity(view.len());
-        for (txid, rate) in order(view) {
-            let Some(entry) = view.get(&txid) else {
-                continue;
-            };
-            let is_full = blocks
-                .last()
-                .is_none_or(|block| block.vsize + entry.vsize() > BLOCK_VSIZE);
-            if is_full && blocks.len() < MAX_BLOCKS {
-                blocks.push(ProjectedBlock::empty());
-            }
-            let index = blocks.len() - 1;
-            let block = &mut blocks[index];
+        let mut projection = Self {
+            blocks: Vec::new(),
+            histogram: histogram(view),
+            order: Vec::with_capacity(view.len()),
+            places: HashMap::with_capacity(view.len()),
+        };
+        let mut selection = Selection::new(view);
+        while projection.order.len() < view.len() && projection.blocks.len() < MAX_BLOCKS {
+            let is_last = projection.blocks.len() + 1 == MAX_BLOCKS;
+            let capacity = if is_last { u64::MAX } else { BLOCK_VSIZE };
+            projection.push_block(&selection.next_block(capacity));
+        }
+        projection
+    }
+
+    fn push_block(&mut self, transactions: &[(&PoolEntry, f64)]) {
+        let mut block = ProjectedBlock::empty();
+        for &(entry, rate) in transactions {
             let place = ProjectedPosition {
-                block: index,
+                block: self.blocks.len(),
                 vsize_before: block.vsize,
                 rate,
             };
-            places.insert(txid, place);
+            self.places.insert(entry.transaction.txid(), place);
+            self.order.push(entry.transaction.txid());
             block.tx_count += 1;
             block.size += entry.transaction.size() as u64;
             block.vsize += entry.vsize();
             block.fees_sat += entry.fee_sat;
             block.rates.push(rate);
-            taken.push(txid);
         }
-        for block in &mut blocks {
-            block.rates.sort_by(f64::total_cmp);
-        }
-        Self {
-            blocks,
-            histogram: histogram(view),
-            order: taken,
-            places,
-        }
+        block.rates.sort_by(f64::total_cmp);
+        self.blocks.push(block);
     }
 
     /// Goes through the transactions of a projected block, from 0, in the order in which miners take them, each with
@@ -198,98 +190,110 @@ impl Ord for Candidate {
     }
 }
 
-/// Lists all transactions in the order of a template, each with the rate of its package.
-fn order(view: &PoolView) -> Vec<(Txid, f64)> {
-    let mut heap: BinaryHeap<Candidate> = view
-        .entries()
-        .map(|entry| {
-            let txid = entry.transaction.txid();
-            let rate = package(view, txid, &HashSet::new()).1;
-            Candidate {
+/// Selects the transactions of one block after another.
+struct Selection<'v> {
+    view: &'v PoolView,
+    /// Has every remaining transaction at its current rate, and may have it at earlier rates too.
+    heap: BinaryHeap<Candidate>,
+    chosen: HashSet<Txid>,
+}
+
+/// A transaction with its ancestors that are not chosen yet.
+struct Package<'v> {
+    /// Parents first.
+    members: Vec<&'v PoolEntry>,
+    vsize: u64,
+    rate: f64,
+}
+
+impl<'v> Selection<'v> {
+    fn new(view: &'v PoolView) -> Self {
+        let mut selection = Self {
+            view,
+            heap: BinaryHeap::with_capacity(view.len()),
+            chosen: HashSet::with_capacity(view.len()),
+        };
+        for entry in view.entries() {
+            selection.enqueue(entry);
+        }
+        selection
+    }
+
+    fn enqueue(&mut self, entry: &PoolEntry) {
+        let txid = entry.transaction.txid();
+        let (rate, arrival) = (self.package(txid).rate, entry.arrival);
+        self.heap.push(Candidate {
+            rate,
+            arrival,
+            txid,
+        });
+    }
+
+    /// Takes the best packages that fit into `capacity` vbytes; each transaction comes with the rate of its package.
+    fn next_block(&mut self, mut capacity: u64) -> Vec<(&'v PoolEntry, f64)> {
+        let (mut block, mut deferred) = (Vec::new(), Vec::new());
+        while deferred.len() < MAX_DEFERRED
+            && let Some(candidate) = self.heap.pop()
+        {
+            let Package {
+                members,
+                vsize,
                 rate,
-                arrival: entry.arrival,
-                txid,
+            } = self.package(candidate.txid);
+            if members.is_empty() || rate.total_cmp(&candidate.rate).is_ne() {
+                continue;
             }
-        })
-        .collect();
-    let mut chosen = HashSet::with_capacity(view.len());
-    let mut order = Vec::with_capacity(view.len());
-    while let Some(candidate) = heap.pop() {
-        if chosen.contains(&candidate.txid) {
-            continue;
+            if vsize > capacity && !block.is_empty() {
+                deferred.push(candidate);
+                continue;
+            }
+            capacity = capacity.saturating_sub(vsize);
+            self.choose(&members);
+            block.extend(members.into_iter().map(|entry| (entry, rate)));
         }
-        let (members, rate) = package(view, candidate.txid, &chosen);
-        if rate < candidate.rate {
-            // Ancestors that paid for it were chosen meanwhile.
-            heap.push(Candidate { rate, ..candidate });
-            continue;
-        }
-        for txid in members {
-            chosen.insert(txid);
-            order.push((txid, rate));
-        }
-        push_children(view, &order, &chosen, &mut heap);
+        self.heap.extend(deferred);
+        block
     }
-    order
-}
 
-/// Puts the children of the transaction chosen last in again: without it they may have a better
-/// rate.
-fn push_children(
-    view: &PoolView,
-    order: &[(Txid, f64)],
-    chosen: &HashSet<Txid>,
-    heap: &mut BinaryHeap<Candidate>,
-) {
-    let Some(entry) = order.last().and_then(|(txid, _)| view.get(txid)) else {
-        return;
-    };
-    for vout in 0..entry.transaction.outputs().len() {
-        let outpoint = entry
-            .transaction
-            .outpoint(u32::try_from(vout).unwrap_or(u32::MAX));
-        let Some((txid, _)) = view.spender(&outpoint) else {
-            continue;
-        };
-        if let Some(child) = view.get(&txid) {
-            let rate = package(view, txid, chosen).1;
-            heap.push(Candidate {
-                rate,
-                arrival: child.arrival,
-                txid,
-            });
+    /// Marks a package as chosen, which changes the rates of all its descendants.
+    fn choose(&mut self, members: &[&PoolEntry]) {
+        let txids = members.iter().map(|entry| entry.transaction.txid());
+        self.chosen.extend(txids.clone());
+        let (view, mut seen) = (self.view, HashSet::new());
+        for descendant in txids.flat_map(|txid| view.descendants(txid)) {
+            let txid = descendant.transaction.txid();
+            if !self.chosen.contains(&txid) && seen.insert(txid) {
+                self.enqueue(&descendant);
+            }
         }
     }
-}
 
-/// Lists a transaction with its ancestors that are not chosen yet, parents first, and their rate.
-fn package(view: &PoolView, txid: Txid, chosen: &HashSet<Txid>) -> (Vec<Txid>, f64) {
-    let mut members = Vec::new();
-    let mut seen = HashSet::new();
-    let mut waiting = vec![txid];
-    let (mut fees_sat, mut vsize) = (0i64, 0u64);
-    while let Some(txid) = waiting.pop() {
-        if chosen.contains(&txid) || !seen.insert(txid) {
-            continue;
+    fn package(&self, txid: Txid) -> Package<'v> {
+        let mut members: Vec<&'v PoolEntry> = Vec::new();
+        let mut seen = HashSet::new();
+        // In depth-first postorder, because a reorganization returns parents after their children have arrived.
+        let mut stack = vec![(txid, false)];
+        while let Some((txid, is_expanded)) = stack.pop() {
+            let Some(entry) = self.view.get(&txid) else {
+                continue;
+            };
+            if is_expanded {
+                members.push(entry);
+            } else if !self.chosen.contains(&txid) && seen.insert(txid) {
+                stack.push((txid, true));
+                let inputs = entry.transaction.inputs().iter();
+                stack.extend(inputs.map(|input| (input.prevout.txid, false)));
+            }
         }
-        let Some(entry) = view.get(&txid) else {
-            continue;
-        };
-        fees_sat += entry.fee_sat;
-        vsize += entry.vsize();
-        waiting.extend(
-            entry
-                .transaction
-                .inputs()
-                .iter()
-                .map(|input| input.prevout.txid),
-        );
-        members.push((entry.arrival, txid));
+        let fees_sat: i64 = members.iter().map(|entry| entry.fee_sat).sum();
+        let vsize: u64 = members.iter().map(|entry| entry.vsize()).sum();
+        let rate = fees_sat as f64 / vsize.max(1) as f64;
+        Package {
+            members,
+            vsize,
+            rate,
+        }
     }
-    // A parent always arrived before its children.
-    members.sort_unstable();
-    let members = members.into_iter().map(|(_, txid)| txid).collect();
-    (members, fees_sat as f64 / vsize.max(1) as f64)
 }
 
 #[cfg(test)]

@@ -5,9 +5,8 @@ use synod_primitives::Transaction;
 use super::bulk::Bulk;
 use super::value::number_column;
 use super::{StoreError, TxNumber, WriteTx};
+use crate::statistics::percentiles;
 
-/// Parts of the payments, in percent, that pay no more than each of the rates.
-const PERCENTILES: [usize; 7] = [0, 10, 25, 50, 75, 90, 100];
 /// Bytes of blocks that are looked at in one step.
 const STEP: i64 = 16 * 1024 * 1024;
 const DONE: &str = "fee_rates";
@@ -20,8 +19,7 @@ impl FeeRates {
     /// Picks them from all rates of a block.
     pub fn of(mut rates: Vec<f64>) -> Self {
         rates.sort_by(f64::total_cmp);
-        let last = rates.len().saturating_sub(1);
-        Self(PERCENTILES.map(|percent| rates.get(last * percent / 100).copied().unwrap_or(0.0)))
+        Self(percentiles(&rates))
     }
 
     /// The rate that half of the payments exceed.
@@ -30,7 +28,7 @@ impl FeeRates {
     }
 
     pub(super) fn column(&self) -> Vec<u8> {
-        let thousandths = |rate: &f64| crate::text::whole(rate * 1000.0);
+        let thousandths = |rate: &f64| crate::text::whole((rate * 1000.0).round());
         let thousandths = self.0.iter().map(thousandths);
         let thousandths = thousandths.map(|it| u32::try_from(it).unwrap_or(u32::MAX));
         thousandths.flat_map(u32::to_le_bytes).collect()

@@ -4,11 +4,24 @@ use super::query::query;
 use super::value::Row;
 use super::{Reader, StoreError, WriteTx};
 
-/// Seconds after which of the minutes only the full hours are kept, and after which those go too.
+/// Seconds after which an hour keeps only its first and its fullest sample, and after which those go too.
 const MINUTES_KEPT: i64 = 7 * 86_400;
 const HOURS_KEPT: i64 = 4 * 365 * 86_400;
 
-/// The mempool at the beginning of a minute.
+/// The maxima of the mempool over one step of a chart.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct MempoolPoint {
+    /// Unix seconds.
+    pub time: i64,
+    /// Transactions.
+    pub tx_count: i64,
+    /// Virtual bytes.
+    pub vsize: i64,
+    /// The fees of all transactions.
+    pub fees_sat: i64,
+}
+
+/// The maxima of the mempool over a minute.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MempoolSample {
     /// Unix seconds.
@@ -44,8 +57,15 @@ impl WriteTx<'_> {
                 vsizes.collect::<Vec<u8>>().into(),
             ],
         )?;
+        if sample.time % 3600 != 0 {
+            return Ok(());
+        }
         self.tx.run(
-            "DELETE FROM mempool_history WHERE time < $1 OR time < $2 AND time % 3600 <> 0",
+            "DELETE FROM mempool_history WHERE time < $1 OR time < $2 AND time % 3600 <> 0 AND time <> (
+                 SELECT other.time FROM mempool_history AS other
+                 WHERE other.time >= mempool_history.time / 3600 * 3600
+                   AND other.time < mempool_history.time / 3600 * 3600 + 3600
+                 ORDER BY other.tx_count DESC, other.time LIMIT 1)",
             &[
                 (sample.time - HOURS_KEPT).into(),
                 (sample.time - MINUTES_KEPT).into(),
@@ -69,6 +89,34 @@ fn sample(row: &Row) -> Result<MempoolSample, StoreError> {
 }
 
 impl Reader {
+    /// Divides the history since a timestamp into at most `steps`, and returns the maxima of each, the oldest first.
+    pub async fn mempool_points(
+        &mut self,
+        since: i64,
+        steps: i64,
+    ) -> Result<Vec<MempoolPoint>, StoreError> {
+        let sql =
+            "WITH span AS (SELECT min(time) AS oldest, (max(time) - min(time)) / $2 + 1 AS step
+                                 FROM mempool_history WHERE time >= $1)
+                   SELECT max(time), max(tx_count), max(vsize), max(fees_sat)
+                   FROM span CROSS JOIN mempool_history WHERE time >= oldest
+                   GROUP BY (time - oldest) / step ORDER BY 1";
+        let rows = query(sql)
+            .bind(since)
+            .bind(steps)
+            .fetch_all(&mut self.tx)
+            .await?;
+        let point = |row: &Row| {
+            Ok(MempoolPoint {
+                time: row.get(0)?,
+                tx_count: row.get(1)?,
+                vsize: row.get(2)?,
+                fees_sat: row.get(3)?,
+            })
+        };
+        rows.iter().map(point).collect()
+    }
+
     /// Lists the samples since a timestamp, one every `every` seconds, the newest first.
     pub async fn mempool_samples(
         &mut self,

@@ -10,14 +10,6 @@ use super::query::query;
 use super::value::{Row, bytes_column};
 use super::{HashPrefix, Reader, StoreError, TxNumber};
 
-/// What a transaction takes of its block and pays for it.
-#[derive(Clone, Copy, Debug)]
-pub struct TxSize {
-    pub fee_sat: i64,
-    /// The size in bytes, including witness data.
-    pub size: i64,
-}
-
 /// A transaction of the active chain.
 #[derive(Clone, Debug)]
 pub struct StoredTransaction {
@@ -97,23 +89,6 @@ impl Reader {
             Ok((TxNumber::from_column(row.try_get("id")?), txid))
         };
         rows.iter().map(txid).collect()
-    }
-
-    /// Lists how large the transactions of a block are, and what they pay.
-    pub async fn tx_sizes(&mut self, height: u32) -> Result<Vec<TxSize>, StoreError> {
-        let sql = "SELECT fee_sat, CAST(length(raw) AS BIGINT) AS size FROM transactions
-                   WHERE id >= $1 AND id < $2 ORDER BY id";
-        let rows = query(sql)
-            .bind(TxNumber::new(height, 0).column())
-            .bind(TxNumber::new(height + 1, 0).column());
-        let rows = rows.fetch_all(&mut self.tx).await?;
-        let size = |row: &Row| {
-            Ok(TxSize {
-                fee_sat: row.try_get("fee_sat")?,
-                size: row.try_get("size")?,
-            })
-        };
-        rows.iter().map(size).collect()
     }
 
     /// Lists a block's transactions from a position on.

@@ -165,6 +165,15 @@ pub(super) async fn down_from(
     Ok(bodies)
 }
 
+/// The fee rate of all payments together in whole sat/vB, as in Bitcoin Core's `getblockstats`.
+fn average_fee_rate(record: &BlockRecord, coinbase_weight: u64) -> i64 {
+    let header_and_count = if record.tx_count < 253 { 81 } else { 83 };
+    let weight = record
+        .weight
+        .saturating_sub(4 * header_and_count + coinbase_weight);
+    record.fees_sat * 4 / i64::try_from(weight.max(1)).unwrap_or(i64::MAX)
+}
+
 pub(super) async fn extended(
     names: &Names,
     snapshot: &mut Snapshot,
@@ -190,7 +199,7 @@ pub(super) async fn extended(
         total_fees: record.fees_sat,
         reward: coinbase.output_sat(),
         avg_fee: record.fees_sat / payments,
-        avg_fee_rate: record.fees_sat / i64::try_from(virtual_size.max(1)).unwrap_or(i64::MAX),
+        avg_fee_rate: average_fee_rate(record, coinbase.transaction.weight().0),
         coinbase_raw: hex::encode(script.as_bytes()),
         coinbase_address: outputs.find_map(|output| address_of(output.script_pubkey.as_bytes())),
         coinbase_signature_ascii: synod_explorer_index::text::printable(script.as_bytes()),

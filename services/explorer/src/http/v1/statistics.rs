@@ -70,7 +70,7 @@ pub(crate) fn period(name: &str, now: i64) -> Option<(i64, i64)> {
 
 /// List mempool statistics over time
 ///
-/// Newest first. The explorer takes a sample every minute while it runs; after a week only hourly samples are kept.
+/// Newest first. While it runs, the explorer records the maxima of each minute; after a week only hourly samples are kept.
 #[utoipa::path(
     get,
     path = "/statistics/{interval}",

@@ -208,8 +208,8 @@ catalogue! {
     bad_request_text: "The query string of this URL is invalid.", "本页网址的查询参数无效。";
     home: "Home", "首页";
     charts: "Charts", "图表";
-    no_samples: "No data yet. A sample is taken every minute.", "每分钟记录一次，暂无数据。";
-    charts_text: "Averages over up to 100 block ranges", "按区块区间取平均值，最多 100 个区间";
+    mempool_peaks: "The maximum of each step, then the current value", "每个时段的最大值，最后一点为当前值";
+    charts_text: "Averages over up to 100 ranges, from up to 20 blocks of each", "按区块区间取平均值，最多 100 个区间，每个区间最多取样 20 个区块";
     maximum: "max.", "最高";
     median_rate: "Median fee rate", "费率中位数";
     miners: "Miners", "矿工";

@@ -267,7 +267,7 @@ async fn charts_show_a_short_mempool_history_and_spans_of_minutes() {
         let (_, html) = page(&explorer, path).await;
         assert!(html.contains("<title>27 · "), "{path}");
     }
-    // The median time of the tip is that of block 35. Fifteen minutes earlier is the median time of block 25.
+    // Block 25 is fifteen minutes older than the tip.
     let rows = table(&explorer, "/charts.csv?span=15min").await;
     assert!(rows[1].ends_with(",25,25"), "{}", rows[1]);
     assert_eq!(rows.len(), 1 + 16);

@@ -1,7 +1,6 @@
 use synod_primitives::{Amount, OutPoint, Script, Transaction, TxIn, TxOut, Witness};
 
 use super::*;
-use crate::pool::PoolEntry;
 
 fn entry(prevout: OutPoint, fee_sat: i64, padding: usize) -> PoolEntry {
     let output = |sat| TxOut {
@@ -14,7 +13,12 @@ fn entry(prevout: OutPoint, fee_sat: i64, padding: usize) -> PoolEntry {
         sequence: u32::MAX,
         witness: Witness::EMPTY,
     };
-    let transaction = Transaction::new(2, vec![input], vec![output(1_000_000)], 0);
+    let spare = TxOut {
+        value: Amount::from_sat(0),
+        script_pubkey: Script::default(),
+    };
+    let outputs = vec![output(1_000_000), spare];
+    let transaction = Transaction::new(2, vec![input], outputs, 0);
     PoolEntry::new(&transaction, vec![output(1_000_000 + fee_sat)], 0)
 }
 
@@ -40,12 +44,11 @@ fn a_child_that_pays_takes_its_parent_along() {
     for entry in [middle, parent, child] {
         view.insert(entry);
     }
-    let order: Vec<Txid> = order(&view).into_iter().map(|(txid, _)| txid).collect();
-    assert_eq!(order, ids);
+    assert_eq!(view.projection().order, ids);
 }
 
 #[test]
-fn a_child_whose_parent_was_taken_by_a_sibling_has_its_own_rate() {
+fn a_child_does_not_inherit_the_rate_of_its_parent() {
     let mut view = PoolView::default();
     let parent = entry(coin(1), 900, 0);
     let child = entry(parent.transaction.outpoint(0), 10, 0);
@@ -54,8 +57,7 @@ fn a_child_whose_parent_was_taken_by_a_sibling_has_its_own_rate() {
     for entry in [other, parent, child] {
         view.insert(entry);
     }
-    let order: Vec<Txid> = order(&view).into_iter().map(|(txid, _)| txid).collect();
-    assert_eq!(order, ids);
+    assert_eq!(view.projection().order, ids);
 }
 
 #[test]
@@ -67,7 +69,7 @@ fn blocks_are_filled_from_the_highest_fee_rate_down() {
     }
     let projection = view.projection();
     assert_eq!(projection.blocks.len(), 3);
-    let is_dearer = |a: &ProjectedBlock, b: &ProjectedBlock| a.rate_at(0) > b.rate_at(100);
+    let is_dearer = |a: &ProjectedBlock, b: &ProjectedBlock| a.rate_range()[0] > b.rate_range()[6];
     assert!(projection.blocks.is_sorted_by(is_dearer));
     let total: u64 = projection.histogram.iter().map(|(_, vsize)| vsize).sum();
     assert_eq!(total, view.vsize());
@@ -80,4 +82,35 @@ fn blocks_are_filled_from_the_highest_fee_rate_down() {
             .into_iter()
             .all(|block| block.is_some_and(|block| block < 3))
     );
+}
+
+/// Asserts that the entries are projected in this order although they arrive in the reverse one.
+fn assert_order<const N: usize>(entries: [PoolEntry; N]) -> Projection {
+    let expected = entries.each_ref().map(|entry| entry.transaction.txid());
+    let mut view = PoolView::default();
+    for entry in entries.into_iter().rev() {
+        view.insert(entry);
+    }
+    let projection = Projection::of(&view);
+    assert_eq!(projection.order, expected);
+    projection
+}
+
+#[test]
+fn all_descendants_are_rated_again_once_a_sibling_has_paid_for_their_ancestor() {
+    let parent = entry(coin(1), 0, 0);
+    let payer = entry(parent.transaction.outpoint(0), 2000, 0);
+    let sibling = entry(parent.transaction.outpoint(1), 0, 0);
+    // It pays 400 for each transaction with the parent, and 600 without.
+    let grandchild = entry(sibling.transaction.outpoint(0), 1200, 0);
+    assert_order([parent, payer, sibling, grandchild, entry(coin(2), 500, 0)]);
+}
+
+#[test]
+fn a_package_that_does_not_fit_stays_whole_and_leaves_the_space_to_others() {
+    let large = entry(coin(1), 90_000_000, 900_000);
+    let parent = entry(coin(2), 0, 99_000);
+    let child = entry(parent.transaction.outpoint(0), 6_000_000, 60_000);
+    let blocks = assert_order([large, entry(coin(3), 100, 0), parent, child]).blocks;
+    assert_eq!((blocks[0].tx_count, blocks[1].tx_count), (2, 2));
 }
