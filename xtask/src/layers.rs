@@ -129,7 +129,8 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("synod-records", &[]),
-    ("synod-api", &[]),
+    ("synod-payment-text", &[]),
+    ("synod-api", &["synod-payment-text"]),
     (
         "synod-gossip",
         &[
@@ -208,7 +209,10 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-service",
         ],
     ),
-    ("synod-wallet-core", &["synod-records", "synod-keyfile"]),
+    (
+        "synod-wallet-core",
+        &["synod-payment-text", "synod-records", "synod-keyfile"],
+    ),
     (
         "synod-wallet-offline",
         &["synod-cli-output", "synod-keyfile", "synod-wallet-core"],

@@ -5,7 +5,7 @@
 //! service. Text that has exactly one form (hashes, amounts) is parsed at this edge and cannot
 //! hold anything else afterwards.
 //!
-//! May depend on: none of our crates. Must never know: ledger types, how a service works inside.
+//! May depend on: `synod-payment-text`. Must never know: ledger types, how a service works inside.
 
 pub mod amount;
 pub mod changes;

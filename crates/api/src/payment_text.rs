@@ -1,13 +1,8 @@
 //! Parses amounts, recipients and BIP21 links, for services that must not depend on the wallet.
-//!
-//! The rules are those of the wallet's `--to`; a test of the program `synod`, which knows both, compares them.
+
+use synod_payment_text::{AmountError, Payment, PaymentError, parse_btc, parse_sat};
 
 use crate::AmountSat;
-
-/// The scheme of payment links (BIP21).
-const SCHEME: &str = "bitcoin:";
-/// Digits after the point of an amount in bitcoin.
-const DECIMALS: usize = 8;
 
 /// Why an amount or a payment was not understood.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -37,40 +32,26 @@ pub enum BareNumber {
 /// # Errors
 /// See [`PaymentTextError`]; nothing and more than 21 million coins are refused.
 pub fn parse_amount(text: &str, bare: BareNumber) -> Result<AmountSat, PaymentTextError> {
-    let lower = text.trim().to_ascii_lowercase();
-    let wrong = || PaymentTextError::Amount(text.trim().to_owned());
-    let units = ["satoshis", "satoshi", "sats", "sat"];
-    let satoshis = units.iter().find_map(|unit| lower.strip_suffix(unit));
-    let sat = if let Some(number) = lower.strip_suffix("btc") {
-        scaled(number.trim_end(), DECIMALS)
-    } else if let Some(number) = satoshis {
-        scaled(number.trim_end(), 0)
-    } else if bare == BareNumber::Bitcoin {
-        scaled(&lower, DECIMALS)
-    } else if lower.contains('.') {
-        return Err(match scaled(&lower, DECIMALS) {
-            Some(sat) if sat > 0 => PaymentTextError::NoUnit(lower, sat),
-            _ => wrong(),
-        });
-    } else {
-        scaled(&lower, 0)
+    let parsed = match bare {
+        BareNumber::Bitcoin => {
+            parse_btc(text).map_err(|_| PaymentTextError::Amount(text.trim().to_owned()))
+        }
+        BareNumber::Satoshis => parse_sat(text).map_err(amount_error),
     };
-    let amount = sat.filter(|sat| *sat > 0).ok_or_else(wrong)?;
-    AmountSat::new(amount).map_err(|_| wrong())
+    to_amount(parsed?)
 }
 
-/// Reads a decimal number times ten to the power of `decimals`.
-fn scaled(number: &str, decimals: usize) -> Option<u64> {
-    let (whole, fraction) = match number.split_once('.') {
-        Some((_, "")) => return None,
-        Some((whole, fraction)) => (whole, fraction.trim_end_matches('0')),
-        None => (number, ""),
-    };
-    let is_number = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.is_empty() || fraction.len() > decimals || !is_number(whole) || !is_number(fraction) {
-        return None;
+fn to_amount(sat: u64) -> Result<AmountSat, PaymentTextError> {
+    AmountSat::new(sat).map_err(|_| PaymentTextError::Amount(sat.to_string()))
+}
+
+fn amount_error(error: AmountError) -> PaymentTextError {
+    match error {
+        AmountError::NoUnit(text, sat) => PaymentTextError::NoUnit(text, sat),
+        AmountError::Malformed(text)
+        | AmountError::TooPrecise(text)
+        | AmountError::OutOfRange(text) => PaymentTextError::Amount(text.trim().to_owned()),
     }
-    format!("{whole}{fraction:0<decimals$}").parse().ok()
 }
 
 /// The recipient, and the amount if the text has one.
@@ -88,43 +69,17 @@ impl PaymentText {
     /// # Errors
     /// See [`PaymentTextError`].
     pub fn parse(text: &str) -> Result<Self, PaymentTextError> {
-        let text = text.trim();
-        let scheme = text.get(..SCHEME.len());
-        let (address, amount) = if scheme.is_some_and(|it| it.eq_ignore_ascii_case(SCHEME)) {
-            let link = &text[SCHEME.len()..];
-            let (address, query) = link.split_once('?').unwrap_or((link, ""));
-            (address.trim_start_matches('/'), link_amount(query)?)
-        } else if let Some((address, amount)) = text.rsplit_once(':') {
-            let amount = parse_amount(amount, BareNumber::Satoshis)?;
-            (address, Some(amount))
-        } else {
-            (text, None)
-        };
-        // White space within comes from addresses that are shown in groups.
-        let address = address.split_whitespace().collect();
-        Ok(Self { address, amount })
+        let payment = Payment::parse(text).map_err(|error| match error {
+            PaymentError::Amount(error) => amount_error(error),
+            PaymentError::TwoAmounts => PaymentTextError::Link("amount".to_owned()),
+            PaymentError::Required(name) => PaymentTextError::Link(name),
+        })?;
+        Ok(Self {
+            // White space within comes from addresses that are shown in groups.
+            address: payment.address.split_whitespace().collect(),
+            amount: payment.amount_sat.map(to_amount).transpose()?,
+        })
     }
-}
-
-/// Reads the amount of a link, which is in bitcoin; the point may have digits on one side only.
-fn link_amount(query: &str) -> Result<Option<AmountSat>, PaymentTextError> {
-    let mut amount = None;
-    for field in query.split('&') {
-        let (name, value) = field.split_once('=').unwrap_or((field, ""));
-        let name = name.to_ascii_lowercase();
-        let is_second = name == "amount" && amount.is_some();
-        if name.starts_with("req-") || is_second {
-            return Err(PaymentTextError::Link(name));
-        }
-        if name == "amount" {
-            let value = value.replace("%20", " ");
-            let whole = if value.starts_with('.') { "0" } else { "" };
-            let number = value.strip_suffix('.').unwrap_or(&value);
-            let number = format!("{whole}{number}");
-            amount = Some(parse_amount(&number, BareNumber::Bitcoin)?);
-        }
-    }
-    Ok(amount)
 }
 
 #[cfg(test)]

@@ -1,40 +1,8 @@
 //! Parsing and formatting of amounts and fee rates. Internally all amounts are whole satoshis.
 
 use bdk_wallet::bitcoin::{Amount, FeeRate};
-
-/// Satoshis in one bitcoin.
-pub const SAT_PER_BTC: u64 = 100_000_000;
-
-/// The number of satoshis that can ever exist (21 million bitcoin).
-pub const MAX_MONEY_SAT: u64 = 21_000_000 * SAT_PER_BTC;
-
-/// Why a typed amount or fee rate was not understood.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum AmountError {
-    /// The text is not a number with a known unit.
-    #[error("'{0}' is not an amount: write 50000, 50000sat or 0.0005btc")]
-    Malformed(String),
-    /// A number with a point and no unit: the text, and the satoshis that it is as bitcoin.
-    #[error("'{0}' has no unit: write {0}btc or {1}sat")]
-    NoUnit(String, u64),
-    /// More digits after the point than the unit has.
-    #[error("'{0}' has too many decimal places for its unit")]
-    TooPrecise(String),
-    /// Zero, or more than 21 million bitcoin.
-    #[error("'{0}' is out of range")]
-    OutOfRange(String),
-}
-
-impl AmountError {
-    /// Returns the stable code of the error.
-    pub fn code(&self) -> &'static str {
-        match self {
-            Self::Malformed(_) => "amount-malformed",
-            Self::NoUnit(..) | Self::TooPrecise(_) => "amount-too-precise",
-            Self::OutOfRange(_) => "amount-out-of-range",
-        }
-    }
-}
+pub use synod_payment_text::{AmountError, MAX_MONEY_SAT, SAT_PER_BTC};
+use synod_payment_text::{parse_decimal, parse_sat};
 
 /// Parses an amount: whole numbers and `sat` are satoshis, `btc` are bitcoin with up to 8 decimals. Units
 /// are read in any letter case, with or without a space before them.
@@ -42,24 +10,7 @@ impl AmountError {
 /// # Errors
 /// See [`AmountError`]; zero is refused, and so is a number with a point and no unit.
 pub fn parse_amount(text: &str) -> Result<Amount, AmountError> {
-    let lower = text.trim().to_ascii_lowercase();
-    let satoshis = ["satoshis", "satoshi", "sats", "sat"];
-    let sat = if let Some(number) = lower.strip_suffix("btc") {
-        parse_decimal(number.trim_end(), 8, text)?
-    } else if let Some(number) = satoshis.iter().find_map(|unit| lower.strip_suffix(unit)) {
-        parse_decimal(number.trim_end(), 0, text)?
-    } else if lower.contains('.') {
-        match parse_decimal(&lower, 8, text)? {
-            0 => 0,
-            sat => return Err(AmountError::NoUnit(lower, sat)),
-        }
-    } else {
-        parse_decimal(&lower, 0, text)?
-    };
-    if sat == 0 || sat > MAX_MONEY_SAT {
-        return Err(AmountError::OutOfRange(text.to_owned()));
-    }
-    Ok(Amount::from_sat(sat))
+    parse_sat(text).map(Amount::from_sat)
 }
 
 /// Parses a fee rate in sat/vB with up to three decimals; rounds up to the next sat per 1000 weight units.
@@ -84,30 +35,12 @@ pub fn format_rate(sat_per_kvb: u64) -> String {
     format!("{}.{:03} sat/vB", sat_per_kvb / 1000, sat_per_kvb % 1000)
 }
 
-/// Reads a decimal number and scales it by ten to the power of `decimals`, without floating point.
-fn parse_decimal(number: &str, decimals: usize, whole: &str) -> Result<u64, AmountError> {
-    let malformed = || AmountError::Malformed(whole.to_owned());
-    let (int, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    if int.is_empty() || !digits(int) || !digits(fraction) || number.ends_with('.') {
-        return Err(malformed());
-    }
-    let fraction = fraction.trim_end_matches('0');
-    if fraction.len() > decimals {
-        return Err(AmountError::TooPrecise(whole.to_owned()));
-    }
-    let scaled = format!("{int}{fraction:0<decimals$}");
-    scaled
-        .parse()
-        .map_err(|_| AmountError::OutOfRange(whole.to_owned()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn satoshis_and_bitcoin_are_told_apart_by_the_unit() {
+    fn the_unit_selects_satoshis_or_bitcoin() {
         for (text, sat) in [
             ("50000", 50_000),
             ("50000sat", 50_000),
@@ -123,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_with_a_point_and_no_unit_is_answered_with_what_to_type() {
+    fn the_error_for_a_decimal_without_a_unit_suggests_both_units() {
         for (text, wanted) in [
             ("0.1", "'0.1' has no unit: write 0.1btc or 10000000sat"),
             ("1.0", "'1.0' has no unit: write 1.0btc or 100000000sat"),

@@ -1,17 +1,15 @@
 //! Parsing of addresses, `ADDRESS:AMOUNT` and BIP21 payment links into recipient, amount and label.
 
 use bdk_wallet::bitcoin::{Address, Amount, address::NetworkUnchecked};
-use percent_encoding::percent_decode_str;
+use synod_payment_text::{Payment, PaymentError};
 
 use crate::{
     NETWORK,
-    amount::{AmountError, parse_amount},
+    amount::AmountError,
     text::{compact, displayable},
     typing_error,
 };
 
-/// The scheme of payment links (BIP21).
-const SCHEME: &str = "bitcoin:";
 /// What segwit addresses of this network begin with.
 const PREFIX: &str = "bcrt1";
 /// The letters and digits of segwit addresses after their prefix (BIP173).
@@ -95,57 +93,21 @@ impl PaymentText {
     /// # Errors
     /// See [`PaymentTextError`].
     pub fn parse(text: &str) -> Result<Self, PaymentTextError> {
-        let text = text.trim();
-        let scheme = text.get(..SCHEME.len());
-        if scheme.is_some_and(|start| start.eq_ignore_ascii_case(SCHEME)) {
-            return Self::of_link(&text[SCHEME.len()..]);
-        }
-        let (address, amount) = match text.rsplit_once(':') {
-            Some((address, amount)) => (address, Some(parse_amount(amount)?)),
-            None => (text, None),
-        };
+        let payment = Payment::parse(text).map_err(|error| match error {
+            PaymentError::Amount(error) => PaymentTextError::Amount(error),
+            PaymentError::TwoAmounts => PaymentTextError::TwoAmounts,
+            PaymentError::Required(name) => PaymentTextError::Required(displayable(&name)),
+        })?;
         Ok(Self {
-            address: parse_address(address)?,
-            amount,
-            label: None,
+            address: parse_address(payment.address)?,
+            amount: payment.amount_sat.map(Amount::from_sat),
+            label: payment
+                .label
+                .as_deref()
+                .map(displayable)
+                .filter(|label| !label.is_empty()),
         })
     }
-
-    /// Reads what follows the scheme.
-    fn of_link(rest: &str) -> Result<Self, PaymentTextError> {
-        let (address, query) = rest.split_once('?').unwrap_or((rest, ""));
-        let (mut amount, mut label, mut message) = (None, None, None);
-        for field in query.split('&').filter(|field| !field.is_empty()) {
-            let (name, value) = field.split_once('=').unwrap_or((field, ""));
-            let value = percent_decode_str(value).decode_utf8_lossy();
-            match name.to_ascii_lowercase().as_str() {
-                "amount" if amount.is_some() => return Err(PaymentTextError::TwoAmounts),
-                "amount" => amount = Some(link_amount(&value)?),
-                "label" => label = Some(displayable(&value)),
-                "message" => message = Some(displayable(&value)),
-                name if name.starts_with("req-") => {
-                    return Err(PaymentTextError::Required(displayable(name)));
-                }
-                _ => {}
-            }
-        }
-        Ok(Self {
-            address: parse_address(address.trim_start_matches('/'))?,
-            amount,
-            label: label.or(message).filter(|label| !label.is_empty()),
-        })
-    }
-}
-
-/// Reads the amount of a link, which is in bitcoin; the point may have digits on one side only.
-fn link_amount(text: &str) -> Result<Amount, AmountError> {
-    let text = text.trim();
-    if text.ends_with(|c: char| c.is_ascii_alphabetic()) {
-        return parse_amount(text);
-    }
-    let whole = if text.starts_with('.') { "0" } else { "" };
-    let number = text.strip_suffix('.').unwrap_or(text);
-    parse_amount(&format!("{whole}{number}btc"))
 }
 
 /// Reads an address of this network; white space in it is skipped, as in groups of four characters.

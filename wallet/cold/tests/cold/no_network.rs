@@ -93,6 +93,7 @@ fn no_ledger_crate_is_in_the_cold_tree() {
             "synod-atomic-file",
             "synod-cli-output",
             "synod-keyfile",
+            "synod-payment-text",
             "synod-records",
             "synod-wallet-cold",
             "synod-wallet-core",

@@ -1,0 +1,94 @@
+//! Amounts, parsed exactly.
+
+/// Satoshis in one bitcoin.
+pub const SAT_PER_BTC: u64 = 100_000_000;
+
+/// The number of satoshis that can ever exist (21 million bitcoin).
+pub const MAX_MONEY_SAT: u64 = 21_000_000 * SAT_PER_BTC;
+
+/// Why a typed amount or fee rate was not understood.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum AmountError {
+    /// The text is not a number with a known unit.
+    #[error("'{0}' is not an amount: write 50000, 50000sat or 0.0005btc")]
+    Malformed(String),
+    /// A number with a point and no unit: the text, and the satoshis that it is as bitcoin.
+    #[error("'{0}' has no unit: write {0}btc or {1}sat")]
+    NoUnit(String, u64),
+    /// More digits after the point than the unit has.
+    #[error("'{0}' has too many decimal places for its unit")]
+    TooPrecise(String),
+    /// Zero, or more than 21 million bitcoin.
+    #[error("'{0}' is out of range")]
+    OutOfRange(String),
+}
+
+impl AmountError {
+    /// Returns the stable code of the error.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Malformed(_) => "amount-malformed",
+            Self::NoUnit(..) | Self::TooPrecise(_) => "amount-too-precise",
+            Self::OutOfRange(_) => "amount-out-of-range",
+        }
+    }
+}
+
+/// Parses `50000`, `50000 sat` or `0.0005btc` into satoshis. Units are case-insensitive.
+///
+/// # Errors
+/// See [`AmountError`]; zero is refused, and so is a number with a point and no unit.
+pub fn parse_sat(text: &str) -> Result<u64, AmountError> {
+    let lower = text.trim().to_ascii_lowercase();
+    let satoshis = ["satoshis", "satoshi", "sats", "sat"];
+    let sat = if let Some(number) = lower.strip_suffix("btc") {
+        parse_decimal(number.trim_end(), 8, text)?
+    } else if let Some(number) = satoshis.iter().find_map(|unit| lower.strip_suffix(unit)) {
+        parse_decimal(number.trim_end(), 0, text)?
+    } else if lower.contains('.') {
+        match parse_decimal(&lower, 8, text)? {
+            0 => 0,
+            sat => return Err(AmountError::NoUnit(lower, sat)),
+        }
+    } else {
+        parse_decimal(&lower, 0, text)?
+    };
+    if sat == 0 || sat > MAX_MONEY_SAT {
+        return Err(AmountError::OutOfRange(text.to_owned()));
+    }
+    Ok(sat)
+}
+
+/// Like [`parse_sat`], but a number without a unit is in bitcoin.
+///
+/// # Errors
+/// See [`AmountError`].
+pub fn parse_btc(text: &str) -> Result<u64, AmountError> {
+    let text = text.trim();
+    if text.ends_with(|c: char| c.is_ascii_alphabetic()) {
+        parse_sat(text)
+    } else {
+        parse_sat(&format!("{text}btc"))
+    }
+}
+
+/// Reads a decimal number and scales it by ten to the power of `decimals`, without floating point.
+///
+/// # Errors
+/// See [`AmountError`], which quotes `whole`.
+pub fn parse_decimal(number: &str, decimals: usize, whole: &str) -> Result<u64, AmountError> {
+    let malformed = || AmountError::Malformed(whole.to_owned());
+    let (int, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
+    if int.is_empty() || !digits(int) || !digits(fraction) || number.ends_with('.') {
+        return Err(malformed());
+    }
+    let fraction = fraction.trim_end_matches('0');
+    if fraction.len() > decimals {
+        return Err(AmountError::TooPrecise(whole.to_owned()));
+    }
+    let scaled = format!("{int}{fraction:0<decimals$}");
+    scaled
+        .parse()
+        .map_err(|_| AmountError::OutOfRange(whole.to_owned()))
+}
