@@ -57,6 +57,7 @@ use axum::Router;
 use axum::routing::{any, get, post};
 use synod_service::erase;
 
+pub(crate) use self::network::wallet_names::restore_wallet_names;
 use crate::http::state::Explorer;
 
 /// The routes of the pages.

@@ -9,7 +9,7 @@ use crate::node::Node;
 
 /// How long to wait for the node's time.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a reading is reused, so that a busy explorer sends few requests.
+/// How long [`Clock::sync_unless_recent`] reuses a reading.
 const MAX_AGE: Duration = Duration::from_millis(10);
 /// The wait after a node did not respond, and after one without development routes refused.
 const RETRY_FAILED: Duration = Duration::from_secs(3);
@@ -27,7 +27,8 @@ pub fn system_time() -> i64 {
 #[derive(Clone, Debug, Default)]
 pub struct Clock {
     setting: Arc<Mutex<Setting>>,
-    next_reading: Arc<tokio::sync::Mutex<Option<Instant>>>,
+    /// Calls before this instant need no new reading.
+    valid_until: Arc<tokio::sync::Mutex<Option<Instant>>>,
 }
 
 /// How the network's clock differs from the machine's.
@@ -59,22 +60,33 @@ impl Clock {
         self.setting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reads the node's clock. The last setting stays if that fails.
+    /// Reads the node's clock; concurrent callers share a reading. The last setting stays if that fails.
     pub async fn sync(&self, node: &Node) {
-        let mut next_reading = self.next_reading.lock().await;
-        if next_reading.is_some_and(|next| Instant::now() < next) {
+        self.read(node, Duration::ZERO).await;
+    }
+
+    /// As [`Self::sync`], for work that is done for each transaction.
+    pub(crate) async fn sync_unless_recent(&self, node: &Node) {
+        self.read(node, MAX_AGE).await;
+    }
+
+    async fn read(&self, node: &Node, max_age: Duration) {
+        let requested = Instant::now();
+        let mut valid_until = self.valid_until.lock().await;
+        if valid_until.is_some_and(|until| requested < until + max_age) {
             return;
         }
+        let started = Instant::now();
         let wait = match timeout(TIMEOUT, node.clock()).await {
             Ok(Ok(reading)) => {
                 self.set(reading.unix.into(), reading.is_fixed);
-                MAX_AGE
+                Duration::ZERO
             }
             Ok(Err(error)) if !error.is_transient() => RETRY_REFUSED,
             Ok(Err(_)) => MAX_AGE,
             Err(_) => RETRY_FAILED,
         };
-        *next_reading = Some(Instant::now() + wait);
+        *valid_until = Some(started + wait);
     }
 
     fn set(&self, unix: i64, is_stopped: bool) {

@@ -37,7 +37,7 @@ pub use kv::{OpenStore, ReadPoint, WatchPosition};
 pub use proof::merkle_block;
 pub use scripts::{CoinCursor, ScriptUse, Unspent};
 pub use transactions::{Outspend, TxStatus, TxView};
-pub use wallet::{WalletAddress, read_wallet};
+pub use wallet::{NamedWallet, WalletAddress, read_wallet};
 
 use crate::snapshot::SnapshotError;
 use crate::store::StoreError;

@@ -10,6 +10,7 @@ use anyhow::{Context, bail};
 use arc_swap::ArcSwap;
 use serde::{Deserialize, Serialize};
 
+use crate::explore::NamedWallet;
 use crate::store::NamedRef;
 
 /// Bytes of a file that is read, and characters of a name that are shown.
@@ -32,6 +33,7 @@ struct Line {
 pub struct Names {
     file: HashMap<String, NamedRef>,
     given: ArcSwap<HashMap<String, NamedRef>>,
+    wallets: ArcSwap<Vec<Arc<NamedWallet>>>,
 }
 
 impl Names {
@@ -57,7 +59,7 @@ impl Names {
         let names = parse(&text).with_context(|| format!("invalid label file {file}"))?;
         Ok(Self {
             file: by_reference(names),
-            given: ArcSwap::default(),
+            ..Self::default()
         })
     }
 
@@ -80,12 +82,35 @@ impl Names {
     /// Finds the name of an address, a transaction's id or a key.
     pub fn of(&self, what: &str) -> Option<String> {
         let given = self.given.load();
-        if given.is_empty() && self.file.is_empty() {
-            return None;
-        }
         let key = key(what);
         let found = given.get(&key).or_else(|| self.file.get(&key));
-        found.map(|it| it.name.clone())
+        found
+            .map(|label| label.name.clone())
+            .or_else(|| Some(self.wallet_with_address(&key)?.name.clone()))
+    }
+
+    /// Replaces the named wallets. An address without a label of its own has the name of its wallet.
+    pub fn set_wallets(&self, wallets: Vec<NamedWallet>) {
+        self.wallets
+            .store(Arc::new(wallets.into_iter().map(Arc::new).collect()));
+    }
+
+    /// Finds a wallet by its name, ignoring case.
+    pub fn wallet(&self, name: &str) -> Option<Arc<NamedWallet>> {
+        let wallets = self.wallets.load();
+        wallets
+            .iter()
+            .find(|wallet| wallet.name.eq_ignore_ascii_case(name))
+            .cloned()
+    }
+
+    /// Finds the named wallet that an address belongs to.
+    pub fn wallet_with_address(&self, address: &str) -> Option<Arc<NamedWallet>> {
+        let wallets = self.wallets.load();
+        wallets
+            .iter()
+            .find(|wallet| wallet.has_address(address))
+            .cloned()
     }
 
     /// Puts what was given in the pages in the place of what was before.

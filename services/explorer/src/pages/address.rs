@@ -95,6 +95,8 @@ struct AddressPage {
     path: String,
     /// What it is called.
     label: Option<String>,
+    /// A note that links to the named wallet that it belongs to.
+    wallet: Option<Html>,
     sums: Sums,
     facts: Vec<Fact>,
     qr: Html,
@@ -195,7 +197,7 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
             true => qr(&subject.name, t),
             false => Html::default(),
         },
-        chart: chart::line(t.balance, &balances, (now, t), |sat| {
+        chart: chart::line(t.balance, &balances, (Some(now), t), |sat| {
             format!("{} BTC", text::coins(sat.round() as i64))
         }),
         history: history(explorer, &mut snapshot, &subject, cursor, t).await?,
@@ -203,6 +205,15 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
         coins_link: format!("{}?{history_part}", subject.path),
         naming: Naming::new(explorer, "addr", &subject.name, label.clone()),
         label,
+        wallet: explorer
+            .names
+            .wallet_with_address(&subject.name)
+            .map(|wallet| {
+                html::sentence(
+                    t.part_of_wallet,
+                    &[("wallet", super::wallet::link(&wallet.name))],
+                )
+            }),
         is_address: subject.is_address,
         name: subject.name,
         path: subject.path,

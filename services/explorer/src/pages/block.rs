@@ -186,7 +186,7 @@ async fn rows(
     let href = |from: u32| format!("/block/{}?from={from}#transactions", record.hash);
     let views = snapshot.block_txs(record, from, PAGE).await?;
     Ok(Rows {
-        list: TxRow::list(&views, &explorer.names, t, |_| Html::default()),
+        list: TxRow::list(&views, explorer, t, |_| Html::default()),
         tx_count: text::grouped(u64::from(record.tx_count)),
         range: format!("{}–{}", from + 1, to.max(from + 1)),
         earlier: (from > 0).then(|| href(from - PAGE)),

@@ -200,7 +200,7 @@ impl Preview {
             false => format!("{} sat/vB", text::rate(view.fee_rate())),
         };
         Ok(Self {
-            summary: payment(&view, &explorer.names, t),
+            summary: payment(&view, explorer, t),
             facts: vec![
                 mono(t.transaction, transaction.txid()),
                 fact(t.fee, html::sats(view.fee_sat)),

@@ -180,9 +180,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         skipped,
         final_tiles,
         legend: legend(t),
-        rows: TxRow::list(&latest, &explorer.names, t, |view| {
-            progress.linked_words(view)
-        }),
+        rows: TxRow::list(&latest, explorer, t, |view| progress.linked_words(view)),
         has_recent_reorg: records.iter().any(is_recent),
         reorgs: records
             .iter()

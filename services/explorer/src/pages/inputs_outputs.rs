@@ -76,7 +76,7 @@ impl InputItem {
                 let is_coinbase = view.transaction.is_coinbase();
                 let who = match prevout {
                     _ if is_coinbase => html::badge("new", t.new_coins),
-                    Some(output) => owner(output, names, t),
+                    Some(output) => owner_with_address(&output.script_pubkey, names, t),
                     None => html::text("?"),
                 };
                 let from = if is_coinbase {
@@ -186,7 +186,7 @@ impl OutputItem {
                 }
                 Self {
                     index,
-                    who: owner(output, names, t),
+                    who: owner_with_address(&output.script_pubkey, names, t),
                     value: html::amount(output.value.sat()),
                     state: output_state(view, script, spend.as_ref(), t),
                     note,
@@ -198,7 +198,7 @@ impl OutputItem {
 }
 
 /// Names the validator that an output is bonded to; `None` where it holds none.
-pub(crate) fn stake_fact(script: &[u8], t: &Texts) -> Option<Fact> {
+pub(crate) fn stake_fact(script: &[u8], names: &Names, t: &Texts) -> Option<Fact> {
     let program = StakeProgram::of_script(script)?;
     if program.delegate.0 == [0; 20] {
         return Some(rich(t.stake, html::text(t.stake_reward)));
@@ -207,7 +207,7 @@ pub(crate) fn stake_fact(script: &[u8], t: &Texts) -> Option<Fact> {
         StakeKind::Bonded => t.stake_bonded,
         StakeKind::Unbonding => t.stake_unbonding,
     };
-    let delegate = html::link("validator", &program.delegate.to_string());
+    let delegate = super::stake::delegate_link(program.delegate, names);
     Some(rich(t.stake, html::labeled(words, delegate)))
 }
 
@@ -261,11 +261,32 @@ pub(super) fn owner(output: &TxOut, names: &Names, t: &Texts) -> Html {
     script_owner(&output.script_pubkey, names, t)
 }
 
+/// The owner of a script, followed by its address if a name is shown in place of that.
+pub(super) fn owner_with_address(script: &Script, names: &Names, t: &Texts) -> Html {
+    let owner = script_owner(script, names, t);
+    match address_of(script.as_bytes()).filter(|address| names.of(address).is_some()) {
+        Some(address) => html::sentence(
+            "{owner} · {address}",
+            &[
+                ("owner", owner),
+                ("address", html::link("address", &address)),
+            ],
+        ),
+        None => owner,
+    }
+}
+
 /// Whose a locking script is.
 pub(super) fn script_owner(script: &Script, names: &Names, t: &Texts) -> Html {
     let script = script.as_bytes();
     if let Some(address) = address_of(script) {
-        return html::named_link("address", &address, names.of(&address).as_deref());
+        let name = names.of(&address);
+        return match names.wallet_with_address(&address) {
+            Some(wallet) if name.as_ref() == Some(&wallet.name) => {
+                super::wallet::link(&wallet.name)
+            }
+            _ => html::named_link("address", &address, name.as_deref()),
+        };
     }
     if esplora_type(script) == "op_return" {
         return html::badge("data", t.op_return);

@@ -77,7 +77,7 @@ async fn show(explorer: &Explorer, visit: &Visit, from: Option<usize>) -> PageRe
         projected: ProjectedTile::list(explorer, pool.projection(), t),
         legend: legend(t),
         histogram: histogram(pool, t),
-        rows: TxRow::list(&part.views, &explorer.names, t, |view| since(view, now, t)),
+        rows: TxRow::list(&part.views, explorer, t, |view| since(view, now, t)),
         range: part.range,
         earlier: part.earlier,
         later: part.later,

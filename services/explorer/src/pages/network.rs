@@ -6,6 +6,7 @@ mod actions;
 mod diagram;
 mod topology;
 mod wallet_actions;
+pub(super) mod wallet_names;
 mod wallets;
 
 use askama::Template;

@@ -2,7 +2,6 @@
 
 use askama::Template;
 use synod_explorer_index::explore::TxView;
-use synod_explorer_index::names::Names;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 
@@ -66,7 +65,7 @@ impl TxRow {
     /// Makes rows whose last column says what `status` makes of each transaction.
     pub(crate) fn list(
         views: &[TxView],
-        names: &Names,
+        explorer: &Explorer,
         t: &Texts,
         status: impl Fn(&TxView) -> Html,
     ) -> Vec<Self> {
@@ -78,7 +77,7 @@ impl TxRow {
             };
             Self {
                 link: html::link("tx", &view.transaction.txid().to_string()),
-                payment: summary::payment(view, names, t),
+                payment: summary::payment(view, explorer, t),
                 fee: unless_new(html::sats(view.fee_sat)),
                 rate: unless_new(text::rate(view.fee_rate())),
                 status: status(view),

@@ -85,7 +85,7 @@ async fn show(explorer: &Explorer, visit: &Visit, index: Option<usize>, from: us
         fees: text::grouped(u64::try_from(projection.blocks[index].fees_sat).unwrap_or(0)),
         block: tile,
         map: map(&pool, index, t),
-        rows: TxRow::list(&views, &explorer.names, t, |view| since(view, now, t)),
+        rows: TxRow::list(&views, explorer, t, |view| since(view, now, t)),
         range: format!("{}–{end} / {count}", from + 1),
         earlier: (from > 0).then(|| href(from - ROWS)),
         later: (end < count).then(|| href(end)),

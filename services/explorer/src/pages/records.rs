@@ -13,7 +13,7 @@ use synod_explorer_index::explore::{ExploreError, OpenStore, ReadPoint};
 use synod_explorer_index::kv::key_of_cursor;
 use synod_explorer_index::snapshot::Snapshot;
 
-pub(super) use self::write::WriteCard;
+pub(super) use self::write::{WriteCard, describe_write};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
 use super::page::{Page, Visit, respond};

@@ -67,7 +67,7 @@ pub(crate) async fn search(
     if query.is_empty() {
         return redirect("/");
     }
-    if search_input::is_wallet(&query) {
+    if search_input::is_wallet(&query) || explorer.names.wallet(&query).is_some() {
         return redirect(&format!("/wallet?q={}", encode(&query)));
     }
     let found = match explorer.snapshot().await {

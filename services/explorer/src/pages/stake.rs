@@ -2,6 +2,7 @@
 
 mod evidence;
 mod finality;
+pub(super) mod operation;
 mod step;
 mod validator;
 mod validators;
@@ -10,7 +11,9 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::{ClientError, KeyHashHex};
+use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
+use synod_seal::DelegateHash;
 
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
@@ -59,23 +62,15 @@ fn node_unreachable_page(explorer: &Explorer, visit: &Visit) -> Response {
     error_page(explorer, visit, refusal)
 }
 
-#[derive(Template)]
-#[template(
-    ext = "html",
-    source = r#"<a href="/validator/{{ hash }}" title="{{ hash }}">{{ name }}</a>"#
-)]
-struct NamedValidator<'a> {
-    hash: &'a str,
-    name: &'a str,
-}
-
 /// A validator by its name, or by its hash where it has none, with a link to its page.
 fn validator_link(delegate: KeyHashHex, name: Option<&str>) -> Html {
+    html::named_link("validator", &delegate.to_string(), name)
+}
+
+/// A link to the validator of a stake output.
+pub(super) fn delegate_link(delegate: DelegateHash, names: &Names) -> Html {
     let hash = delegate.to_string();
-    match name {
-        Some(name) => Html::of(&NamedValidator { hash: &hash, name }),
-        None => html::link("validator", &hash),
-    }
+    html::named_link("validator", &hash, names.of(&hash).as_deref())
 }
 
 /// A slot's time: how long until then, or since.

@@ -1,12 +1,13 @@
 //! A transaction in one sentence: recipients, fee and confirmation status.
 //!
-//! Correctness: an output is called change only where the transaction also spends from its script.
+//! Correctness: an output is called change only where the transaction also spends from its script or named wallet.
 //! A wallet's change usually goes to a new address, which is indistinguishable from a payment; the sentence
 //! then says that it has the sum of the outputs.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
-use synod_explorer_index::explore::{TxStatus, TxView};
+use synod_explorer_index::explore::{NamedWallet, TxStatus, TxView};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
@@ -14,7 +15,10 @@ use synod_primitives::TxOut;
 
 use super::html::{self, Html};
 use super::inputs_outputs::owner;
+use super::records::describe_write;
+use super::stake::operation;
 use super::texts::Texts;
+use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 
 /// What the state of transactions follows from.
@@ -22,7 +26,7 @@ pub(crate) struct Progress<'s> {
     snapshot: &'s Snapshot,
     final_height: Option<u32>,
     is_halted: bool,
-    names: &'s Names,
+    explorer: &'s Explorer,
     t: &'static Texts,
 }
 
@@ -32,7 +36,7 @@ impl<'s> Progress<'s> {
             snapshot,
             final_height: explorer.follower.final_height(),
             is_halted: explorer.consensus_health().is_halted(),
-            names: &explorer.names,
+            explorer,
             t,
         }
     }
@@ -76,7 +80,7 @@ impl<'s> Progress<'s> {
     /// The whole sentence, which ends with the confirmation status.
     pub(crate) fn sentence(&self, view: &TxView, words: Html) -> Html {
         let values = [
-            ("payment", payment_with_sum(view, self.names, self.t)),
+            ("payment", payment_with_sum(view, self.explorer, self.t)),
             ("fee", html::text(&html::sats(view.fee_sat))),
             ("state", words),
         ];
@@ -93,58 +97,128 @@ fn counted(pattern: &str, count: u64) -> Html {
     html::sentence(pattern, &[("count", html::text(&text::grouped(count)))])
 }
 
-/// What a transaction's outputs are for, as far as its bytes show.
-struct Outputs<'v> {
+/// What a transaction does, as far as its bytes and the named wallets show.
+struct Effects<'v> {
+    /// The named wallet that all inputs belong to.
+    payer: Option<Arc<NamedWallet>>,
+    /// Stake operations and record writes.
+    operations: Vec<Html>,
     paid: Vec<&'v TxOut>,
-    /// What goes back to a script that the transaction spends from.
+    /// What goes back to the payer, or to a script that the transaction spends from.
     change: Vec<&'v TxOut>,
 }
 
-impl<'v> Outputs<'v> {
-    fn of(view: &'v TxView) -> Self {
+impl<'v> Effects<'v> {
+    fn new(view: &'v TxView, explorer: &Explorer, t: &Texts) -> Self {
+        // On other networks, the scripts of stake are ordinary witness programs.
+        let has_stake = explorer
+            .follower
+            .network()
+            .is_some_and(|network| network.has_validators());
+        let mut operations = match has_stake && !view.transaction.is_coinbase() {
+            true => operation::describe(view, &explorer.names, t),
+            false => Vec::new(),
+        };
+        let is_described =
+            |output: &TxOut| !operations.is_empty() && operation::program(output).is_some();
+        let payer = payer(view, &explorer.names);
         let prevouts = view.prevouts.iter().flatten();
-        let sources: HashSet<&[u8]> = prevouts.map(|it| it.script_pubkey.as_bytes()).collect();
-        let outputs = view.transaction.outputs().iter();
-        let spendable =
-            outputs.filter(|it| !synod_script::is_unspendable(it.script_pubkey.as_bytes()));
-        let (change, paid) =
-            spendable.partition(|output| sources.contains(output.script_pubkey.as_bytes()));
-        Self { paid, change }
+        let sources: HashSet<&[u8]> = prevouts
+            .map(|output| output.script_pubkey.as_bytes())
+            .collect();
+        let (change, paid) = view
+            .transaction
+            .outputs()
+            .iter()
+            .filter(|output| !synod_script::is_unspendable(output.script_pubkey.as_bytes()))
+            .filter(|output| !is_described(output))
+            .partition(|output| {
+                sources.contains(output.script_pubkey.as_bytes())
+                    || payer.as_ref().is_some_and(|wallet| owns(wallet, output))
+            });
+        operations.extend(describe_write(view, t));
+        Self {
+            payer,
+            operations,
+            paid,
+            change,
+        }
     }
 
     /// One of several receivers may be the payer's change, which cannot be determined.
     fn may_hide_change(&self) -> bool {
         self.change.is_empty() && receivers(&self.paid) > 1
     }
+
+    /// Says who is paid how much; `None` if the operations say everything.
+    fn transfer(&self, view: &TxView, names: &Names, t: &Texts) -> Option<Html> {
+        Some(match (&*self.change, &*self.paid) {
+            (_, paid) if view.transaction.is_coinbase() => amount_to(t.pays_new, paid, names, t),
+            (_, []) if !self.operations.is_empty() => return None,
+            ([], []) => html::text(t.pays_only_data),
+            (change, []) => amount_to(t.pays_itself, change, names, t),
+            (_, [first, second]) if receivers(&self.paid) == 2 => {
+                let values = [
+                    ("first", amount_to(t.pays, &[first], names, t)),
+                    ("second", amount_to(t.pays, &[second], names, t)),
+                ];
+                html::sentence(t.pays_both, &values)
+            }
+            (_, paid) if self.may_hide_change() && self.operations.is_empty() => {
+                amount_to(t.pays_many, paid, names, t)
+            }
+            (_, paid) => amount_to(t.pays, paid, names, t),
+        })
+    }
+
+    fn describe(&self, view: &TxView, names: &Names, t: &Texts) -> Html {
+        let payment = self
+            .operations
+            .iter()
+            .cloned()
+            .chain(self.transfer(view, names, t))
+            .reduce(|first, second| {
+                html::sentence(t.clauses, &[("first", first), ("second", second)])
+            })
+            .unwrap_or_default();
+        match &self.payer {
+            Some(wallet) => {
+                let wallet = super::wallet::link(&wallet.name);
+                html::sentence(t.paid_by, &[("wallet", wallet), ("payment", payment)])
+            }
+            None => payment,
+        }
+    }
 }
 
-/// Says whom a transaction pays how much.
-pub(crate) fn payment(view: &TxView, names: &Names, t: &Texts) -> Html {
-    let outputs = Outputs::of(view);
-    match (&*outputs.change, &*outputs.paid) {
-        (_, paid) if view.transaction.is_coinbase() => amount_to(t.pays_new, paid, names, t),
-        ([], []) => html::text(t.pays_only_data),
-        (change, []) => amount_to(t.pays_itself, change, names, t),
-        (_, [first, second]) if receivers(&outputs.paid) == 2 => {
-            let values = [
-                ("first", amount_to(t.pays, &[first], names, t)),
-                ("second", amount_to(t.pays, &[second], names, t)),
-            ];
-            html::sentence(t.pays_both, &values)
-        }
-        (_, paid) if outputs.may_hide_change() => amount_to(t.pays_many, paid, names, t),
-        (_, paid) => amount_to(t.pays, paid, names, t),
-    }
+fn payer(view: &TxView, names: &Names) -> Option<Arc<NamedWallet>> {
+    let first = view.prevouts.first()?.as_ref()?;
+    let wallet = names.wallet_with_address(&address_of(first.script_pubkey.as_bytes())?)?;
+    let owns_all = view
+        .prevouts
+        .iter()
+        .all(|prevout| prevout.as_ref().is_some_and(|output| owns(&wallet, output)));
+    owns_all.then_some(wallet)
+}
+
+fn owns(wallet: &NamedWallet, output: &TxOut) -> bool {
+    address_of(output.script_pubkey.as_bytes()).is_some_and(|address| wallet.has_address(&address))
+}
+
+/// Summarizes a transaction's payments, stake operations and record writes.
+pub(crate) fn payment(view: &TxView, explorer: &Explorer, t: &Texts) -> Html {
+    Effects::new(view, explorer, t).describe(view, &explorer.names, t)
 }
 
 /// The same, with the sum where it may have change in it and is not named yet.
-fn payment_with_sum(view: &TxView, names: &Names, t: &Texts) -> Html {
-    let outputs = Outputs::of(view);
-    let payment = payment(view, names, t);
-    if view.transaction.is_coinbase() || !outputs.may_hide_change() || outputs.paid.len() > 2 {
+fn payment_with_sum(view: &TxView, explorer: &Explorer, t: &Texts) -> Html {
+    let effects = Effects::new(view, explorer, t);
+    let payment = effects.describe(view, &explorer.names, t);
+    let is_plain = !view.transaction.is_coinbase() && effects.operations.is_empty();
+    if !is_plain || !effects.may_hide_change() || effects.paid.len() > 2 {
         return payment;
     }
-    let amount = html::amount(sum(&outputs.paid));
+    let amount = html::amount(sum(&effects.paid));
     html::sentence(t.with_sum, &[("payment", payment), ("amount", amount)])
 }
 

@@ -185,7 +185,7 @@ fn ends(
     if network.is_some_and(|it| it.has_validators()) {
         let outputs = &transaction.outputs()[outputs_part.first..];
         for (item, output) in items.iter_mut().zip(outputs) {
-            let fact = stake_fact(output.script_pubkey.as_bytes(), t);
+            let fact = stake_fact(output.script_pubkey.as_bytes(), names, t);
             item.facts.extend(fact);
         }
     }

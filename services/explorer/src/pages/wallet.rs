@@ -1,4 +1,4 @@
-//! `GET /wallet?q=`: the addresses of a descriptor or an extended public key, with what they hold.
+//! `GET /wallet?q=`: the balance, transactions and addresses of a descriptor, an extended public key or a named wallet.
 
 use askama::Template;
 use axum::extract::State;
@@ -12,14 +12,18 @@ use synod_primitives::hex;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
-use super::inputs_outputs::script_owner;
+use super::inputs_outputs::owner_with_address;
 use super::page::{Page, Visit, respond};
-use super::parts::ROWS;
+use super::parts::{ROWS, TxRow};
 use super::preferences::encode;
 use super::search_input;
+use super::summary::Progress;
 use super::table::{Table, coins, plain, untrusted};
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
+
+/// The transactions that are listed.
+const LATEST: u32 = 20;
 
 /// Whose addresses, and which of them.
 #[derive(Deserialize)]
@@ -43,6 +47,9 @@ struct Row {
 struct WalletPage {
     page: Page,
     query: String,
+    /// `None` for a descriptor or key that the visitor entered.
+    name: Option<String>,
+    history: Vec<TxRow>,
     confirmed: Html,
     pending: Option<Html>,
     received: Html,
@@ -53,7 +60,12 @@ struct WalletPage {
     later: Option<String>,
 }
 
-/// Shows the addresses of a wallet.
+/// A link to the page of a named wallet.
+pub(super) fn link(name: &str) -> Html {
+    html::linked(&format!("/wallet?q={}", encode(name)), html::text(name))
+}
+
+/// Shows a wallet.
 pub(crate) async fn wallet(
     State(explorer): State<Explorer>,
     visit: Visit,
@@ -86,15 +98,19 @@ async fn render(
         "/".clone_into(&mut frame.path);
         return Ok(not_found_page(explorer, &frame, t.wallet, t.search_secret));
     }
-    let branches = match read_wallet(&asked.q) {
-        Ok(branches) => branches,
-        Err(reason) => return Ok(not_found_page(explorer, visit, t.wallet, &reason)),
+    let mut snapshot = explorer.snapshot().await?;
+    let found = match (explorer.names.wallet(&asked.q), read_wallet(&asked.q)) {
+        (Some(wallet), _) => snapshot.wallet(&wallet.branches).await?,
+        (None, Ok(branches)) => snapshot.wallet(&branches).await?,
+        (None, Err(reason)) => return Ok(not_found_page(explorer, visit, t.wallet, &reason)),
     };
-    let found = explorer.snapshot().await?.wallet(&branches).await?;
     if is_table {
         return Ok(write_table(explorer, &found));
     }
-    Ok(show(explorer, visit, asked, &found))
+    let latest = snapshot.wallet_txs(&found, LATEST).await?;
+    let progress = Progress::of(explorer, &snapshot, t);
+    let history = TxRow::list(&latest, explorer, t, |view| progress.linked_words(view));
+    Ok(show(explorer, visit, asked, &found, history))
 }
 
 fn show(
@@ -102,6 +118,7 @@ fn show(
     visit: &Visit,
     asked: &WalletQuery,
     found: &[WalletAddress],
+    history: Vec<TxRow>,
 ) -> Response {
     let t = visit.language.texts();
     let from = asked.from.min(found.len().saturating_sub(1)) / ROWS * ROWS;
@@ -112,14 +129,14 @@ fn show(
     let pending = sum(|it| it.sums.pending_sat());
     let row = |it: &WalletAddress| Row {
         index: branch_and_index(it),
-        who: script_owner(&it.script, &explorer.names, t),
+        who: owner_with_address(&it.script, &explorer.names, t),
         is_used: it.is_used(),
         balance: html::amount(it.sums.confirmed_sat()),
         pending: (it.sums.mempool.tx_count > 0).then(|| html::change(it.sums.pending_sat())),
         tx_count: plain(it.sums.chain.tx_count + it.sums.mempool.tx_count),
     };
     let used = found.iter().filter(|it| it.is_used()).count();
-    let mut page = Page::new(explorer, visit, t.wallet).in_section("developer");
+    let mut page = Page::new(explorer, visit, t.wallet);
     // The API is asked for each script; this is the call for the first row.
     let first = found
         .get(from)
@@ -128,6 +145,11 @@ fn show(
     let page = WalletPage {
         page,
         query: asked.q.clone(),
+        name: explorer
+            .names
+            .wallet(&asked.q)
+            .map(|wallet| wallet.name.clone()),
+        history,
         confirmed: html::amount(sum(|it| it.sums.confirmed_sat())),
         pending: (pending != 0).then(|| html::change(pending)),
         received: html::amount(sum(|it| it.sums.chain.funded_sat)),

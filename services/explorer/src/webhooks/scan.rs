@@ -90,9 +90,7 @@ impl Scanner<'_> {
             explorer.follower.catch_up().await;
         }
         // Correctness: explorers have mempools of their own, so one of them scans, and only while it follows its node.
-        let progress = *explorer.follower.progress().borrow();
-        let is_current =
-            progress.has_caught_up && progress.is_connected && !progress.is_index_failing;
+        let is_current = explorer.follower.progress().borrow().is_following();
         if !explorer
             .records
             .set_role(Role::WebhookScan, is_current)

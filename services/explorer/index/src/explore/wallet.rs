@@ -1,20 +1,27 @@
 //! Derives the addresses of a descriptor or an extended public key.
 //!
-//! They are derived for one response and never stored.
+//! They are never written to the index.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use miniscript::bitcoin::base58;
 use miniscript::bitcoin::secp256k1::{Secp256k1, VerifyOnly};
 use miniscript::descriptor::Wildcard;
 use miniscript::{Descriptor, DescriptorPublicKey, ForEachKey as _};
 use synod_primitives::Script;
+use synod_script::Address;
 
-use super::{ExploreError, ScriptUse};
+use super::{ExploreError, ScriptUse, TxView};
+use crate::ADDRESSES;
 use crate::pool::script_key;
 use crate::snapshot::Snapshot;
 
 /// The gap limit (BIP44), and the most addresses scanned in one branch.
 const GAP: u32 = 20;
 const MAX_INDEX: u32 = 1_000;
+/// The addresses of each branch that carry the name of a [`NamedWallet`].
+const NAMED_ADDRESSES: u32 = 250;
 /// The version bytes of a public key of a test network (BIP32).
 const TPUB: [u8; 4] = [0x04, 0x35, 0x87, 0xcf];
 /// Keys whose version names their kind of address (SLIP132), and others.
@@ -29,7 +36,49 @@ const VERSIONS: [([u8; 4], &[&str]); 6] = [
 const ALL_KINDS: &[&str] = &["wpkh(KEY)", "tr(KEY)", "sh(wpkh(KEY))", "pkh(KEY)"];
 
 /// A branch of a wallet: receiving addresses, or those for change.
+#[derive(Debug)]
 pub struct Branch(Descriptor<DescriptorPublicKey>);
+
+/// A wallet that pages show under its name.
+#[derive(Debug)]
+pub struct NamedWallet {
+    /// Its name.
+    pub name: String,
+    /// Its receiving and change branches.
+    pub branches: Vec<Branch>,
+    addresses: HashSet<String>,
+}
+
+impl NamedWallet {
+    /// Derives the first addresses of each descriptor, which is too slow for an async task.
+    ///
+    /// # Errors
+    /// A descriptor is invalid.
+    pub fn derive(name: &str, descriptors: &[String]) -> Result<Self, String> {
+        let secp = Secp256k1::verification_only();
+        let (mut branches, mut addresses) = (Vec::new(), HashSet::new());
+        for descriptor in descriptors {
+            branches.extend(read_wallet(descriptor)?);
+        }
+        for branch in &branches {
+            for index in 0..NAMED_ADDRESSES {
+                let script = branch.script(index, &secp)?;
+                let address = Address::from_script(script.as_bytes());
+                addresses.extend(address.map(|address| address.format(ADDRESSES)));
+            }
+        }
+        Ok(Self {
+            name: name.to_owned(),
+            branches,
+            addresses,
+        })
+    }
+
+    /// Returns whether an address is among the derived ones.
+    pub fn has_address(&self, address: &str) -> bool {
+        self.addresses.contains(address)
+    }
+}
 
 /// An address of a wallet that was used, or the next one of its branch.
 pub struct WalletAddress {
@@ -120,6 +169,36 @@ impl Branch {
 }
 
 impl Snapshot {
+    /// Lists the newest transactions of a wallet, unconfirmed ones first.
+    pub async fn wallet_txs(
+        &mut self,
+        addresses: &[WalletAddress],
+        limit: u32,
+    ) -> Result<Vec<TxView>, ExploreError> {
+        let count = limit as usize;
+        let (mut pending, mut confirmed) = (BTreeMap::new(), BTreeSet::new());
+        for address in addresses {
+            let key = script_key(&address.script);
+            for entry in self.pool.of_script(&key).rev().take(count) {
+                pending.insert(Reverse(entry.arrival), entry.clone());
+            }
+            let history = self.script_history(&key, None, limit).await?;
+            confirmed.extend(history.iter().map(|row| row.number));
+        }
+        let mut views: Vec<TxView> = pending
+            .values()
+            .take(count)
+            .map(|entry| Self::pool_view(entry))
+            .collect();
+        let numbers: Vec<_> = confirmed
+            .into_iter()
+            .rev()
+            .take(count - views.len())
+            .collect();
+        views.extend(self.txs_at(&numbers).await?);
+        Ok(views)
+    }
+
     /// Lists the used addresses of each branch, and after them its next one.
     pub async fn wallet(
         &mut self,
@@ -167,10 +246,7 @@ impl Snapshot {
 
 #[cfg(test)]
 mod tests {
-    use synod_script::Address;
-
     use super::*;
-    use crate::ADDRESSES;
 
     const TPUB_TEXT: &str = "tpubDC8msFGeGuwnKG9Upg7DM2b4DaRqg3CUZa5g8v2SRQ6K4NSkxUgd7HsL2XVWbVm39yBA4LAxysQAm397zwQSQoQgewGiYZqrA9DsP4zbQ1M";
 

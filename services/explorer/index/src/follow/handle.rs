@@ -64,10 +64,14 @@ pub struct Progress {
 }
 
 impl Progress {
+    /// Returns whether the index has caught up, and neither the node nor the database fails.
+    pub fn is_following(&self) -> bool {
+        self.has_caught_up && self.is_connected && !self.is_index_failing && self.fault.is_none()
+    }
+
     /// Returns whether a read may wait for what the node has just done.
     fn can_be_awaited(&self) -> bool {
-        let is_following = self.is_connected && !self.is_index_failing && self.fault.is_none();
-        self.has_caught_up && is_following && self.reports_newest_event && !self.is_far_behind
+        self.is_following() && self.reports_newest_event && !self.is_far_behind
     }
 }
 

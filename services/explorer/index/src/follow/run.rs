@@ -440,7 +440,7 @@ impl Follower {
         let Some(update) = changes.fetch(&self.node, &self.indexer.pool()).await? else {
             return Ok(());
         };
-        self.clock.sync(&self.node).await;
+        self.clock.sync_unless_recent(&self.node).await;
         let unknown = self.indexer.update_pool(update, self.clock.now()).await?;
         if !unknown.is_empty() {
             // Their inputs are in a block that the index does not have yet.
@@ -490,7 +490,7 @@ impl Follower {
     /// Shows a transaction that the node accepted through this explorer.
     async fn show(&mut self, submitted: Submitted) -> Result<(), FollowError> {
         let Submitted { transaction, shown } = submitted;
-        self.clock.sync(&self.node).await;
+        self.clock.sync_unless_recent(&self.node).await;
         let now = self.clock.now();
         let update = || PoolUpdate {
             added: vec![transaction.clone()],

@@ -6,7 +6,6 @@ use synod_api::wallet::{
     UnlockWallet, WithdrawStake,
 };
 use synod_api::{AmountSat, WalletClient};
-use synod_explorer_index::names::named;
 use synod_service::ApiError;
 
 use super::actions::invalid;
@@ -53,7 +52,7 @@ async fn create(
     wallets: &WalletClient,
     passphrase: &str,
 ) -> Result<(), ApiError> {
-    for (wallet, name) in ACCOUNTS {
+    for (wallet, _) in ACCOUNTS {
         let new = CreateWallet {
             name: wallet.to_owned(),
             passphrase: Some(passphrase.to_owned()),
@@ -63,11 +62,6 @@ async fn create(
             Err(error) if error.code() == Some("wallet-exists") => continue,
             created => created?.first_address,
         };
-        let names = named("addr", &address, name).into_iter().collect();
-        explorer
-            .give_names(names)
-            .await
-            .map_err(ApiError::internal)?;
         fund(explorer, &address).await?;
         // The minimum delegation is ten coins too, and needs a fee on top.
         if explorer
@@ -78,7 +72,9 @@ async fn create(
             fund(explorer, &address).await?;
         }
     }
-    Ok(())
+    super::wallet_names::load(explorer, wallets)
+        .await
+        .map_err(ApiError::internal)
 }
 
 async fn fund(explorer: &Explorer, address: &str) -> Result<(), ApiError> {
@@ -89,7 +85,6 @@ async fn fund(explorer: &Explorer, address: &str) -> Result<(), ApiError> {
 async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
     match form.text("action") {
         "pay" => {
-            // The first address is reused, because it has the account's name on all pages.
             let recipient = Recipient {
                 address: wallets.wallet(account(form, "to")?).await?.first_address,
                 amount_sat: amount(form)?,

@@ -65,6 +65,26 @@ impl WriteCard {
     }
 }
 
+/// Summarizes what a transaction asks of a store, whether or not that took effect; `None` if it addresses no store.
+pub(crate) fn describe_write(view: &TxView, t: &Texts) -> Option<Html> {
+    let payload = payload_of(&view.transaction)?;
+    let t = &t.records;
+    let (pattern, keys) = match &payload {
+        Payload::Marker => return None,
+        Payload::Create { .. } => (t.summary_create, Html::default()),
+        Payload::SetWriters { .. } => (t.summary_writers, Html::default()),
+        Payload::Batch { changes, .. } => match changes.as_slice() {
+            [change] if change.value.is_none() => (t.summary_delete, parts::preview(&change.key)),
+            [change] => (t.summary_put, parts::preview(&change.key)),
+            _ => (t.summary_batch, html::text(&changes.len().to_string())),
+        },
+    };
+    Some(html::sentence(
+        pattern,
+        &[("store", parts::key(payload.store()?)), ("keys", keys)],
+    ))
+}
+
 fn outcome(write: Option<&RecordWrite>, t: &Texts) -> Fact {
     let t = &t.records;
     let (class, words) = match write.map(|it| it.outcome) {

@@ -130,6 +130,15 @@ catalogue! {
     pays_itself: "{amount} stays with {to}", "{amount} 仍归 {to}";
     pays_only_data: "No payment, only data", "不含支付，仅有数据";
     pays_both: "{first} and {second}", "{first}，{second}";
+    paid_by: "{wallet}: {payment}", "{wallet}：{payment}";
+    clauses: "{first}; {second}", "{first}；{second}";
+    stakes: "{amount} staked with {validator}", "向 {validator} 质押 {amount}";
+    unbonds: "{amount} unbonded from {validator}", "从 {validator} 解除质押 {amount}";
+    redelegates: "{amount} redelegated to {validator}", "将 {amount} 改为委托给 {validator}";
+    slashes: "Slashing of {validator}, with {amount} at stake", "罚没 {validator}，涉及质押 {amount}";
+    withdraws: "{amount} withdrawn from stake", "提取质押 {amount}";
+    renews: "Registration of {validator} renewed with {amount}", "以 {amount} 续期 {validator} 的注册";
+    several_validators: "{count} validators", "{count} 名验证者";
     with_sum: "{payment} (sum of outputs {amount})", "{payment}（输出总额 {amount}）";
     pays_many: "Sum of outputs {amount}, to {to}", "输出总额 {amount}，付给 {to}";
     and_others: "{first} and {count} more", "{first} 及另外 {count} 个地址";
@@ -267,6 +276,11 @@ catalogue! {
     webhook_secret: "Secret, sent as x-synod-secret", "密钥，以 x-synod-secret 发送";
     api_docs: "Interactive API reference", "所有接口，可在线试用";
     wallet: "Wallet", "钱包";
+    demo_wallet: "Demo wallet", "演示钱包";
+    part_of_wallet: "This is one address of a wallet. See {wallet} for its whole balance.", "这只是钱包的一个地址，全部余额见 {wallet}。";
+    without_stake: "Without staked coins", "不含质押的币";
+    with_change: "including change", "含找零";
+    wallet_unused: "This wallet has no transactions.", "该钱包没有交易。";
     wallet_label: "Descriptor or extended public key", "描述符或扩展公钥";
     wallet_text: "Addresses are scanned up to a gap limit of 20. The key is not stored, but this page's URL stays in your browser history.", "查找地址直到连续 20 个未使用为止。区块浏览器不保存该公钥，但您的网页浏览器会记住本页网址。";
     addresses: "Addresses", "地址";

@@ -21,6 +21,11 @@ catalogue! {
     deleted: "Deleted", "已删除";
     pending: "Pending", "待确认";
     write: "Record write", "记录写入";
+    summary_create: "Creation of store {store}", "创建存储 {store}";
+    summary_writers: "Change of writers in store {store}", "更改存储 {store} 的写入者";
+    summary_put: "Write of {keys} in store {store}", "写入存储 {store} 的 {keys}";
+    summary_delete: "Deletion of {keys} in store {store}", "删除存储 {store} 的 {keys}";
+    summary_batch: "Write of {keys} keys in store {store}", "写入存储 {store} 的 {keys} 个键";
     action: "Action", "操作";
     creates: "Create the store", "创建存储";
     sets_writers: "Set the writers", "设置写入者";

@@ -1,0 +1,73 @@
+//! What a transaction does with stake, in a few words.
+
+use std::collections::BTreeSet;
+
+use synod_explorer_index::explore::TxView;
+use synod_explorer_index::names::Names;
+use synod_primitives::TxOut;
+use synod_seal::{DelegateHash, StakeKind, StakeProgram};
+
+use super::delegate_link;
+use crate::pages::html::{self, Html};
+use crate::pages::texts::Texts;
+
+// The last witness item of a stake input. The ledger requires the same one in all stake inputs of a transaction.
+const UNBOND: &[u8] = &[0];
+const REDELEGATE: &[u8] = &[1];
+const SLASH: &[u8] = &[2];
+const WITHDRAW: &[u8] = &[3];
+const RENEW: &[u8] = &[4];
+
+/// The stake that an output holds.
+pub(crate) fn program(output: &TxOut) -> Option<StakeProgram> {
+    StakeProgram::of_script(output.script_pubkey.as_bytes())
+}
+
+/// Returns a phrase for each stake operation of a transaction.
+pub(crate) fn describe(view: &TxView, names: &Names, t: &Texts) -> Vec<Html> {
+    let mut inputs = view.transaction.inputs().iter().zip(&view.prevouts);
+    let tag = inputs
+        .find(|(_, prevout)| prevout.as_ref().and_then(program).is_some())
+        .and_then(|(input, _)| input.witness.last());
+    let spent = |pattern| phrase(pattern, view.prevouts.iter().flatten(), names, t);
+    let created = |pattern, kind| {
+        let outputs = view.transaction.outputs().iter();
+        let outputs =
+            outputs.filter(|output| program(output).is_some_and(|stake| stake.kind == kind));
+        phrase(pattern, outputs, names, t)
+    };
+    let bonded = |pattern| created(pattern, StakeKind::Bonded);
+    let phrases = match tag {
+        Some(UNBOND) => [created(t.unbonds, StakeKind::Unbonding), bonded(t.stakes)],
+        Some(REDELEGATE) => [bonded(t.redelegates), None],
+        Some(SLASH) => [spent(t.slashes), bonded(t.stakes)],
+        Some(WITHDRAW) => [spent(t.withdraws), bonded(t.stakes)],
+        Some(RENEW) => [bonded(t.renews), None],
+        _ => [bonded(t.stakes), None],
+    };
+    phrases.into_iter().flatten().collect()
+}
+
+/// Fills in the sum and the validators of the stake among `outputs`; `None` if there is none.
+fn phrase<'v>(
+    pattern: &str,
+    outputs: impl Iterator<Item = &'v TxOut>,
+    names: &Names,
+    t: &Texts,
+) -> Option<Html> {
+    let (delegates, amounts): (BTreeSet<DelegateHash>, Vec<i64>) = outputs
+        .filter_map(|output| Some((program(output)?.delegate, output.value.sat())))
+        .unzip();
+    let validator = match delegates.len() {
+        0 | 1 => delegate_link(*delegates.first()?, names),
+        count => html::sentence(
+            t.several_validators,
+            &[("count", html::text(&count.to_string()))],
+        ),
+    };
+    let amount = html::amount(amounts.iter().sum());
+    Some(html::sentence(
+        pattern,
+        &[("amount", amount), ("validator", validator)],
+    ))
+}
