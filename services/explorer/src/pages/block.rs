@@ -19,8 +19,8 @@ use super::html::{self, Html};
 use super::inputs_outputs::owner;
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, Tile, TxRow, depth, fact, legend, mono, rich};
-use super::seal;
 use super::texts::Texts;
+use super::{proposers, seal};
 use crate::http::state::Explorer;
 
 /// Transactions on one page, and blocks on one.
@@ -140,10 +140,8 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         hash: record.hash.to_string(),
         standing: standing(explorer, &mut snapshot, &record, t).await?,
         facts: facts(&record, &coinbase, &explorer.names, now, t),
-        more: header_facts(&record, t),
-        seal: coinbase
-            .first()
-            .map_or_else(Vec::new, |view| seal::facts(&view.transaction, t)),
+        more: header_facts(explorer, &record, t),
+        seal: seal::facts(explorer, coinbase.first(), t).await,
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
         map: map(&mut snapshot, &record, t).await?,
         audit: AuditPart::of(&mut snapshot, &record, t).await?,
@@ -256,23 +254,33 @@ fn facts(
     facts
 }
 
-fn header_facts(record: &BlockRecord, t: &Texts) -> Vec<Fact> {
+fn header_facts(explorer: &Explorer, record: &BlockRecord, t: &Texts) -> Vec<Fact> {
     let header = &record.header;
     let target = header
         .bits
         .to_target()
         .map_or_else(|_| String::new(), |it| it.to_string());
-    vec![
+    let mut facts = vec![
         mono(t.version, format!("0x{:08x}", header.version)),
         fact(t.median_time, text::utc_time(i64::from(record.median_time))),
         mono(t.merkle_root, header.merkle_root),
-        fact(t.nonce, text::grouped(u64::from(header.nonce))),
-        mono(t.bits, format!("0x{}", header.bits)),
-        fact(t.difficulty, text::difficulty(header.bits.difficulty())),
-        mono(t.target, target),
-        mono(t.chainwork, record.chainwork),
-        mono(t.header, hex::encode(header.encode())),
-    ]
+    ];
+    // Sealed blocks have these fields only to keep Bitcoin's format.
+    if explorer
+        .follower
+        .network()
+        .is_none_or(|network| !network.is_sealed)
+    {
+        facts.extend([
+            fact(t.nonce, text::grouped(u64::from(header.nonce))),
+            mono(t.bits, format!("0x{}", header.bits)),
+            fact(t.difficulty, text::difficulty(header.bits.difficulty())),
+            mono(t.target, target),
+            mono(t.chainwork, record.chainwork),
+        ]);
+    }
+    facts.push(mono(t.header, hex::encode(header.encode())));
+    facts
 }
 
 async fn show_list(explorer: &Explorer, visit: &Visit, from: Option<u32>) -> PageResult {
@@ -285,15 +293,22 @@ async fn show_list(explorer: &Explorer, visit: &Visit, from: Option<u32>) -> Pag
         href: format!("/blocks?from={}", lowest - 1),
         words: t.older.to_owned(),
     });
+    let coinbases = snapshot
+        .coinbases_up_to(from, proposers::MAX_SQUARES)
+        .await?;
+    let roster = proposers::fetch_roster(explorer).await.unwrap_or_default();
+    let by_height = proposers::identify(explorer, &coinbases, &roster);
+    let tile = |record: &BlockRecord| Tile {
+        proposer: by_height.get(&record.height).cloned(),
+        ..Tile::of(explorer, record, t)
+    };
+    let tiles: Vec<Tile> = records.iter().map(tile).collect();
     let page = BlocksPage {
         page: Page::new(explorer, visit, t.blocks)
             .in_section("blocks")
             .api(format!("/api/v1/blocks/{from}")),
-        tiles: records
-            .iter()
-            .map(|record| Tile::of(explorer, record, t))
-            .collect(),
-        legend: legend(t),
+        legend: legend(tiles.iter().map(|tile| tile.level), t),
+        tiles,
         older,
         is_newest: from == snapshot.tip.height,
         csv: format!("/blocks.csv?from={from}"),

@@ -63,7 +63,11 @@ pub(super) fn draw(mut transactions: Vec<MappedTransaction>, t: &Texts) -> Html 
         rows: squares.iter().map(|it| it.y + it.side).max().unwrap_or(0),
         linked: Vec::new(),
         paths: BTreeMap::new(),
-        legend: legend_with(t.legend_square, t),
+        legend: legend_with(
+            t.legend_square,
+            transactions.iter().map(|tx| level(tx.rate)),
+            t,
+        ),
     };
     let is_linked = squares.len() <= MAX_LINKED;
     let mut previous = None;

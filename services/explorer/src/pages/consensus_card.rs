@@ -1,5 +1,6 @@
 //! The card of the home page that shows the engine's current step and the latest proposers.
 
+use askama::Template;
 use synod_api::node::{MemberStatus, VotingRound};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::snapshot::Snapshot;
@@ -9,8 +10,8 @@ use tokio::time::timeout;
 
 use super::html::Html;
 use super::page::Page;
-use super::parts::{Fact, fact};
-use super::proposers::{self, MAX_SQUARES, Proposers};
+use super::parts::{Fact, fact, rich};
+use super::proposers::{self, MAX_BARS, MAX_SQUARES, Proposers, Roster};
 use super::{members, stake};
 use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
@@ -46,7 +47,8 @@ impl ConsensusCard {
             let status = status.ok().and_then(Result::ok);
             let round = latest_round(explorer, status.as_ref()).await;
             let step = status.map(|status| {
-                let proposers = proposers::rounds(&seals, &members::roster(&status, names), t);
+                let proposers =
+                    proposers::rounds(&seals, &members::roster(&status, names), names, t);
                 if let Some(round) = &round {
                     votes = super::votes::draw(round, &status, &proposers, t);
                 }
@@ -55,14 +57,25 @@ impl ConsensusCard {
             ("/members", t.members, step)
         } else {
             let coinbases = snapshot.coinbases(MAX_SQUARES).await?;
-            let proposers = proposers::miners(&coinbases, names, t);
-            (
-                "/miners",
-                t.miners,
-                Some((mining(explorer, recent, page), proposers)),
-            )
+            let blocks = snapshot
+                .reader
+                .blocks_down_from(snapshot.tip.height, MAX_BARS)
+                .await?;
+            let proposers = proposers::miners(&blocks, &coinbases, names, t);
+            let mut facts = mining(explorer, recent, page);
+            facts.extend(
+                blocks
+                    .first()
+                    .map_or_else(Vec::new, |tip| hash_and_target(tip, page)),
+            );
+            ("/miners", t.miners, Some((facts, proposers)))
         };
-        let (facts, proposers) = step.unwrap_or_default();
+        let (facts, mut proposers) = step.unwrap_or_default();
+        if proposers.by_height.is_empty() {
+            // The index knows the proposers even if the node does not respond.
+            let coinbases = snapshot.coinbases(MAX_SQUARES).await?;
+            proposers.by_height = proposers::identify(explorer, &coinbases, &Roster::new());
+        }
         Ok(Self {
             href,
             title,
@@ -99,6 +112,36 @@ fn mining(explorer: &Explorer, recent: &[(&BlockRecord, &BlockRecord)], page: &P
             t.next_adjustment,
             format!("{} {}", t.block, text::grouped(adjustment)),
         ),
+    ]
+}
+
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"<span class="mono zeros" title="{{ hex }}"><mark>{{ zeros }}</mark>{{ digits }}…</span>"#
+)]
+struct LeadingZeros<'a> {
+    hex: &'a str,
+    zeros: &'a str,
+    digits: &'a str,
+}
+
+/// The first digits of a block's target and hash, to compare by eye.
+fn hash_and_target(block: &BlockRecord, page: &Page) -> Vec<Fact> {
+    let Ok(target) = block.header.bits.to_target() else {
+        return Vec::new();
+    };
+    let count_zeros = |hex: &str| hex.bytes().take_while(|digit| *digit == b'0').count();
+    let (target, hash) = (target.to_string(), block.hash.to_string());
+    let length = (count_zeros(&target) + 4).max(10);
+    let show = |hex: &str| {
+        let start = hex.get(..length).unwrap_or(hex);
+        let (zeros, digits) = start.split_at(count_zeros(start));
+        Html::of(&LeadingZeros { hex, zeros, digits })
+    };
+    vec![
+        rich(page.t.target, show(&target)),
+        rich(page.t.latest_hash, show(&hash)),
     ]
 }
 

@@ -171,6 +171,14 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let tiles = shown.iter().map(tile);
     let (final_tiles, tiles): (Vec<Tile>, Vec<Tile>) =
         tiles.partition(|it| it.is_final == Some(true));
+    let legend = legend(
+        tiles
+            .iter()
+            .chain(&final_tiles)
+            .map(|tile| tile.level)
+            .chain(projected.iter().take(PROJECTED).map(|tile| tile.level)),
+        t,
+    );
     let page = Home {
         page,
         consensus,
@@ -179,7 +187,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         tiles,
         skipped,
         final_tiles,
-        legend: legend(t),
+        legend,
         rows: TxRow::list(&latest, explorer, t, |view| progress.linked_words(view)),
         has_recent_reorg: records.iter().any(is_recent),
         reorgs: records

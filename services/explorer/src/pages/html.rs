@@ -77,6 +77,7 @@ pub(crate) fn sentence(pattern: &str, values: &[(&str, Html)]) -> Html {
         .and_then(|(words, after)| Some((words, after.split_once('}')?)))
     {
         let value = values.iter().find(|(known, _)| *known == name);
+        debug_assert!(value.is_some(), "no value for {name} in {pattern:?}");
         parts.push((words, value.map(|(_, value)| value)));
         rest = after;
     }
@@ -206,17 +207,18 @@ pub(crate) fn ago(unix: i64, now: i64, t: &Texts) -> String {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="mono short" title="{{ hash }}">{{ head }}<i>{{ more }}</i><span>…</span><i>{{ less }}</i>{{ tail }}</span>"#
+    source = r#"<span class="mono short" title="{{ hash }}">{{ head }}<i>{{ more }}</i><span><i>{{ middle }}</i></span><i>{{ less }}</i>{{ tail }}</span>"#
 )]
 struct Short<'a> {
     hash: &'a str,
     head: &'a str,
     more: &'a str,
+    middle: &'a str,
     less: &'a str,
     tail: &'a str,
 }
 
-/// A hash that is truncated in narrow layouts; the full value is in the title.
+/// A hash or address that only the style sheet shortens, so that browsers find and copy all of it.
 pub(crate) fn short(hash: &str) -> Html {
     let is_plain = hash.len() >= 24 && hash.bytes().all(|byte| byte.is_ascii_alphanumeric());
     if !is_plain {
@@ -228,6 +230,7 @@ pub(crate) fn short(hash: &str) -> Html {
         hash,
         head,
         more,
+        middle: &hash[10..hash.len() - 8],
         less,
         tail,
     })

@@ -102,7 +102,7 @@ async fn show(explorer: &Explorer, visit: &Visit, status: Option<&MemberStatus>)
         Some(status) => {
             let mut snapshot = explorer.snapshot().await?;
             let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
-            proposers::rounds(&seals, &roster(status, names), t).strip
+            proposers::rounds(&seals, &roster(status, names), names, t).strip
         }
         None => Html::default(),
     };

@@ -66,6 +66,7 @@ async fn show(explorer: &Explorer, visit: &Visit, from: Option<usize>) -> PageRe
     let snapshot = explorer.snapshot().await?;
     let pool = &snapshot.pool;
     let part = ListPart::of(pool, from);
+    let projected = ProjectedTile::list(explorer, pool.projection(), t);
     let page = MempoolPage {
         page: Page::new(explorer, visit, t.mempool)
             .in_section("mempool")
@@ -74,8 +75,8 @@ async fn show(explorer: &Explorer, visit: &Visit, from: Option<usize>) -> PageRe
         size: size(pool),
         fees_sat: text::grouped(u64::try_from(pool.fees_sat()).unwrap_or(0)),
         next_fee: next_fee(explorer).await,
-        projected: ProjectedTile::list(explorer, pool.projection(), t),
-        legend: legend(t),
+        legend: legend(projected.iter().map(|tile| tile.level), t),
+        projected,
         histogram: histogram(pool, t),
         rows: TxRow::list(&part.views, explorer, t, |view| since(view, now, t)),
         range: part.range,

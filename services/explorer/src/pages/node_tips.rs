@@ -7,10 +7,12 @@ use synod_explorer_index::node::{Node, NodeChain};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Tip;
 use synod_explorer_index::text;
+use tokio::time::timeout;
 
 use super::html::{self, Html};
 use super::table::{Table, plain, untrusted};
 use super::texts::Texts;
+use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
 
 /// A node with its tip.
@@ -47,7 +49,7 @@ pub(crate) async fn table(State(explorer): State<Explorer>) -> Response {
 }
 
 impl TipRow {
-    /// Lists all nodes.
+    /// Lists all nodes, by name under `synod up` and otherwise by URL.
     pub(super) async fn list(explorer: &Explorer, snapshot: &mut Snapshot, t: &Texts) -> Vec<Self> {
         let mut rows = Vec::new();
         for (node, chain) in ask_all(explorer).await {
@@ -60,6 +62,15 @@ impl TipRow {
                     state: html::badge("stale", t.unreachable),
                 },
             });
+        }
+        if let Some(console) = &explorer.console
+            && let Ok(Ok(listed)) = timeout(NODE_TIMEOUT, console.operator.control.nodes()).await
+        {
+            for row in &mut rows {
+                if let Some(node) = listed.nodes.iter().find(|node| node.url == row.node) {
+                    row.node.clone_from(&node.name);
+                }
+            }
         }
         rows
     }

@@ -1,5 +1,7 @@
 //! Components that pages share: transaction rows, block tiles, fact lists.
 
+use std::collections::BTreeSet;
+
 use askama::Template;
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::store::BlockRecord;
@@ -112,7 +114,11 @@ impl Tile {
             size: text::bytes(record.size),
             when: html::age(i64::from(record.header.time), now, t),
             fill: fill(record.weight),
-            level: level(rate),
+            level: if record.tx_count > 1 {
+                level(rate)
+            } else {
+                NO_PAYMENTS
+            },
             is_final: is_final(explorer, record.height),
             proposer: None,
         }
@@ -136,6 +142,9 @@ const LEVELS: [(f64, &str); 6] = [
     (80.0, "l5"),
 ];
 
+/// The color of a block with only its coinbase, which has no fee rate.
+const NO_PAYMENTS: &str = "no-payments";
+
 /// The color of a fee rate in sat/vB.
 pub(crate) fn level(rate: f64) -> &'static str {
     let reached = LEVELS.iter().rev().find(|(least, _)| rate >= *least);
@@ -149,15 +158,21 @@ struct Legend<'a> {
     note: &'a str,
     /// Colors and their fee rates.
     levels: Vec<(&'a str, String)>,
+    has_empty_blocks: bool,
 }
 
-/// The legend of the tiles' colors and bars.
-pub(crate) fn legend(t: &Texts) -> Html {
-    legend_with(t.legend_bar, t)
+/// The legend of the tiles' fill; `shown` are their colors.
+pub(crate) fn legend(shown: impl Iterator<Item = &'static str>, t: &Texts) -> Html {
+    legend_with(t.legend_bar, shown, t)
 }
 
-/// The colors of fee rates, and a note on the shapes that have them.
-pub(crate) fn legend_with(note: &str, t: &Texts) -> Html {
+/// The fee rates of the colors that are `shown`, and a note on the shapes that have them.
+pub(crate) fn legend_with(
+    note: &str,
+    shown: impl Iterator<Item = &'static str>,
+    t: &Texts,
+) -> Html {
+    let shown: BTreeSet<&str> = shown.collect();
     let next = LEVELS.iter().skip(1).map(Some).chain([None]);
     let levels = LEVELS.iter().zip(next);
     let levels = levels.map(|((least, class), next)| {
@@ -170,7 +185,8 @@ pub(crate) fn legend_with(note: &str, t: &Texts) -> Html {
     Html::of(&Legend {
         t,
         note,
-        levels: levels.collect(),
+        levels: levels.filter(|(class, _)| shown.contains(class)).collect(),
+        has_empty_blocks: shown.contains(NO_PAYMENTS),
     })
 }
 

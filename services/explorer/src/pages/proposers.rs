@@ -1,22 +1,31 @@
-//! The proposers of the latest blocks as a strip of squares with a legend: slots, including missed ones, the blocks
-//! of a permissioned network, or mined blocks.
+//! The proposers of blocks: their names and colors, and a diagram of the latest ones that suits the engine.
+
+mod diagram;
+mod epochs;
+mod leaders;
+mod mining;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use askama::Template;
 use synod_explorer_index::names::Names;
-use synod_explorer_index::text;
 use synod_primitives::Transaction;
-use synod_seal::Seal;
+use synod_seal::{Mode, Seal, find_seal};
+use tokio::time::timeout;
 
-use super::html::{self, Html};
+use self::diagram::Diagram;
+pub(super) use self::epochs::{Schedule, slots};
+pub(super) use self::leaders::rounds;
+pub(super) use self::mining::{MAX_BARS, miners};
+use super::html::Html;
 use super::texts::Texts;
+use super::{members, stake};
+use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::esplora::body::address_of;
+use crate::http::state::Explorer;
 
-/// The most slots or blocks in a strip.
+/// The most slots or blocks that a diagram covers.
 pub(super) const MAX_SQUARES: u32 = 120;
-const COLUMNS: usize = 30;
 /// The CSS classes of proposers. None is red, which marks missed slots.
 const COLORS: [&str; 10] = ["p0", "p1", "p2", "p3", "p4", "p5", "p6", "p7", "p8", "p9"];
 /// The class of the proposers for whom no color is left.
@@ -34,7 +43,7 @@ pub(crate) struct Proposer {
     pub(crate) name: String,
 }
 
-/// The strip, and the proposers of its blocks in the same colors.
+/// The diagram, and the proposers of its blocks in the same colors.
 #[derive(Default)]
 pub(super) struct Proposers {
     pub(super) strip: Html,
@@ -43,28 +52,11 @@ pub(super) struct Proposers {
     pub(super) by_id: BTreeMap<String, Proposer>,
 }
 
-/// A slot or a block.
-struct Square {
-    class: &'static str,
-    /// The tooltip.
-    title: String,
-    /// The block; `None` for a missed slot.
-    height: Option<u32>,
-    /// A round after the first.
-    mark: Option<u32>,
-}
-
-#[derive(Template)]
-#[template(path = "_strip.html")]
-struct Strip {
-    label: Html,
-    squares: Vec<Square>,
-    legend: Vec<Proposer>,
-}
-
 /// A distinct color for each proposer, as far as there are enough.
 struct Palette<'r> {
     roster: &'r Roster,
+    /// For proposers that are not on the roster.
+    names: &'r Names,
     /// The id of each block's proposer, by height.
     ids: BTreeMap<u32, String>,
     colors: BTreeMap<String, &'static str>,
@@ -73,7 +65,7 @@ struct Palette<'r> {
 impl<'r> Palette<'r> {
     /// Colors go to those with the most blocks, then to the rest of the roster. They are assigned in the order of the
     /// ids, so that they stay the same while blocks arrive.
-    fn new(roster: &'r Roster, ids: impl Iterator<Item = (u32, String)>) -> Self {
+    fn new(roster: &'r Roster, names: &'r Names, ids: impl Iterator<Item = (u32, String)>) -> Self {
         let ids: BTreeMap<u32, String> = ids.collect();
         let mut blocks: BTreeMap<String, u32> = roster.keys().map(|id| (id.clone(), 0)).collect();
         for id in ids.values() {
@@ -86,6 +78,7 @@ impl<'r> Palette<'r> {
         let colors = colored.into_iter().zip(COLORS).collect();
         Self {
             roster,
+            names,
             ids,
             colors,
         }
@@ -99,130 +92,119 @@ impl<'r> Palette<'r> {
         };
         Proposer {
             class: self.colors.get(id).copied().unwrap_or(OTHERS),
-            name: self.roster.get(id).cloned().flatten().unwrap_or_else(short),
+            name: self
+                .roster
+                .get(id)
+                .cloned()
+                .flatten()
+                .or_else(|| self.names.of(id))
+                .unwrap_or_else(short),
         }
     }
 
-    fn square(&self, what: &str, height: u32) -> Square {
-        let proposer = self.proposer(self.ids.get(&height).map_or("", String::as_str));
-        Square {
-            class: proposer.class,
-            title: format!("{what}: {}", proposer.name),
-            height: Some(height),
-            mark: None,
-        }
+    fn proposer_at(&self, height: u32) -> Proposer {
+        self.proposer(self.ids.get(&height).map_or("", String::as_str))
     }
 
-    fn draw(&self, label: Html, squares: Vec<Square>, t: &Texts) -> Proposers {
-        let proposers = self.colors.keys().map(|id| self.proposer(id));
-        let rest = [(OTHERS, t.other_proposers), (MISSED, t.missed)];
-        let rest = rest.map(|(class, name)| Proposer {
-            class,
-            name: name.to_owned(),
+    fn by_height(&self) -> BTreeMap<u32, Proposer> {
+        self.ids
+            .iter()
+            .map(|(height, id)| (*height, self.proposer(id)))
+            .collect()
+    }
+
+    /// Lists the colors by name, `node-2` before `node-10`, and last the shared one if a block has it.
+    fn legend(&self, t: &Texts) -> Vec<Proposer> {
+        let mut legend: Vec<Proposer> = self.colors.keys().map(|id| self.proposer(id)).collect();
+        legend.sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
+        if self.ids.values().any(|id| !self.colors.contains_key(id)) {
+            legend.push(Proposer {
+                class: OTHERS,
+                name: t.other_proposers.to_owned(),
+            });
+        }
+        legend
+    }
+
+    /// Renders a diagram with a legend of the colors that it uses.
+    fn finish(&self, mut diagram: Diagram, t: &Texts) -> Proposers {
+        let mut legend = self.legend(t);
+        legend.push(Proposer {
+            class: MISSED,
+            name: t.missed.to_owned(),
         });
-        let is_used = |proposer: &Proposer| squares.iter().any(|it| it.class == proposer.class);
-        let mut proposers: Vec<Proposer> = proposers.collect();
-        proposers.sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
-        let legend = proposers.into_iter().chain(rest).filter(is_used).collect();
-        let by_id = self.roster.keys().map(|id| (id.clone(), self.proposer(id)));
-        let by_height = self
-            .ids
-            .iter()
-            .map(|(height, id)| (*height, self.proposer(id)));
+        legend.retain(|entry| {
+            diagram
+                .shapes
+                .iter()
+                .any(|shape| shape.class == entry.class)
+        });
+        diagram.legend = legend;
         Proposers {
-            strip: Html::of(&Strip {
-                label,
-                squares,
-                legend,
-            }),
-            by_height: by_height.collect(),
-            by_id: by_id.collect(),
+            strip: Html::of(&diagram),
+            by_height: self.by_height(),
+            by_id: self
+                .roster
+                .keys()
+                .map(|id| (id.clone(), self.proposer(id)))
+                .collect(),
         }
     }
+}
 
-    /// Draws a square for each block; `mark` gives the number on it, if any.
-    fn draw_blocks(&self, mark: impl Fn(u32) -> Option<u32>, t: &Texts) -> Proposers {
-        let (Some(first), Some(last)) = (self.ids.keys().next(), self.ids.keys().next_back())
-        else {
-            return Proposers::default();
-        };
-        let square = |height: &u32| Square {
-            mark: mark(*height),
-            ..self.square(&format!("{} {height}", t.block), *height)
-        };
-        let label = html::text(&format!("{}: {first}–{last}", t.last_blocks));
-        self.draw(label, self.ids.keys().map(square).collect(), t)
+/// The id of a seal's signer in a [`Roster`]: a member's key, or a validator's delegate hash.
+pub(super) fn signer_id(seal: &Seal) -> String {
+    if seal.mode.has_members() {
+        seal.key.to_string()
+    } else {
+        seal.key.delegate_hash().to_string()
     }
 }
 
-impl Strip {
-    fn height(&self) -> usize {
-        self.squares.len().div_ceil(COLUMNS) * 20
-    }
-
-    /// The squares with their coordinates.
-    fn placed(&self) -> impl Iterator<Item = (usize, usize, &Square)> {
-        let squares = self.squares.iter().enumerate();
-        squares.map(|(index, it)| (index % COLUMNS * 20 + 1, index / COLUMNS * 20 + 1, it))
-    }
+/// As on `/miners`, a miner is identified by the largest output of its coinbase.
+fn miner_id(coinbase: &Transaction) -> Option<String> {
+    let largest = coinbase
+        .outputs()
+        .iter()
+        .min_by_key(|output| Reverse(output.value))?;
+    address_of(largest.script_pubkey.as_bytes())
 }
 
-/// Draws the slots before the present one, which is still open. The roster is keyed by delegate hash.
-pub(super) fn slots(seals: &[(u32, Seal)], present: u64, roster: &Roster, t: &Texts) -> Proposers {
-    let slots = present.saturating_sub(MAX_SQUARES.into()).max(1)..present;
-    if slots.is_empty() {
-        return Proposers::default();
-    }
-    let id = |(height, seal): &(u32, Seal)| (*height, seal.key.delegate_hash().to_string());
-    let palette = Palette::new(roster, seals.iter().map(id));
-    let square = |slot| {
-        let what = format!("{} {slot}", t.slot);
-        match seals.iter().find(|(_, seal)| seal.slot.0 == slot) {
-            Some((height, _)) => palette.square(&what, *height),
-            None => Square {
-                class: MISSED,
-                title: format!("{what}: {}", t.missed),
-                height: None,
-                mark: None,
-            },
+/// Returns the proposers or miners of blocks by height, given their coinbases. Bootstrap blocks have none.
+pub(super) fn identify(
+    explorer: &Explorer,
+    coinbases: &[(u32, Transaction)],
+    roster: &Roster,
+) -> BTreeMap<u32, Proposer> {
+    let is_sealed = explorer
+        .follower
+        .network()
+        .is_some_and(|network| network.is_sealed);
+    let ids = coinbases.iter().filter_map(|(height, coinbase)| {
+        if !is_sealed {
+            return Some((*height, miner_id(coinbase)?));
         }
-    };
-    let squares: Vec<Square> = slots.clone().map(square).collect();
-    let missed = squares.iter().filter(|it| it.height.is_none()).count() as u64;
-    let values = [
-        ("first", slots.start),
-        ("last", slots.end - 1),
-        ("missed", missed),
-    ];
-    let values = values.map(|(name, number)| (name, html::text(&text::grouped(number))));
-    palette.draw(html::sentence(t.slots_missed, &values), squares, t)
+        let seal = find_seal(coinbase).ok()?;
+        (seal.mode != Mode::Bootstrap).then(|| (*height, signer_id(&seal)))
+    });
+    Palette::new(roster, &explorer.names, ids).by_height()
 }
 
-/// Draws the last blocks, with the round of those that took more than one. The roster is keyed by member key.
-pub(super) fn rounds(seals: &[(u32, Seal)], roster: &Roster, t: &Texts) -> Proposers {
-    let ids = seals
-        .iter()
-        .map(|(height, seal)| (*height, seal.key.to_string()));
-    let round = |height| {
-        let (_, seal) = seals.iter().find(|(it, _)| *it == height)?;
-        (seal.round > 0).then_some(seal.round)
-    };
-    Palette::new(roster, ids).draw_blocks(round, t)
-}
-
-/// Draws the last mined blocks. As on `/miners`, a miner is identified by the largest output of its coinbase.
-pub(super) fn miners(coinbases: &[(u32, Transaction)], names: &Names, t: &Texts) -> Proposers {
-    let payout = |(height, coinbase): &(u32, Transaction)| {
-        let largest = coinbase
-            .outputs()
-            .iter()
-            .min_by_key(|it| Reverse(it.value))?;
-        Some((*height, address_of(largest.script_pubkey.as_bytes())?))
-    };
-    let ids: Vec<(u32, String)> = coinbases.iter().filter_map(payout).collect();
-    let roster = ids
-        .iter()
-        .map(|(_, id)| (id.clone(), names.of(id)))
-        .collect();
-    Palette::new(&roster, ids.into_iter()).draw_blocks(|_| None, t)
+/// Fetches the current validators or members; `None` under proof of work, or if the node does not respond.
+pub(super) async fn fetch_roster(explorer: &Explorer) -> Option<Roster> {
+    let network = explorer.follower.network()?;
+    if network.has_validators() {
+        timeout(NODE_TIMEOUT, stake::fetch_roster(explorer))
+            .await
+            .ok()?
+            .ok()
+    } else if network.has_members() {
+        let status = timeout(NODE_TIMEOUT, explorer.node.members())
+            .await
+            .ok()?
+            .ok()?;
+        Some(members::roster(&status, &explorer.names))
+    } else {
+        None
+    }
 }

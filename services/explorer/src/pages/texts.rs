@@ -15,6 +15,16 @@ macro_rules! catalogue {
             /// In simplified characters.
             pub(super) const CHINESE: Self = Self { $($part: <$type>::CHINESE,)* $($key: $zh,)* };
         }
+
+        #[test]
+        fn translations_have_the_same_placeholders() {
+            let placeholders = |text: &'static str| -> std::collections::BTreeSet<&'static str> {
+                text.split(['{', '}']).skip(1).step_by(2).collect()
+            };
+            for (english, chinese) in [$(($en, $zh),)*] {
+                assert_eq!(placeholders(english), placeholders(chinese), "{english}");
+            }
+        }
     };
 }
 

@@ -10,8 +10,16 @@ use crate::store::TxNumber;
 impl Snapshot {
     /// Reads the coinbases of the last blocks with their heights, the oldest first, without that of block 0.
     pub async fn coinbases(&mut self, count: u32) -> Result<Vec<(u32, Transaction)>, ExploreError> {
-        let tip = self.tip.height;
-        let heights = (tip + 1).saturating_sub(count).max(1)..=tip;
+        self.coinbases_up_to(self.tip.height, count).await
+    }
+
+    /// The same for the blocks that end at height `last`.
+    pub async fn coinbases_up_to(
+        &mut self,
+        last: u32,
+        count: u32,
+    ) -> Result<Vec<(u32, Transaction)>, ExploreError> {
+        let heights = (last + 1).saturating_sub(count).max(1)..=last;
         let numbers: Vec<TxNumber> = heights.map(|height| TxNumber::new(height, 0)).collect();
         let coinbases = self.reader.raw_transactions(&numbers).await?;
         let decode = |(number, raw): (TxNumber, bytes::Bytes)| {

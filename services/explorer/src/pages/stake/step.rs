@@ -5,12 +5,36 @@ use synod_api::node::{EpochVotes, ValidatorsQuery};
 use synod_explorer_index::text;
 use synod_seal::Seal;
 
-use super::validators::{PAGE, named_validators, roster, turns};
+use super::validators::{PAGE, ValidatorPage, named_validators, roster, turns};
 use crate::http::state::Explorer;
 use crate::pages::html;
 use crate::pages::parts::{Fact, fact, rich};
-use crate::pages::proposers::{self, Proposers};
+use crate::pages::proposers::{self, Proposers, Roster, Schedule};
 use crate::pages::texts::Texts;
+
+const FIRST_PAGE: ValidatorsQuery = ValidatorsQuery {
+    cursor: None,
+    limit: Some(PAGE),
+};
+
+/// Fetches the names of the largest validators.
+pub(in crate::pages) async fn fetch_roster(explorer: &Explorer) -> Result<Roster, ClientError> {
+    Ok(roster(&named_validators(explorer, &FIRST_PAGE).await?))
+}
+
+pub(super) fn schedule(explorer: &Explorer, found: &ValidatorPage, t: &Texts) -> Schedule {
+    Schedule {
+        open_slot: found.slot,
+        epoch_slots: found.epoch_slots.max(1),
+        period: if found.engine == "dpos" {
+            t.round
+        } else {
+            t.epoch
+        },
+        final_height: explorer.follower.final_height(),
+        justified_height: None,
+    }
+}
 
 /// Returns the slot, its epoch or round, the next proposer and the votes, with the proposers of the last slots.
 pub(in crate::pages) async fn step(
@@ -18,20 +42,15 @@ pub(in crate::pages) async fn step(
     seals: &[(u32, Seal)],
     t: &Texts,
 ) -> Result<(Vec<Fact>, Proposers), ClientError> {
-    let query = ValidatorsQuery {
-        cursor: None,
-        limit: Some(PAGE),
-    };
-    let found = named_validators(explorer, &query).await?;
+    let found = named_validators(explorer, &FIRST_PAGE).await?;
     let finality = explorer.node.finality().await?;
-    let period = if found.engine == "dpos" {
-        t.round
-    } else {
-        t.epoch
+    let schedule = Schedule {
+        justified_height: finality.justified.and_then(|checkpoint| checkpoint.height),
+        ..schedule(explorer, &found, t)
     };
     let mut facts = vec![
         fact(t.slot, text::grouped(found.slot)),
-        fact(period, text::grouped(found.epoch)),
+        fact(schedule.period, text::grouped(found.epoch)),
     ];
     if !explorer.consensus_health().is_halted() {
         let next = turns(&found, 1, explorer.clock.now(), t).pop();
@@ -50,7 +69,7 @@ pub(in crate::pages) async fn step(
     );
     Ok((
         facts,
-        proposers::slots(seals, found.slot, &roster(&found), t),
+        proposers::slots(seals, &schedule, &roster(&found), &explorer.names, t),
     ))
 }
 

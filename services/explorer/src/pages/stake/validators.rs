@@ -124,7 +124,8 @@ async fn slots(
         .await?
         .seals(proposers::MAX_SQUARES)
         .await?;
-    Ok(proposers::slots(&seals, found.slot, &roster(found), t).strip)
+    let schedule = super::step::schedule(explorer, found, t);
+    Ok(proposers::slots(&seals, &schedule, &roster(found), &explorer.names, t).strip)
 }
 
 pub(super) fn roster(found: &ValidatorPage) -> Roster {

@@ -42,8 +42,8 @@ catalogue! {
     fee_estimate: "Fee estimate", "预估费率";
     chain_halted: "Chain halted", "已停止出块";
     recent_blocks: "Recent blocks", "最近区块";
-    legend_color: "Color: fee rate", "颜色：费率";
-    legend_bar: "Bar: how full the block is, on a logarithmic scale.", "竖条：区块填充率（对数刻度）。";
+    legend_empty: "No payments", "无支付";
+    legend_bar: "Color: fee rate. Fill: block size, on a logarithmic scale.", "颜色：费率。填充高度：区块大小（对数刻度）。";
     now: "now", "现在";
     next_block: "Next block", "下一区块";
     mempool_empty: "The mempool is empty.", "内存池为空。";
@@ -246,6 +246,10 @@ catalogue! {
     other_branch: "On another branch", "在另一分支上";
     reorg: "Reorganization", "链重组";
     slots_missed: "Slots {first}–{last}: {missed} missed", "时隙 {first}–{last}：错过 {missed} 个";
+    rotation_caption: "Proposers of the latest blocks. A number marks a later round.", "最近区块的提议者。数字表示首轮之后的轮次。";
+    terms_caption: "Leaders of the latest blocks. A new leader starts a new row.", "最近区块的领导者。每位新领导者另起一行。";
+    mining_caption: "Leading zero bits in the hashes of the latest blocks. Each must reach the target.", "最近区块哈希的前导零位数，每个都必须达到目标值。";
+    latest_hash: "Latest hash", "最新哈希";
     other_proposers: "Others", "其他";
     names: "Names", "名称";
     names_text: "Names of addresses, transactions and keys. The export (BIP329) also works in wallets and other explorers.", "地址、交易和公钥的名称。导出的文件（BIP329）也可用于钱包和其他浏览器。";

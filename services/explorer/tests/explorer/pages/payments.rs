@@ -6,13 +6,13 @@ use synod_primitives::{Script, Txid};
 use super::{page, words};
 use crate::support::{Chain, FakeNode, Running, p2wpkh, pay, start, start_in, start_with};
 
-/// The addresses of [`p2wpkh`]'s scripts as pages shorten them.
+/// The address of an output.
 async fn receiver(explorer: &Running, tx: &str, output: usize) -> String {
     let body = explorer.json(&format!("/api/tx/{tx}")).await;
     let address = body["vout"][output]["scriptpubkey_address"]
         .as_str()
         .expect("an address");
-    format!("{}…{}", &address[..10], &address[address.len() - 8..])
+    address.to_owned()
 }
 
 #[tokio::test]
