@@ -237,6 +237,11 @@ async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     browser.sees(&format!("/tx/{txid}"), "replaced by").await;
     browser.act("action=mine&blocks=2").await;
     browser.shows("Confirmations 2/6").await;
+    // Ten coins, less the payment and its fee. The change is not listed as a recipient.
+    let alice = browser.sees("/wallet?q=Alice", "Confirmed 9.7499").await;
+    let alice = text_of(&alice);
+    assert!(alice.contains("Alice : 0.25 000000 BTC to Bob") && !alice.contains("to Bob and"));
+    browser.sees("/reorgs", "node-2").await;
     browser.act("action=reorg&depth=1").await;
     browser.sees("/reorgs", "Blocks replaced").await;
     browser.act("action=revert&name=funded").await;
@@ -316,6 +321,19 @@ async fn demo_wallets_stake_and_take_their_stake_back() {
             } else {
                 "Carol 19.9999"
             })
+            .await;
+        browser
+            .sees("/", "Carol : 10. 00000000 BTC staked with validator-1")
+            .await;
+        browser
+            .sees(
+                "/",
+                if engine == "pos" {
+                    "unbonded from validator-1"
+                } else {
+                    "withdrawn from stake"
+                },
+            )
             .await;
     }
 }

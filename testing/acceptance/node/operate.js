@@ -45,6 +45,12 @@ async function operate(browser, link) {
   await page.reload();
   await press(page, `Start ${first}`);
   await page.locator(`[data-node="${first}"]`).getByText('In sync').waitFor();
+
+  // Alice's page has her change, and the browser's find locates an address that is shown shortened.
+  await page.goto(new URL('search?q=Alice', url).href);
+  await page.locator('#sums', { hasText: '9.8749' }).waitFor();
+  const address = await page.locator('#addresses .short').first().getAttribute('title');
+  assert.ok(await page.evaluate(text => window.find(text), address));
   assert.deepEqual(errors, []);
   assert.deepEqual(requests.filter(it => it.includes(key) || !it.startsWith(new URL(url).origin)), []);
 }

@@ -1,6 +1,7 @@
 //! The pages from outside.
 
 mod consensus;
+mod engines;
 mod links;
 mod lists;
 mod members;

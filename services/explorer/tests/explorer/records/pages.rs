@@ -31,6 +31,7 @@ async fn pages_show_stores_keys_and_outcomes_and_values_stay_text() {
         "/store/registry",
         &key,
         &filtered,
+        "/",
         &format!("/tx/{}", evil.txid()),
     ] {
         let html = explorer.text(path).await;
@@ -49,6 +50,8 @@ async fn pages_show_stores_keys_and_outcomes_and_values_stay_text() {
     for (path, shown) in [
         ("/stores".to_owned(), "href=\"/store/registry\""),
         ("/stores?lang=zh".to_owned(), "所有者"),
+        ("/".to_owned(), "Write of 60 keys in store"),
+        ("/".to_owned(), "Creation of store"),
         (key, &address(WRITER)),
         (
             format!("/tx/{}", ledger.creation.txid()),

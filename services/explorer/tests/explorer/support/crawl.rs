@@ -8,7 +8,7 @@ use reqwest::{Client, Url};
 const MAX_PAGES: usize = 500;
 
 /// Requests everything that is linked from `root`, and returns the paths below it. Each link and redirect must stay below
-/// `root` and lead to a successful response. The client must not follow redirects.
+/// `root` and lead to a successful response without unfilled placeholders. The client must not follow redirects.
 pub(crate) async fn crawl(client: &Client, root: &str, unlinked: &[&str]) -> BTreeSet<String> {
     let start = |path| (format!("{root}{path}"), "the start".to_owned());
     let mut waiting: Vec<_> = unlinked.iter().chain(&[""]).map(start).collect();
@@ -31,7 +31,11 @@ pub(crate) async fn crawl(client: &Client, root: &str, unlinked: &[&str]) -> BTr
                 assert_eq!(response.status(), 200, "{url}, linked from {referrer}");
                 // The files of Swagger UI are large, and not ours.
                 match is_page && !path.starts_with("docs") {
-                    true => links(&response.text().await.expect("a page")),
+                    true => {
+                        let html = response.text().await.expect("a page");
+                        assert_eq!(placeholder(&html), None, "{url}");
+                        links(&html)
+                    }
                     false => Vec::new(),
                 }
             }
@@ -45,6 +49,15 @@ pub(crate) async fn crawl(client: &Client, root: &str, unlinked: &[&str]) -> BTr
         }
     }
     seen
+}
+
+/// Finds the name of an unfilled placeholder, such as `{count}`, in the text of a page.
+fn placeholder(html: &str) -> Option<&str> {
+    html.split('>')
+        .filter_map(|part| part.split('<').next())
+        .flat_map(|text| text.split('{').skip(1))
+        .filter_map(|rest| Some(rest.split_once('}')?.0))
+        .find(|name| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase()))
 }
 
 fn links(html: &str) -> Vec<String> {
