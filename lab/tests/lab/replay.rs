@@ -52,7 +52,20 @@ fn assert_order(events: &[Value], names: &[&str]) {
 }
 
 #[test]
-fn the_leader_is_whoever_leads_when_the_step_happens() {
+fn competing_paxos_proposers_have_distinct_ballots() {
+    let events = trace("paxos nodes=5: 10s kill leader", &["--from", "10s"]);
+    let mut proposers = BTreeMap::new();
+    for prepare in events.iter().filter(|event| event["name"] == "prepare") {
+        let first = proposers
+            .entry(prepare["detail"].to_string())
+            .or_insert(&prepare["from"]);
+        assert_eq!(**first, prepare["from"], "{prepare}");
+    }
+    assert!(proposers.len() > 1, "no proposers competed");
+}
+
+#[test]
+fn the_leader_of_a_step_is_resolved_when_the_step_runs() {
     for (engine, role) in [
         ("raft", "leader"),
         ("paxos", "leader"),

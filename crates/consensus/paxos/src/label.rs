@@ -1,11 +1,17 @@
 //! Describes Paxos messages for traces.
 
+use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::messages::Message;
 use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use synod_engine_members::MessageLabel;
 
 use crate::storage::BlockEntry;
+
+/// Formats a ballot as its number and the tie-breaker, which is the proposer's position among the members, from 1.
+fn format_ballot(ballot: Ballot) -> String {
+    format!("ballot {}.{}", ballot.n, ballot.pid)
+}
 
 /// Describes a message; `None` when it is malformed or of a type that members do not send.
 pub(crate) fn describe(bytes: &[u8]) -> Option<MessageLabel> {
@@ -21,7 +27,7 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<MessageLabel> {
     };
     let (name, ballot, log) = match message {
         PaxosMsg::Prepare(it) => {
-            let detail = format!("ballot {}", it.n.n);
+            let detail = format_ballot(it.n);
             return Some(MessageLabel::candidacy("prepare", detail));
         }
         PaxosMsg::PrepareReq(it) => ("prepare request", it.n, None),
@@ -34,8 +40,8 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<MessageLabel> {
         _ => return None,
     };
     let detail = match log {
-        Some((state, index)) => format!("ballot {}, {state} up to entry {index}", ballot.n),
-        None => format!("ballot {}", ballot.n),
+        Some((state, index)) => format!("{}, {state} up to entry {index}", format_ballot(ballot)),
+        None => format_ballot(ballot),
     };
     Some(MessageLabel::new(name, detail))
 }
