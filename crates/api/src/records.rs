@@ -3,6 +3,7 @@
 //!
 //! Keys are query parameters or fields, because a path cannot hold every text.
 
+mod order;
 mod write;
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,7 @@ use utoipa::{IntoParams, ToSchema};
 use crate::node::FinalityProof;
 use crate::{HashHex, HexBytes};
 
+pub use order::*;
 pub use write::*;
 
 /// The longest wait of a request, in milliseconds.

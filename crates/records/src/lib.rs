@@ -75,6 +75,15 @@ impl Payload {
         }
     }
 
+    /// Returns its changes; only a batch has any.
+    #[must_use]
+    pub fn changes(&self) -> &[Change] {
+        match self {
+            Self::Batch { changes, .. } => changes,
+            _ => &[],
+        }
+    }
+
     /// Returns its conditions; only a batch has any.
     #[must_use]
     pub fn conditions(&self) -> &[Condition] {

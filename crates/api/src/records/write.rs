@@ -91,6 +91,50 @@ pub struct SetWriters {
     pub fee_rate_sat_vb: Option<f64>,
 }
 
+/// Changes the writers of a store that the wallet owns: `POST /v1/wallets/{name}/stores/{store}/writers`. It has either
+/// `writers`, or `add` and `remove`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+// It extends that body, whose name generated clients use.
+#[schema(as = SetWriters)]
+#[non_exhaustive]
+pub struct ChangeWriters {
+    /// Replaces the addresses that may write besides the owner.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 100, nullable = false)]
+    pub writers: Option<Vec<String>>,
+    /// The addresses to add to the current list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 100)]
+    pub add: Vec<String>,
+    /// The addresses to remove from the current list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 100)]
+    pub remove: Vec<String>,
+    /// The `version` that the store must have; otherwise nothing changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub if_version: Option<HashHex>,
+    /// Does not wait for the pending writes of removed writers, which may then be ignored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
+    /// The state to wait for; `pending` by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait: Option<RecordState>,
+    /// The fee rate in sat/vB; the network's estimate, when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_rate_sat_vb: Option<f64>,
+}
+
+/// The query of `POST /v1/wallets/{name}/stores/{store}/records`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct MergeQuery {
+    /// Lets concurrent writes of this wallet share one transaction, and so its version and outcome. Writes with conditions
+    /// or an idempotency key are never merged.
+    pub merge: Option<bool>,
+}
+
 /// Changes keys atomically: `POST /v1/wallets/{name}/stores/{store}/records`. With a condition it is a compare-and-swap.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

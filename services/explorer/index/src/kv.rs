@@ -48,10 +48,7 @@ impl KvWrite {
     }
 
     pub(crate) fn changes(&self) -> &[Change] {
-        match &self.payload {
-            Payload::Batch { changes, .. } => changes,
-            _ => &[],
-        }
+        self.payload.changes()
     }
 
     /// Lists the keys of its conditions.

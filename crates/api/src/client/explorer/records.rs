@@ -10,8 +10,9 @@ use super::ExplorerClient;
 use crate::HashHex;
 use crate::client::{ClientError, LONG_POLL_GRACE};
 use crate::records::{
-    MAX_WAIT_MS, Record, RecordChanges, RecordHistoryQuery, RecordListQuery, RecordPage,
-    RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery, RecordWrite, WriteQuery,
+    MAX_WAIT_MS, Record, RecordChanges, RecordHistoryQuery, RecordListQuery, RecordListing,
+    RecordPage, RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery, RecordWrite,
+    StoreDetails, StoreQuery, WriteQuery,
 };
 
 /// # Errors
@@ -29,6 +30,15 @@ impl ExplorerClient {
         self.read(&["v1", "stores", store], &(), None).await
     }
 
+    /// Reads `GET /v1/stores/{store}` with a consistency, or with its pending batches.
+    pub async fn store_details(
+        &self,
+        store: &str,
+        query: &StoreQuery,
+    ) -> Result<StoreDetails, ClientError> {
+        self.read(&["v1", "stores", store], query, None).await
+    }
+
     /// Reads a key: `GET /v1/stores/{store}/record`. An absent key is the problem `record-not-found`.
     pub async fn record(&self, store: &str, query: &RecordQuery) -> Result<Record, ClientError> {
         let path = ["v1", "stores", store, "record"];
@@ -43,6 +53,16 @@ impl ExplorerClient {
     ) -> Result<RecordPage, ClientError> {
         let path = ["v1", "stores", store, "records"];
         self.read(&path, query, None).await
+    }
+
+    /// Like [`Self::records`], with the position to watch from.
+    pub async fn record_listing(
+        &self,
+        store: &str,
+        query: &RecordListQuery,
+    ) -> Result<RecordListing, ClientError> {
+        self.read(&["v1", "stores", store, "records"], query, None)
+            .await
     }
 
     /// Reads a page of a key's versions: `GET /v1/stores/{store}/history`.

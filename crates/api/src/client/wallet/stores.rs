@@ -1,8 +1,12 @@
 //! Writing key-value records over the wallet service.
 
+use reqwest::Method;
+
 use super::{WalletClient, once};
 use crate::client::{ClientError, SLOW_TIMEOUT};
-use crate::records::{CreateStore, RecordWrite, RecordWriter, SetWriters, WriteRecords};
+use crate::records::{
+    ChangeWriters, CreateStore, RecordWrite, RecordWriter, SetWriters, WriteRecords,
+};
 
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error. A write that was not applied is a
@@ -37,6 +41,33 @@ impl WalletClient {
         let path = ["v1", "wallets", name, "stores", store, "writers"];
         let request = self.http.post(&path, body).timeout(SLOW_TIMEOUT);
         self.http.json(once(request, idempotency_key)).await
+    }
+
+    /// Like [`Self::set_writers`], but it can also add and remove writers, or require a version of the store.
+    pub async fn change_writers(
+        &self,
+        name: &str,
+        store: &str,
+        body: &ChangeWriters,
+        idempotency_key: Option<&str>,
+    ) -> Result<RecordWrite, ClientError> {
+        let path = ["v1", "wallets", name, "stores", store, "writers"];
+        let request = self.http.post(&path, body).timeout(SLOW_TIMEOUT);
+        self.http.json(once(request, idempotency_key)).await
+    }
+
+    /// Like [`Self::write_records`], but the write may share its transaction with concurrent ones.
+    pub async fn write_records_merged(
+        &self,
+        name: &str,
+        store: &str,
+        body: &WriteRecords,
+    ) -> Result<RecordWrite, ClientError> {
+        let path = ["v1", "wallets", name, "stores", store, "records"];
+        let request = self.http.request(Method::POST, &path, &[("merge", "true")]);
+        self.http
+            .json(request.json(body).timeout(SLOW_TIMEOUT))
+            .await
     }
 
     /// Puts and deletes keys by `POST /v1/wallets/{name}/stores/{store}/records`; a key makes a repeat harmless.

@@ -10,7 +10,10 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use synod_api::HashHex;
-use synod_api::records::{RecordState, RecordStore, RecordStorePage, RecordWrite, WriteOutcome};
+use synod_api::records::{
+    PendingBatch, RecordState, RecordStore, RecordStorePage, RecordWrite, StoreDetails,
+    WriteOutcome,
+};
 use synod_primitives::Txid;
 use synod_records::Outcome;
 
@@ -38,6 +41,29 @@ pub struct OpenStore {
     /// The last block that is included.
     height: u32,
     pending: Arc<PendingStore>,
+}
+
+impl OpenStore {
+    /// Returns the store with its pending batches.
+    pub fn details(&self) -> StoreDetails {
+        let mut details = StoreDetails::from(self.body.clone());
+        details.has_more_pending = self.pending.is_truncated;
+        for write in &self.pending.writes {
+            if !write.changes().is_empty() {
+                details.pending.push(PendingBatch::new(
+                    version_of(write.txid),
+                    writer_name(&write.author),
+                    write
+                        .changes()
+                        .iter()
+                        .map(|change| change.key.clone())
+                        .collect(),
+                    write.checked_keys().map(str::to_owned).collect(),
+                ));
+            }
+        }
+        details
+    }
 }
 
 type Read<'s, T> = BoxFuture<'s, Result<T, StoreError>>;

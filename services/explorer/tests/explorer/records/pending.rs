@@ -134,5 +134,8 @@ async fn only_writers_use_up_the_limit_of_pending_operations() {
         broadcast(&explorer, &ledger.write(WRITER, &full(&number.to_string()))).await;
     }
     assert_eq!(read(&explorer, "/record?key=a").await["value"], "20");
+    let store = read(&explorer, "?pending=true").await;
+    assert_eq!(store["pending"].as_array().map(Vec::len), Some(20));
+    assert_eq!(store["has_more_pending"], true);
     explorer.stop().await.expect("a clean stop");
 }

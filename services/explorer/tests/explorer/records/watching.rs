@@ -97,3 +97,20 @@ async fn a_wait_for_a_write_ends_with_its_block_or_its_removal() {
     );
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn a_watch_continues_from_the_position_of_a_list() {
+    let mut ledger = Ledger::new();
+    let [listed, later] = ["a", "b"].map(|key| ledger.put(OWNER, key, "1"));
+    ledger.mine(&[&listed]);
+    let (node, explorer) = ledger.serve().await;
+    let page = read(&explorer, "/records").await;
+    assert_eq!(summary(&page["items"]), ["a=1"]);
+    ledger.mine(&[&later]);
+    ledger.publish(&node, &explorer).await;
+    assert_eq!(
+        summary(&watch(&explorer, &page, "").await["changes"]),
+        ["b=1"]
+    );
+    explorer.stop().await.expect("a clean stop");
+}

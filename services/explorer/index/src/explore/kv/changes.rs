@@ -8,7 +8,7 @@ use synod_primitives::BlockHash;
 use synod_records::MAX_CHANGES;
 
 use super::versions::{PAGE_BYTES, Version};
-use super::{Read, end_of};
+use super::{OpenStore, Read, end_of};
 use crate::snapshot::Snapshot;
 use crate::store::{KeyRange, StoreError, TxNumber};
 
@@ -94,6 +94,23 @@ impl Snapshot {
                 changes,
                 position: position.to_string(),
             }))
+        })
+    }
+
+    /// Returns the position after the last block that reads of a store include.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn kv_position<'s>(&'s mut self, store: &'s OpenStore) -> Read<'s, WatchPosition> {
+        Box::pin(async move {
+            if store.height >= self.tip.height {
+                return Ok(WatchPosition::After(self.tip.hash));
+            }
+            self.reader
+                .block_at(store.height)
+                .await?
+                .map(|block| WatchPosition::After(block.hash))
+                .ok_or_else(|| StoreError::bad_row("blocks", "height", store.height))
         })
     }
 

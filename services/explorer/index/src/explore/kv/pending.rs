@@ -33,6 +33,10 @@ pub(crate) struct PendingStore {
     /// The pending versions of each key, oldest first.
     pub(super) versions: BTreeMap<String, Vec<PendingVersion>>,
     outcomes: HashMap<Txid, Outcome>,
+    /// The writes in the order in which they were decided.
+    pub(super) writes: Vec<Arc<KvWrite>>,
+    /// Whether [`MAX_OPERATIONS`] has excluded any.
+    pub(super) is_truncated: bool,
 }
 
 impl PendingStore {
@@ -86,7 +90,8 @@ impl Snapshot {
         if let Some(known) = known {
             return Ok(known);
         }
-        let writes = parents_first(&self.pool, &candidates(&self.pool, name, grant.as_ref()));
+        let (txids, is_truncated) = candidates(&self.pool, name, grant.as_ref());
+        let writes = parents_first(&self.pool, &txids);
         let mut store = PendingStore::confirmed(grant);
         if writes.is_empty() {
             return Ok(Arc::new(store));
@@ -95,6 +100,8 @@ impl Snapshot {
         let keys = Vec::from_iter(keys);
         let confirmed = self.reader.kv_current_versions(name, &keys).await?;
         writes.iter().for_each(|it| store.apply(it, &confirmed));
+        store.writes = writes;
+        store.is_truncated = is_truncated;
         let store = Arc::new(store);
         let mut applied = self.pool.writes.applied();
         applied.insert(name.to_owned(), Arc::clone(&store));
@@ -117,13 +124,14 @@ impl Snapshot {
 }
 
 /// Lists by arrival the writes of the owner, and of the writers that the owner has named in a block or in the mempool.
-fn candidates(pool: &PoolView, name: &str, grant: Option<&Grant>) -> Vec<Txid> {
+/// Also returns whether the list is truncated.
+fn candidates(pool: &PoolView, name: &str, grant: Option<&Grant>) -> (Vec<Txid>, bool) {
     let creation = || {
         let first = pool.writes.next_creation(name.to_owned());
         first.filter(|it| it.store() == name)?.grant()
     };
     let Some(access) = grant.map(|it| it.access.clone()).or_else(creation) else {
-        return Vec::new();
+        return (Vec::new(), false);
     };
     let writes_of = |author: &[u8]| pool.writes.by(name, author).take(MAX_OPERATIONS);
     let grants = writes_of(&access.owner).filter_map(|(_, it)| it.grant());
@@ -136,7 +144,8 @@ fn candidates(pool: &PoolView, name: &str, grant: Option<&Grant>) -> Vec<Txid> {
         operations += 1 + write.payload.conditions().len() + write.changes().len();
         operations <= MAX_OPERATIONS
     });
-    fitting.map(|(_, write)| write.txid).collect()
+    let txids = fitting.map(|(_, write)| write.txid).collect();
+    (txids, operations > MAX_OPERATIONS)
 }
 
 /// Keeps the order of writes, except that each follows its ancestors. A reorganization returns parents to the mempool after

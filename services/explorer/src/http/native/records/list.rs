@@ -1,7 +1,7 @@
 //! `GET /v1/stores/{store}/records`.
 
 use axum::extract::State;
-use synod_api::records::{RecordListQuery, RecordPage};
+use synod_api::records::{RecordListQuery, RecordListing};
 use synod_explorer_index::kv::key_of_cursor;
 use synod_service::{ApiError, Json, Path, Query};
 
@@ -19,7 +19,7 @@ use crate::http::state::Explorer;
     tag = "records",
     params(("store" = String, Path, description = "The store's name.", example = "registry"), RecordListQuery),
     responses(
-        (status = 200, description = "A page of current versions.", body = RecordPage),
+        (status = 200, description = "A page of current versions.", body = RecordListing),
         StoreProblem,
         FinalityProblem,
         BarrierProblem,
@@ -29,13 +29,17 @@ pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
     Query(query): Query<RecordListQuery>,
-) -> Result<Json<RecordPage>, ApiError> {
+) -> Result<Json<RecordListing>, ApiError> {
     let (prefix, limit) = (query.prefix.unwrap_or_default(), page_limit(query.limit)?);
     let after = query
         .cursor
         .map(|it| key_of_cursor(&it).ok_or_else(invalid_cursor));
     let after = after.transpose()?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
-    let page = snapshot.kv_records(&store, &prefix, after.as_deref(), limit);
-    page.await.map(Json).map_err(failed)
+    let page = snapshot
+        .kv_records(&store, &prefix, after.as_deref(), limit)
+        .await
+        .map_err(failed)?;
+    let position = snapshot.kv_position(&store).await.map_err(failed)?;
+    Ok(Json(RecordListing::new(page, position.to_string())))
 }

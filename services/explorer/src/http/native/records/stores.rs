@@ -1,11 +1,11 @@
 //! `GET /v1/stores` and `GET /v1/stores/{store}`.
 
 use axum::extract::State;
-use synod_api::records::{RecordStore, RecordStorePage};
+use synod_api::records::{RecordStorePage, StoreDetails, StoreQuery};
 use synod_service::page::PageQuery;
 use synod_service::{ApiError, Json, Path, Query};
 
-use super::consistency::open_store;
+use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{DEFAULT_LIMIT, StoreProblem, failed, invalid_cursor};
 use crate::http::state::Explorer;
 
@@ -39,16 +39,23 @@ pub(crate) async fn list(
     path = "/v1/stores/{store}",
     operation_id = "getStore",
     tag = "records",
-    params(("store" = String, Path, description = "The store's name.", example = "registry")),
+    params(("store" = String, Path, description = "The store's name.", example = "registry"), StoreQuery),
     responses(
-        (status = 200, description = "The store, including pending changes.", body = RecordStore),
+        (status = 200, description = "The store.", body = StoreDetails),
         StoreProblem,
+        FinalityProblem,
+        BarrierProblem,
     ),
 )]
 pub(crate) async fn get(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
-) -> Result<Json<RecordStore>, ApiError> {
-    let (_, store) = open_store(&explorer, &name, None).await?;
-    Ok(Json(store.body))
+    Query(query): Query<StoreQuery>,
+) -> Result<Json<StoreDetails>, ApiError> {
+    let (_, store) = open_store(&explorer, &name, query.consistency).await?;
+    Ok(Json(if query.pending == Some(true) {
+        store.details()
+    } else {
+        store.body.into()
+    }))
 }

@@ -33,6 +33,15 @@ pub(crate) async fn watch(
     let mut after = query.after.as_deref().map(parse).transpose()?;
     explorer.follower.catch_up().await;
     loop {
+        // After a restart, the index may not have reached the watcher's block or store yet.
+        let has_caught_up = explorer.follower.has_caught_up();
+        let missing = |error: ApiError| {
+            if has_caught_up {
+                error
+            } else {
+                ApiError::unavailable("The index has not caught up with the node yet.")
+            }
+        };
         let seen = explorer.snapshots.pool().tip;
         let mut snapshot = explorer.snapshots.take().await.map_err(failed)?;
         let end = WatchPosition::After(snapshot.tip.hash);
@@ -40,12 +49,14 @@ pub(crate) async fn watch(
         let found = found.await.map_err(failed)?.ok_or_else(|| {
             let error =
                 CursorProblem::Gone.error("This explorer does not know the block of the position.");
-            error.with_hint("Start over with `after=0`.")
+            missing(error.with_hint("Start over with `after=0`."))
         })?;
         if found.reverted_to.is_some() || !found.changes.is_empty() {
             return Ok(Json(found));
         }
-        open(&mut snapshot, &name, ReadPoint::Latest).await?;
+        open(&mut snapshot, &name, ReadPoint::Latest)
+            .await
+            .map_err(missing)?;
         drop(snapshot);
         if after.is_none() || !wait_for(&explorer, deadline, |view| view.tip != seen).await {
             return Ok(Json(found));
