@@ -286,15 +286,15 @@ export class Wallet extends WebhookService {
   }
 
   /**
-   * Replaces the writers of a store that it owns.
+   * Replaces the writers of a store that it owns; with `ifVersion`, only if the store still has that version.
    * @param {string} store
    * @param {string[]} writers
-   * @param {WriteOptions} [options]
+   * @param {WriteOptions & { ifVersion?: string }} [options]
    * @returns {Promise<schemas.RecordWrite>}
    */
   async setWriters(store, writers, options = {}) {
-    const { wait, idempotencyKey } = checkOptions(options, 'wait', 'idempotencyKey');
-    return this.call('POST', `/stores/${encodeURIComponent(store)}/writers`, { writers, wait }, idempotencyKey);
+    const { ifVersion, wait, idempotencyKey } = checkOptions(options, 'ifVersion', 'wait', 'idempotencyKey');
+    return this.call('POST', `/stores/${encodeURIComponent(store)}/writers`, { writers, wait, if_version: ifVersion }, idempotencyKey);
   }
 
   /**

@@ -48,6 +48,7 @@ test('a payment is followed through wallets, explorer, events and a webhook', as
   assert.equal((await explorer.record('registry', 'a&b', { consistency: 'confirmed' })).value, '1');
   assert.deepEqual((await explorer.records('registry', 'a')).map((record) => record.key), ['a/c']);
   assert.deepEqual((await explorer.recordHistory('registry', 'a&b')).map((record) => record.value), [null, '1']);
+  await assert.rejects(alice.setWriters('registry', [], { ifVersion: version }), { code: 'record-conflict' });
   await alice.setWriters('registry', []);
   await network.mine();
   assert.deepEqual((await explorer.store('registry')).writers, []);

@@ -178,9 +178,12 @@ class Wallet(WebhookService):
         """Creates a store of records that it owns."""
         return cast("RecordWrite", self.call("POST", "/stores", {"store": store, "writers": list(writers), "wait": wait}))
 
-    def set_writers(self, store: str, writers: Sequence[str], *, wait: str | None = None) -> RecordWrite:
-        """Replaces the writers of a store that it owns."""
-        return cast("RecordWrite", self.call("POST", f"/stores/{segment(store)}/writers", {"writers": list(writers), "wait": wait}))
+    def set_writers(self, store: str, writers: Sequence[str], *, wait: str | None = None, if_version: str | None = None) -> RecordWrite:
+        """Replaces the writers of a store that it owns; with `if_version`, only if the store still has that version."""
+        body: dict[str, object] = {"writers": list(writers), "wait": wait}
+        if if_version is not None:
+            body["if_version"] = if_version
+        return cast("RecordWrite", self.call("POST", f"/stores/{segment(store)}/writers", body))
 
     def write_records(
         self,

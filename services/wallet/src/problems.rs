@@ -130,6 +130,8 @@ synod_service::problems! {
         NotOwner = 409 => "not-owner",
         /// The store's creation or a change of its writers got no block in time; nothing was written
         WritersPending = 409 => "writers-pending",
+        /// A pending write that this one must follow got no block in time; nothing was written
+        EarlierWritePending = 409 => "earlier-write-pending",
         /// The network's consensus engine makes no block final
         NoFinality = 409 => "no-finality",
         /// The write is stored, but did not reach the requested state in time; it may still take effect

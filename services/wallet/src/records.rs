@@ -1,60 +1,111 @@
 //! Record writes of the service, each made at most once per `Idempotency-Key`.
 
+mod merge;
+
 use axum::http::{HeaderMap, StatusCode};
+use futures_util::future::BoxFuture;
 use synod_api::records::{RecordState, RecordWrite};
 use synod_records::Payload;
 use synod_service::{ApiError, Json};
 use synod_wallet_core::{bitcoin::FeeRate, psbt::Overrides};
-use synod_wallet_hot::records::{UNDECIDED, WriteRequest, Writing};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::Paid,
+    records::{UNDECIDED, WriteRequest, WritersEdit, Writing},
+};
 use synod_wallet_offline::exit::{Exit, Failure};
+use tokio::time::{Instant, sleep_until};
 
+pub(crate) use self::merge::{MergeQueue, submit_merged};
 use super::{
-    AppState,
-    bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key},
-    error::of_failure,
+    AppState, OpenWallet,
+    bodies::{broadcast_deadline, given_fee_rate, idempotency_key},
+    error::{of_failure, of_hot},
     problems::RecordProblem,
     spend::Spend,
 };
 
-/// Sends a write and waits for its outcome.
-pub(crate) async fn submit(
-    state: &AppState,
-    (name, headers): (&str, &HeaderMap),
+/// The response to a write.
+pub(crate) type Written = Result<(StatusCode, Json<RecordWrite>), ApiError>;
+
+/// Combines a payload with the options that all writes have.
+pub(crate) fn write_request(
+    headers: &HeaderMap,
     payload: Payload,
     (wait, fee_rate_sat_vb): (Option<RecordState>, Option<f64>),
-) -> Result<(StatusCode, Json<RecordWrite>), ApiError> {
-    let request = WriteRequest {
+) -> Result<WriteRequest, ApiError> {
+    Ok(WriteRequest {
         payload,
+        edit: WritersEdit::default(),
         wait,
-        // The rate is set below, because a repeated request needs no estimate.
+        // The rate is set later, because a repeated request needs no estimate.
         fee_rate: FeeRate::BROADCAST_MIN,
         given_fee_rate: given_fee_rate(fee_rate_sat_vb)?,
         overrides: Overrides::default(),
         request_id: idempotency_key(headers)?,
-    };
-    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
-    let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(refusal)?;
-    let spend = Spend::new(state, &wallet, writing.intent());
-    let deadline = spend.deadline;
-    let paid = if let Some(paid) = spend.repeat().await? {
-        paid
-    } else {
+    })
+}
+
+/// Sends a write and waits for its outcome.
+pub(crate) async fn submit(state: &AppState, name: &str, request: WriteRequest) -> Written {
+    let deadline = broadcast_deadline(state).deadline();
+    let wallet = state.wallets.find(name).await?;
+    let write = send(state, &wallet, request, deadline).await?;
+    Ok((StatusCode::CREATED, Json(write)))
+}
+
+fn send<'a>(
+    state: &'a AppState,
+    wallet: &'a OpenWallet,
+    request: WriteRequest,
+    deadline: Instant,
+) -> BoxFuture<'a, Result<RecordWrite, ApiError>> {
+    Box::pin(async move {
+        let (explorer, given) = (state.wallets.explorer(), request.given_fee_rate);
+        let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(refusal)?;
+        if let Some(paid) = Spend::new(state, wallet, writing.intent()).repeat().await? {
+            return outcome(&writing, &paid, deadline).await;
+        }
         let keys = wallet.keys()?;
-        let (fee_rate, refreshed) = tokio::join!(
-            fee_rate_or_estimate(fee_rate_sat_vb, explorer),
-            wallet.refresh(explorer)
+        let (fee_rate, ()) = tokio::join!(
+            sync_and_estimate(wallet, explorer, given),
+            writing.prefetch()
         );
         writing.set_fee_rate(fee_rate?);
-        refreshed?;
         let paid = writing
-            .send(keys.as_ref(), || tokio::time::sleep_until(deadline))
+            .send(keys.as_ref(), || sleep_until(deadline))
             .await
             .map_err(refusal)?;
-        wallet.announce_payment(paid).await
+        outcome(&writing, &wallet.announce_payment(paid).await, deadline).await
+    })
+}
+
+/// Syncs a wallet, and returns the given fee rate or an estimate.
+async fn sync_and_estimate(
+    wallet: &OpenWallet,
+    explorer: &Explorer,
+    given: Option<FeeRate>,
+) -> Result<FeeRate, ApiError> {
+    let estimate = async {
+        match given {
+            Some(fee_rate) => Ok(fee_rate),
+            None => explorer.fee_rate().await,
+        }
     };
-    let write = writing.outcome(&paid, deadline).await;
-    let write = write.map_err(|failure| refusal(failure).with("version", paid.txid.to_string()))?;
-    Ok((StatusCode::CREATED, Json(write)))
+    let (refreshed, fee_rate) = tokio::join!(wallet.refresh(explorer), estimate);
+    refreshed?;
+    fee_rate.map_err(|error| of_hot(error.into()))
+}
+
+async fn outcome(
+    writing: &Writing<'_>,
+    paid: &Paid,
+    deadline: Instant,
+) -> Result<RecordWrite, ApiError> {
+    writing
+        .outcome(paid, deadline)
+        .await
+        .map_err(|failure| refusal(failure).with("version", paid.txid.to_string()))
 }
 
 /// Converts a failure of the shared record code.
@@ -67,6 +118,7 @@ pub(crate) fn refusal(failure: Failure) -> ApiError {
         "not-a-writer" => RecordProblem::NotAWriter.error(detail),
         "not-owner" => RecordProblem::NotOwner.error(detail),
         "writers-pending" => RecordProblem::WritersPending.error(detail),
+        "earlier-write-pending" => RecordProblem::EarlierWritePending.error(detail),
         "no-finality" => RecordProblem::NoFinality.error(detail),
         code @ ("request-id-taken" | "payment-failed") => ApiError::conflict(code, detail),
         UNDECIDED => RecordProblem::Undecided.error(detail).with_hint(

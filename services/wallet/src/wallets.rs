@@ -303,6 +303,7 @@ impl Wallets {
             synced: Mutex::default(),
             feed: Arc::clone(&self.feed),
             needs_sync: false.into(),
+            merge_queue: crate::records::MergeQueue::default(),
             outputs: Default::default(),
             transactions: Default::default(),
             watch: OnceLock::new(),

@@ -1,5 +1,9 @@
 //! Key-value records from the wallet service to the explorer. No test waits: each step shows its result.
 
+mod merging;
+mod order;
+mod watching;
+
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -364,7 +368,7 @@ fn the_command_line_keeps_a_files_text_and_an_undecided_write_is_made_once() {
     assert_eq!(history.as_array().map(Vec::len), Some(1));
     assert_eq!(history[0]["value"], "one\r\n\u{1b}two");
     let printed = type_in(here, &wallet("record get s k")).stdout;
-    assert_eq!(printed, b"one\r\ntwo\n");
+    assert_eq!(printed, b"one\r\n\x1btwo");
 
     ask(here, &wallet("create bob"));
     let bob = ask(here, &wallet("-w bob record writer"))["address"].clone();

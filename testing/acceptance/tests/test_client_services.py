@@ -120,6 +120,8 @@ def test_records_are_written_read_and_watched(synod_network):
     assert [record["key"] for record in explorer.records("registry", "a")] == ["a/c"]
     assert [record["value"] for record in explorer.record_history("registry", "a&b")] == [None, "1"]
 
+    with pytest.raises(ControlError, match="record-conflict"):
+        alice.set_writers("registry", [], if_version=version)
     alice.set_writers("registry", [])
     network.mine()
     assert explorer.store("registry")["writers"] == []

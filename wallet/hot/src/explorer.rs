@@ -99,8 +99,6 @@ pub struct Explorer {
     timeout: Duration,
     /// Whether the explorer has the batch sync routes, once that is known.
     has_batch_sync: Arc<OnceLock<bool>>,
-    /// The client of the record routes, once it is needed.
-    records: Arc<OnceLock<synod_api::ExplorerClient>>,
 }
 
 impl Explorer {
@@ -116,7 +114,6 @@ impl Explorer {
             )?,
             timeout,
             has_batch_sync: Arc::default(),
-            records: Arc::default(),
         })
     }
 

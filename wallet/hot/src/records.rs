@@ -1,40 +1,45 @@
 //! Writing key-value records, for the command line and the service: check, send, wait for the outcome.
 
+mod check;
+mod order;
 mod request;
+mod writers;
 
-use synod_api::{
-    ClientError, ExplorerClient, HashHex,
-    records::{
-        Consistency, MAX_WAIT_MS, RecordListQuery, RecordQuery, RecordState, RecordWrite,
-        WriteOutcome, WriteQuery,
-    },
-};
-use synod_records::{Access, Outcome, Payload};
+use synod_api::records::{RecordState, RecordWrite, StoreDetails, WriteOutcome};
+use synod_records::Payload;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
-    bitcoin::{Address, FeeRate},
+    bitcoin::{Address, FeeRate, ScriptBuf},
     psbt::{Overrides, Signer},
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 use tokio::time::{Instant, timeout_at};
 
-pub use self::request::{batch, check_key, check_name, scripts};
-use self::request::{limit, version};
+use self::{check::Step, request::limit};
+pub use self::{
+    request::{batch, check_key, check_name, scripts},
+    writers::WritersEdit,
+};
 use crate::{
-    explorer::{Explorer, ExplorerError},
-    failure::{explorer_failure, failure},
-    hot::{HotWallet, Intent, Paid, RecordOrder},
+    explorer::Explorer,
+    failure::failure,
+    hot::{HotError, HotWallet, Intent, Paid, RecordOrder},
     responses::txid_hex,
 };
+
+/// How often a write is checked again because of other writes; then the wallet counts as busy.
+const MAX_ROUNDS: usize = 1000;
 
 /// The code of a write that was stored, and whose outcome is not known yet.
 pub const UNDECIDED: &str = "write-undecided";
 
 /// A write, and how it is made.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct WriteRequest {
     /// The operations to write.
     pub payload: Payload,
+    /// How a change of writers relates to the current list.
+    pub edit: WritersEdit,
     /// The state to wait for.
     pub wait: Option<RecordState>,
     /// The fee rate.
@@ -51,17 +56,12 @@ pub struct WriteRequest {
 pub struct Writing<'a> {
     wallet: &'a HotWallet,
     explorer: &'a Explorer,
-    client: &'a ExplorerClient,
     payload: Payload,
+    edit: WritersEdit,
     order: RecordOrder,
     wait: RecordState,
-}
-
-/// What a write would do on the state that the explorer shows.
-struct Prediction {
-    outcome: WriteOutcome,
-    /// The pending creation or change of writers by another wallet that the outcome rests on.
-    needs: Option<HashHex>,
+    /// The result of [`Self::prefetch`].
+    prefetched: Option<Result<Option<StoreDetails>, Failure>>,
 }
 
 /// Returns the address as which a wallet writes.
@@ -76,32 +76,34 @@ impl<'a> Writing<'a> {
         explorer: &'a Explorer,
         request: WriteRequest,
     ) -> Result<Self, Failure> {
-        let payload = request.payload;
+        let (payload, edit) = (request.payload, request.edit);
+        let script = ScriptBuf::from(payload.to_script().map_err(limit)?);
+        let text = RecordOrder::request(&script) + &edit.request();
         let order = RecordOrder {
-            script: payload.to_script().map_err(limit)?.into(),
+            script,
             fee_rate: request.fee_rate,
-            given_fee_rate: request.given_fee_rate,
             overrides: request.overrides,
-            request_id: request.request_id,
+            intent: Intent::new(request.request_id, text).with_fee_rate(request.given_fee_rate),
+            writers_read_at: None,
         };
         let wait = request.wait.unwrap_or(match payload.conditions() {
             [] => RecordState::Pending,
             _ => RecordState::Confirmed,
         });
-        let client = explorer.records();
         Ok(Self {
             wallet,
             explorer,
-            client: client.map_err(|error| read_failure(explorer, error))?,
             payload,
+            edit,
             order,
             wait,
+            prefetched: None,
         })
     }
 
     /// Returns what identifies this request when it is repeated.
     pub fn intent(&self) -> Intent {
-        self.order.intent()
+        self.order.intent.clone()
     }
 
     /// Replaces the fee rate.
@@ -109,54 +111,67 @@ impl<'a> Writing<'a> {
         self.order.fee_rate = fee_rate;
     }
 
-    /// Sends the write, unless it would be ignored or was sent before under its request id. It waits for the network
-    /// until a future of `deadline` ends.
+    /// Reads the store ahead of [`Self::send`], so that the caller can sync the wallet meanwhile.
+    pub async fn prefetch(&mut self) {
+        if !self.edit.is_conditional() {
+            self.prefetched = Some(self.read_store().await);
+        }
+    }
+
+    /// Sends the write, unless it would be ignored or was sent before under its request id. It waits for earlier writes and
+    /// for the network until a future of `deadline` ends.
     pub async fn send<D: Future<Output = ()>>(
-        &self,
+        &mut self,
         keys: &impl Signer,
         deadline: impl Fn() -> D,
     ) -> Result<Paid, Failure> {
-        let wallet = self.wallet;
-        let intent = self.intent();
-        loop {
-            let checked = self.check().await;
-            if let Ok(Prediction { needs: None, .. }) = checked {
-                let sent = wallet.send_record(keys, self.explorer, &self.order, deadline);
-                return sent.await.map_err(failure);
+        let (wallet, explorer) = (self.wallet, self.explorer);
+        let mut has_waited = false;
+        for _ in 0..MAX_ROUNDS {
+            let step = self.next_step(has_waited).await;
+            if let Ok(Step::Send) = step {
+                let sent = wallet
+                    .send_record(keys, explorer, &self.order, &deadline)
+                    .await;
+                if matches!(sent, Err(HotError::Build(_) | HotError::Held(..)))
+                    && wallet
+                        .read(|state| self.order.is_outdated(state))
+                        .await
+                        .map_err(failure)?
+                {
+                    continue;
+                }
+                return sent.map_err(failure);
             }
             // Correctness: the check may have failed because this very request has taken effect.
             if let Some(earlier) = wallet
-                .repeat(self.explorer, &intent, deadline())
+                .repeat(explorer, &self.order.intent, deadline())
                 .await
                 .map_err(failure)?
             {
                 return Ok(earlier);
             }
-            if let Some(grant) = checked?.needs {
-                self.wait_for_grant(grant, deadline()).await?;
+            if let Step::Wait(earlier) = step? {
+                has_waited |= self.wait_for(&earlier, deadline()).await?;
             }
         }
+        Err(failure(HotError::Busy))
     }
 
-    /// Waits for the block of a pending list of writers. A miner could put this write before it, where it would be ignored.
-    async fn wait_for_grant(
-        &self,
-        grant: HashHex,
-        deadline: impl Future<Output = ()>,
-    ) -> Result<(), Failure> {
-        let query = WriteQuery {
-            wait: Some(RecordState::Confirmed),
-            wait_ms: Some(MAX_WAIT_MS),
-        };
-        tokio::select! {
-            response = self.client.record_write(grant, &query) => self.found(response).map(drop),
-            () = deadline => {
-                let message = format!(
-                    "nothing was written: the writers of store '{}' are set by transaction {grant}, which needs a block first",
-                    self.store()
-                );
-                Err(Failure::new(Exit::Refused, "writers-pending", message))
-            }
+    /// Like [`Self::send`] for a write without a request id, but returns `None` instead of waiting for earlier writes.
+    pub async fn try_send<D: Future<Output = ()>>(
+        &mut self,
+        keys: &impl Signer,
+        deadline: impl Fn() -> D,
+    ) -> Result<Option<Paid>, Failure> {
+        match self.next_step(false).await? {
+            Step::Send => self
+                .wallet
+                .send_record(keys, self.explorer, &self.order, deadline)
+                .await
+                .map(Some)
+                .map_err(failure),
+            Step::Wait(_) => Ok(None),
         }
     }
 
@@ -166,15 +181,15 @@ impl<'a> Writing<'a> {
         if let Some(reason) = &paid.unsent {
             return Err(undecided(paid, Exit::Unsent, reason));
         }
-        let query = WriteQuery {
-            wait: Some(self.wait),
-            wait_ms: Some(MAX_WAIT_MS),
-        };
+        let wait_ms = self.explorer.long_poll_ms();
         loop {
-            let asked = timeout_at(deadline, self.client.record_write(version, &query));
+            let asked = timeout_at(
+                deadline,
+                self.explorer.record_write(version, self.wait, wait_ms),
+            );
             let write = match asked.await {
                 Ok(Ok(write)) => write,
-                Ok(Err(error)) => return Err(undecided(paid, Exit::Timeout, &error)),
+                Ok(Err(error)) => return Err(undecided(paid, Exit::Timeout, &error.message())),
                 Err(_) => return Err(undecided(paid, Exit::Timeout, &self.missing())),
             };
             match (write.outcome, write.state) {
@@ -198,140 +213,8 @@ impl<'a> Writing<'a> {
         }
     }
 
-    /// Refuses a write that would be ignored, so that it costs no fee.
-    async fn check(&self) -> Result<Prediction, Failure> {
-        if self.wait == RecordState::Final {
-            let query = WriteQuery {
-                wait: Some(self.wait),
-                wait_ms: Some(0),
-            };
-            let probe = self
-                .client
-                .record_write(HashHex::from_bytes([0; 32]), &query)
-                .await;
-            if probe.is_err_and(|error| error.code() == Some("engine-without-finality")) {
-                let message = "this network's engine makes no block final; wait for `confirmed`";
-                return Err(Failure::new(Exit::Refused, "no-finality", message));
-            }
-        }
-        let mut prediction = self.predict(Consistency::Latest).await?;
-        // Correctness: a refusal is a read. Where reads can be linearizable, it must not rest on stale or uncommitted state.
-        if prediction.outcome != WriteOutcome::Applied && self.catch_up().await? {
-            let consistency = match self.wait {
-                RecordState::Pending => Consistency::Latest,
-                _ => Consistency::Confirmed,
-            };
-            prediction = self.predict(consistency).await?;
-        }
-        match prediction.outcome {
-            WriteOutcome::Applied => Ok(prediction),
-            outcome => Err(self.refusal(outcome)),
-        }
-    }
-
-    /// Waits until the explorer has all that the network has committed; `false` under an engine that cannot tell.
-    async fn catch_up(&self) -> Result<bool, Failure> {
-        let query = RecordListQuery {
-            consistency: Some(Consistency::Linearizable),
-            limit: Some(1),
-            ..RecordListQuery::default()
-        };
-        match self.client.records(self.store(), &query).await {
-            Ok(_) => Ok(true),
-            Err(error) if error.code() == Some("store-not-found") => Ok(true),
-            Err(error) if error.is_transient() => Err(read_failure(self.explorer, error)),
-            Err(_) => Ok(false),
-        }
-    }
-
-    async fn predict(&self, consistency: Consistency) -> Result<Prediction, Failure> {
-        let store = self.found(self.client.store(self.store()).await)?;
-        let pending = store.as_ref().filter(|it| it.state == RecordState::Pending);
-        let pending = pending.map(|it| it.version);
-        let access = match store {
-            Some(store) => Some(Access {
-                owner: scripts(&[store.owner])?.concat(),
-                writers: scripts(&store.writers)?,
-            }),
-            None => None,
-        };
-        let mut versions = std::collections::BTreeMap::new();
-        for condition in self.payload.conditions() {
-            let query = RecordQuery {
-                key: condition.key.clone(),
-                consistency: Some(consistency),
-                proof: None,
-            };
-            let record = self.found(self.client.record(self.store(), &query).await)?;
-            versions.extend(record.map(|it| (it.key, version(it.version))));
-        }
-        let author = writer(self.wallet)?.script_pubkey();
-        let version_of = |key: &str| versions.get(key).copied();
-        let (author, access) = (author.as_bytes(), access.as_ref());
-        Ok(Prediction {
-            // The owner's own writes are ordered by its marker.
-            needs: pending.filter(|_| access.is_some_and(|it| it.owner != author)),
-            outcome: match self.payload.outcome(author, access, version_of) {
-                Outcome::Applied => WriteOutcome::Applied,
-                Outcome::Conflict => WriteOutcome::Conflict,
-                Outcome::Unauthorized => WriteOutcome::Unauthorized,
-                Outcome::NoStore => WriteOutcome::NoStore,
-                Outcome::StoreExists => WriteOutcome::StoreExists,
-            },
-        })
-    }
-
-    fn found<T>(&self, response: Result<T, ClientError>) -> Result<Option<T>, Failure> {
-        match response {
-            Err(error)
-                if matches!(
-                    error.code(),
-                    Some("store-not-found" | "record-not-found" | "write-not-found")
-                ) =>
-            {
-                Ok(None)
-            }
-            response => response
-                .map(Some)
-                .map_err(|error| read_failure(self.explorer, error)),
-        }
-    }
-
     fn store(&self) -> &str {
         self.payload.store().unwrap_or_default()
-    }
-
-    fn refusal(&self, outcome: WriteOutcome) -> Failure {
-        let store = self.store();
-        let refused = |code, message: String| Failure::new(Exit::Refused, code, message);
-        match (outcome, &self.payload) {
-            (WriteOutcome::NoStore, _) => Failure::new(
-                Exit::NotFound,
-                "store-not-found",
-                format!("store '{store}' not found"),
-            ),
-            (WriteOutcome::StoreExists, _) => {
-                refused("store-exists", format!("store '{store}' already exists"))
-            }
-            (WriteOutcome::Unauthorized, Payload::SetWriters { .. }) => refused(
-                "not-owner",
-                format!("only the owner of store '{store}' can change its writers"),
-            ),
-            (WriteOutcome::Unauthorized, _) => {
-                let address = writer(self.wallet)
-                    .map(|it| it.to_string())
-                    .unwrap_or_default();
-                refused(
-                    "not-a-writer",
-                    format!("{address} is not a writer of store '{store}'; its owner can add it"),
-                )
-            }
-            (WriteOutcome::Conflict | WriteOutcome::Applied, _) => refused(
-                "record-conflict",
-                "a key does not have the expected version, so nothing was changed; read it again"
-                    .to_owned(),
-            ),
-        }
     }
 }
 
@@ -345,28 +228,4 @@ pub fn undecided(paid: &Paid, exit: Exit, reason: &dyn std::fmt::Display) -> Fai
 fn with_version(paid: &Paid, failure: Failure) -> Failure {
     let data = serde_json::json!({"version": paid.txid});
     failure.with_output(data, paid.txid.to_string())
-}
-
-/// Converts the error of a request to the explorer's record routes.
-pub fn read_failure(explorer: &Explorer, error: ClientError) -> Failure {
-    let url = explorer.origin().to_owned();
-    match error {
-        ClientError::Problem(problem) => {
-            let exit = match problem.status {
-                404 => Exit::NotFound,
-                400 | 422 => Exit::InvalidData,
-                500.. => Exit::Unreachable,
-                _ => Exit::Refused,
-            };
-            Failure::new(exit, &problem.code, &problem.detail).maybe_hint(problem.hint.as_deref())
-        }
-        ClientError::Timeout => explorer_failure(&ExplorerError::Timeout(url)),
-        ClientError::Connect(reason) | ClientError::Transport(reason) => {
-            explorer_failure(&ExplorerError::Unreachable { url, reason })
-                .hint("set the URL with --explorer or SYNOD_EXPLORER")
-        }
-        error => explorer_failure(&ExplorerError::Invalid(format!(
-            "{url} serves no records: {error}"
-        ))),
-    }
 }

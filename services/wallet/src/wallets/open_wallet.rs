@@ -20,7 +20,7 @@ use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
 
 use super::{WalletsError, refresh::SyncState, reporter::Reporter, unlocked::KeySlot};
-use crate::{feed::Feed, listings::Listings, webhooks::Webhooks};
+use crate::{feed::Feed, listings::Listings, records::MergeQueue, webhooks::Webhooks};
 
 /// One open wallet.
 #[derive(Debug)]
@@ -36,6 +36,7 @@ pub struct OpenWallet {
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
+    pub(crate) merge_queue: MergeQueue,
     pub(crate) outputs: Listings<WalletState, RawCoin>,
     pub(crate) transactions: Listings<(), RawTransaction>,
     /// Created for the first subscriber.

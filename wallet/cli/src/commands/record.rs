@@ -1,12 +1,12 @@
 //! `record`: key-value stores on the ledger.
 
 mod read;
+mod watch;
 mod write;
 
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
-use synod_api::{ExplorerClient, records::RecordState};
-use synod_wallet_hot::records::{check_name, read_failure};
+use synod_api::records::RecordState;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -38,7 +38,7 @@ pub(crate) enum RecordCommand {
     /// List a key's versions, newest first
     History(read::HistoryArgs),
     /// Print changes as blocks confirm them, until Ctrl-C
-    Watch(read::WatchArgs),
+    Watch(watch::WatchArgs),
 }
 
 /// The values of `--wait`.
@@ -79,15 +79,8 @@ pub(crate) async fn run(hot: &HotSession, command: RecordCommand) -> Result<Outp
         RecordCommand::Get(args) => read::get(hot, args).await,
         RecordCommand::List(args) => read::list(hot, args).await,
         RecordCommand::History(args) => read::history(hot, args).await,
-        RecordCommand::Watch(args) => read::watch(hot, args).await,
+        RecordCommand::Watch(args) => watch::watch(hot, args).await,
     }
-}
-
-/// Returns the client for reads of a store.
-fn reader<'a>(hot: &'a HotSession, store: &str) -> Result<&'a ExplorerClient, Failure> {
-    check_name(store)?;
-    let client = hot.explorer.records();
-    client.map_err(|error| read_failure(&hot.explorer, error))
 }
 
 /// Returns the word for a state, as JSON has it.

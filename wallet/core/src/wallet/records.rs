@@ -19,6 +19,8 @@ use super::{
 const MARKER_AMOUNT: Amount = Amount::from_sat(1000);
 /// The marker's position; the payload is the output before it.
 const MARKER_VOUT: u32 = 1;
+/// The most writes that are searched for a change of writers; beyond them one is assumed.
+const MAX_SEARCHED_WRITES: usize = 1000;
 
 /// Returns whether a transaction's first output is a record payload.
 pub(super) fn is_record(transaction: &Transaction) -> bool {
@@ -36,6 +38,29 @@ impl Wallet {
             .filter(|coin| self.is_marker(coin));
         let newest = markers.max_by_key(|coin| (coin.height.unwrap_or(u32::MAX), coin.outpoint));
         newest.map(|coin| coin.outpoint)
+    }
+
+    /// Returns whether this wallet may have changed a store's writers since its marker was `earlier`.
+    pub fn has_changed_writers(&self, store: &str, earlier: Option<OutPoint>) -> bool {
+        let mut marker = self.record_marker();
+        for _ in 0..MAX_SEARCHED_WRITES {
+            if marker == earlier {
+                return false;
+            }
+            let Some(write) = marker.and_then(|marker| self.transaction(marker.txid)) else {
+                break;
+            };
+            let scripts = write
+                .output
+                .iter()
+                .map(|output| output.script_pubkey.as_bytes());
+            marker = match Payload::find(scripts) {
+                Some(Payload::SetWriters { store: name, .. }) if name == store => break,
+                Some(Payload::Marker) | None => None,
+                Some(_) => write.input.first().map(|input| input.previous_output),
+            };
+        }
+        true
     }
 
     /// Returns whether a coin is left out of payments: its owner has frozen it, or it is a marker.

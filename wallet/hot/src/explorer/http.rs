@@ -49,7 +49,7 @@ pub(super) struct Response {
     pub(super) status: u16,
     /// Whether the request was sent twice; the explorer may have processed both.
     pub(super) is_resent: bool,
-    body: Vec<u8>,
+    pub(super) body: Vec<u8>,
     /// The explorer's URL, for error messages.
     url: String,
 }
@@ -126,7 +126,11 @@ impl Http {
 
     /// Correctness: redirects are followed here because reqwest repeats a POST as a GET after 301 and 302, and the success of
     /// that would be taken for a broadcast.
-    async fn send_url(&self, url: &str, post: Option<Post>) -> Result<Response, ExplorerError> {
+    pub(super) async fn send_url(
+        &self,
+        url: &str,
+        post: Option<Post>,
+    ) -> Result<Response, ExplorerError> {
         let (mut url, mut is_resent) = (url.to_owned(), false);
         for _ in 0..=MAX_REDIRECTS {
             let mut request = match post.clone() {

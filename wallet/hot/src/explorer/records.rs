@@ -2,23 +2,86 @@
 
 use std::time::Duration;
 
-use synod_api::{ClientError, ExplorerClient, client::ClientOptions};
+use reqwest::Url;
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::{Value, json};
+use synod_api::{
+    HashHex, Problem,
+    records::{
+        MAX_WAIT_MS, Record, RecordQuery, RecordState, RecordStorePage, RecordWrite, WriteQuery,
+    },
+};
 use synod_wallet_core::bitcoin::Txid;
+use synod_wallet_offline::exit::{Exit, Failure};
 
-use super::{Explorer, ExplorerError};
+use super::{Explorer, ExplorerError, http::Response};
+use crate::{failure::explorer_failure, records::check_name};
 
+/// # Errors
+/// A read of records fails with the code of the explorer's problem document, or with a transport error.
 impl Explorer {
-    /// Returns a client of the record routes.
-    pub fn records(&self) -> Result<&ExplorerClient, ClientError> {
-        if let Some(client) = self.records.get() {
-            return Ok(client);
-        }
-        let options = ClientOptions {
-            timeout: self.timeout,
-            ..ClientOptions::default()
+    /// Reads a page of stores.
+    pub async fn stores(&self, cursor: Option<String>) -> Result<RecordStorePage, Failure> {
+        decode(&self.get_native("stores", json!({"cursor": cursor})).await?)
+    }
+
+    /// Reads a route of a store, such as `/history`, or with an empty `route` the store itself.
+    pub async fn read_store<T: DeserializeOwned>(
+        &self,
+        store: &str,
+        route: &str,
+        query: &impl Serialize,
+    ) -> Result<T, Failure> {
+        check_name(store)?;
+        let path = format!("stores/{store}{route}");
+        decode(&self.get_native(&path, json!(query)).await?)
+    }
+
+    /// Reads the current version of a key.
+    pub async fn record(&self, store: &str, query: &RecordQuery) -> Result<Record, Failure> {
+        self.read_store(store, "/record", query).await
+    }
+
+    /// Reads a write once it has reached a state, or after `wait_ms`.
+    pub(crate) async fn record_write(
+        &self,
+        version: HashHex,
+        state: RecordState,
+        wait_ms: u64,
+    ) -> Result<RecordWrite, Failure> {
+        let query = WriteQuery {
+            wait: Some(state),
+            wait_ms: Some(wait_ms),
         };
-        let client = ExplorerClient::with_options(self.origin(), options)?;
-        Ok(self.records.get_or_init(|| client))
+        let path = format!("writes/{version}");
+        decode(&self.get_native(&path, json!(query)).await?)
+    }
+
+    /// Returns the `wait_ms` of a long poll that ends well before the request's timeout.
+    pub fn long_poll_ms(&self) -> u64 {
+        self.timeout
+            .as_secs()
+            .saturating_mul(500)
+            .clamp(500, MAX_WAIT_MS)
+    }
+
+    /// Requests a path below `/v1`, with the fields of `query` that are set as its parameters.
+    async fn get_native(&self, path: &str, query: Value) -> Result<Response, Failure> {
+        let origin = self.origin();
+        let mut url = Url::parse(&format!("{origin}/v1/{path}"))
+            .map_err(|_| explorer_failure(&ExplorerError::Url(origin.to_owned())))?;
+        for (name, value) in query.as_object().into_iter().flatten() {
+            let text = match value {
+                Value::Null => continue,
+                Value::String(text) => text.clone(),
+                other => other.to_string(),
+            };
+            url.query_pairs_mut().append_pair(name, &text);
+        }
+        self.http
+            .send_url(url.as_str(), None)
+            .await
+            .map_err(|error| transport_failure(&error))
     }
 
     /// Waits until a transaction is no longer in the mempool.
@@ -35,4 +98,33 @@ impl Explorer {
         let url = &self.http.url;
         url.strip_suffix("/api").unwrap_or(url)
     }
+}
+
+fn decode<T: DeserializeOwned>(response: &Response) -> Result<T, Failure> {
+    let status = response.status;
+    if status >= 400
+        && let Ok(problem) = serde_json::from_slice::<Problem>(&response.body)
+    {
+        let exit = match status {
+            404 => Exit::NotFound,
+            400 | 422 => Exit::InvalidData,
+            429 | 500.. => Exit::Unreachable,
+            _ => Exit::Refused,
+        };
+        return Err(
+            Failure::new(exit, &problem.code, &problem.detail).maybe_hint(problem.hint.as_deref())
+        );
+    }
+    match status {
+        200 | 429 | 500.. => response.json(),
+        _ => Err(ExplorerError::Invalid(format!(
+            "it serves no records (status {status})"
+        ))),
+    }
+    .map_err(|error| transport_failure(&error))
+}
+
+/// Replaces the general hint, because records cannot be read offline.
+fn transport_failure(error: &ExplorerError) -> Failure {
+    explorer_failure(error).hint("set the URL with --explorer or SYNOD_EXPLORER")
 }

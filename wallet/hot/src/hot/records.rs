@@ -4,7 +4,7 @@ use std::future::Future;
 
 use synod_records::Payload;
 use synod_wallet_core::{
-    bitcoin::{FeeRate, ScriptBuf},
+    bitcoin::{FeeRate, OutPoint, Script, ScriptBuf},
     psbt::{Overrides, Signer},
     wallet::{BuildError, Wallet},
 };
@@ -18,36 +18,50 @@ pub(crate) struct RecordOrder {
     /// The script with the payload.
     pub(crate) script: ScriptBuf,
     pub(crate) fee_rate: FeeRate,
-    pub(crate) given_fee_rate: Option<FeeRate>,
     pub(crate) overrides: Overrides,
-    pub(crate) request_id: Option<String>,
+    pub(crate) intent: Intent,
+    /// The store whose writers the payload is derived from, and the wallet's marker before they were read.
+    pub(crate) writers_read_at: Option<(String, Option<OutPoint>)>,
 }
 
 impl RecordOrder {
-    pub(crate) fn intent(&self) -> Intent {
-        Intent::new(
-            self.request_id.clone(),
-            format!("record {}", self.script.wscript_hash()),
-        )
-        .with_fee_rate(self.given_fee_rate)
+    /// Returns the text that is compared when the request id of a payload is reused.
+    pub(crate) fn request(script: &Script) -> String {
+        format!("record {}", script.wscript_hash())
+    }
+
+    /// Returns whether the payload would undo a change of writers that the wallet has made meanwhile.
+    pub(crate) fn is_outdated(&self, wallet: &Wallet) -> bool {
+        self.writers_read_at
+            .as_ref()
+            .is_some_and(|(store, marker)| wallet.has_changed_writers(store, *marker))
     }
 
     fn order(&self, spends_marker: bool) -> Order {
-        let (script, fee_rate) = (self.script.clone(), self.fee_rate);
+        let record = self.clone();
         Order::new(String::new(), self.overrides, move |wallet, _| {
             let marker = wallet.record_marker();
-            if spends_marker != marker.is_some() {
+            if spends_marker != marker.is_some() || record.is_outdated(wallet) {
                 return Err(BuildError::Other(
                     "the writer's marker coin has changed; try again".to_owned(),
                 ));
             }
-            wallet.build_record(&script, marker, fee_rate)
+            wallet.build_record(&record.script, marker, record.fee_rate)
         })
-        .with_intent(self.intent())
+        .with_intent(self.intent.clone())
     }
 }
 
 impl HotWallet {
+    /// Returns the marker at a time when no broadcast is in flight.
+    pub(crate) async fn marker_between_spends(
+        &self,
+        explorer: &Explorer,
+    ) -> Result<Option<OutPoint>, HotError> {
+        let _turn = self.begin_spend(Some(explorer)).await?;
+        self.read(Wallet::record_marker).await
+    }
+
     /// Sends a record transaction; before the wallet's first one, also the transaction that creates its marker.
     pub(crate) async fn send_record<D: Future<Output = ()>>(
         &self,
@@ -57,12 +71,13 @@ impl HotWallet {
         deadline: impl Fn() -> D,
     ) -> Result<Paid, HotError> {
         if self.read(Wallet::record_marker).await?.is_none() {
-            let script = Payload::Marker
+            let script: ScriptBuf = Payload::Marker
                 .to_script()
-                .expect("a marker exceeds no limit");
+                .expect("a marker exceeds no limit")
+                .into();
             let first = RecordOrder {
-                script: script.into(),
-                request_id: None,
+                intent: Intent::new(None, RecordOrder::request(&script)),
+                script,
                 ..record.clone()
             };
             match self

@@ -1,18 +1,15 @@
 //! `POST /v1/wallets/{name}/stores`.
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{extract::State, http::HeaderMap};
 use synod_api::records::{CreateStore, RecordWrite};
 use synod_records::Payload;
-use synod_service::{ApiError, Json, Path};
+use synod_service::{Json, Path};
 use synod_wallet_hot::records::scripts;
 
 use crate::{
     AppState,
     problems::{RecordProblem, WalletProblem},
-    records::{refusal, submit},
+    records::{Written, refusal, submit, write_request},
 };
 
 /// Create a store of records
@@ -30,7 +27,7 @@ use crate::{
     ),
     request_body = CreateStore,
     responses(
-        (status = 201, description = "The write was applied, and has reached the requested state.", body = RecordWrite),
+        (status = 201, description = "The write has reached the requested state. While that is `pending`, its outcome is provisional.", body = RecordWrite),
         WalletProblem,
         RecordProblem,
     ),
@@ -40,11 +37,11 @@ pub(crate) async fn create(
     Path(name): Path<String>,
     headers: HeaderMap,
     Json(body): Json<CreateStore>,
-) -> Result<(StatusCode, Json<RecordWrite>), ApiError> {
+) -> Written {
     let options = (body.wait, body.fee_rate_sat_vb);
     let payload = Payload::Create {
         store: body.store,
         writers: scripts(&body.writers).map_err(refusal)?,
     };
-    submit(&state, (&name, &headers), payload, options).await
+    submit(&state, &name, write_request(&headers, payload, options)?).await
 }

@@ -1,23 +1,21 @@
 //! `POST /v1/wallets/{name}/stores/{store}/writers`.
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
-use synod_api::records::{RecordWrite, SetWriters};
+use axum::{extract::State, http::HeaderMap};
+use synod_api::records::{ChangeWriters, RecordWrite};
 use synod_records::Payload;
 use synod_service::{ApiError, Json, Path};
-use synod_wallet_hot::records::scripts;
+use synod_wallet_hot::records::{WritersEdit, scripts};
 
 use crate::{
     AppState,
     problems::{RecordProblem, WalletProblem},
-    records::{refusal, submit},
+    records::{Written, refusal, submit, write_request},
 };
 
-/// Replace a store's writers
+/// Change a store's writers
 ///
-/// Only its owner can. What a removed writer has written stays.
+/// Only its owner can. What a removed writer has written stays. Concurrent requests with `add` and `remove` all take effect;
+/// to replace a list that you have read, send its `if_version`.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/stores/{store}/writers",
@@ -29,9 +27,9 @@ use crate::{
         ("store" = String, Path, description = "The store's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
     ),
-    request_body = SetWriters,
+    request_body = ChangeWriters,
     responses(
-        (status = 201, description = "The write was applied, and has reached the requested state.", body = RecordWrite),
+        (status = 201, description = "The write has reached the requested state. While that is `pending`, its outcome is provisional.", body = RecordWrite),
         WalletProblem,
         RecordProblem,
     ),
@@ -40,10 +38,21 @@ pub(crate) async fn set_writers(
     State(state): State<AppState>,
     Path((name, store)): Path<(String, String)>,
     headers: HeaderMap,
-    Json(body): Json<SetWriters>,
-) -> Result<(StatusCode, Json<RecordWrite>), ApiError> {
+    Json(body): Json<ChangeWriters>,
+) -> Written {
     let options = (body.wait, body.fee_rate_sat_vb);
-    let writers = scripts(&body.writers).map_err(refusal)?;
-    let payload = Payload::SetWriters { store, writers };
-    submit(&state, (&name, &headers), payload, options).await
+    let edit = WritersEdit {
+        add: scripts(&body.add).map_err(refusal)?,
+        remove: scripts(&body.remove).map_err(refusal)?,
+        if_version: body.if_version,
+        force: body.force,
+    };
+    if edit.is_relative() == body.writers.is_some() {
+        let detail = "The body needs either `writers`, or addresses in `add` or `remove`.";
+        return Err(ApiError::unprocessable("bad-body", detail).with("field", "writers"));
+    }
+    let writers = scripts(&body.writers.unwrap_or_default()).map_err(refusal)?;
+    let mut request = write_request(&headers, Payload::SetWriters { store, writers }, options)?;
+    request.edit = edit;
+    submit(&state, &name, request).await
 }

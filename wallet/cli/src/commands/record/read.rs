@@ -1,21 +1,26 @@
 //! The `record` commands that read. They need no wallet.
 
-use std::{io::Write as _, path::PathBuf};
+use std::{
+    io::{ErrorKind, IsTerminal as _, Write as _},
+    path::PathBuf,
+    sync::OnceLock,
+};
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use synod_api::records::{
-    Consistency, Record, RecordHistoryQuery, RecordListQuery, RecordQuery, RecordWatchQuery,
+    Consistency, Record, RecordHistoryQuery, RecordListQuery, RecordListing, RecordPage,
+    RecordQuery,
 };
 use synod_wallet_core::text::displayable;
-use synod_wallet_hot::records::{check_key, read_failure};
+use synod_wallet_hot::records::check_key;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::write_output,
     output::{Output, table},
 };
 
-use super::{reader, word};
+use super::word;
 use crate::commands::HotSession;
 
 /// The most items that the explorer returns at once.
@@ -84,6 +89,9 @@ pub(crate) struct ListArgs {
     read: ReadArgs,
     /// What the keys begin with [default: all keys]
     prefix: Option<String>,
+    /// Print the position for `record watch --after` before the keys
+    #[arg(long)]
+    print_position: bool,
     /// The most keys to list
     #[arg(long, value_name = "N", default_value_t = 10_000)]
     limit: usize,
@@ -101,26 +109,9 @@ pub(crate) struct HistoryArgs {
     limit: usize,
 }
 
-/// Options of `record watch`.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct WatchArgs {
-    /// The store
-    store: String,
-    /// What the keys begin with [default: all keys]
-    prefix: Option<String>,
-    /// Begin with the store's first change
-    #[arg(long)]
-    from_start: bool,
-    /// Exit after this many changes
-    #[arg(long, value_name = "N")]
-    count: Option<u64>,
-}
-
 pub(super) async fn stores(hot: &HotSession) -> Result<Output, Failure> {
-    let failed = |error| read_failure(&hot.explorer, error);
-    let client = hot.explorer.records().map_err(failed)?;
     let (stores, warning) = collect(MAX_STORES, async |cursor| {
-        let page = client.stores(cursor.as_deref()).await.map_err(failed)?;
+        let page = hot.explorer.stores(cursor).await?;
         Ok((page.items, page.next_cursor))
     })
     .await?;
@@ -140,8 +131,7 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
         key: args.key,
         proof: args.proof.as_ref().map(|_| true),
     };
-    let record = reader(hot, store)?.record(store, &query).await;
-    let record = record.map_err(|error| read_failure(&hot.explorer, error))?;
+    let record = hot.explorer.record(store, &query).await?;
     if let Some(path) = &args.proof {
         write_output(
             path,
@@ -157,12 +147,27 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
         true => record.version.to_string(),
         false => record.value.clone().unwrap_or_default(),
     };
-    Ok(Output::new(record, text))
+    if hot.as_json || args.print_version || std::io::stdout().is_terminal() {
+        return Ok(Output::new(record, text));
+    }
+    // A file or a pipe gets the exact value, without a final newline or the filter for terminals.
+    let mut stdout = std::io::stdout();
+    match stdout
+        .write_all(text.as_bytes())
+        .and_then(|()| stdout.flush())
+    {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(print_failure(&error)),
+        _ => Ok(Output::new(record, "")),
+    }
+}
+
+pub(super) fn print_failure(error: &std::io::Error) -> Failure {
+    Failure::new(Exit::Internal, "output", format!("cannot print: {error}"))
 }
 
 pub(super) async fn list(hot: &HotSession, args: ListArgs) -> Result<Output, Failure> {
     let store = &args.read.store;
-    let client = reader(hot, store)?;
+    let first_position = OnceLock::new();
     let (records, warning) = collect(args.limit, async |cursor| {
         let query = RecordListQuery {
             prefix: args.prefix.clone(),
@@ -170,8 +175,9 @@ pub(super) async fn list(hot: &HotSession, args: ListArgs) -> Result<Output, Fai
             limit: Some(PAGE),
             cursor,
         };
-        let page = client.records(store, &query).await;
-        let page = page.map_err(|error| read_failure(&hot.explorer, error))?;
+        let RecordListing { page, position, .. } =
+            hot.explorer.read_store(store, "/records", &query).await?;
+        first_position.get_or_init(|| position);
         Ok((page.items, page.next_cursor))
     })
     .await?;
@@ -180,13 +186,23 @@ pub(super) async fn list(hot: &HotSession, args: ListArgs) -> Result<Output, Fai
             .iter()
             .map(|it| [displayable(&it.key), word(it.state), shown(it)]),
     );
-    Ok(Output::new(records, text).warn_all(warning))
+    if !args.print_position {
+        return Ok(Output::new(records, text).warn_all(warning));
+    }
+    let position: String = first_position.into_inner().flatten().ok_or_else(|| {
+        Failure::new(
+            Exit::Refused,
+            "no-position",
+            "the explorer returns no position with a list; upgrade it",
+        )
+    })?;
+    let listing = json!({"position": position, "items": records});
+    Ok(Output::new(listing, format!("{position}\n{text}")).warn_all(warning))
 }
 
 pub(super) async fn history(hot: &HotSession, args: HistoryArgs) -> Result<Output, Failure> {
     let store = &args.read.store;
     check_key(&args.key)?;
-    let client = reader(hot, store)?;
     let (versions, warning) = collect(args.limit, async |cursor| {
         let query = RecordHistoryQuery {
             key: args.key.clone(),
@@ -194,8 +210,7 @@ pub(super) async fn history(hot: &HotSession, args: HistoryArgs) -> Result<Outpu
             limit: Some(PAGE),
             cursor,
         };
-        let page = client.record_history(store, &query).await;
-        let page = page.map_err(|error| read_failure(&hot.explorer, error))?;
+        let page: RecordPage = hot.explorer.read_store(store, "/history", &query).await?;
         Ok((page.items, page.next_cursor))
     })
     .await?;
@@ -209,42 +224,6 @@ pub(super) async fn history(hot: &HotSession, args: HistoryArgs) -> Result<Outpu
     };
     let text = table(versions.iter().map(row));
     Ok(Output::new(versions, text).warn_all(warning))
-}
-
-/// Prints a line for each change; with `--json` a record, or `{"reverted_to": HEIGHT}`.
-pub(super) async fn watch(hot: &HotSession, args: WatchArgs) -> Result<Output, Failure> {
-    let client = reader(hot, &args.store)?;
-    let mut query = RecordWatchQuery {
-        prefix: args.prefix,
-        after: args.from_start.then(|| "0".to_owned()),
-        wait_ms: None,
-    };
-    let print = |data: serde_json::Value, text: String| {
-        let line = if hot.as_json { data.to_string() } else { text };
-        let written = writeln!(std::io::stdout(), "{line}");
-        written.map_err(|error| {
-            Failure::new(Exit::Internal, "output", format!("cannot print: {error}"))
-        })
-    };
-    let (wanted, mut count) = (args.count.unwrap_or(u64::MAX), 0);
-    while count < wanted {
-        let news = client.watch_records(&args.store, &query).await;
-        let news = news.map_err(|error| read_failure(&hot.explorer, error))?;
-        if let Some(height) = news.reverted_to {
-            let text = format!("reorganization: changes above block {height} are undone");
-            print(json!({"reverted_to": height}), text)?;
-        }
-        for (change, _) in news.changes.iter().zip(count..wanted) {
-            let (height, key) = (change.height.unwrap_or_default(), displayable(&change.key));
-            print(
-                json!(change),
-                format!("{height}  {}  {key}  {}", word(change.state), shown(change)),
-            )?;
-            count += 1;
-        }
-        query.after = Some(news.position);
-    }
-    Ok(Output::new(json!({"changes": count}), ""))
 }
 
 /// Reads pages until there are no more or `limit` items; then it also returns a warning.
@@ -264,7 +243,7 @@ async fn collect<T>(
 }
 
 /// Returns the beginning of a value, for one line.
-fn shown(record: &Record) -> String {
+pub(super) fn shown(record: &Record) -> String {
     let Some(value) = &record.value else {
         return "(deleted)".to_owned();
     };

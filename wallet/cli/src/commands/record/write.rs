@@ -6,14 +6,14 @@ use clap::Args;
 use futures_util::FutureExt as _;
 use synod_api::{
     HashHex,
-    records::{PutRecord, RecordCondition, RecordWriter, WriteRecords},
+    records::{PutRecord, RecordCondition, RecordStore, RecordWriter, WriteRecords},
 };
 use synod_records::{MAX_PAYLOAD_BYTES, MAX_VALUE_BYTES, Payload};
 use synod_wallet_core::{amount::parse_fee_rate, psbt::Overrides, text::decode};
 use synod_wallet_hot::{
     failure::explorer_failure,
     records,
-    records::{WriteRequest, Writing, read_failure, scripts},
+    records::{WriteRequest, WritersEdit, Writing, scripts},
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -21,7 +21,7 @@ use synod_wallet_offline::{
     output::{Output, table},
 };
 
-use super::{Wait, reader, word};
+use super::{Wait, word};
 use crate::{commands::HotSession, interrupt};
 
 /// How a write is made.
@@ -67,6 +67,12 @@ pub(crate) struct WritersArgs {
     /// Stop an address from writing; can be repeated
     #[arg(long, value_name = "ADDRESS")]
     remove: Vec<String>,
+    /// Change the writers only if the store has this version, which --json shows
+    #[arg(long, value_name = "VERSION")]
+    if_version: Option<HashHex>,
+    /// Do not wait for the pending writes of removed writers; they may then be ignored
+    #[arg(long, requires = "remove")]
+    force: bool,
     #[command(flatten)]
     write: WriteArgs,
 }
@@ -131,9 +137,14 @@ pub(super) async fn create(hot: &HotSession, args: CreateArgs) -> Result<Output,
 }
 
 pub(super) async fn writers(hot: &HotSession, args: WritersArgs) -> Result<Output, Failure> {
-    let found = reader(hot, &args.store)?.store(&args.store).await;
-    let store = found.map_err(|error| read_failure(&hot.explorer, error))?;
-    if args.add.is_empty() && args.remove.is_empty() {
+    let edit = WritersEdit {
+        add: scripts(&args.add)?,
+        remove: scripts(&args.remove)?,
+        if_version: args.if_version,
+        force: args.force,
+    };
+    if !edit.is_relative() {
+        let store: RecordStore = hot.explorer.read_store(&args.store, "", &()).await?;
         let writers = store.writers.iter().map(|address| ["writer", address]);
         let rows = [["state", &word(store.state)], ["owner", &store.owner]]
             .map(|row| row.map(str::to_owned));
@@ -143,16 +154,11 @@ pub(super) async fn writers(hot: &HotSession, args: WritersArgs) -> Result<Outpu
         );
         return Ok(Output::new(store, text));
     }
-    let removed = scripts(&args.remove)?;
-    if removed.contains(&scripts(&[store.owner])?.concat()) {
-        let message = "the owner of a store can always write, and cannot be removed";
-        return Err(Failure::new(Exit::Refused, "writers", message));
-    }
-    let (mut writers, added) = (scripts(&store.writers)?, scripts(&args.add)?);
-    writers.retain(|script| !removed.contains(script) && !added.contains(script));
-    writers.extend(added);
-    let store = args.store;
-    submit(hot, Payload::SetWriters { store, writers }, args.write).await
+    let payload = Payload::SetWriters {
+        store: args.store,
+        writers: Vec::new(),
+    };
+    submit_with_edit(hot, payload, edit, args.write).await
 }
 
 pub(super) async fn put(hot: &HotSession, args: PutArgs) -> Result<Output, Failure> {
@@ -217,8 +223,17 @@ fn condition(key: &str, expected: Option<Option<HashHex>>) -> Vec<RecordConditio
     Vec::from_iter(expected.map(|version| RecordCondition { key, version }))
 }
 
-/// Writes, and prints the version. There is no review, because a write pays nothing but its fee.
 async fn submit(hot: &HotSession, payload: Payload, args: WriteArgs) -> Result<Output, Failure> {
+    submit_with_edit(hot, payload, WritersEdit::default(), args).await
+}
+
+/// Writes, and prints the version. There is no review, because a write pays nothing but its fee.
+async fn submit_with_edit(
+    hot: &HotSession,
+    payload: Payload,
+    edit: WritersEdit,
+    args: WriteArgs,
+) -> Result<Output, Failure> {
     let (wallet, explorer) = (hot.fresh_wallet().await?, &hot.explorer);
     let fee_rate = match &args.fee_rate {
         Some(text) => parse_fee_rate(text)?,
@@ -229,6 +244,7 @@ async fn submit(hot: &HotSession, payload: Payload, args: WriteArgs) -> Result<O
     };
     let request = WriteRequest {
         payload,
+        edit,
         wait: args.wait.map(Into::into),
         fee_rate,
         given_fee_rate: args.fee_rate.is_some().then_some(fee_rate),
@@ -238,7 +254,7 @@ async fn submit(hot: &HotSession, payload: Payload, args: WriteArgs) -> Result<O
         },
         request_id: args.request_id,
     };
-    let writing = Writing::new(&wallet, explorer, request)?;
+    let mut writing = Writing::new(&wallet, explorer, request)?;
     let keys = hot.session.wallet_keys()?;
     let deadline = tokio::time::Instant::now() + Duration::from_secs(args.timeout);
     let until_signal = || tokio::time::timeout_at(deadline, interrupt::defer()).map(drop);
