@@ -1,4 +1,4 @@
-//! Clients of three members write and read records concurrently under faults, and `stateright` checks their histories.
+//! Clients of three members write and read records and change writers under faults, and `stateright` checks their histories.
 //!
 //! `SYNOD_HISTORIES` sets the number of rounds for each engine; each has new keys, a partition and a kill.
 
@@ -27,7 +27,8 @@ const OPERATIONS: usize = 4;
 struct Consortium {
     network: Network,
     sites: Vec<Site>,
-    owner: String,
+    /// The address as which each site writes.
+    addresses: [String; SITES],
 }
 
 fn node_name(index: usize) -> String {
@@ -59,20 +60,29 @@ impl Consortium {
             })
             .await;
         }
-        let owner = writers.remove(0);
+        let addresses = writers.try_into().expect("one for each site");
+        let consortium = Self {
+            network,
+            sites,
+            addresses,
+        };
+        consortium.create_store(STORE).await;
+        consortium
+    }
+
+    /// Creates a store that the first site owns, and all may write to.
+    async fn create_store(&self, name: &str) {
         let store = CreateStore {
-            store: STORE.to_owned(),
-            writers,
+            store: name.to_owned(),
+            writers: self.addresses[1..].to_vec(),
             wait: Some(RecordState::Final),
             ..CreateStore::default()
         };
-        let created = sites[0].wallets.create_store(WALLET, &store, None).await;
-        created.expect("a store");
-        Self {
-            network,
-            sites,
-            owner,
-        }
+        self.sites[0]
+            .wallets
+            .create_store(WALLET, &store, None)
+            .await
+            .expect("a store");
     }
 
     async fn cut_off(&self, index: usize) {
@@ -134,22 +144,47 @@ impl Consortium {
         tokio::join!(join_all(clients), change);
     }
 
+    /// Adds or removes the writers in overlapping requests, while they write and the network changes.
+    async fn change_writers(&self, key: &Key, may_write: bool, change: impl Future<Output = ()>) {
+        let changes = (1..SITES).map(|site| async move {
+            self.sites[0]
+                .set_access(key, site, &self.addresses[site], may_write)
+                .await?;
+            self.sites[site].read_access(key, &self.addresses).await?;
+            self.sites[site].operate(key, 1).await
+        });
+        let puts = self.sites[1..].iter().map(|site| site.operate(key, 0));
+        tokio::join!(join_all(changes), join_all(puts), change);
+    }
+
     async fn histories_under_faults_are_linearizable(&self, engine: &str, round: u64) {
         let keys = ["a", "b"].map(|name| Key::new(format!("{name}-{round}")));
         let random = RefCell::new(Random::new(round));
+        // It has its own store, because a history must have all changes of writers.
+        let mut guarded = Key::new(format!("guarded-{round}"));
+        guarded.store.clone_from(&guarded.name);
+        self.create_store(&guarded.store).await;
+        self.change_writers(&guarded, false, async {}).await;
+
         let leader = self.leader().await;
-        self.load(&keys, &random, self.cut_off(leader)).await;
+        let partition = self.change_writers(&guarded, true, self.cut_off(leader));
+        self.load(&keys, &random, Box::pin(partition)).await;
         self.put((leader + 1) % SITES, &keys[0]).await;
         self.load(&keys, &random, self.heal()).await;
         self.read(leader, &keys[0]).await;
 
         let leader = self.leader().await;
         let kill = self.set_state(leader, NodeState::Stopped);
-        self.load(&keys, &random, kill).await;
+        let kill = self.change_writers(&guarded, false, kill);
+        self.load(&keys, &random, Box::pin(kill)).await;
         self.put((leader + 1) % SITES, &keys[1]).await;
         let restart = self.set_state(leader, NodeState::Running);
         self.load(&keys, &random, restart).await;
-        for key in &keys {
+        until_some("the writers", || {
+            self.sites[leader].read_access(&guarded, &self.addresses)
+        })
+        .await;
+        for key in keys.iter().chain([&guarded]) {
             join_all((0..SITES).map(|index| self.read(index, key))).await;
             assert!(key.history.is_linearizable(), "{engine}: {key:?}");
             let (returned, in_flight) = key.history.counts();
@@ -193,7 +228,7 @@ impl Consortium {
         std::fs::write(&file, text).expect("written");
         let mut config = NodeConfig::new(folder.to_owned());
         config.network = folder.join("network/network.toml").display().to_string();
-        let report = check_record::run(&config, &self.owner, &file).expect("a valid proof");
+        let report = check_record::run(&config, &self.addresses[0], &file).expect("a valid proof");
         assert!(report.is_final, "{report:?}");
     }
 }

@@ -1,16 +1,31 @@
-//! The history of one key, and the register that it is checked against.
+//! The history of one key and its store's writers, and the register that it is checked against.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
+use super::SITES;
+
 /// An operation. No two write the same value, so a value stands for its version; `None` is an absent key.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Operation {
     Read,
-    Put(u32),
-    Swap { expected: Option<u32>, new: u32 },
+    Put {
+        site: usize,
+        new: u32,
+    },
+    Swap {
+        site: usize,
+        expected: Option<u32>,
+        new: u32,
+    },
+    /// The owner adds or removes the writer of a site.
+    SetAccess {
+        site: usize,
+        may_write: bool,
+    },
+    ReadAccess,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -18,10 +33,16 @@ pub(super) enum Outcome {
     Value(Option<u32>),
     Applied,
     Conflict,
+    Unauthorized,
+    /// Whether each site may write.
+    Access([bool; SITES]),
 }
 
-#[derive(Clone, Debug, Default)]
-struct Register(Option<u32>);
+#[derive(Clone, Debug)]
+struct Register {
+    value: Option<u32>,
+    access: [bool; SITES],
+}
 
 impl SequentialSpec for Register {
     type Op = Operation;
@@ -29,10 +50,18 @@ impl SequentialSpec for Register {
 
     fn invoke(&mut self, operation: &Operation) -> Outcome {
         match *operation {
-            Operation::Read => Outcome::Value(self.0),
-            Operation::Swap { expected, .. } if expected != self.0 => Outcome::Conflict,
-            Operation::Put(new) | Operation::Swap { new, .. } => {
-                self.0 = Some(new);
+            Operation::Read => Outcome::Value(self.value),
+            Operation::ReadAccess => Outcome::Access(self.access),
+            Operation::SetAccess { site, may_write } => {
+                self.access[site] = may_write;
+                Outcome::Applied
+            }
+            Operation::Put { site, .. } | Operation::Swap { site, .. } if !self.access[site] => {
+                Outcome::Unauthorized
+            }
+            Operation::Swap { expected, .. } if expected != self.value => Outcome::Conflict,
+            Operation::Put { new, .. } | Operation::Swap { new, .. } => {
+                self.value = Some(new);
                 Outcome::Applied
             }
         }
@@ -69,7 +98,7 @@ impl History {
         let outcome = run.await;
         match (outcome, operation) {
             (Some(outcome), _) => events().push((number, Event::Returned(outcome))),
-            (None, Operation::Read) => events().retain(|it| it.0 != number),
+            (None, Operation::Read | Operation::ReadAccess) => events().retain(|it| it.0 != number),
             (None, _) => {}
         }
         outcome
@@ -88,7 +117,10 @@ impl History {
     pub(super) fn is_linearizable(&self) -> bool {
         let events = self.events.lock().expect("no panic").clone();
         let has_returned = |number| events.iter().filter(|it| it.0 == number).count() == 2;
-        let mut tester = LinearizabilityTester::new(Register::default());
+        let mut tester = LinearizabilityTester::new(Register {
+            value: None,
+            access: [true; SITES],
+        });
         for (number, event) in events.iter().copied() {
             // The checker tries threads in order and backtracks, so it is faster with the writes in flight last.
             let thread = (!has_returned(number), number);
@@ -99,5 +131,31 @@ impl History {
             .expect("each operation is a thread of its own");
         }
         tester.is_consistent()
+    }
+}
+
+#[tokio::test]
+async fn a_lost_removal_is_not_linearizable() {
+    let put = Operation::Put { site: 1, new: 0 };
+    for (operation, outcome, is_linearizable) in [
+        (put, Outcome::Unauthorized, true),
+        (put, Outcome::Applied, false),
+        (
+            Operation::ReadAccess,
+            Outcome::Access([true, false, true]),
+            true,
+        ),
+        (Operation::ReadAccess, Outcome::Access([true; SITES]), false),
+    ] {
+        let history = History::default();
+        let removal = Operation::SetAccess {
+            site: 1,
+            may_write: false,
+        };
+        history
+            .record(removal, async { Some(Outcome::Applied) })
+            .await;
+        history.record(operation, async { Some(outcome) }).await;
+        assert_eq!(history.is_linearizable(), is_linearizable, "{history:?}");
     }
 }

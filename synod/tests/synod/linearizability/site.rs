@@ -6,7 +6,8 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use synod_api::records::{
-    Consistency, PutRecord, Record, RecordCondition, RecordQuery, RecordState, WriteRecords,
+    ChangeWriters, Consistency, PutRecord, Record, RecordCondition, RecordQuery, RecordState,
+    StoreQuery, WriteRecords,
 };
 use synod_api::{ClientError, ExplorerClient, HashHex, WalletClient};
 use synod_explorer::{ExplorerConfig, Listeners};
@@ -16,6 +17,7 @@ use synod_service_testing::Service;
 use synod_wallet_core::keys::ScriptKind;
 use synod_wallet_service::{self as service, Config};
 
+use super::SITES;
 use super::history::{History, Operation, Outcome};
 
 pub(super) const STORE: &str = "registry";
@@ -26,6 +28,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 /// A key with its history.
 #[derive(Debug)]
 pub(super) struct Key {
+    pub(super) store: String,
     pub(super) name: String,
     pub(super) history: History,
 }
@@ -33,12 +36,17 @@ pub(super) struct Key {
 impl Key {
     pub(super) fn new(name: impl Into<String>) -> Self {
         let (name, history) = (name.into(), History::default());
-        Self { name, history }
+        Self {
+            store: STORE.to_owned(),
+            name,
+            history,
+        }
     }
 }
 
 /// The services of one member, and their client. They run until the test ends.
 pub(super) struct Site {
+    index: usize,
     explorer: ExplorerClient,
     pub(super) wallets: WalletClient,
     /// The value and version of each key as the client saw them last.
@@ -46,6 +54,7 @@ pub(super) struct Site {
 }
 
 impl Site {
+    /// Starts the site whose number, from 1, is `seed`.
     pub(super) async fn start(node_url: &str, folder: &Path, seed: u8) -> Self {
         let config = ExplorerConfig::new(node_url, folder.join("explorer"));
         let explorer = Service::start(|main, stop| {
@@ -72,6 +81,7 @@ impl Site {
         });
         let wallets = WalletClient::new(&wallets.await.url).expect("a root");
         Self {
+            index: usize::from(seed) - 1,
             explorer,
             wallets: wallets.with_token(token.reveal()).expect("a token"),
             seen: Mutex::default(),
@@ -90,7 +100,7 @@ impl Site {
             consistency: Some(consistency),
             proof: Some(proof),
         };
-        self.explorer.record(STORE, &query).await
+        self.explorer.record(&key.store, &query).await
     }
 
     pub(super) async fn read(&self, key: &Key, consistency: Consistency) -> Option<Outcome> {
@@ -110,7 +120,15 @@ impl Site {
     pub(super) async fn put(&self, key: &Key, timeout: Duration) -> Option<Outcome> {
         let new = key.history.fresh();
         let write = self.write(key, new, Vec::new(), timeout);
-        key.history.record(Operation::Put(new), write).await
+        key.history
+            .record(
+                Operation::Put {
+                    site: self.index,
+                    new,
+                },
+                write,
+            )
+            .await
     }
 
     /// Replaces the version that this client saw last.
@@ -122,8 +140,62 @@ impl Site {
             version,
         };
         let write = self.write(key, new, vec![condition], WRITE_TIMEOUT);
-        let operation = Operation::Swap { expected, new };
+        let operation = Operation::Swap {
+            site: self.index,
+            expected,
+            new,
+        };
         key.history.record(operation, write).await
+    }
+
+    /// Adds or removes the writer of a site; this site must own the key's store.
+    pub(super) async fn set_access(
+        &self,
+        key: &Key,
+        site: usize,
+        address: &str,
+        may_write: bool,
+    ) -> Option<Outcome> {
+        let mut body = ChangeWriters::default();
+        body.wait = Some(RecordState::Final);
+        if may_write {
+            body.add.push(address.to_owned());
+        } else {
+            body.remove.push(address.to_owned());
+        }
+        let change = async {
+            let request = self.wallets.change_writers(WALLET, &key.store, &body, None);
+            tokio::time::timeout(WRITE_TIMEOUT, request)
+                .await
+                .ok()?
+                .ok()?;
+            Some(Outcome::Applied)
+        };
+        key.history
+            .record(Operation::SetAccess { site, may_write }, change)
+            .await
+    }
+
+    /// Reads which of the sites' addresses may write to the key's store.
+    pub(super) async fn read_access(
+        &self,
+        key: &Key,
+        addresses: &[String; SITES],
+    ) -> Option<Outcome> {
+        let mut query = StoreQuery::default();
+        query.consistency = Some(Consistency::Linearizable);
+        let read = async {
+            let store = self
+                .explorer
+                .store_details(&key.store, &query)
+                .await
+                .ok()?
+                .store;
+            let may_write =
+                |address: &String| store.owner == *address || store.writers.contains(address);
+            Some(Outcome::Access(addresses.each_ref().map(may_write)))
+        };
+        key.history.record(Operation::ReadAccess, read).await
     }
 
     /// Runs the operation that a number below 5 selects.
@@ -152,13 +224,14 @@ impl Site {
             wait: Some(RecordState::Final),
             ..WriteRecords::default()
         };
-        let write = self.wallets.write_records(WALLET, STORE, &body, None);
+        let write = self.wallets.write_records(WALLET, &key.store, &body, None);
         match tokio::time::timeout(timeout, write).await.ok()? {
             Ok(write) if write.state == RecordState::Final => {
                 self.remember(key, value, write.version);
                 Some(Outcome::Applied)
             }
             Ok(_) => None,
+            Err(error) if error.code() == Some("not-a-writer") => Some(Outcome::Unauthorized),
             Err(error) => outcome_of(&error, "record-conflict", Outcome::Conflict),
         }
     }
