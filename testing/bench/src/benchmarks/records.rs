@@ -23,6 +23,9 @@ pub(super) const METHOD: &str = "A durable `synod up` with three members (bft: f
 const STORE: &str = "bench";
 const WALLETS: usize = 4;
 const CONNECTIONS: usize = 16;
+/// How many different keys are put, in rotation.
+const PUT_KEYS: usize = 256;
+const MERGE: &str = "?merge=true";
 const ETCD_MEMBERS: usize = 3;
 const BATCH: usize = 1_000;
 /// How many different keys are read, spread over the store.
@@ -42,10 +45,17 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
     for (engine, members) in [("bft", "4"), ("raft", "3")] {
         let folder = scratch()?;
         let network = Network::start(programs, engine, members, folder.path()).context(engine)?;
-        let puts = (0..CONNECTIONS).map(|it| network.put(it, it..it + 1));
-        let puts: Vec<Call> = puts.collect::<Result<_>>()?;
-        let row = format!("put, {engine}");
-        measure_puts(network.wallet, &puts, size, &row, table).context(engine)?;
+        for (variant, wallets, query) in [
+            ("", WALLETS, ""),
+            (", merged", WALLETS, MERGE),
+            (", merged, one wallet", 1, MERGE),
+        ] {
+            let puts = (0..PUT_KEYS)
+                .map(|number| network.put(number % wallets, number..number + 1, query));
+            let puts: Vec<Call> = puts.collect::<Result<_>>()?;
+            let row = format!("put, {engine}{variant}");
+            measure_puts(network.wallet, &puts, size, &row, table).context(engine)?;
+        }
         if engine == "raft" {
             measure_reads(programs, &network, size, table)?;
         }
@@ -54,7 +64,7 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
         let folder = scratch()?;
         let members = start_etcd(program, folder.path())?;
         let put = |it| Call::json("/v3/kv/put", &json!({"key": key(it), "value": VALUE}));
-        let puts = Vec::from_iter((0..CONNECTIONS).map(put));
+        let puts = Vec::from_iter((0..PUT_KEYS).map(put));
         measure_puts(members[0].1.address, &puts, size, "put, etcd", table)?;
     }
     Ok(())
@@ -91,7 +101,7 @@ impl Network {
         client.send(&network.authorize(Call::json("/v1/wallets/w0/stores", &store))?)?;
         // A wallet's first write takes an additional transaction.
         for wallet in 1..WALLETS {
-            client.send(&network.put(wallet, 0..1)?)?;
+            client.send(&network.put(wallet, 0..1, "")?)?;
         }
         Ok(network)
     }
@@ -101,9 +111,12 @@ impl Network {
     }
 
     /// Returns a request that puts some keys; the wallets take turns.
-    fn put(&self, turn: usize, keys: std::ops::Range<usize>) -> Result<Call> {
+    fn put(&self, turn: usize, keys: std::ops::Range<usize>, query: &str) -> Result<Call> {
         let puts = Vec::from_iter(keys.map(|it| json!({"key": key(it), "value": VALUE})));
-        let path = format!("/v1/wallets/w{}/stores/{STORE}/records", turn % WALLETS);
+        let path = format!(
+            "/v1/wallets/w{}/stores/{STORE}/records{query}",
+            turn % WALLETS
+        );
         self.authorize(Call::json(&path, &json!({"put": puts, "wait": "final"})))
     }
 }
@@ -116,7 +129,7 @@ fn measure_puts(
     table: &mut Table,
 ) -> Result<()> {
     let mut client = Client::connect(server)?;
-    let idle = puts.iter().take(size.repeats).map(|put| {
+    let idle = puts.iter().take(2 * size.repeats).map(|put| {
         std::thread::sleep(REST);
         let start = Instant::now();
         client.send(put)?;
@@ -148,7 +161,7 @@ fn measure_reads(
     for &keys in size.record_keys {
         let batches = (loaded..keys).step_by(BATCH).enumerate();
         let batches =
-            batches.map(|(turn, first)| network.put(turn, first..keys.min(first + BATCH)));
+            batches.map(|(turn, first)| network.put(turn, first..keys.min(first + BATCH), ""));
         let batches: Vec<Call> = batches.collect::<Result<_>>()?;
         let start = Instant::now();
         Load::new(network.wallet, WALLETS).once(&batches)?;
