@@ -166,7 +166,15 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-registry",
         ],
     ),
-    ("synod-rpc", &["synod-api", "synod-service"]),
+    (
+        "synod-rpc",
+        &[
+            "synod-primitives",
+            "synod-script",
+            "synod-api",
+            "synod-service",
+        ],
+    ),
     ("synod-miner-kernel", &[]),
     (
         "synod-miner",

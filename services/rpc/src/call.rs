@@ -34,10 +34,19 @@ impl Call {
     }
 }
 
+/// Runs a long computation, such as key derivation or signing, without stalling other calls.
+pub(crate) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| Code::INTERNAL.error(error.to_string()))?
+}
+
 /// The arguments of a call by position.
 pub(crate) struct Arguments {
     method: &'static Method,
-    values: Vec<Option<Box<RawValue>>>,
+    pub(crate) values: Vec<Option<Box<RawValue>>>,
 }
 
 impl Arguments {

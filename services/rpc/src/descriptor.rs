@@ -1,23 +1,60 @@
-//! Output descriptors: those of the miniscript crate, and Core's `addr`, `raw`, `rawtr` and `combo`.
+//! Output descriptors as Bitcoin Core reads and writes them.
+//!
+//! The miniscript crate checks the structure and builds the scripts. Keys are derived here and handed to it
+//! one index at a time, because it has no hardened wildcards, `combo`, `rawtr` or `sortedmulti_a`.
+
+mod key;
+
+use std::ops::RangeInclusive;
+use std::sync::LazyLock;
 
 use bitcoin::key::{Secp256k1, TweakedPublicKey};
 use bitcoin::secp256k1::All;
-use bitcoin::{ScriptBuf, XOnlyPublicKey};
-use miniscript::DescriptorPublicKey;
+use bitcoin::{PrivateKey, ScriptBuf, psbt};
 use miniscript::descriptor::checksum::desc_checksum;
+use miniscript::psbt::{PsbtInputExt, PsbtOutputExt};
+use miniscript::{AnalysisError, DefiniteDescriptorKey, DescriptorPublicKey};
 
+use self::key::{DerivedKey, Key};
+pub(crate) use self::key::{format_path, parse_private_key};
 use crate::error::{Code, Result, RpcError};
-use crate::json::{parse_address, parse_hex};
+use crate::json::{Json, parse_address, parse_hex};
 
-type WithKeys = miniscript::Descriptor<DescriptorPublicKey>;
+pub(crate) static SECP: LazyLock<Secp256k1<All>> = LazyLock::new(Secp256k1::new);
+
+const MAX_DESCRIPTOR_BYTES: usize = 200_000;
+/// The deepest nesting of a descriptor or a script; the miniscript crate recurses over it.
+pub(crate) const MAX_NESTING: usize = 64;
+/// The most indexes of a range, as in Core.
+const MAX_RANGE: i64 = 1_000_000;
+/// Any longer argument is a key or a hash.
+const MAX_NUMBER_BYTES: usize = 20;
 
 /// A parsed descriptor.
+#[derive(Clone)]
 pub(crate) struct Descriptor {
-    /// The script and the text of a descriptor without keys to derive.
-    fixed: Option<(ScriptBuf, String)>,
-    /// One descriptor, or those of `combo`, the one to pay to first.
-    derived: Vec<WithKeys>,
-    secp: Secp256k1<All>,
+    /// The whole text, split after each list of keys.
+    parts: Vec<Part>,
+    /// The script of `addr` or `raw`.
+    fixed: Option<ScriptBuf>,
+}
+
+/// Text without keys, and the comma-separated keys that follow it.
+#[derive(Clone)]
+struct Part {
+    text: String,
+    keys: Vec<Key>,
+}
+
+/// One script of a descriptor.
+#[derive(Clone)]
+pub(crate) struct Derived {
+    pub(crate) script: ScriptBuf,
+    /// How to spend it; `None` for `addr`, `raw` and `rawtr`.
+    pub(crate) solution: Option<miniscript::Descriptor<DefiniteDescriptorKey>>,
+    /// The private keys that the descriptor has for it.
+    pub(crate) keys: Vec<PrivateKey>,
+    body: String,
 }
 
 /// Appends the checksum, if the descriptor's characters allow one.
@@ -28,72 +65,286 @@ pub(crate) fn with_checksum(descriptor: &str) -> String {
     }
 }
 
+/// Returns a descriptor without its checksum, and the checksum that it has or should have.
+pub(crate) fn split_checksum(text: &str) -> Result<(&str, String)> {
+    let body = text.split_once('#').map_or(text, |(body, _)| body);
+    let computed = desc_checksum(body).map_err(|_| invalid("invalid characters in payload"))?;
+    let message = match text[body.len()..].strip_prefix('#') {
+        Some(given) if given.len() != computed.len() => {
+            format!(
+                "Expected 8 character checksum, not {} characters",
+                given.len()
+            )
+        }
+        Some(given) if given != computed => {
+            format!("Provided checksum '{given}' does not match computed checksum '{computed}'")
+        }
+        _ => return Ok((body, computed)),
+    };
+    Err(invalid(message))
+}
+
 /// Security: the message does not repeat the descriptor, which may have private keys.
 fn invalid(reason: impl std::fmt::Display) -> RpcError {
     Code::INVALID_ADDRESS_OR_KEY.error(format!("Invalid descriptor: {reason}"))
 }
 
+/// Reads `END` or `[BEGIN, END]`.
+pub(crate) fn range(json: Json<'_>) -> Result<Option<RangeInclusive<u32>>> {
+    let bounds: Vec<i64> = match json.kind() {
+        "null" => return Ok(None),
+        "number" => vec![0, json.get()?],
+        "array" => json.get()?,
+        _ => Vec::new(),
+    };
+    let message = match bounds[..] {
+        [begin, end] if begin > end && json.kind() == "array" => {
+            "Range specified as [begin,end] must not have begin after end"
+        }
+        [begin, end] => match (u32::try_from(begin), u32::try_from(end)) {
+            _ if begin < 0 => "Range should be greater or equal than 0",
+            _ if end >> 31 != 0 => "End of range is too high",
+            (Ok(first), Ok(last)) if end - begin < MAX_RANGE => return Ok(Some(first..=last)),
+            _ => "Range is too large",
+        },
+        _ => "Range must be specified as end or as [begin,end]",
+    };
+    Err(Code::INVALID_PARAMETER.error(message))
+}
+
 impl Descriptor {
     /// Parses a descriptor with or without a checksum.
     pub(crate) fn parse(text: &str) -> Result<Self> {
-        let body = text.split_once('#').map_or(text, |it| it.0);
-        if body != text && with_checksum(body) != text {
-            return Err(invalid("the checksum does not match"));
+        if text.len() > MAX_DESCRIPTOR_BYTES {
+            return Err(invalid(format!("longer than {MAX_DESCRIPTOR_BYTES} bytes")));
         }
-        let secp = Secp256k1::new();
-        let with_keys = |text: &str| WithKeys::parse_descriptor(&secp, text).map(|it| it.0);
-        let call = body.strip_suffix(')').and_then(|it| it.split_once('('));
-        let (mut fixed, mut derived) = (None, Vec::new());
-        match call {
-            Some((function @ ("addr" | "raw" | "rawtr"), argument)) => {
-                let script = fixed_script(function, argument);
-                let script =
-                    script.ok_or_else(|| invalid(format!("bad argument of {function}")))?;
-                fixed = Some((script, with_checksum(body)));
+        let (body, _) = split_checksum(text)?;
+        let script = match outer_call(body) {
+            ("addr", address) => parse_address(address).map(|address| address.script_pubkey()),
+            ("raw", hex) => parse_hex(hex).map(ScriptBuf::from),
+            _ => {
+                let descriptor = Self {
+                    parts: split_at_keys(body)?,
+                    fixed: None,
+                };
+                descriptor.check_structure()?;
+                return Ok(descriptor);
             }
-            Some(("combo", key)) => {
-                // An uncompressed key has no segwit scripts.
-                let segwit = [format!("wpkh({key})"), format!("sh(wpkh({key}))")];
-                derived.extend(segwit.iter().flat_map(|it| with_keys(it)));
-                for legacy in [format!("pkh({key})"), format!("pk({key})")] {
-                    derived.push(with_keys(&legacy).map_err(invalid)?);
-                }
-            }
-            _ => derived.push(with_keys(body).map_err(invalid)?),
-        }
-        if derived.iter().any(WithKeys::is_multipath) {
-            return Err(invalid("multipath descriptors are not supported"));
-        }
+        };
         Ok(Self {
-            fixed,
-            derived,
-            secp,
+            parts: vec![Part {
+                text: body.to_owned(),
+                keys: Vec::new(),
+            }],
+            fixed: Some(script.ok_or_else(|| invalid("the address or script is not valid"))?),
         })
     }
 
-    pub(crate) fn is_ranged(&self) -> bool {
-        self.derived.iter().any(WithKeys::has_wildcard)
+    pub(crate) fn parse_with_checksum(text: &str) -> Result<Self> {
+        if !text.contains('#') {
+            return Err(Code::INVALID_ADDRESS_OR_KEY.error("Missing checksum"));
+        }
+        Self::parse(text)
     }
 
-    /// Returns the scripts at an index, the one to pay to first, each with a descriptor of it alone.
-    pub(crate) fn scripts_at(&self, index: u32) -> Result<Vec<(ScriptBuf, String)>> {
-        let derived = self.derived.iter().map(|descriptor| {
-            let derived = descriptor.derived_descriptor(&self.secp, index);
-            let derived = derived.map_err(invalid)?;
-            Ok((derived.script_pubkey(), derived.to_string()))
-        });
-        self.fixed.iter().cloned().map(Ok).chain(derived).collect()
+    fn check_structure(&self) -> Result<()> {
+        let public = self.format(|key| &key.public);
+        let equivalent = match outer_call(&public) {
+            ("combo", key) => format!("pkh({key})"),
+            ("rawtr", key) if !key.contains(',') => format!("tr({key})"),
+            _ => public.replace("sortedmulti_a(", "multi_a("),
+        };
+        let parsed: miniscript::Descriptor<DescriptorPublicKey> =
+            equivalent.parse().map_err(invalid)?;
+        match parsed.sanity_check() {
+            // Core lets a multisig repeat a key.
+            Err(miniscript::Error::AnalysisError(AnalysisError::RepeatedPubkeys)) => Ok(()),
+            checked => checked.map_err(invalid),
+        }
+    }
+
+    fn keys(&self) -> impl Iterator<Item = &Key> {
+        self.parts.iter().flat_map(|part| &part.keys)
+    }
+
+    pub(crate) fn is_ranged(&self) -> bool {
+        self.keys().any(Key::is_ranged)
+    }
+
+    pub(crate) fn is_solvable(&self) -> bool {
+        self.fixed.is_none()
+    }
+
+    pub(crate) fn has_private_keys(&self) -> bool {
+        self.keys().any(Key::is_private)
+    }
+
+    pub(crate) fn has_all_private_keys(&self) -> bool {
+        self.is_solvable() && self.keys().all(Key::is_private)
+    }
+
+    /// Returns the number of keys that [`Self::derive`] derives.
+    pub(crate) fn key_count(&self) -> usize {
+        self.keys().count()
+    }
+
+    /// Returns the descriptor with public keys in place of private ones.
+    pub(crate) fn to_public(&self) -> String {
+        with_checksum(&self.format(|key| &key.public))
+    }
+
+    /// Like [`Self::to_public`], with hardened steps moved into the origins, so that it can be derived.
+    pub(crate) fn to_normalized(&self) -> String {
+        with_checksum(&self.format(|key| &key.normalized))
+    }
+
+    pub(crate) fn to_private(&self) -> String {
+        with_checksum(&self.format(|key| &key.written))
+    }
+
+    fn format(&self, form: fn(&Key) -> &str) -> String {
+        let mut body = String::new();
+        for part in &self.parts {
+            body += &part.text;
+            body += &part.keys.iter().map(form).collect::<Vec<_>>().join(",");
+        }
+        body
+    }
+
+    /// Returns the script at an index, or those of `combo`: P2PK, P2PKH, and for a compressed key also P2WPKH
+    /// and P2SH-P2WPKH.
+    pub(crate) fn derive(&self, index: u32) -> Result<Vec<Derived>> {
+        let (body, derived) = self.derive_keys(index)?;
+        let keys: Vec<_> = derived.iter().filter_map(|key| key.private).collect();
+        let script = match (outer_call(&body), &derived[..], &self.fixed) {
+            (_, _, Some(script)) => script.clone(),
+            (("rawtr", _), [key], _) => ScriptBuf::new_p2tr_tweaked(
+                TweakedPublicKey::dangerous_assume_tweaked(key.public.inner.into()),
+            ),
+            (("combo", text), [key], _) => {
+                let mut bodies = vec![format!("pk({text})"), format!("pkh({text})")];
+                if key.public.compressed {
+                    bodies.extend([format!("wpkh({text})"), format!("sh(wpkh({text}))")]);
+                }
+                return bodies
+                    .iter()
+                    .map(|body| Derived::solve(body, &keys))
+                    .collect();
+            }
+            _ => return Ok(vec![Derived::solve(&body, &keys)?]),
+        };
+        Ok(vec![Derived {
+            script,
+            solution: None,
+            keys,
+            body,
+        }])
+    }
+
+    /// Returns the text with the keys at an index, and those keys.
+    fn derive_keys(&self, index: u32) -> Result<(String, Vec<DerivedKey>)> {
+        let (mut body, mut all) = (String::new(), Vec::new());
+        for part in &self.parts {
+            let mut keys = part
+                .keys
+                .iter()
+                .map(|key| key.derive(index))
+                .collect::<Result<Vec<_>>>()?;
+            if part.text.contains("sortedmulti") {
+                keys.sort_by(|left, right| left.hex.cmp(&right.hex));
+            }
+            body += &part.text.replace("sortedmulti", "multi");
+            body += &keys
+                .iter()
+                .map(DerivedKey::text)
+                .collect::<Vec<_>>()
+                .join(",");
+            all.extend(keys);
+        }
+        Ok((body, all))
     }
 }
 
-fn fixed_script(function: &str, argument: &str) -> Option<ScriptBuf> {
-    match function {
-        "addr" => parse_address(argument).map(|it| it.script_pubkey()),
-        "raw" => parse_hex(argument).map(ScriptBuf::from),
-        _ => {
-            let key: XOnlyPublicKey = argument.parse().ok()?;
-            let key = TweakedPublicKey::dangerous_assume_tweaked(key);
-            Some(ScriptBuf::new_p2tr_tweaked(key))
+/// Splits `function(arguments)`; both are empty for any other text.
+fn outer_call(body: &str) -> (&str, &str) {
+    body.strip_suffix(')')
+        .and_then(|call| call.split_once('('))
+        .unwrap_or_default()
+}
+
+fn split_at_keys(body: &str) -> Result<Vec<Part>> {
+    const DELIMITERS: [char; 5] = ['(', ')', '{', '}', ','];
+    let is_taproot = matches!(outer_call(body).0, "tr" | "rawtr");
+    let (mut parts, mut text) = (Vec::<Part>::new(), String::new());
+    let mut depths = Vec::<usize>::new();
+    for token in body.split_inclusive(DELIMITERS) {
+        let word = token.trim_end_matches(DELIMITERS);
+        let is_opening = token.ends_with(['(', '{']);
+        if is_opening {
+            // Each letter before a colon is a wrapper.
+            depths.push(1 + word.find(':').unwrap_or(0));
+        } else if !token.ends_with(',') {
+            depths.pop();
+        }
+        if depths.iter().sum::<usize>() > MAX_NESTING {
+            return Err(invalid(format!("nested deeper than {MAX_NESTING} levels")));
+        }
+        let is_hash = text.ends_with("256(") || text.ends_with("160(");
+        if is_opening || is_hash || word.len() <= MAX_NUMBER_BYTES {
+            text += token;
+            continue;
+        }
+        let key = Key::parse(word, is_taproot)?;
+        match parts.last_mut() {
+            Some(part) if text == "," => part.keys.push(key),
+            _ => parts.push(Part {
+                text,
+                keys: vec![key],
+            }),
+        }
+        text = token[word.len()..].to_owned();
+    }
+    parts.push(Part {
+        text,
+        keys: Vec::new(),
+    });
+    Ok(parts)
+}
+
+impl Derived {
+    fn solve(body: &str, keys: &[PrivateKey]) -> Result<Self> {
+        let solution: miniscript::Descriptor<DefiniteDescriptorKey> =
+            body.parse().map_err(invalid)?;
+        Ok(Self {
+            script: solution.script_pubkey(),
+            solution: Some(solution),
+            keys: keys.to_vec(),
+            body: body.to_owned(),
+        })
+    }
+
+    /// Returns a descriptor of this script alone, with the origins of its keys.
+    pub(crate) fn text(&self) -> String {
+        with_checksum(&self.body)
+    }
+
+    /// Adds the scripts and key origins to an input that spends this script, unless it is final.
+    pub(crate) fn update_input(&self, input: &mut psbt::Input) {
+        if let Some(solution) = &self.solution
+            && !crate::psbt::is_final(input)
+        {
+            input
+                .update_with_descriptor_unchecked(solution)
+                .expect("its keys are already derived");
+        }
+    }
+
+    /// Adds the scripts and key origins to an output that pays this script.
+    pub(crate) fn update_output(&self, output: &mut psbt::Output) {
+        if let Some(solution) = &self.solution {
+            output
+                .update_with_descriptor_unchecked(solution)
+                .expect("its keys are already derived");
         }
     }
 }

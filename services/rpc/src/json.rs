@@ -4,12 +4,13 @@
 
 use std::fmt;
 
-use bitcoin::{Address, Network, Transaction};
+use bitcoin::{Address, Network, PrivateKey, PublicKey, ScriptBuf, Transaction};
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
-use synod_api::{AmountSat, HashHex};
+use synod_api::{AmountSat, HashHex, HexBytes};
 
 use crate::amount::parse_fixed;
+use crate::descriptor::parse_private_key;
 use crate::error::{Code, Result, RpcError};
 use crate::render::decode_transaction;
 
@@ -158,6 +159,43 @@ impl FromJson<'_> for Transaction {
         decoded.ok_or_else(|| {
             Code::DESERIALIZATION
                 .error("TX decode failed. Make sure the tx has at least one input.")
+        })
+    }
+}
+
+impl FromJson<'_> for HexBytes {
+    fn from_json(json: Json<'_>) -> Result<Self> {
+        let (name, text) = (json.name, json.get::<String>()?);
+        parse_hex(&text).map(Self).ok_or_else(|| {
+            Code::INVALID_PARAMETER
+                .error(format!("{name} must be hexadecimal string (not '{text}')"))
+        })
+    }
+}
+
+impl FromJson<'_> for ScriptBuf {
+    fn from_json(json: Json<'_>) -> Result<Self> {
+        Ok(json.get::<HexBytes>()?.0.into())
+    }
+}
+
+impl FromJson<'_> for PrivateKey {
+    fn from_json(json: Json<'_>) -> Result<Self> {
+        parse_private_key(&json.get::<String>()?)
+            .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Invalid private key"))
+    }
+}
+
+impl FromJson<'_> for PublicKey {
+    fn from_json(json: Json<'_>) -> Result<Self> {
+        let text: String = json.get()?;
+        let invalid = |rule: &str| {
+            Code::INVALID_ADDRESS_OR_KEY.error(format!("Pubkey \"{text}\" must {rule}"))
+        };
+        let bytes = parse_hex(&text).ok_or_else(|| invalid("be a hex string"))?;
+        Self::from_slice(&bytes).map_err(|_| match bytes.len() {
+            33 | 65 => invalid("be cryptographically valid."),
+            _ => invalid("have a length of either 33 or 65 bytes"),
         })
     }
 }

@@ -4,7 +4,8 @@
 //! batches), `table` (the method and its parameters) and a handler in `methods` or `wallet`, which
 //! calls the node or the wallet service. Port 18443 by default.
 //!
-//! May depend on: `synod-api`, `synod-service`. Must never know: rules, chain state, how a node stores.
+//! May depend on: `synod-api`, `synod-service`, and the script interpreter to verify what it signs.
+//! Must never know: block and mempool rules, chain state, how a node stores.
 
 mod amount;
 mod app;
@@ -18,8 +19,10 @@ mod error;
 mod http;
 mod json;
 mod methods;
+mod psbt;
 mod render;
 mod settings;
+mod signing;
 mod table;
 mod wallet;
 mod zmq;

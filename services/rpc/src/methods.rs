@@ -1,35 +1,47 @@
 //! The node's methods, under the headings of `help`.
 
 mod admission;
+mod analyze_psbt;
 mod block_filter;
 mod block_stats;
 mod blocks;
 mod chain;
 mod control;
 mod create_transaction;
+mod descriptors;
 mod generate;
 mod mempool;
 mod mining;
 mod network;
 mod outputs;
+mod proofs;
+mod psbts;
+mod signatures;
 mod transactions;
 
 use self::admission::*;
+use self::analyze_psbt::analyzepsbt;
 use self::block_filter::getblockfilter;
 use self::block_stats::getblockstats;
 use self::blocks::*;
 use self::chain::*;
 use self::control::*;
 use self::create_transaction::createrawtransaction;
+use self::descriptors::*;
 use self::generate::*;
 use self::mempool::*;
 use self::mining::*;
 use self::network::*;
 use self::outputs::*;
+use self::proofs::*;
+use self::psbts::*;
+use self::signatures::*;
 use self::transactions::*;
 use crate::table::{Method, Param, method};
 
 pub(crate) use block_filter::FilterHeaders;
+pub(crate) use create_transaction::unsigned_transaction;
+pub(crate) use signatures::sign_message;
 
 const fn text(names: &'static str) -> Param {
     Param::text(names)
@@ -58,14 +70,18 @@ pub(crate) const BLOCKCHAIN: &[Method] = &[
     method!(getmempoolinfo, [], "Returns the size and the fee policy of the mempool."),
     method!(getrawmempool, [json("verbose").optional(), json("mempool_sequence").optional()], "Returns the transaction ids or the entries of the mempool."),
     method!(gettxout, [text("txid"), json("n"), json("include_mempool").optional()], "Returns an unspent output, or null."),
+    method!(gettxoutproof, [json("txids"), text("blockhash").optional()], "Returns a Merkle proof that transactions are in one block."),
     method!(gettxspendingprevout, [json("outputs")], "Finds the transactions in the mempool that spend outputs."),
     method!(invalidateblock, [text("blockhash")], "Marks a block as invalid. A final block cannot be invalidated."),
     method!(reconsiderblock, [text("blockhash")], "Reverts invalidateblock."),
     method!(scantxoutset, [text("action"), json("scanobjects").optional()], "Searches the UTXO set for the scripts of descriptors. The only action is start."),
+    method!(verifytxoutproof, [text("proof")], "Returns the transaction ids that a proof shows to be in the active chain."),
 ];
 
 #[rustfmt::skip]
 pub(crate) const CONTROL: &[Method] = &[
+    method!(echo, [text("arg0").optional(), text("arg1").optional(), text("arg2").optional(), text("arg3").optional(), text("arg4").optional(),
+        text("arg5").optional(), text("arg6").optional(), text("arg7").optional(), text("arg8").optional(), text("arg9").optional()], "Returns its arguments."),
     method!(getsynodinfo, [], "Returns Synod's version and the URL of the node's REST API. Bitcoin Core has no such method."),
     method!(getzmqnotifications, [], "Returns the topics that are published by ZMQ, and their addresses."),
     method!(help, [text("command").optional()], "Lists all methods, or describes one."),
@@ -99,20 +115,36 @@ pub(crate) const NETWORK: &[Method] = &[
 
 #[rustfmt::skip]
 pub(crate) const RAW_TRANSACTIONS: &[Method] = &[
+    method!(analyzepsbt, [text("psbt")], "Returns what the inputs of a PSBT lack, the next role, and the expected size and fee rate."),
+    method!(combinepsbt, [json("txs")], "Merges PSBTs of the same transaction."),
+    method!(converttopsbt, [text("hexstring"), json("permitsigdata").optional(), json("iswitness").optional()], "Converts a raw transaction to a PSBT."),
+    method!(createpsbt, [json("inputs"), json("outputs"), json("locktime").optional(), json("replaceable").optional()], "Returns an unsigned transaction as a PSBT."),
     method!(createrawtransaction, [json("inputs"), json("outputs"), json("locktime").optional(), json("replaceable").optional()],
         "Returns an unsigned transaction in hex."),
+    method!(decodepsbt, [text("psbt")], "Decodes a PSBT."),
     method!(decoderawtransaction, [text("hexstring"), json("iswitness").optional()], "Decodes a transaction."),
+    method!(decodescript, [text("hexstring")], "Decodes a script, and returns the addresses that wrap it."),
+    method!(finalizepsbt, [text("psbt"), json("extract").optional()], "Finalizes the inputs of a PSBT, and returns the transaction if it is complete."),
     method!(getrawtransaction, [text("txid"), json("verbosity|verbose").optional(), text("blockhash").optional()],
         "Returns a transaction: in hex (0), decoded (1), or also with its fee and the outputs that it spends (2)."),
+    method!(joinpsbts, [json("txs")], "Returns one PSBT with the inputs and outputs of several, in random order."),
     method!(sendrawtransaction, [text("hexstring"), json("maxfeerate").optional(), json("maxburnamount").optional()], "Submits a transaction to the mempool."),
+    method!(signrawtransactionwithkey, [text("hexstring"), json("privkeys"), json("prevtxs").optional(), text("sighashtype").optional()],
+        "Signs the inputs of a transaction with the given private keys."),
     method!(submitpackage, [json("package"), json("maxfeerate").optional(), json("maxburnamount").optional()], "Submits a child with its unconfirmed parents, parents first."),
     method!(testmempoolaccept, [json("rawtxs"), json("maxfeerate").optional()], "Returns whether the mempool would accept transactions, parents first."),
+    method!(utxoupdatepsbt, [text("psbt"), json("descriptors").optional()], "Adds previous transactions, and the scripts and key origins of descriptors, to a PSBT."),
 ];
 
 #[rustfmt::skip]
 pub(crate) const UTIL: &[Method] = &[
+    method!(createmultisig, [json("nrequired"), json("keys"), text("address_type").optional()], "Returns the address, script and descriptor of a multisig."),
+    method!(deriveaddresses, [text("descriptor"), json("range").optional()], "Returns the addresses of a descriptor."),
     method!(estimatesmartfee, [json("conf_target"), text("estimate_mode").optional()],
         "Returns the fee rate in BTC/kvB to confirm within a number of blocks, estimated from the mempool."),
+    method!(getdescriptorinfo, [text("descriptor")], "Returns the public form and the checksum of a descriptor."),
     method!(getindexinfo, [text("index_name").optional()], "Returns the state of the transaction index."),
+    method!(signmessagewithprivkey, [text("privkey"), text("message")], "Signs a message for the P2PKH address of a private key."),
     method!(validateaddress, [text("address")], "Decodes an address."),
+    method!(verifymessage, [text("address"), text("signature"), text("message")], "Verifies a message that was signed for a P2PKH address."),
 ];

@@ -1,5 +1,6 @@
 //! Transactions and scripts as Bitcoin Core encodes and shows them.
 
+mod psbt;
 mod script;
 
 use bitcoin::consensus::{Decodable, deserialize, serialize};
@@ -11,7 +12,8 @@ use synod_api::node::coins::UtxoBody;
 
 use crate::amount::btc;
 use crate::error::{Code, Result};
-pub(crate) use script::{is_unspendable, script_pubkey};
+pub(crate) use psbt::psbt;
+pub(crate) use script::{is_unspendable, multisig, script_pubkey};
 
 /// Removes the members that are null: Core leaves out what it does not know.
 pub(crate) fn without_nulls(mut object: Value) -> Value {

@@ -3,8 +3,13 @@
 use serde_json::{Value, json};
 
 use crate::call::Call;
-use crate::error::Result;
+use crate::error::{Code, Result};
 use crate::table::{self, Method};
+
+pub(super) async fn echo(call: Call) -> Result<Value> {
+    serde_json::to_value(&call.arguments.values)
+        .map_err(|error| Code::MISC.error(error.to_string()))
+}
 
 pub(super) async fn getsynodinfo(call: Call) -> Result<Value> {
     Ok(json!({"version": env!("CARGO_PKG_VERSION"), "node": call.context.node.root()}))

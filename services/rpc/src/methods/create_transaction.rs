@@ -21,21 +21,38 @@ fn invalid(reason: &str) -> RpcError {
 }
 
 pub(super) async fn createrawtransaction(call: Call) -> Result<Value> {
-    let lock_time = u32::try_from(call.get_or("locktime", 0_i64)?);
-    let lock_time = lock_time.map_err(|_| invalid("locktime out of range"))?;
-    let is_replaceable: Option<bool> = call.get("replaceable")?;
+    Ok(const_hex::encode(encode_transaction(&requested_transaction(&call)?)).into())
+}
+
+/// Reads the parameters that `createrawtransaction` and `createpsbt` share.
+pub(super) fn requested_transaction(call: &Call) -> Result<Transaction> {
+    unsigned_transaction(
+        call.get("inputs")?,
+        call.get("outputs")?,
+        call.get_or("locktime", 0)?,
+        call.get("replaceable")?,
+    )
+}
+
+pub(crate) fn unsigned_transaction(
+    inputs: Json<'_>,
+    payments: Json<'_>,
+    lock_time: i64,
+    is_replaceable: Option<bool>,
+) -> Result<Transaction> {
+    let lock_time = u32::try_from(lock_time).map_err(|_| invalid("locktime out of range"))?;
     let sequence = match is_replaceable {
         None | Some(true) => Sequence::ENABLE_RBF_NO_LOCKTIME,
         Some(false) if lock_time > 0 => Sequence::ENABLE_LOCKTIME_NO_RBF,
         Some(false) => Sequence::MAX,
     };
-    let inputs: Vec<Object> = call.get_or("inputs", Vec::new())?;
+    let inputs = inputs.get::<Option<Vec<Object>>>()?.unwrap_or_default();
     let inputs = inputs.iter().map(|it| input(it, sequence));
     let transaction = Transaction {
         version: Version::TWO,
         lock_time: LockTime::from_consensus(lock_time),
         input: inputs.collect::<Result<_>>()?,
-        output: outputs(call.get("outputs")?)?,
+        output: outputs(payments)?,
     };
     let may_signal = transaction.input.is_empty() || transaction.is_explicitly_rbf();
     if is_replaceable == Some(true) && !may_signal {
@@ -43,7 +60,7 @@ pub(super) async fn createrawtransaction(call: Call) -> Result<Value> {
             "Invalid parameter combination: Sequence number(s) contradict replaceable option",
         ));
     }
-    Ok(const_hex::encode(encode_transaction(&transaction)).into())
+    Ok(transaction)
 }
 
 fn input(object: &Object<'_>, default_sequence: Sequence) -> Result<TxIn> {

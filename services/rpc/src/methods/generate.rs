@@ -47,7 +47,9 @@ fn payout_of(descriptor: &Descriptor) -> Result<ScriptBuf> {
         return Err(Code::INVALID_PARAMETER
             .error("Ranged descriptor not accepted. Maybe pass through deriveaddresses first?"));
     }
-    Ok(descriptor.scripts_at(0)?.swap_remove(0).0)
+    // Of the scripts of `combo`, Core pays P2WPKH, or P2PKH if the key is uncompressed.
+    let mut scripts = descriptor.derive(0)?;
+    Ok(scripts.swap_remove(scripts.len() / 2).script)
 }
 
 async fn generate(context: &Context, count: i64, payout: &Script) -> Result<Value> {

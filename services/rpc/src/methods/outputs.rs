@@ -1,25 +1,17 @@
 //! Unspent outputs and addresses.
 
-use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
-
-use bitcoin::{AddressType, Script, ScriptBuf};
+use bitcoin::{AddressType, Script};
 use serde_json::{Value, json};
 use synod_api::node::coins::ScanCoins;
 use synod_api::node::{OutputBody, OutputStatus};
 use synod_api::{HashHex, HexBytes, NodeClient};
 
+use super::descriptors::expand;
 use crate::amount::btc;
 use crate::call::Call;
-use crate::descriptor::Descriptor;
 use crate::error::{Code, Found, Result};
 use crate::json::{Json, Object, parse_address};
 use crate::render::{is_unspendable, script_pubkey, without_nulls};
-
-/// The indexes that are scanned of a ranged descriptor, by default.
-const DEFAULT_RANGE: RangeInclusive<u32> = 0..=1000;
-/// The most scripts of one scan.
-const MAX_SCANNED_SCRIPTS: usize = 100_000;
 
 /// Returns whether an output is in the UTXO set of the tip, whatever the mempool spends.
 pub(super) fn is_coin(output: &OutputBody) -> bool {
@@ -97,11 +89,8 @@ pub(super) async fn scantxoutset(call: Call) -> Result<Value> {
         return Err(Code::INVALID_PARAMETER.error(message));
     }
     let missing = || Code::MISC.error("scanobjects argument is required for the start action");
-    let objects = call.get::<Option<Vec<Json>>>("scanobjects")?;
-    let objects = objects.ok_or_else(missing)?.into_iter().map(scan_object);
-    let objects = objects.collect::<Result<Vec<_>>>()?;
-    let derived = tokio::task::spawn_blocking(move || derive(objects)).await;
-    let descriptors = derived.map_err(|error| Code::INTERNAL.error(error.to_string()))??;
+    let objects = call.get::<Option<_>>("scanobjects")?.ok_or_else(missing)?;
+    let descriptors = expand(objects, |derived| derived.text()).await?;
     let scripts = descriptors.keys().map(|it| HexBytes(it.to_bytes()));
     let request = ScanCoins {
         scripts: scripts.collect(),
@@ -129,45 +118,6 @@ pub(super) async fn scantxoutset(call: Call) -> Result<Value> {
         "unspents": unspents.collect::<Value>(),
         "total_amount": btc(total),
     }))
-}
-
-/// Reads a descriptor, or `{"desc": ..., "range": END or [BEGIN, END]}`.
-fn scan_object(json: Json<'_>) -> Result<(String, RangeInclusive<u32>)> {
-    if json.kind() == "string" {
-        return Ok((json.get()?, DEFAULT_RANGE));
-    }
-    let object: Object = json.get()?;
-    let range: Json = object.get("range")?;
-    let bounds: Vec<i64> = match range.kind() {
-        "null" => return Ok((object.get("desc")?, DEFAULT_RANGE)),
-        "number" => vec![0, range.get()?],
-        _ => range.get()?,
-    };
-    let index = |bound: i64| i32::try_from(bound).ok()?.try_into().ok();
-    match bounds.into_iter().map(index).collect::<Vec<_>>()[..] {
-        [Some(begin), Some(end)] if begin <= end => Ok((object.get("desc")?, begin..=end)),
-        _ => Err(Code::INVALID_PARAMETER
-            .error("Range must be END or [BEGIN, END], with 0 <= BEGIN <= END < 2^31")),
-    }
-}
-
-/// Returns the scripts with their descriptors.
-fn derive(objects: Vec<(String, RangeInclusive<u32>)>) -> Result<BTreeMap<ScriptBuf, String>> {
-    let (mut scripts, mut count) = (BTreeMap::new(), 0);
-    for (text, range) in objects {
-        let descriptor = Descriptor::parse(&text)?;
-        let range = if descriptor.is_ranged() { range } else { 0..=0 };
-        count += range.size_hint().0 * descriptor.scripts_at(*range.start())?.len();
-        if count > MAX_SCANNED_SCRIPTS {
-            let message =
-                format!("Range is too large: a scan has at most {MAX_SCANNED_SCRIPTS} scripts");
-            return Err(Code::INVALID_PARAMETER.error(message));
-        }
-        for index in range {
-            scripts.extend(descriptor.scripts_at(index)?);
-        }
-    }
-    Ok(scripts)
 }
 
 pub(super) async fn validateaddress(call: Call) -> Result<Value> {

@@ -80,11 +80,13 @@ fn add_block(shown: &mut Value, hash: HashHex, confirmations: u32, time: u32) {
 }
 
 pub(super) async fn decoderawtransaction(call: Call) -> Result<Value> {
-    let (bytes, is_witness) = (
-        parse_hex(&call.get::<String>("hexstring")?),
-        call.get("iswitness")?,
-    );
-    let decoded = bytes.and_then(|it| render::decode_transaction(&it, is_witness));
-    let decoded = decoded.ok_or_else(|| Code::DESERIALIZATION.error("TX decode failed"))?;
-    Ok(render::transaction(&decoded, &[]))
+    Ok(render::transaction(&transaction_parameter(&call)?, &[]))
+}
+
+/// Reads the parameters `hexstring` and `iswitness`.
+pub(super) fn transaction_parameter(call: &Call) -> Result<Transaction> {
+    let is_witness = call.get("iswitness")?;
+    parse_hex(&call.get::<String>("hexstring")?)
+        .and_then(|bytes| render::decode_transaction(&bytes, is_witness))
+        .ok_or_else(|| Code::DESERIALIZATION.error("TX decode failed"))
 }

@@ -1,10 +1,11 @@
 //! Scripts as Bitcoin Core shows them: disassembly, type, address and inferred descriptor.
 
 use bitcoin::opcodes::Opcode;
-use bitcoin::opcodes::all::{OP_CHECKMULTISIG, OP_CHECKSIGADD, OP_CLTV, OP_CSV, OP_INVALIDOPCODE};
+use bitcoin::opcodes::all::{OP_CHECKSIGADD, OP_CLTV, OP_CSV, OP_INVALIDOPCODE};
 use bitcoin::script::{Instruction, read_scriptint_non_minimal};
 use bitcoin::{Address, Network, Script, WitnessVersion, XOnlyPublicKey, ecdsa};
 use serde_json::{Value, json};
+use synod_script::{Template, solve};
 
 use super::without_nulls;
 use crate::descriptor::with_checksum;
@@ -36,7 +37,7 @@ pub(crate) fn script_pubkey(script: &Script) -> Value {
 }
 
 /// Returns the script's type, and its descriptor if the script reveals its keys.
-fn classify(script: &Script) -> (&'static str, Option<String>) {
+pub(super) fn classify(script: &Script) -> (&'static str, Option<String>) {
     let bytes = script.as_bytes();
     if script.is_p2pk() && is_key(&bytes[1..bytes.len() - 1]) {
         let key = const_hex::encode(&bytes[1..bytes.len() - 1]);
@@ -46,7 +47,7 @@ fn classify(script: &Script) -> (&'static str, Option<String>) {
         let key = XOnlyPublicKey::from_slice(&bytes[2..]).ok();
         return ("witness_v1_taproot", key.map(|it| format!("rawtr({it})")));
     }
-    if let Some(descriptor) = multisig(script) {
+    if let Some((_, descriptor)) = multisig(script) {
         return ("multisig", Some(descriptor));
     }
     let kind = match script.witness_version() {
@@ -69,26 +70,16 @@ fn is_key(bytes: &[u8]) -> bool {
     )
 }
 
-fn multisig(script: &Script) -> Option<String> {
-    let instructions: Vec<_> = script.instructions().collect::<Result<_, _>>().ok()?;
-    let [
-        required,
-        keys @ ..,
-        count,
-        Instruction::Op(OP_CHECKMULTISIG),
-    ] = &instructions[..]
-    else {
+/// Returns the number of signatures that a plain multisig requires, and its descriptor.
+pub(crate) fn multisig(script: &Script) -> Option<(usize, String)> {
+    let Template::Multisig { required, keys } = solve(script.as_bytes()) else {
         return None;
     };
-    let (required, count) = (required.script_num()?, count.script_num()?);
-    let keys = keys.iter().map(|it| {
-        let key = it.push_bytes()?.as_bytes();
-        is_key(key).then(|| const_hex::encode(key))
-    });
-    let keys: Vec<_> = keys.collect::<Option<_>>()?;
-    let is_multisig = (1..=count).contains(&required) && count <= 20;
-    (is_multisig && usize::try_from(count) == Ok(keys.len()))
-        .then(|| format!("multi({required},{})", keys.join(",")))
+    let keys: Vec<_> = keys.into_iter().map(const_hex::encode).collect();
+    Some((
+        required.into(),
+        format!("multi({required},{})", keys.join(",")),
+    ))
 }
 
 /// Disassembles a script; in an unlocking script, signatures show their hash type.

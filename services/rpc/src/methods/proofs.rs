@@ -1,0 +1,66 @@
+//! Merkle proofs of transactions, in the format of BIP37's `merkleblock`.
+
+use std::collections::BTreeSet;
+
+use bitcoin::consensus::encode::{deserialize, serialize_hex};
+use bitcoin::{Block, MerkleBlock, Transaction};
+use serde_json::{Value, json};
+use synod_api::node::TipStatus;
+use synod_api::{HashHex, HexBytes};
+
+use super::blocks::block_error;
+use crate::call::Call;
+use crate::error::{Code, Found, Result};
+use crate::render::{decode, hash_hex};
+
+pub(super) async fn gettxoutproof(call: Call) -> Result<Value> {
+    let (node, mut wanted) = (&call.context.node, BTreeSet::new());
+    for txid in call.get::<Vec<HashHex>>("txids")? {
+        if !wanted.insert(txid) {
+            return Err(Code::INVALID_PARAMETER
+                .error(format!("Invalid parameter, duplicated txid: {txid}")));
+        }
+    }
+    let first = wanted
+        .first()
+        .ok_or_else(|| Code::INVALID_PARAMETER.error("Parameter 'txids' cannot be empty"))?;
+    let hash = match call.get("blockhash")? {
+        Some(hash) => hash,
+        None => node
+            .transaction(*first)
+            .await
+            .found()?
+            .and_then(|transaction| Some(transaction.block?.hash))
+            .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Transaction not yet in block"))?,
+    };
+    let block: Block = decode(&node.block_raw(hash).await.map_err(block_error)?)?;
+    let txids: Vec<_> = block.txdata.iter().map(Transaction::compute_txid).collect();
+    if !wanted.is_subset(&txids.iter().copied().map(hash_hex).collect()) {
+        return Err(Code::INVALID_ADDRESS_OR_KEY
+            .error("Not all transactions found in specified or retrieved block"));
+    }
+    let proof = MerkleBlock::from_header_txids_with_predicate(&block.header, &txids, |txid| {
+        wanted.contains(&hash_hex(*txid))
+    });
+    Ok(serialize_hex(&proof).into())
+}
+
+pub(super) async fn verifytxoutproof(call: Call) -> Result<Value> {
+    let proof: MerkleBlock = deserialize(&call.get::<HexBytes>("proof")?.0)
+        .map_err(|error| Code::MISC.error(format!("Proof decode failed: {error}")))?;
+    let (node, mut txids) = (&call.context.node, Vec::new());
+    if proof.extract_matches(&mut txids, &mut Vec::new()).is_err() {
+        return Ok(json!([]));
+    }
+    let block = node
+        .block(hash_hex(proof.header.block_hash()))
+        .await
+        .found()?
+        .filter(|block| block.header.status == TipStatus::Active)
+        .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Block not found in chain"))?;
+    // Security: with a wrong count, a proof can pass off an inner node of the tree as a transaction.
+    if block.transaction_count != proof.txn.num_transactions() {
+        return Ok(json!([]));
+    }
+    Ok(txids.iter().map(ToString::to_string).collect())
+}
