@@ -468,6 +468,19 @@ impl NodeClient {
         self.http.empty(request.timeout(SLOW_TIMEOUT)).await
     }
 
+    /// Like [`Self::dev_invalidate`], but only the transactions of the highest `blocks` return to the mempool.
+    pub async fn dev_invalidate_and_refill(
+        &self,
+        hash: HashHex,
+        blocks: u32,
+    ) -> Result<(), ClientError> {
+        let (path, blocks) = (["dev", "v1", "chain", "invalidate"], blocks.to_string());
+        let query = [("refill_blocks", blocks.as_str())];
+        let request = self.http.request(Method::POST, &path, &query);
+        let request = request.json(&DevHash { hash }).timeout(SLOW_TIMEOUT);
+        self.http.empty(request).await
+    }
+
     /// Lifts the mark by `POST /dev/v1/chain/reconsider`.
     pub async fn dev_reconsider(&self, hash: HashHex) -> Result<(), ClientError> {
         let request = self

@@ -9,8 +9,14 @@ use crate::admission::{AdmissionContext, Context, Mode, Options, Prepared, Verif
 use crate::entry::{ChainFacts, Entry};
 use crate::event::Removal;
 use crate::graph::{Slot, Slots};
+use crate::policy::ChainLimits;
 use crate::pool::Mempool;
 use crate::rejected::Rejected;
+
+/// The most ancestors of an entry after an operator invalidated blocks. Admission takes time in proportion to them.
+const MAX_INVALIDATED_ANCESTORS: u64 = 1000;
+/// A chain limit that no mempool reaches, and to which carve-outs can still be added.
+const UNLIMITED: u64 = u64::MAX / 2;
 
 /// An entry that was taken out, to be put back below what it depends on.
 struct DetachedEntry {
@@ -59,6 +65,12 @@ impl Mempool {
     /// [`Mempool::finish_reorg`]. The highest block comes first.
     pub fn add_disconnected(&mut self, block: &Block) {
         self.disconnected.push_block(block);
+        self.touch();
+    }
+
+    /// Like [`Mempool::add_disconnected`], but the block's transactions do not return, and their spenders are dropped.
+    pub fn discard_disconnected(&mut self, block: &Block) {
+        self.disconnected.discard_block(block);
         self.touch();
     }
 
@@ -113,6 +125,26 @@ impl Mempool {
         self.enforce_limits(context.now);
         self.touch();
         self.debug_check();
+    }
+
+    /// Like [`Mempool::finish_reorg_with`], after an operator invalidated blocks: chains may exceed the policy's limits.
+    ///
+    /// They do in Bitcoin Core, which refills its mempool after each block, so that children precede their parents.
+    pub fn finish_invalidation_with(
+        &mut self,
+        context: &Context<'_>,
+        fork: Height,
+        verify: impl FnOnce(Vec<Prepared>) -> Vec<Result<Verified, Rejected>>,
+    ) {
+        let limits = self.policy.chain_limits;
+        self.policy.chain_limits = ChainLimits {
+            ancestor_count: limits.ancestor_count.max(MAX_INVALIDATED_ANCESTORS),
+            ancestor_vsize: UNLIMITED,
+            descendant_count: UNLIMITED,
+            descendant_vsize: UNLIMITED,
+        };
+        self.finish_reorg_with(context, fork, verify);
+        self.policy.chain_limits = limits;
     }
 
     /// Takes out the entries that depend on disconnected transactions, in order.

@@ -44,6 +44,12 @@ impl Disconnected {
         }
     }
 
+    /// Records a block that left the active chain and whose transactions do not return.
+    pub(crate) fn discard_block(&mut self, block: &Block) {
+        self.lost
+            .extend(block.transactions().iter().map(Transaction::txid));
+    }
+
     /// Drops what a block of the new branch holds.
     pub(crate) fn remove_block(&mut self, block: &Block) {
         if self.places.is_empty() && self.lost.is_empty() {

@@ -8,6 +8,25 @@ use crate::event::Event;
 use crate::node::{Node, context, read, write};
 use crate::transactions::{copy_of, verify_all};
 
+/// Why the tip changed.
+#[derive(Clone, Copy)]
+pub(crate) enum Cause {
+    /// The engine prefers another block.
+    ForkChoice,
+    /// An operator invalidated a block. Only the transactions of this many blocks below the old tip return.
+    Invalidation { refill_blocks: usize },
+}
+
+impl Cause {
+    /// Returns whether the transactions of the block at a depth return to the mempool.
+    fn refills(self, depth: usize) -> bool {
+        match self {
+            Self::ForkChoice => true,
+            Self::Invalidation { refill_blocks } => depth < refill_blocks,
+        }
+    }
+}
+
 impl Node {
     /// Brings the mempool up to the chain and records what happened.
     pub(crate) fn follow_chain(
@@ -15,8 +34,17 @@ impl Node {
         change: &TipChange,
         now: u64,
     ) -> Result<(), StorageError> {
+        self.follow_change(change, Cause::ForkChoice, now)
+    }
+
+    pub(crate) fn follow_change(
+        &mut self,
+        change: &TipChange,
+        cause: Cause,
+        now: u64,
+    ) -> Result<(), StorageError> {
         if !change.is_empty() {
-            self.update_mempool(change, now)?;
+            self.update_mempool(change, cause, now)?;
         }
         let finalized = self.chain.take_finalized().into_iter();
         self.events.extend(finalized.map(|block| Event::Finalized {
@@ -26,11 +54,20 @@ impl Node {
         Ok(())
     }
 
-    fn update_mempool(&mut self, change: &TipChange, now: u64) -> Result<(), StorageError> {
+    fn update_mempool(
+        &mut self,
+        change: &TipChange,
+        cause: Cause,
+        now: u64,
+    ) -> Result<(), StorageError> {
         let mut height = change.fork_height.0 + change.disconnected.len() as u32;
-        for hash in &change.disconnected {
+        for (depth, hash) in change.disconnected.iter().enumerate() {
             let block = self.chain.block(*hash)?;
-            write(&self.mempool).add_disconnected(&block);
+            if cause.refills(depth) {
+                write(&self.mempool).add_disconnected(&block);
+            } else {
+                write(&self.mempool).discard_disconnected(&block);
+            }
             self.events.push(Event::BlockDisconnected {
                 hash: *hash,
                 height: height.into(),
@@ -57,7 +94,7 @@ impl Node {
         }
         write(&self.unadmitted).refused.clear();
         if !change.disconnected.is_empty() {
-            self.finish_reorg(change, now)?;
+            self.finish_reorg(change, cause, now)?;
         }
         self.admit_orphans_of(confirmed, now)?;
         self.take_mempool_events();
@@ -68,14 +105,22 @@ impl Node {
     ///
     /// Correctness: this takes seconds when 20 MB of transactions come back that no mempool has
     /// seen, so it is worked out on a copy, and readers see the mempool before or after it.
-    fn finish_reorg(&mut self, change: &TipChange, now: u64) -> Result<(), StorageError> {
+    fn finish_reorg(
+        &mut self,
+        change: &TipChange,
+        cause: Cause,
+        now: u64,
+    ) -> Result<(), StorageError> {
         let wanted = read(&self.mempool).reorg_coins(change.fork_height);
         self.chain.fetch_coins(wanted)?;
         let mut mempool = copy_of(&self.mempool);
         let context = context(&self.chain, now);
-        mempool.finish_reorg_with(&context, change.fork_height, |prepared| {
-            verify_all(&self.chain, prepared)
-        });
+        let fork = change.fork_height;
+        let verify = |prepared| verify_all(&self.chain, prepared);
+        match cause {
+            Cause::ForkChoice => mempool.finish_reorg_with(&context, fork, verify),
+            Cause::Invalidation { .. } => mempool.finish_invalidation_with(&context, fork, verify),
+        }
         std::mem::swap(&mut *write(&self.mempool), &mut mempool);
         self.events.push(Event::Reorganized {
             fork_height: change.fork_height,

@@ -13,6 +13,7 @@ use synod_storage::{Durability, Storage, StorageError};
 use crate::chain::{Chain, ChainSettings, ChainView};
 use crate::engines::engine_of;
 use crate::event::Event;
+use crate::mempool_sync::Cause;
 use crate::mining::LastTemplate;
 use crate::prepared::PreparedBlock;
 use crate::unadmitted::{SharedUnadmitted, UnadmittedTransactions};
@@ -173,8 +174,21 @@ impl Node {
     /// # Errors
     /// The block is not known or is the genesis block; storage failed.
     pub fn invalidate(&mut self, hash: BlockHash, now: u64) -> Result<(), NodeError> {
+        self.invalidate_and_refill(hash, usize::MAX, now)
+    }
+
+    /// Like [`Node::invalidate`], but only the transactions of the highest `refill_blocks` blocks return to the mempool.
+    ///
+    /// # Errors
+    /// As [`Node::invalidate`].
+    pub fn invalidate_and_refill(
+        &mut self,
+        hash: BlockHash,
+        refill_blocks: usize,
+        now: u64,
+    ) -> Result<(), NodeError> {
         let change = self.chain.invalidate(hash)?;
-        Ok(self.follow_chain(&change, now)?)
+        Ok(self.follow_change(&change, Cause::Invalidation { refill_blocks }, now)?)
     }
 
     /// Forgets that a block was found invalid.

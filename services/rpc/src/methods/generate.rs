@@ -17,6 +17,8 @@ use crate::render::encode_transaction;
 
 /// The most blocks of one request to the node, which handles no other meanwhile.
 const BLOCKS_PER_REQUEST: u32 = 1000;
+/// The blocks whose transactions `invalidateblock` returns to the mempool. Tests rely on Core dropping deeper ones.
+const REFILL_BLOCKS: u32 = 10;
 
 /// Translates the failure of a route for tests, which a node may lack.
 fn dev_error(error: ClientError) -> RpcError {
@@ -154,12 +156,16 @@ pub(super) async fn setmocktime(call: Call) -> Result<Value> {
 }
 
 pub(super) async fn invalidateblock(call: Call) -> Result<Value> {
-    let invalidated = call
-        .context
-        .node
-        .dev_invalidate(call.get("blockhash")?)
-        .await;
-    invalidated.map(|()| Value::Null).map_err(dev_error)
+    let (node, hash) = (&call.context.node, call.get::<HashHex>("blockhash")?);
+    node.dev_invalidate_and_refill(hash, REFILL_BLOCKS)
+        .await
+        .map_err(dev_error)?;
+    // Test frameworks wait for this line of Core's log. A block that is known only by its header gets none.
+    if let Ok(block) = node.block(hash).await {
+        let height = block.header.height;
+        tracing::info!("InvalidChainFound: invalid block={hash}  height={height}");
+    }
+    Ok(Value::Null)
 }
 
 pub(super) async fn reconsiderblock(call: Call) -> Result<Value> {

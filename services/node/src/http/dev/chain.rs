@@ -4,14 +4,24 @@ use std::sync::atomic::Ordering;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use serde::Deserialize;
 use synod_api::node::DevHash;
 use synod_node_core::{Node, NodeError, StorageError};
 use synod_primitives::BlockHash;
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
+use utoipa::IntoParams;
 
 use crate::http::error;
 use crate::http::problems::DevProblem;
 use crate::state::AppState;
+
+/// The query of an invalidation.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct InvalidateQuery {
+    /// The number of blocks, from the tip down, whose transactions return to the mempool; by default all.
+    refill_blocks: Option<usize>,
+}
 
 /// Treats a block and its descendants as invalid.
 #[utoipa::path(
@@ -19,6 +29,7 @@ use crate::state::AppState;
     summary = "Invalidate a block",
     description = "Treats a block and its descendants as invalid; the chain moves to the best \
                    other branch.",
+    params(InvalidateQuery),
     request_body = DevHash,
     responses(
         (status = 204, description = "Done"),
@@ -27,13 +38,18 @@ use crate::state::AppState;
 )]
 pub(crate) async fn invalidate_block(
     State(state): State<AppState>,
+    Query(query): Query<InvalidateQuery>,
     Json(request): Json<DevHash>,
 ) -> Result<StatusCode, ApiError> {
     if let Some(dev) = &state.dev {
         let height = state.chain.view().height.0;
         dev.abandoned_height.store(height, Ordering::Relaxed);
     }
-    run_on_block(&state, request, Node::invalidate).await
+    let blocks = query.refill_blocks.unwrap_or(usize::MAX);
+    run_on_block(&state, request, move |node, hash, now| {
+        node.invalidate_and_refill(hash, blocks, now)
+    })
+    .await
 }
 
 /// Forgets that a block was found invalid.
@@ -60,7 +76,7 @@ pub(crate) async fn reconsider_block(
 async fn run_on_block(
     state: &AppState,
     request: DevHash,
-    action: fn(&mut Node, BlockHash, u64) -> Result<(), NodeError>,
+    action: impl FnOnce(&mut Node, BlockHash, u64) -> Result<(), NodeError> + Send + 'static,
 ) -> Result<StatusCode, ApiError> {
     let hash = BlockHash::from_bytes(request.hash.to_internal());
     let result = state
