@@ -2,6 +2,7 @@
 //!
 //! A message has three frames: the topic, the body, and the topic's sequence number (32 bits, little-endian).
 
+mod frames;
 mod relay;
 mod socket;
 

@@ -62,10 +62,11 @@ def served(tmp_path_factory):
     assert (served.process.stop(), served.node.stop()) == (0, 0)
 
 
-def subscribe(address, topic, mine):
+def subscribe(address, topic, mine, heartbeat_ms=0):
     """Returns a socket that has received every block so far. ZMQ does not acknowledge a subscription, so this mines until one arrives."""
     subscriber = zmq.Context.instance().socket(zmq.SUB)
     subscriber.rcvtimeo, subscriber.linger = PATIENCE_S * 1000, 0
+    subscriber.heartbeat_ivl, subscriber.heartbeat_timeout = heartbeat_ms, PATIENCE_S * 1000
     subscriber.subscribe(topic)
     subscriber.connect(address)
     wait_for("the subscription", lambda: mine() and subscriber.poll(500))
@@ -155,6 +156,15 @@ def test_pyzmq_receives_every_block_of_a_burst_after_a_malformed_subscriber(serv
     assert [b2lx(CBlock.deserialize(it).GetHash()) for it in bodies] == hashes
     numbers = [int.from_bytes(it, "little") for it in sequences]
     assert numbers == list(range(numbers[0], numbers[0] + 200))
+
+
+def test_a_zmq_subscriber_with_heartbeats_receives_every_block(served):
+    def mine():
+        return served.rpc.generatetoaddress(1, SOMEBODY)
+
+    with subscribe(f"tcp://127.0.0.1:{served.zmq_port}", "hashblock", mine, heartbeat_ms=5) as subscriber:
+        for _ in range(60):
+            assert mine() == [subscriber.recv_multipart()[1].hex()]
 
 
 @pytest.mark.parametrize("engine", ["pow", "pos", "dpos", "bft", "raft", "paxos"])

@@ -1,4 +1,5 @@
-//! Connects subscribers to the PUB socket, and enforces the limits that the `zeromq` crate lacks.
+//! Connects subscribers to the PUB socket, and enforces the limits that the `zeromq` crate lacks. It also
+//! responds to heartbeats, at which the crate would drop the subscriber.
 //!
 //! A subscriber that exceeds one is disconnected. ZMQ clients reconnect by themselves, and the sequence numbers
 //! show what they missed.
@@ -13,19 +14,17 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 
+use super::frames::{GREETING_BYTES, LONG_FRAME, StreamPosition, pong};
+
 /// The most subscribers of one address; further ones are closed at once.
 pub(super) const MAX_SUBSCRIBERS: usize = 32;
 /// The most bytes that wait for one subscriber: four full blocks with their transactions.
 const MAX_BACKLOG_BYTES: usize = 32 << 20;
 /// The most bytes that a subscriber may send, for its handshake and all its subscriptions.
-const MAX_INBOUND_BYTES: u64 = 64 << 10;
+const MAX_INBOUND_BYTES: usize = 64 << 10;
 const CHUNK_BYTES: usize = 64 << 10;
 /// What a queued chunk costs besides its content.
 const CHUNK_OVERHEAD_BYTES: usize = 64;
-/// The size of ZMTP's greeting, after which frames follow.
-const GREETING_BYTES: u64 = 64;
-/// The flag of a frame whose length has eight bytes instead of one.
-const LONG_FRAME: u8 = 0b10;
 /// The pause after a failure to accept, such as a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -57,9 +56,10 @@ async fn relay(mut subscriber: TcpStream, socket: SocketAddr) -> io::Result<()> 
     socket.set_nodelay(true)?;
     let (from_subscriber, to_subscriber) = subscriber.split();
     let (from_socket, to_socket) = socket.split();
+    let (pong_sender, pongs) = mpsc::channel(1);
     tokio::select! {
-        ended = pass_subscriptions(from_subscriber.take(MAX_INBOUND_BYTES), to_socket) => ended,
-        ended = pass_messages(from_socket, to_subscriber, MAX_BACKLOG_BYTES) => ended,
+        ended = pass_subscriptions(from_subscriber, to_socket, pong_sender) => ended,
+        ended = pass_messages(from_socket, to_subscriber, pongs, MAX_BACKLOG_BYTES) => ended,
     }
 }
 
@@ -67,40 +67,56 @@ async fn relay(mut subscriber: TcpStream, socket: SocketAddr) -> io::Result<()> 
 async fn pass_subscriptions(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
+    pongs: mpsc::Sender<Vec<u8>>,
 ) -> io::Result<()> {
     // Peers exchange the greeting in parts, so each is passed on at once.
     tokio::io::copy(&mut (&mut from).take(GREETING_BYTES), &mut to).await?;
     let mut frame = [0; 2 + u8::MAX as usize];
-    loop {
+    let mut passed = 0;
+    while passed < MAX_INBOUND_BYTES {
         from.read_exact(&mut frame[..2]).await?;
         if frame[0] & LONG_FRAME != 0 {
             return Err(io::Error::other("it sent a frame of more than 255 bytes"));
         }
         let end = 2 + usize::from(frame[1]);
         from.read_exact(&mut frame[2..end]).await?;
-        to.write_all(&frame[..end]).await?;
+        if let Some(response) = pong(&frame[..end]) {
+            pongs.send(response).await.map_err(io::Error::other)?;
+        } else {
+            to.write_all(&frame[..end]).await?;
+            passed += end;
+        }
     }
+    Err(io::Error::other("it sent too many subscriptions"))
 }
 
 /// Reads without waiting for the writer, until the backlog exceeds its limit.
 async fn pass_messages(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
+    mut pongs: mpsc::Receiver<Vec<u8>>,
     max_backlog_bytes: usize,
 ) -> io::Result<()> {
     let capacity = Arc::new(Semaphore::new(max_backlog_bytes));
     let (queue, mut backlog) = mpsc::channel(max_backlog_bytes / CHUNK_OVERHEAD_BYTES);
     let read = async {
-        let mut chunk = vec![0; CHUNK_BYTES];
-        while let length @ 1.. = from.read(&mut chunk).await? {
-            let cost = u32::try_from(length + CHUNK_OVERHEAD_BYTES).unwrap_or(u32::MAX);
+        let (mut buffer, mut position) = (vec![0; CHUNK_BYTES], StreamPosition::start());
+        loop {
+            let chunk = tokio::select! {
+                length = from.read(&mut buffer) => buffer[..length?].to_vec(),
+                Some(response) = pongs.recv(), if position.is_between_messages() => response,
+            };
+            if chunk.is_empty() {
+                return Ok(());
+            }
+            position.advance(&chunk);
+            let cost = u32::try_from(chunk.len() + CHUNK_OVERHEAD_BYTES).unwrap_or(u32::MAX);
             let share = Arc::clone(&capacity).try_acquire_many_owned(cost).ok();
-            if share.is_none_or(|it| queue.try_send((chunk[..length].to_vec(), it)).is_err()) {
+            if share.is_none_or(|it| queue.try_send((chunk, it)).is_err()) {
                 tracing::warn!("a ZMQ subscriber does not keep up, and is disconnected");
                 return Err(io::Error::other("its backlog is too large"));
             }
         }
-        Ok(())
     };
     let write = async {
         while let Some((chunk, _share)) = backlog.recv().await {
@@ -123,7 +139,7 @@ mod tests {
         const LIMIT: usize = 1 << 20;
         let (to_subscriber, _not_reading) = tokio::io::duplex(1);
         let mut endless = tokio::io::repeat(7).take(u64::MAX);
-        let ended = pass_messages(&mut endless, to_subscriber, LIMIT).await;
+        let ended = pass_messages(&mut endless, to_subscriber, mpsc::channel(1).1, LIMIT).await;
         assert_eq!(
             ended.expect_err("refused").to_string(),
             "its backlog is too large"
@@ -133,11 +149,28 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn pings_get_pongs_and_do_not_count_against_the_inbound_limit() {
+        let ping = b"\x04\x09\x04PING\0\x0aid";
+        let count = MAX_INBOUND_BYTES / ping.len() + 2;
+        let sent = [vec![0xff_u8; 64], ping.repeat(count), vec![0, 1, 1]].concat();
+        let (sender, mut pongs) = mpsc::channel(count);
+        let mut passed = Vec::<u8>::new();
+        let ended = pass_subscriptions(&sent[..], &mut passed, sender).await;
+        assert_eq!(
+            ended.expect_err("closed").kind(),
+            io::ErrorKind::UnexpectedEof
+        );
+        assert_eq!(passed[64..], [0, 1, 1]);
+        assert_eq!(pongs.len(), count);
+        assert_eq!(pongs.recv().await.expect("a pong"), b"\x04\x07\x04PONGid");
+    }
+
+    #[tokio::test]
     async fn a_long_frame_does_not_reach_the_socket() {
         let allowed = [&[0xff; 64][..], &[0, 255], &[1; 255]].concat();
         let sent = [&allowed[..], &[LONG_FRAME], &(1_u64 << 40).to_be_bytes()].concat();
         let mut passed = Vec::new();
-        let ended = pass_subscriptions(&sent[..], &mut passed).await;
+        let ended = pass_subscriptions(&sent[..], &mut passed, mpsc::channel(1).0).await;
         assert_eq!(ended.expect_err("refused").kind(), io::ErrorKind::Other);
         assert_eq!(passed, allowed);
     }
