@@ -4,6 +4,7 @@ pub mod admission;
 pub mod block;
 pub mod chain;
 pub mod coins;
+pub mod connection;
 pub mod dev;
 pub mod dev_block;
 pub mod duty;

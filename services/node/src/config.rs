@@ -78,6 +78,12 @@ pub struct NodeConfig {
     /// Base URLs of peers.
     #[serde(default)]
     pub peer: Vec<String>,
+    /// Whether the node dials only the peers that the operator names, and no address that it learns.
+    #[serde(skip)]
+    pub has_manual_peers: bool,
+    /// The program name that peers see, in place of the node's own.
+    #[serde(skip)]
+    pub agent: Option<String>,
     /// Keys of the members of a permissioned network, besides those of the chain spec; this node
     /// connects to no other peers.
     #[serde(default)]
@@ -199,6 +205,8 @@ impl NodeConfig {
             tls_ca: None,
             announce: None,
             peer: Vec::new(),
+            has_manual_peers: false,
+            agent: None,
             member: Vec::new(),
             payout: Payout::default(),
             member_round_trip_ms: 0,

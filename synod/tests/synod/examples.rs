@@ -12,13 +12,14 @@ use crate::support::typed::{StopAtEnd, ask};
 
 /// Routes that no fixed request can satisfy: they need something signed, or a block, payment, key or peer of the
 /// caller's own network. One that ends in a slash stands for all routes below it.
-const NEED_OWN_DATA: [&str; 16] = [
+const NEED_OWN_DATA: &[&str] = &[
     "post /v1/blocks",
     "post /v1/transactions",
     "post /v1/mining/submit",
     "post /v1/votes",
     "post /v1/evidence",
     "post /v1/peers",
+    "post /v1/peers/connections",
     "post /v1/members/changes",
     "get /v1/duties",
     "post /dev/v1/chain/",

@@ -1,5 +1,6 @@
 //! The node's client.
 
+mod connections;
 mod inspection;
 mod steps;
 

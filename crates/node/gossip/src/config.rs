@@ -33,6 +33,8 @@ pub struct PeerNetworkConfig<N: NodeBackend> {
     pub stop: CancellationToken,
     /// The addresses of the last run.
     pub address_book: AddressBook,
+    /// Whether the node dials only peers that the operator names, and forgets an inbound one when its stream closes.
+    pub has_manual_peers: bool,
     /// Whether peers may announce addresses of private networks.
     pub allow_private_addresses: bool,
     /// The bytes of blocks that one host may download a second, on average.

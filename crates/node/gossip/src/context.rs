@@ -19,6 +19,7 @@ pub(crate) struct PeerContext<N: NodeBackend> {
     /// The members of a permissioned network.
     pub(crate) members: Option<Arc<Members>>,
     pub(crate) tunnel: Option<Arc<dyn PeerTunnel>>,
+    pub(crate) has_manual_peers: bool,
     pub(crate) node: N,
     pub(crate) clock: Clock,
     pub(crate) registry: Arc<PeerRegistry<N::HeaderSync>>,
@@ -49,6 +50,7 @@ impl<N: NodeBackend> PeerContext<N> {
             identity,
             members: config.members,
             tunnel: config.tunnel,
+            has_manual_peers: config.has_manual_peers,
             clock,
             addresses,
             downloads: BlockDownloads::new(node.clone(), registry.clone(), queue),

@@ -1,6 +1,7 @@
 //! The peers of a node.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use synod_primitives::PeerId;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +19,9 @@ use crate::net::PeerUrl;
 use crate::outbound::Dialer;
 use crate::registry::{AddPeerError, Origin, PeerRegistry};
 use crate::relay::Relay;
+
+/// How long a configured peer stays disconnected on request (Core: `ThreadOpenAddedConnections` sleeps up to a minute).
+const RECONNECT_DELAY: Duration = Duration::from_secs(60);
 
 /// All peers of a node and what is exchanged with them, composed of parts with one job each.
 pub struct PeerNetwork<N: NodeBackend> {
@@ -50,6 +54,9 @@ impl<N: NodeBackend> PeerNetwork<N> {
         let (context, stop) = (Arc::clone(&self.context), self.stop.clone());
         self.tasks
             .spawn(async move { context.downloads.import_blocks(stop).await });
+        if self.context.has_manual_peers {
+            return;
+        }
         let (dialer, stop) = (Arc::clone(&self.dialer), self.stop.clone());
         self.tasks
             .spawn(async move { dialer.maintain_connections(stop).await });
@@ -66,7 +73,43 @@ impl<N: NodeBackend> PeerNetwork<N> {
     /// # Errors
     /// There are too many peers, or the node is stopping.
     pub fn add(&self, url: PeerUrl) -> Result<PeerId, AddPeerError> {
-        self.dialer.connect(url, Origin::Configured)
+        self.dialer.connect(url, Origin::Configured, Duration::ZERO)
+    }
+
+    /// Connects to a peer now, and not again when the connection ends, unless the peer is also configured.
+    ///
+    /// # Errors
+    /// As [`PeerNetwork::add`].
+    pub fn connect_once(&self, url: PeerUrl) -> Result<PeerId, AddPeerError> {
+        let registry = &self.context.registry;
+        if let Some(waiting) = registry
+            .find_configured(&url)
+            .filter(|peer| !peer.is_connected)
+        {
+            // A new session does not wait for the next attempt.
+            registry.drop_peer(waiting.id);
+            return self.add(url);
+        }
+        self.dialer.connect(url, Origin::Once, Duration::ZERO)
+    }
+
+    /// Ends a connection; returns whether there was one. A configured peer is dialed again after a minute.
+    pub fn disconnect(&self, id: PeerId) -> bool {
+        let registry = &self.context.registry;
+        let mut connections = registry.connections().into_iter();
+        let Some(peer) = connections.find(|peer| peer.id == id) else {
+            return false;
+        };
+        registry.remove(id);
+        if peer.is_configured()
+            && let Some(url) = peer.url
+            && let Err(error) = self
+                .dialer
+                .connect(url, Origin::Configured, RECONNECT_DELAY)
+        {
+            tracing::warn!(%error, "a disconnected peer will not be dialed again");
+        }
+        true
     }
 
     /// Removes a peer for the operator; returns whether it was there. Its URL is not connected to until the

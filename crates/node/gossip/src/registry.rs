@@ -8,6 +8,7 @@ mod connections;
 pub mod eviction;
 mod inbound;
 mod members;
+mod operator;
 mod peer;
 mod peers;
 pub(crate) mod penalty;
@@ -134,12 +135,12 @@ impl<S> PeerRegistry<S> {
         let mut peers = self.lock();
         let mut known = peers.by_id.values_mut();
         if let Some(peer) = known.find(|it| it.state.url.as_ref() == Some(url)) {
-            if origin == Origin::Configured {
+            if origin.is_manual() && !peer.state.is_configured() {
                 peer.state.origin = origin;
             }
             return Ok(Outbound::Existing(peer.state.id));
         }
-        if origin == Origin::Configured {
+        if origin.is_manual() {
             peers.unban(url);
         } else if peers.is_banned(url) {
             return Err(AddPeerError::Banned);

@@ -16,6 +16,8 @@ use crate::config::NodeConfig;
 use crate::peers::{AddressFile, GossipAdapter, load_members};
 use crate::tls::{Certificates, Tunnels};
 
+const AGENT: &str = concat!("synod-node/", env!("CARGO_PKG_VERSION"));
+
 /// All peer sessions, and the file in which their addresses are saved.
 pub(super) struct PeerSessions {
     network: Arc<PeerNetwork<GossipAdapter>>,
@@ -48,6 +50,7 @@ impl PeerSessions {
             clock: clock::now,
             stop: sessions.clone(),
             address_book: address_file.load()?,
+            has_manual_peers: config.has_manual_peers,
             allow_private_addresses: config.allow_private,
             upload_bytes_per_s: config.peer_upload_bytes_per_s,
             salt: u64::from_le_bytes(random()?),
@@ -105,7 +108,7 @@ fn identity(
     NodeIdentity {
         chain_id: HashHex::from_bytes(spec.network_id().0),
         network: spec.name.clone(),
-        agent: concat!("synod-node/", env!("CARGO_PKG_VERSION")).to_owned(),
+        agent: config.agent.as_deref().unwrap_or(AGENT).to_owned(),
         node_id,
         listen_url: Some(announced.unwrap_or_else(|| format!("http://{listen}"))),
     }

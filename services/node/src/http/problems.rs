@@ -169,6 +169,8 @@ synod_service::problems! {
         TooMany = 409 => "too-many-peers",
         /// The peer was dropped again
         Gone = 409 => "peer-gone",
+        /// The peer is already configured
+        Exists = 409 => "peer-exists",
     }
 
     /// Why a route for tests does nothing.

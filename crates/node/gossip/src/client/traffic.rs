@@ -20,6 +20,12 @@ impl Traffic {
         self.sent.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
+    /// Adds the bytes exchanged with another peer.
+    pub(crate) fn include(&self, other: &Self) {
+        self.received.fetch_add(other.received(), Ordering::Relaxed);
+        self.sent.fetch_add(other.sent(), Ordering::Relaxed);
+    }
+
     /// Returns the received bytes.
     #[must_use]
     pub fn received(&self) -> u64 {

@@ -21,7 +21,11 @@ impl<N: NodeBackend> Inbound<N> {
 
     /// Ends the announcement stream of a peer.
     pub fn close_stream(&self, id: PeerId) {
-        self.context.registry.close_stream(id);
+        if self.context.has_manual_peers {
+            self.context.registry.drop_peer(id);
+        } else {
+            self.context.registry.close_stream(id);
+        }
     }
 
     /// Returns the message that keeps a stream alive.

@@ -49,14 +49,19 @@ impl<N: NodeBackend> Dialer<N> {
         }
     }
 
-    /// Starts a session with the peer at `url`, unless there is one.
-    pub(crate) fn connect(&self, url: PeerUrl, origin: Origin) -> Result<PeerId, AddPeerError> {
+    /// Starts a session with the peer at `url` after a delay, unless there is one.
+    pub(crate) fn connect(
+        &self,
+        url: PeerUrl,
+        origin: Origin,
+        delay: Duration,
+    ) -> Result<PeerId, AddPeerError> {
         match self.context.registry.add_outbound(&url, origin)? {
             Outbound::Existing(id) => Ok(id),
             Outbound::New(peer) => {
                 let id = peer.id;
                 let session = Session::new(Arc::clone(&self.context), peer, url);
-                self.tasks.spawn(session.run());
+                self.tasks.spawn(session.run(delay));
                 Ok(id)
             }
         }
@@ -115,7 +120,7 @@ impl<N: NodeBackend> Dialer<N> {
             addresses.book().remove(&url);
             return true;
         }
-        match self.connect(url.clone(), origin) {
+        match self.connect(url.clone(), origin, Duration::ZERO) {
             Ok(_) => true,
             Err(AddPeerError::Banned) => {
                 // Otherwise it would be selected again and again.

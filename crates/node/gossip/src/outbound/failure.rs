@@ -24,6 +24,7 @@ impl<N: NodeBackend> Session<N> {
         // A peer of the address book is replaced by another one.
         let is_over = match origin {
             Some(Origin::Configured) => false,
+            Some(Origin::Once) => is_unreachable,
             Some(Origin::Feeler) | None => true,
             Some(_) => {
                 is_unreachable
@@ -69,7 +70,7 @@ impl<N: NodeBackend> Session<N> {
     fn log_failure(&self, why: &str) {
         let registry = &self.context.registry;
         let state = registry.update(self.peer.id, |state| {
-            let is_new = state.is_configured() && state.logged_error.as_deref() != Some(why);
+            let is_new = state.origin.is_manual() && state.logged_error.as_deref() != Some(why);
             state.last_error = Some(why.to_owned());
             (std::mem::take(&mut state.is_connected), is_new)
         });
@@ -82,6 +83,8 @@ impl<N: NodeBackend> Session<N> {
         });
         if was_connected {
             tracing::info!(peer = %self.url, why, "lost the connection to a peer");
+        } else if self.origin() == Some(Origin::Once) {
+            tracing::warn!(peer = %self.url, why, "cannot connect to a peer");
         } else {
             tracing::warn!(peer = %self.url, why, "cannot connect to a peer; trying again");
         }

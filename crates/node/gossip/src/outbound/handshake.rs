@@ -38,7 +38,8 @@ impl<N: NodeBackend> Session<N> {
         let started = Instant::now();
         let theirs = self.client.handshake(&self.own_handshake()).await?;
         let session = self.check_handshake(&theirs)?;
-        let latency = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let round_trip = started.elapsed();
+        let latency = u64::try_from(round_trip.as_millis()).unwrap_or(u64::MAX);
         let now = self.context.clock.unix_s();
         let best = BlockHash::from_bytes(theirs.best_block_hash.to_internal());
         let height = theirs.height;
@@ -48,7 +49,8 @@ impl<N: NodeBackend> Session<N> {
             state.latency_ms = Some(state.latency_ms.map_or(latency, |it| it.min(latency)));
             state.last_error = None;
             state.logged_error = None;
-            state.handshake = Some(theirs);
+            state.round_trip = Some(round_trip);
+            state.record_handshake(theirs);
             std::mem::replace(&mut state.is_connected, true)
         });
         if was_connected == Some(false) && registry.may_log() {

@@ -80,17 +80,20 @@ impl<N: NodeBackend> Session<N> {
     }
 
     /// Runs the session until the peer is removed.
-    pub(super) async fn run(mut self) {
+    pub(super) async fn run(mut self, delay: Duration) {
         let stop = self.peer.stop.clone();
         tokio::select! {
             () = stop.cancelled() => {}
-            () = self.reconnect() => {}
+            () = self.reconnect(delay) => {}
         }
         self.context.registry.release_requests(self.peer.id);
     }
 
     /// Connects again and again, until the peer is given up.
-    async fn reconnect(&mut self) {
+    async fn reconnect(&mut self, delay: Duration) {
+        if !delay.is_zero() {
+            sleep(delay).await;
+        }
         let mut backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
         loop {
             let started = Instant::now();
@@ -161,6 +164,9 @@ impl<N: NodeBackend> Session<N> {
                 self.handle_message(message).await?;
             }
             self.retry_transactions().await?;
+            if self.context.registry.take_ping(self.peer.id) {
+                return Ok(());
+            }
             let interval = if self.has_new_marks() {
                 MIN_HANDSHAKE_INTERVAL
             } else {

@@ -33,7 +33,7 @@ impl<S> PeerRegistry<S> {
         if let Some(accepted) = &accepted {
             if let Some(peer) = peers.by_id.get_mut(&accepted.id) {
                 peer.state.is_connected = true;
-                peer.state.handshake = Some(theirs);
+                peer.state.record_handshake(theirs);
             }
             peers.link_connections();
         }

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::Handshake;
@@ -19,12 +20,22 @@ use crate::outbox::Outbox;
 pub enum Origin {
     /// The operator added it: it is neither evicted nor dropped for misbehaviour.
     Configured,
+    /// Like `Configured`, but it is dropped when the connection ends.
+    Once,
     /// This node chose it from the address book.
     Automatic,
     /// This node connects once, to learn whether the address works.
     Feeler,
     /// The peer connected to this node.
     Inbound,
+}
+
+impl Origin {
+    /// Returns whether the operator named the peer.
+    #[must_use]
+    pub fn is_manual(self) -> bool {
+        matches!(self, Self::Configured | Self::Once)
+    }
 }
 
 /// The state of a peer.
@@ -44,6 +55,12 @@ pub struct PeerState {
     pub member: Option<MemberId>,
     /// Its latest handshake.
     pub handshake: Option<Handshake>,
+    /// The bytes of all its handshakes.
+    pub handshake_bytes: u64,
+    /// The duration of the latest handshake that this node began.
+    pub round_trip: Option<Duration>,
+    /// Whether the operator has requested a handshake before the next one is due.
+    pub(super) is_ping_requested: bool,
     /// When it last sent something, in seconds since 1970.
     pub last_seen: Option<u64>,
     /// How far its clock was ahead of this node's at its latest handshake, in seconds.
@@ -71,6 +88,16 @@ pub struct PeerState {
 }
 
 impl PeerState {
+    pub(crate) fn record_handshake(&mut self, theirs: Handshake) {
+        let bytes = serde_json::to_vec(&theirs).map_or(0, |json| json.len());
+        if self.is_inbound() {
+            // The client counts responses itself.
+            self.traffic.receive(bytes);
+        }
+        self.handshake_bytes += bytes as u64;
+        self.handshake = Some(theirs);
+    }
+
     /// Returns whether the operator added the peer.
     #[must_use]
     pub fn is_configured(&self) -> bool {
@@ -155,6 +182,9 @@ impl<S> Peer<S> {
             is_connected: false,
             member: None,
             handshake: None,
+            handshake_bytes: 0,
+            round_trip: None,
+            is_ping_requested: false,
             last_seen: None,
             clock_offset_s: None,
             has_unproven_work: false,

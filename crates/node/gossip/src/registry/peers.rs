@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::eviction::{self, Candidate};
 use super::peer::{NewPeer, Origin, Peer, PeerState};
 use crate::bounded_set::BoundedSet;
+use crate::client::Traffic;
 use crate::net::{HostPrefix, NetGroup, PeerUrl};
 
 /// The most peers (Core: 125 connections).
@@ -32,6 +33,8 @@ pub(super) struct Peers<S> {
     pub(super) removed_urls: BoundedSet<PeerUrl>,
     /// The peers that the signed messages of other members come from.
     pub(super) members: Vec<PeerId>,
+    /// The bytes exchanged with peers that are gone.
+    pub(super) past_traffic: Traffic,
     next_id: PeerId,
 }
 
@@ -43,6 +46,7 @@ impl<S> Default for Peers<S> {
             discouraged_hosts: BoundedSet::default(),
             removed_urls: BoundedSet::default(),
             members: Vec::new(),
+            past_traffic: Traffic::default(),
             next_id: PeerId(0),
         }
     }
@@ -84,6 +88,7 @@ impl<S> Peers<S> {
         let peer = self.by_id.remove(&id);
         if let Some(peer) = &peer {
             peer.stop();
+            self.past_traffic.include(&peer.state.traffic);
         }
         peer.is_some()
     }

@@ -39,7 +39,7 @@ impl<S> PeerRegistry<S> {
         let state = &mut peer.state;
         state.misbehavior = state.misbehavior.saturating_add(points);
         state.last_error = Some(why.to_owned());
-        if state.misbehavior < penalty::LIMIT || state.is_configured() {
+        if state.misbehavior < penalty::LIMIT || state.origin.is_manual() {
             return;
         }
         let (url, address) = (state.url.clone(), state.address);
