@@ -43,11 +43,11 @@ async fn serve_and_publish(
     let shutdown = shutdown.child();
     let context = Arc::new(Context::new(&config, &shutdown)?);
     let mut publisher = config.zmq_state.publisher(&config.node, config.zmq).await?;
-    let stop = shutdown.clone();
+    let (stop, position) = (shutdown.clone(), context.zmq_position.clone());
     let publishing = async move {
         tokio::select! {
-                never = publisher.run() => match never {},
-                () = stop.stopping() => {}
+            never = publisher.run(&position) => match never {},
+            () = stop.stopping() => {}
         }
         // The next run may start before this one has answered its last call.
         drop(publisher);

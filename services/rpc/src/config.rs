@@ -10,6 +10,10 @@ use crate::{Credential, IpNet, WalletSettings, ZmqEndpoint, ZmqState};
 
 /// Bitcoin Core's RPC port in regtest.
 pub const RPC_PORT: u16 = 18443;
+/// Bitcoin Core's P2P port in regtest.
+pub const PEER_PORT: u16 = 18444;
+/// The name and version in `subversion`, from which clients choose their calls.
+pub const USER_AGENT: &str = "Satoshi:28.1.0";
 /// Bitcoin Core's default for `-rpcservertimeout`.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -25,6 +29,8 @@ pub struct Config {
     /// The control API of `synod up`, which sets the clock of all nodes, and seals blocks where the engine
     /// has no proof of work.
     pub control: Option<ControlClient>,
+    /// The user agent (BIP14) that `getnetworkinfo` reports.
+    pub subversion: String,
     /// The accepted users, besides the cookie.
     pub credentials: Vec<Credential>,
     /// The file that holds a new cookie while the service runs.
@@ -52,6 +58,7 @@ impl Config {
             wallet: None,
             wallet_settings: WalletSettings::default(),
             control: None,
+            subversion: format!("/{USER_AGENT}/"),
             credentials: Vec::new(),
             cookie_file: None,
             zmq: Vec::new(),

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
+use tokio::sync::watch;
 
 use crate::methods::FilterHeaders;
 use crate::{Config, IpNet, WalletSettings, ZmqTopic};
@@ -17,6 +18,9 @@ pub(crate) struct Context {
     pub(crate) control: Option<ControlClient>,
     /// What is published where.
     pub(crate) zmq: Vec<(ZmqTopic, SocketAddr)>,
+    /// The id of the last of the node's events that ZMQ has handled.
+    pub(crate) zmq_position: watch::Sender<u64>,
+    pub(crate) subversion: String,
     /// The signal that `stop` fires.
     pub(crate) on_stop: Shutdown,
     pub(crate) started: Instant,
@@ -37,6 +41,8 @@ impl Context {
             wallet_settings: config.wallet_settings.clone(),
             control: config.control.clone(),
             zmq,
+            zmq_position: watch::Sender::new(0),
+            subversion: config.subversion.clone(),
             on_stop: config.on_stop.as_ref().unwrap_or(shutdown).clone(),
             started: Instant::now(),
             filter_headers: FilterHeaders::default(),

@@ -16,6 +16,7 @@ mod context;
 mod descriptor;
 mod envelope;
 mod error;
+mod host;
 mod http;
 mod json;
 mod methods;
@@ -29,8 +30,9 @@ mod zmq;
 
 pub use app::run;
 pub use auth::{Credential, CredentialError};
-pub use config::{Config, RPC_PORT};
+pub use config::{Config, PEER_PORT, RPC_PORT, USER_AGENT};
 pub use error::ServiceError;
+pub use host::{host_and_port, http_url};
 pub use ipnet::IpNet;
 pub use settings::{Arguments, Settings};
 pub use table::{Method, find_method};

@@ -14,6 +14,7 @@ mod mempool;
 mod mining;
 mod network;
 mod outputs;
+mod peers;
 mod proofs;
 mod psbts;
 mod signatures;
@@ -33,6 +34,7 @@ use self::mempool::*;
 use self::mining::*;
 use self::network::*;
 use self::outputs::*;
+use self::peers::*;
 use self::proofs::*;
 use self::psbts::*;
 use self::signatures::*;
@@ -87,6 +89,7 @@ pub(crate) const CONTROL: &[Method] = &[
     method!(help, [text("command").optional()], "Lists all methods, or describes one."),
     method!(setmocktime, [json("timestamp")], "Stops the clock at a Unix time; 0 lets it run again."),
     method!(stop, [json("wait").optional()], "Requests a graceful shutdown."),
+    method!(syncwithvalidationinterfacequeue, [], "Waits until all earlier blocks and transactions are published by ZMQ."),
     method!(uptime, [], "Returns the seconds since the service started."),
 ];
 
@@ -109,8 +112,15 @@ pub(crate) const MINING: &[Method] = &[
 
 #[rustfmt::skip]
 pub(crate) const NETWORK: &[Method] = &[
+    method!(addnode, [text("node"), text("command"), json("v2transport").optional()],
+        "Connects to another Synod node at HOST:PORT. The command is add (also reconnect), remove (stop reconnecting) or onetry."),
+    method!(disconnectnode, [text("address").optional(), json("nodeid").optional()], "Disconnects a peer, given by its address or its id."),
+    method!(getaddednodeinfo, [text("node").optional()], "Returns the added peers, and whether they are connected."),
+    method!(getconnectioncount, [], "Returns the number of connections."),
+    method!(getnettotals, [], "Returns the bytes exchanged with peers since the start."),
     method!(getnetworkinfo, [], "Returns the version, the number of peers and the relay fees."),
     method!(getpeerinfo, [], "Returns the connected peers."),
+    method!(ping, [], "Measures the round trip to each outbound peer, for pingtime in getpeerinfo."),
 ];
 
 #[rustfmt::skip]

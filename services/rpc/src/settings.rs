@@ -162,7 +162,7 @@ pub struct Arguments {
     /// The node's base URL [default: http://127.0.0.1:9330]
     #[arg(long, value_name = "URL")]
     node: Option<String>,
-    /// The file with the node's token, which getnetworkinfo, getpeerinfo, prioritisetransaction and
+    /// The file with the node's token, which the network methods, prioritisetransaction and
     /// scantxoutset need
     #[arg(long, value_name = "FILE")]
     node_token_file: Option<PathBuf>,

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use synod_api::node::{EventKind, Topic};
 use synod_api::{HashHex, NodeClient};
 use tokio::net::TcpListener;
-use tokio::sync::{Mutex, OwnedMappedMutexGuard, OwnedMutexGuard};
+use tokio::sync::{Mutex, OwnedMappedMutexGuard, OwnedMutexGuard, watch};
 
 use crate::ServiceError;
 use crate::error::{Found, Result};
@@ -130,7 +130,8 @@ impl Publisher {
         })
     }
 
-    pub(crate) async fn run(&mut self) -> Infallible {
+    /// Publishes events, and reports the id of each to `handled`.
+    pub(crate) async fn run(&mut self, handled: &watch::Sender<u64>) -> Infallible {
         if self.sockets.is_empty() {
             return std::future::pending().await;
         }
@@ -142,13 +143,14 @@ impl Publisher {
             self.start = position(&self.node).await.ok();
         };
         self.height = height;
-        let topics = [Topic::Blocks, Topic::Transactions];
-        let mut events = self.node.events(&topics, Some(event_id));
+        handled.send_replace(event_id);
+        let mut events = self.node.events(&Topic::ALL, Some(event_id));
         loop {
             match events.next().await {
                 Ok(event) => {
                     self.publish_with_retries(&event.kind).await;
                     self.start = Some((event.id, self.height));
+                    handled.send_replace(event.id);
                 }
                 Err(error) => {
                     tracing::debug!(%error, "cannot read the node's events");

@@ -11,10 +11,10 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use reqwest::{StatusCode, Url};
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use synod_rpc::RPC_PORT;
+use synod_rpc::{RPC_PORT, host_and_port, http_url};
 use tokio::time::{Instant, sleep};
 
-use super::options::{Options, Source, host_and_port, http_url};
+use super::options::{Options, Source};
 use super::print_about;
 use arguments::{indent, parameters};
 

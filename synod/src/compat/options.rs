@@ -247,32 +247,10 @@ fn is_true(value: &str) -> bool {
     value.is_empty() || value.parse::<i64>().is_ok_and(|it| it != 0)
 }
 
-/// Splits `HOST`, `HOST:PORT`, `IPV6` or `[IPV6]:PORT`.
-pub(super) fn host_and_port(text: &str, default_port: u16) -> Result<(&str, u16)> {
-    let has_port = |(host, _): &(&str, &str)| host.ends_with(']') || !host.contains(':');
-    let (host, port) = match text.rsplit_once(':').filter(has_port) {
-        Some((host, port)) => (
-            host,
-            port.parse()
-                .with_context(|| format!("invalid port in {text}"))?,
-        ),
-        None => (text, default_port),
-    };
-    Ok((host.trim_start_matches('[').trim_end_matches(']'), port))
-}
-
-/// Returns the root URL of a host, which may be an IPv6 address.
-pub(super) fn http_url((host, port): (&str, u16)) -> String {
-    if host.contains(':') {
-        format!("http://[{host}]:{port}")
-    } else {
-        format!("http://{host}:{port}")
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use synod_harness::Random;
+    use synod_rpc::host_and_port;
 
     use super::*;
 

@@ -1,10 +1,15 @@
 //! Methods about the service itself.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use crate::call::Call;
 use crate::error::{Code, Result};
 use crate::table::{self, Method};
+
+/// How long `syncwithvalidationinterfacequeue` waits for ZMQ.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn echo(call: Call) -> Result<Value> {
     serde_json::to_value(&call.arguments.values)
@@ -45,10 +50,23 @@ pub(super) async fn help(call: Call) -> Result<Value> {
 
 /// `wait` delays the response by milliseconds; Core's test framework always passes it.
 pub(super) async fn stop(call: Call) -> Result<Value> {
-    let wait = std::time::Duration::from_millis(call.get_or("wait", 0_u32)?.into());
+    let wait = Duration::from_millis(call.get_or("wait", 0_u32)?.into());
     call.context.on_stop.begin();
     tokio::time::sleep(wait).await;
     Ok("Synod stopping".into())
+}
+
+/// Wallets need no wait: each of their methods first catches up with the node.
+pub(super) async fn syncwithvalidationinterfacequeue(call: Call) -> Result<Value> {
+    let newest = call.context.node.newest_event().await?.id;
+    if !call.context.zmq.is_empty() {
+        let mut position = call.context.zmq_position.subscribe();
+        let published = position.wait_for(|id| *id >= newest);
+        if tokio::time::timeout(SYNC_TIMEOUT, published).await.is_err() {
+            return Err(Code::MISC.error("Timed out waiting for ZMQ notifications"));
+        }
+    }
+    Ok(Value::Null)
 }
 
 pub(super) async fn uptime(call: Call) -> Result<Value> {

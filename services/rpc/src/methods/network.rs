@@ -1,23 +1,17 @@
 //! The node's version and peers.
 
+use std::time::UNIX_EPOCH;
+
 use serde_json::{Value, json};
-use synod_api::NodeClient;
-use synod_api::node::{PeerBody, PeerDirection};
+use synod_api::node::PeerDirection;
 
 use crate::amount::btc;
 use crate::call::Call;
 use crate::error::Result;
 use crate::render::without_nulls;
 
-/// The release of Bitcoin Core whose interface this is. Clients choose their calls by both.
+/// The release of Bitcoin Core whose interface this is. Clients choose their calls by it.
 const VERSION: u32 = 280_100;
-const SUBVERSION: &str = "/Satoshi:28.1.0/";
-
-async fn connected_peers(node: &NodeClient) -> Result<Vec<PeerBody>> {
-    let mut peers = node.peers().await?;
-    peers.retain(|it| it.is_connected);
-    Ok(peers)
-}
 
 /// Returns the service bits and their names, for a node that has all blocks or only recent ones.
 fn services(is_pruned: bool) -> (&'static str, &'static [&'static str]) {
@@ -35,11 +29,12 @@ pub(super) async fn getnetworkinfo(call: Call) -> Result<Value> {
     let node = &call.context.node;
     let (chain, mempool, status) =
         tokio::try_join!(node.chain(), node.mempool(), node.node_status())?;
-    let peers = connected_peers(node).await?;
+    let peers = node.connections().await?.items;
     let outbound = || {
         peers
             .iter()
-            .filter(|it| it.direction == PeerDirection::Outbound)
+            .map(|connection| &connection.peer)
+            .filter(|peer| peer.direction == PeerDirection::Outbound)
     };
     let mut offsets: Vec<_> = outbound().filter_map(|it| it.clock_offset_s).collect();
     offsets.sort_unstable();
@@ -52,7 +47,7 @@ pub(super) async fn getnetworkinfo(call: Call) -> Result<Value> {
     let (bits, names) = services(chain.pruned);
     Ok(json!({
         "version": VERSION,
-        "subversion": SUBVERSION,
+        "subversion": call.context.subversion,
         "protocolversion": synod_api::p2p::PROTOCOL_VERSION,
         "localservices": bits,
         "localservicesnames": names,
@@ -70,27 +65,52 @@ pub(super) async fn getnetworkinfo(call: Call) -> Result<Value> {
     }))
 }
 
+pub(super) async fn getconnectioncount(call: Call) -> Result<Value> {
+    Ok(call.context.node.connections().await?.items.len().into())
+}
+
+pub(super) async fn getnettotals(call: Call) -> Result<Value> {
+    let connections = call.context.node.connections().await?;
+    Ok(json!({
+        "totalbytesrecv": connections.bytes_received,
+        "totalbytessent": connections.bytes_sent,
+        // As in Core, `setmocktime` does not apply.
+        "timemillis": UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64,
+        // Core's values for a node without a daily upload target.
+        "uploadtarget": {
+            "timeframe": 86_400, "target": 0, "target_reached": false, "serve_historical_blocks": true,
+            "bytes_left_in_cycle": 0, "time_left_in_cycle": 0,
+        },
+    }))
+}
+
 /// Fields that describe Bitcoin's peer-to-peer protocol are left out.
 pub(super) async fn getpeerinfo(call: Call) -> Result<Value> {
-    let peers = connected_peers(&call.context.node).await?;
-    let shown = peers.iter().map(|peer| {
+    let peers = call.context.node.connections().await?.items;
+    let shown = peers.iter().map(|connection| {
+        let peer = &connection.peer;
         let is_inbound = peer.direction == PeerDirection::Inbound;
-        let address = peer.url.as_deref().and_then(|it| it.split('/').nth(2));
         let (bits, names) = services(peer.prune_height.is_some());
         without_nulls(json!({
             "id": peer.id,
-            "addr": address.unwrap_or_default(),
+            "addr": connection.address,
             "services": bits,
             "servicesnames": names,
             "lastrecv": peer.last_seen,
             "bytessent": peer.bytes_sent,
             "bytesrecv": peer.bytes_received,
             "timeoffset": peer.clock_offset_s,
-            "pingtime": peer.latency_ms.map(|it| it as f64 / 1000.0),
+            "pingtime": connection.round_trip_s,
+            // The repeated handshake is this protocol's ping and pong.
+            "bytesrecv_per_msg": {
+                "pong": connection.handshake_bytes_received,
+                "*other*": peer.bytes_received.saturating_sub(connection.handshake_bytes_received),
+            },
+            "version": synod_api::p2p::PROTOCOL_VERSION,
             "subver": peer.agent,
             "inbound": is_inbound,
             "synced_blocks": peer.height,
-            "connection_type": match (is_inbound, peer.is_configured) {
+            "connection_type": match (is_inbound, connection.is_manual) {
                 (true, _) => "inbound",
                 (false, true) => "manual",
                 (false, false) => "outbound-full-relay",

@@ -103,7 +103,11 @@ async fn every_method_that_help_lists_responds() {
     for usage in usages.into_iter().filter(|it| !it.starts_with("stop")) {
         let mut words = usage.split(' ').filter(|it| !["(", ")"].contains(it));
         let method = words.next().expect("a name");
-        let params: Vec<_> = words.map(|_| Value::Null).collect();
+        let mut params: Vec<_> = words.map(|_| Value::Null).collect();
+        if method == "disconnectnode" {
+            // Without an address or id, Core responds with -32602 too.
+            params[1] = json!(0);
+        }
         let request = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params });
         let (status, text) = rpc.post("/", request).await;
         assert!(

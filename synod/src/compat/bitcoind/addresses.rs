@@ -4,13 +4,10 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _};
 
 use anyhow::{Context as _, Result, bail};
-use synod_rpc::{IpNet, RPC_PORT, ZmqEndpoint, ZmqTopic};
+use synod_rpc::{IpNet, PEER_PORT, RPC_PORT, ZmqEndpoint, ZmqTopic, host_and_port};
 use synod_service::bind;
 
-use crate::compat::options::{Options, host_and_port};
-
-/// Bitcoin Core's P2P port in regtest.
-pub(super) const PEER_PORT: u16 = 18444;
+use crate::compat::options::Options;
 
 /// As in Core, `-rpcbind` applies only together with `-rpcallowip`.
 pub(super) fn rpc_address(options: &Options) -> Result<SocketAddr> {

@@ -12,7 +12,7 @@ const APPLIED: &str = "\
     limitancestorcount limitancestorsize limitdescendantcount limitdescendantsize listen maxmempool maxtxfee mempoolexpiry \
     mempoolfullrbf minrelaytxfee mintxfee mocktime paytxfee permitbaremultisig pid port printtoconsole regtest rpcallowip \
     rpcauth rpcbind rpccookiefile rpcpassword rpcport rpcservertimeout rpcuser signet stopatheight testactivationheight \
-    testnet testnet4 txconfirmtarget wallet walletrbf zmqpubhashblock zmqpubhashtx zmqpubrawblock zmqpubrawtx";
+    testnet testnet4 txconfirmtarget uacomment wallet walletrbf zmqpubhashblock zmqpubhashtx zmqpubrawblock zmqpubrawtx";
 
 /// Options that change no result: what is always on, tuning, the log's format, and policy towards Bitcoin's P2P network,
 /// which this program never joins.
@@ -34,7 +34,7 @@ const UNSUPPORTED: &str = "\
     alertnotify asmap avoidpartialspends blockmaxweight blockmintxfee blocknotify blocksdir blocksonly blockversion \
     capturemessages coinstatsindex consolidatefeerate discardfee fastprune i2psam loadblock maxapsfee maxtipage \
     minimumchainwork onion proxy prune reindex reindex-chainstate rest rpccookieperms rpcwhitelist rpcwhitelistdefault \
-    seednode shutdownnotify signer startupnotify stopafterblockimport test torcontrol torpassword uacomment vbparams \
+    seednode shutdownnotify signer startupnotify stopafterblockimport test torcontrol torpassword vbparams \
     walletdir walletnotify whitebind zmqpubsequence";
 
 /// Marks the process that `-daemon` starts.

@@ -55,6 +55,7 @@ impl Services {
         }
         (config.wallet_settings, config.credentials) = (wallet_settings, credentials);
         (config.allowed_clients, config.zmq) = (Some(allowed_clients), zmq);
+        config.subversion = settings::subversion(options)?;
         config.on_stop = Some(shutdown.clone());
         config
             .allowed_hosts

@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
+use synod_api::p2p::MAX_AGENT;
 use synod_node::{FeeRate, NodeConfig, Policy};
-use synod_rpc::{Credential, WalletSettings};
+use synod_rpc::{Credential, PEER_PORT, USER_AGENT, WalletSettings, host_and_port, http_url};
 use synod_wallet_core::bitcoin::{Amount, Denomination};
 
-use super::addresses::{PEER_PORT, peer_address};
-use crate::compat::options::{Options, host_and_port, http_url};
+use super::addresses::peer_address;
+use crate::compat::options::Options;
 
 pub(super) fn node(options: &Options, data: PathBuf) -> Result<NodeConfig> {
     let mut config = NodeConfig::new(data);
@@ -18,7 +19,12 @@ pub(super) fn node(options: &Options, data: PathBuf) -> Result<NodeConfig> {
     config.stop_at_height = options.parsed("stopatheight")?.filter(|it| *it > 0);
     let activations = options.list("testactivationheight").into_iter();
     config.activation = activations.map(str::to_owned).collect();
+    config.has_manual_peers = true;
+    config.agent = Some(subversion(options)?);
     config.peer_listen = peer_address(options)?;
+    config.announce = config
+        .peer_listen
+        .map(|address| format!("http://{address}"));
     if config.peer_listen.is_some_and(|it| !it.ip().is_loopback()) {
         config.allowed_host = vec!["*".to_owned()];
     }
@@ -34,6 +40,29 @@ pub(super) fn node(options: &Options, data: PathBuf) -> Result<NodeConfig> {
         .check_peers()
         .map_err(|(_, error)| error.context("invalid -connect or -addnode"))?;
     Ok(config)
+}
+
+/// Returns the user agent with the comments of `-uacomment` (BIP14).
+pub(super) fn subversion(options: &Options) -> Result<String> {
+    let comments = options.list("uacomment");
+    if comments.is_empty() {
+        return Ok(format!("/{USER_AGENT}/"));
+    }
+    let is_safe =
+        |character: char| character.is_ascii_alphanumeric() || " .,;-_?@".contains(character);
+    for comment in &comments {
+        ensure!(
+            comment.chars().all(is_safe),
+            "User Agent comment ({comment}) contains unsafe characters."
+        );
+    }
+    let agent = format!("/{USER_AGENT}({})/", comments.join("; "));
+    ensure!(
+        agent.len() <= MAX_AGENT,
+        "Total length of network version string ({}) exceeds maximum length ({MAX_AGENT}). Reduce the number or size of uacomments.",
+        agent.len()
+    );
+    Ok(agent)
 }
 
 fn policy(options: &Options) -> Result<Policy> {
