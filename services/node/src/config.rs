@@ -114,6 +114,9 @@ pub struct NodeConfig {
     /// needs its own; by default it is random.
     #[serde(skip)]
     pub extra_nonce: Option<u64>,
+    /// The header version of mined blocks, in place of the default.
+    #[serde(skip)]
+    pub block_version: Option<i32>,
     /// Set by a program that runs the whole network in one process.
     #[serde(skip)]
     pub dev_control: DevControl,
@@ -216,6 +219,7 @@ impl NodeConfig {
             allowed_origin: Vec::new(),
             dev: false,
             extra_nonce: None,
+            block_version: None,
             dev_control: DevControl::Off,
             idempotency_keys: synod_service::IdempotencyKeys::default(),
             trust_checkpoint: Vec::new(),

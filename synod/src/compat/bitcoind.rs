@@ -1,13 +1,14 @@
 //! `bitcoind`: a node, an explorer, a wallet service and the JSON-RPC service in one process.
 //!
-//! Its files are in `DATADIR/regtest/synod`, so those of Bitcoin Core in the same data directory stay intact. The REST
-//! services listen on free loopback ports, which the log names. Order of a start: options, lock, given ports, node, the other
+//! The REST services listen on free loopback ports, which the log names. Order of a start: options, lock, given ports, node, the other
 //! services, and last the cookie, which clients wait for.
 
 mod addresses;
+mod layout;
 mod names;
 mod services;
 mod settings;
+mod tip_log;
 
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -18,12 +19,13 @@ use std::process::{Command, ExitCode, Stdio};
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
-use synod_service::{DataDir, Shutdown};
+use synod_service::Shutdown;
 use tracing_subscriber::fmt::writer::MakeWriterExt as _;
 
 use super::options::Options;
 use super::{print_about, version};
 use crate::up::detach::leave_terminal;
+use layout::Layout;
 use names::IN_BACKGROUND;
 use services::Services;
 
@@ -51,7 +53,7 @@ pub(super) fn main(words: &[OsString]) -> Result<ExitCode> {
     if (is_on("daemon") || is_on("daemonwait")) && !is_on(IN_BACKGROUND) {
         return start_daemon(words);
     }
-    let data = DataDir::open(&options.network_directory()?.join("synod"))?;
+    let layout = Layout::open(&options.network_directory()?)?;
     let log = options
         .file("debuglogfile", "debug.log")?
         .unwrap_or(NO_FILE.into());
@@ -61,19 +63,21 @@ pub(super) fn main(words: &[OsString]) -> Result<ExitCode> {
     for name in unknown {
         tracing::warn!("Ignoring unknown configuration value {name}");
     }
-    run(&options, &data, &log)?;
+    names::log_missing_features(&options);
+    run(&options, &layout, &log)?;
+    layout.remove_identity();
     tracing::info!("Shutdown: done");
     Ok(ExitCode::SUCCESS)
 }
 
 #[tokio::main]
-async fn run(options: &Options, data: &DataDir, log: &Path) -> Result<()> {
+async fn run(options: &Options, layout: &Layout, log: &Path) -> Result<()> {
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;
     let pid_file = options.file("pid", "bitcoind.pid")?;
     let mut services = Services::new();
     let serve = async {
-        services.start(options, data, &shutdown).await?;
+        services.start(options, layout, &shutdown).await?;
         if let Some(file) = &pid_file {
             let written = fs::write(file, format!("{}\n", std::process::id()));
             written.with_context(|| format!("cannot write {}", file.display()))?;
@@ -136,7 +140,7 @@ fn start_logging(options: &Options, path: &Path) -> Result<()> {
         .with_env_filter(if is_debug {
             "info"
         } else {
-            "warn,synod::compat=info"
+            "warn,synod::compat=info,synod_rpc::methods=info"
         })
         .with_writer(Arc::new(file).and(io::stdout.with_filter(move |_| is_printed)));
     logger.try_init().map_err(|error| anyhow!(error))

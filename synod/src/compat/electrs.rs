@@ -11,7 +11,7 @@ use clap::{ArgAction, Parser};
 use serde_json::{Value, json};
 use synod_explorer::{ExplorerConfig, Listeners};
 use synod_service::logging::{self, LogFormat};
-use synod_service::{Shutdown, bind};
+use synod_service::{Shutdown, WebOrigin, bind};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// How long `bitcoind` may take to name its node.
@@ -48,6 +48,12 @@ struct Arguments {
     /// Listen address for /metrics and the explorer's pages [default: a free port of 127.0.0.1].
     #[arg(long, value_name = "ADDR")]
     monitoring_addr: Option<SocketAddr>,
+    /// The origin whose pages may read the Esplora API, or * for any.
+    #[arg(long, value_name = "ORIGIN", default_value = "*")]
+    cors: String,
+    /// No effect: log lines always have a timestamp.
+    #[arg(long = "timestamp")]
+    _timestamp: bool,
     /// Log more; repeatable.
     #[arg(short, long, action = ArgAction::Count)]
     verbose: u8,
@@ -76,6 +82,8 @@ async fn run(arguments: Arguments) -> Result<()> {
         "warn"
     };
     logging::init(LogFormat::Text, level)?;
+    let origin = (arguments.cors != "*").then(|| arguments.cors.parse::<WebOrigin>());
+    let origin = origin.transpose().context("invalid --cors")?;
     let node = find_node(&arguments).await?;
     let listeners = listen(&arguments).await?;
     tracing::info!(node, "starting Synod's explorer in place of electrs");
@@ -92,6 +100,8 @@ async fn run(arguments: Arguments) -> Result<()> {
     let mut config = ExplorerConfig::new(node, arguments.db_dir.join(arguments.network));
     config.esplora_waits_for_index = true;
     config.is_editable = Some(false);
+    config.access.is_publicly_readable = origin.is_none();
+    config.access.allowed_origins.extend(origin);
     // The crate `electrsd` listens on 0.0.0.0, and its users send that address as the host.
     let hosts = [arguments.http_addr, arguments.monitoring_addr].into_iter();
     config.access.allowed_hosts = hosts.flatten().map(|it| it.ip().to_string()).collect();

@@ -32,8 +32,7 @@ impl Node {
             // While witnesses are not in force a block with one could not commit to it.
             Arc::default()
         };
-        let clock = u32::try_from(now).unwrap_or(u32::MAX);
-        BlockTemplate::new(self.template_parts(payout, clock, chosen))
+        self.build_template(payout, chosen, now)
     }
 
     /// Builds a template on the tip with exactly these transactions, which are not validated. The coinbase pays
@@ -46,8 +45,24 @@ impl Node {
         now: u64,
     ) -> BlockTemplate {
         let chosen = Arc::new(ChosenTransactions::given(transactions));
+        self.build_template(payout, chosen, now)
+    }
+
+    /// Sets the header version of templates, to test forks.
+    pub fn set_block_version(&mut self, version: i32) {
+        self.block_version = version;
+    }
+
+    fn build_template(
+        &self,
+        payout: Script,
+        chosen: Arc<ChosenTransactions>,
+        now: u64,
+    ) -> BlockTemplate {
         let clock = u32::try_from(now).unwrap_or(u32::MAX);
-        BlockTemplate::new(self.template_parts(payout, clock, chosen))
+        let mut template = BlockTemplate::new(self.template_parts(payout, clock, chosen));
+        template.version = self.block_version;
+        template
     }
 
     fn has_segwit(&self, height: Height) -> bool {

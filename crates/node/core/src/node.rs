@@ -16,6 +16,7 @@ use crate::event::Event;
 use crate::mempool_sync::Cause;
 use crate::mining::LastTemplate;
 use crate::prepared::PreparedBlock;
+use crate::template::BLOCK_VERSION;
 use crate::unadmitted::{SharedUnadmitted, UnadmittedTransactions};
 use crate::verdict::{Accepted, NodeError, Refusal};
 
@@ -39,6 +40,7 @@ pub struct Node {
     pub(crate) unadmitted: SharedUnadmitted,
     /// For all who mine on the same mempool.
     pub(crate) last_template: Mutex<LastTemplate>,
+    pub(crate) block_version: i32,
     pub(crate) events: Vec<Event>,
 }
 
@@ -79,6 +81,7 @@ impl Node {
             unadmitted: Arc::new(RwLock::new(UnadmittedTransactions::new(
                 OrphanLimits::default(),
             ))),
+            block_version: BLOCK_VERSION,
             events: Vec::new(),
         };
         node.chain.check_trust_at_start(now)?;

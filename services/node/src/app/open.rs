@@ -72,6 +72,9 @@ pub fn open(config: &NodeConfig) -> ServiceFuture<'_, Result<OpenedNode>> {
 async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     let spec = config.spec()?;
     let (mut node, reader, maintenance) = open_node(config, &spec).await?;
+    if let Some(version) = config.block_version {
+        node.set_block_version(version);
+    }
     // `report_missed_blocks` derives the events of the time before the start from the event log.
     drop(node.take_events());
     let (event_log, past) =

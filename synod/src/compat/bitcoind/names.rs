@@ -7,23 +7,28 @@ use crate::compat::options::{Options, Source};
 
 /// Options that have their effect.
 const APPLIED: &str = "\
-    acceptnonstdtxn addnode addresstype bind bytespersigop chain changetype conf connect daemon daemonwait datacarrier \
+    acceptnonstdtxn addnode addresstype bind blockversion bytespersigop chain changetype conf connect daemon daemonwait datacarrier \
     datacarriersize datadir debug debuglogfile disablewallet dustrelayfee fallbackfee includeconf incrementalrelayfee \
     limitancestorcount limitancestorsize limitdescendantcount limitdescendantsize listen maxmempool maxtxfee mempoolexpiry \
-    mempoolfullrbf minrelaytxfee mintxfee mocktime paytxfee permitbaremultisig pid port printtoconsole regtest rpcallowip \
+    mempoolfullrbf minrelaytxfee mintxfee mocktime paytxfee permitbaremultisig pid port printtoconsole regtest rest rpcallowip \
     rpcauth rpcbind rpccookiefile rpcpassword rpcport rpcservertimeout rpcuser signet stopatheight testactivationheight \
     testnet testnet4 txconfirmtarget uacomment wallet walletrbf zmqpubhashblock zmqpubhashtx zmqpubrawblock zmqpubrawtx";
 
-/// Options that change no result: what is always on, tuning, the log's format, and policy towards Bitcoin's P2P network,
-/// which this program never joins.
+/// Options that change no result: what is always on, tuning, and the log's format.
 const HARMLESS: &str = "\
     allowignoredconf assumevalid bantime blockfilterindex checkaddrman checkblockindex checkblocks checklevel checkmempool \
-    checkpoints dbbatchsize dbcache debugexclude deprecatedrpc discover dns dnsseed externalip fixedseeds forcednsseed keypool \
-    listenonion logips loglevel loglevelalways logsourcelocations logthreadnames logtimemicros logtimestamps maxconnections \
-    maxorphantx maxreceivebuffer maxsendbuffer maxsigcachesize maxuploadtarget natpmp onlynet par peerblockfilters \
-    peerbloomfilters peertimeout rpcdoccheck rpcthreads rpcworkqueue server settings shrinkdebugfile timeout txindex \
-    txreconciliation unsafesqlitesync upnp v2transport whitelist whitelistforcerelay whitelistrelay zmqpubhashblockhwm \
-    zmqpubhashtxhwm zmqpubrawblockhwm zmqpubrawtxhwm zmqpubsequencehwm";
+    checkpoints dbbatchsize dbcache debugexclude deprecatedrpc dns keypool logips loglevel loglevelalways logsourcelocations \
+    logthreadnames logtimemicros logtimestamps maxconnections maxorphantx maxreceivebuffer maxsendbuffer maxsigcachesize \
+    par peertimeout printpriority rpcdoccheck rpcthreads rpcworkqueue server settings shrinkdebugfile timeout txindex \
+    unsafesqlitesync zmqpubhashblockhwm zmqpubhashtxhwm zmqpubrawblockhwm zmqpubrawtxhwm zmqpubsequencehwm";
+
+/// Options for Bitcoin's wire protocol. They have no effect, which is logged if they are turned on.
+const WIRE_PROTOCOL: &str = "\
+    discover dnsseed externalip fixedseeds forcednsseed listenonion maxuploadtarget natpmp onlynet peerblockfilters \
+    peerbloomfilters txreconciliation upnp v2transport whitelist whitelistforcerelay whitelistrelay";
+
+/// Options for legacy wallets, which are treated likewise.
+const LEGACY_WALLET: &str = "dblogsize flushwallet privdb swapbdbendian";
 
 /// Options that are always on, and cannot be turned off.
 const ALWAYS_ON: &str =
@@ -31,9 +36,9 @@ const ALWAYS_ON: &str =
 
 /// Options that are accepted only when they are turned off.
 const UNSUPPORTED: &str = "\
-    alertnotify asmap avoidpartialspends blockmaxweight blockmintxfee blocknotify blocksdir blocksonly blockversion \
+    alertnotify asmap avoidpartialspends blockmaxweight blockmintxfee blocknotify blocksdir blocksonly \
     capturemessages coinstatsindex consolidatefeerate discardfee fastprune i2psam loadblock maxapsfee maxtipage \
-    minimumchainwork onion proxy prune reindex reindex-chainstate rest rpccookieperms rpcwhitelist rpcwhitelistdefault \
+    minimumchainwork onion proxy prune reindex reindex-chainstate rpccookieperms rpcwhitelist rpcwhitelistdefault \
     seednode shutdownnotify signer startupnotify stopafterblockimport test torcontrol torpassword vbparams \
     walletdir walletnotify whitebind zmqpubsequence";
 
@@ -49,7 +54,11 @@ pub(super) fn check(options: &Options) -> Result<Vec<String>> {
             options.text(name).is_some_and(|it| it != "0")
         } else if is_in(ALWAYS_ON) {
             options.flag(name) == Some(false)
-        } else if is_in(APPLIED) || is_in(HARMLESS) || name == IN_BACKGROUND {
+        } else if [APPLIED, HARMLESS, WIRE_PROTOCOL, LEGACY_WALLET]
+            .into_iter()
+            .any(is_in)
+            || name == IN_BACKGROUND
+        {
             name == "deprecatedrpc" && options.list(name).contains(&"warnings")
         } else if source == Source::CommandLine {
             bail!("Error parsing command line arguments: Invalid parameter -{name}");
@@ -70,6 +79,27 @@ pub(super) fn check(options: &Options) -> Result<Vec<String>> {
     Ok(unknown)
 }
 
+/// Logs the options that ask for Bitcoin's wire protocol or for legacy wallets.
+pub(super) fn log_missing_features(options: &Options) {
+    let turned_on = |list: &'static str| {
+        list.split(' ')
+            .filter(move |name| options.text(name).is_some_and(|value| value != "0"))
+    };
+    for name in turned_on("addnode bind connect listen port") {
+        tracing::warn!(
+            "-{name} connects only instances of Synod: Bitcoin's wire protocol is not implemented"
+        );
+    }
+    for name in turned_on(WIRE_PROTOCOL) {
+        tracing::warn!("-{name} has no effect: Bitcoin's wire protocol is not implemented");
+    }
+    let creates_legacy = options.list("deprecatedrpc").contains(&"create_bdb");
+    for name in turned_on(LEGACY_WALLET).chain(creates_legacy.then_some("deprecatedrpc=create_bdb"))
+    {
+        tracing::warn!("-{name} has no effect: legacy wallets are not implemented");
+    }
+}
+
 /// Returns the text of `-help`.
 pub(super) fn usage() -> String {
     let lines = |list: &str| {
@@ -80,6 +110,6 @@ pub(super) fn usage() -> String {
     format!(
         "\nUsage: bitcoind -regtest [options]\n\nOptions that work as in Bitcoin Core:\n{}\nOptions that are accepted and change nothing:\n{}",
         lines(APPLIED),
-        lines(HARMLESS)
+        [HARMLESS, WIRE_PROTOCOL, LEGACY_WALLET].map(lines).concat()
     )
 }

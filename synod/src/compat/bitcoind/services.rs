@@ -1,6 +1,7 @@
 //! The services of `bitcoind`, as tasks.
 
 use std::net::Ipv4Addr;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -11,7 +12,8 @@ use synod_service::{DataDir, Shutdown, Token, bind};
 use synod_wallet_service::{self as wallet_service, Wallets};
 use tokio::net::TcpListener;
 
-use super::{addresses, settings};
+use super::layout::Layout;
+use super::{addresses, settings, tip_log};
 use crate::compat::options::Options;
 use crate::up::group::{FirstEnded, Group};
 use crate::up::ready::until_ready;
@@ -34,10 +36,10 @@ impl Services {
     pub(super) async fn start(
         &mut self,
         options: &Options,
-        data: &DataDir,
+        layout: &Layout,
         shutdown: &Shutdown,
     ) -> Result<()> {
-        let node = settings::node(options, data.join("node"))?;
+        let node = settings::node(options, layout.chain.join("node"))?;
         let (wallet_settings, credentials) =
             (settings::wallet(options)?, settings::credentials(options)?);
         let allowed_clients = addresses::rpc_clients(options)?;
@@ -48,14 +50,16 @@ impl Services {
         if let Some(time) = options.parsed("mocktime")?.filter(|it| *it > 0) {
             node.dev_time(Some(time)).await.context("-mocktime")?;
         }
-        let explorer = self.start_explorer(&node, data).await?;
+        let explorer = self.start_explorer(&node, &layout.chain).await?;
         let mut config = synod_rpc::Config::new(node);
         if options.flag("disablewallet") != Some(true) {
+            let data = layout.create_wallets()?;
             config.wallet = Some(self.start_wallets(options, &explorer, data).await?);
         }
         (config.wallet_settings, config.credentials) = (wallet_settings, credentials);
         (config.allowed_clients, config.zmq) = (Some(allowed_clients), zmq);
         config.subversion = settings::subversion(options)?;
+        config.serves_rest = options.flag("rest") == Some(true);
         config.on_stop = Some(shutdown.clone());
         config
             .allowed_hosts
@@ -69,6 +73,10 @@ impl Services {
         if settings::password(options).is_none() {
             config.cookie_file = options.file("rpccookiefile", ".cookie")?;
         }
+        self.start_rpc(config, listener).await
+    }
+
+    async fn start_rpc(&mut self, config: synod_rpc::Config, listener: TcpListener) -> Result<()> {
         let url = format!("http://{}", listener.local_addr()?);
         self.spawn("JSON-RPC service", |stop| async {
             Ok(synod_rpc::run(config, listener, stop).await?)
@@ -86,13 +94,20 @@ impl Services {
             // The node binds it later, and would report a taken port only when it stops.
             drop(bind(address).await.context("cannot listen for peers")?);
         }
-        // The ports of the last run's peers may belong to other instances by now. Usually there is no such file.
-        let _ = std::fs::remove_file(config.data.join("peers.json"));
         let (listener, url) = free_port().await?;
         let node = synod_node::open(&config).await?;
         let client = NodeClient::new(&url)?.with_token(node.token().reveal())?;
         self.spawn("node", |stop| synod_node::run(config, node, listener, stop));
         tracing::info!("Node's REST API on {url}");
+        let last_event_id = client.newest_event().await?.id;
+        let logging = tip_log::run(client.clone(), last_event_id);
+        self.spawn("tip log", |stop| async move {
+            tokio::select! {
+                () = logging => {}
+                () = stop.stopping() => {}
+            }
+            Ok(())
+        });
         Ok(client)
     }
 
@@ -119,10 +134,10 @@ impl Services {
         &mut self,
         options: &Options,
         explorer: &ExplorerClient,
-        data: &DataDir,
+        data: &Path,
     ) -> Result<WalletClient> {
         let (listener, url) = free_port().await?;
-        let mut config = wallet_service::Config::new(data.join("wallets"), data.path().to_owned());
+        let mut config = wallet_service::Config::new(data.join("wallets"), data.to_owned());
         config.explorer = format!("{}/api", explorer.root());
         let token = Token::load_or_create(&data.join(wallet_service::TOKEN_FILE))?;
         let wallets = wallet_service::open_wallets(&config).await?;

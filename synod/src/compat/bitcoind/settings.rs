@@ -15,6 +15,7 @@ pub(super) fn node(options: &Options, data: PathBuf) -> Result<NodeConfig> {
     let mut config = NodeConfig::new(data);
     "regtest".clone_into(&mut config.network);
     config.dev = true;
+    config.block_version = options.parsed("blockversion")?;
     config.policy = Some(policy(options)?);
     config.stop_at_height = options.parsed("stopatheight")?.filter(|it| *it > 0);
     let activations = options.list("testactivationheight").into_iter();

@@ -53,11 +53,21 @@ async fn electrs_serves_the_chain_of_bitcoind_and_repeats_the_tip_on_sigusr1() {
     }
 
     let line = "-vvv --db-dir index --network regtest --cookie-file regtest/.cookie --jsonrpc-import \
-        --daemon-p2p-addr 127.0.0.1:0 --monitoring-addr 127.0.0.1:0 --http-addr 127.0.0.1:0";
+        --daemon-p2p-addr 127.0.0.1:0 --monitoring-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 \
+        --timestamp --cors http://localhost:5000";
     let mut process = Process::spawn(&mut electrs(&folder, line)).expect("electrs starts");
     let esplora = address_of(&mut process, "Esplora").await;
     let height = super::get(&format!("http://{esplora}/blocks/tip/height")).await;
     assert_eq!(height, 30);
+    for (origin, is_allowed) in [
+        ("http://localhost:5000", true),
+        ("http://localhost:5001", false),
+    ] {
+        let request = rpc.http.get(format!("http://{esplora}/blocks/tip/height"));
+        let response = request.header("origin", origin).send().await.expect("sent");
+        let header = response.headers().get("access-control-allow-origin");
+        assert_eq!(header.is_some(), is_allowed, "{origin}");
+    }
 
     rpc.mine().await;
     let connected = TcpStream::connect(address_of(&mut process, "Electrum").await).await;

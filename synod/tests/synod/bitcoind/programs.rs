@@ -53,6 +53,7 @@ fn other_networks_and_options_without_their_effect_are_refused() {
         ("", "", "only regtest"),
         ("-signet", "regtest=1", "only regtest"),
         ("-chain=main", "", "only regtest"),
+        ("-regtest -uacomment=a/b", "", "unsafe characters"),
         ("-regtest -prune=550", "", "-prune"),
         ("-regtest -persistmempool=0", "", "-persistmempool"),
         ("-regtest -frobnicate", "", "Invalid parameter -frobnicate"),
@@ -154,6 +155,24 @@ async fn a_script_drives_a_daemon_that_a_file_configures() {
             && log().contains("unknown configuration value rpcssl")
             && !log().contains("se=cret")
     );
+}
+
+#[tokio::test]
+async fn directories_of_earlier_releases_and_of_core_keep_their_layout() {
+    for existing in ["regtest/synod", "regtest/blocks"] {
+        let folder = Folder::new();
+        std::fs::create_dir_all(folder.file(existing)).expect("created");
+        let (_bitcoind, rpc) = folder.start("").await;
+        rpc.call("createwallet", json!(["shop"])).await;
+        let paths = [
+            "synod/node/node.sqlite",
+            "synod/wallets",
+            "chainstate",
+            "wallets",
+        ];
+        let exist = paths.map(|path| folder.file("regtest").join(path).exists());
+        assert_eq!(exist, [true, true, false, false], "{existing}");
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,60 @@
+//! Where the files are in `DATADIR/regtest`.
+//!
+//! Core's test framework caches a chain by keeping `chainstate`, and expects no other directory but an empty `wallets`.
+//! So the chain is in `chainstate/synod` and wallets are in `wallets/synod`. Earlier releases kept both in `synod`.
+
+use std::fs;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+use synod_service::DataDir;
+
+/// The locked directories of an instance.
+pub(super) struct Layout {
+    /// Holds the directories of the node and the explorer.
+    pub(super) chain: DataDir,
+    wallets: PathBuf,
+}
+
+impl Layout {
+    pub(super) fn open(regtest: &Path) -> Result<Self> {
+        let (single, chain) = (regtest.join("synod"), regtest.join("chainstate/synod"));
+        // Core's own directory stays as it is: a new `wallets` would hide those that Core keeps at the top level.
+        let belongs_to_core = regtest.join("blocks").exists();
+        let (chain, wallets) = if !chain.exists() && (single.exists() || belongs_to_core) {
+            (single.clone(), single)
+        } else {
+            create_private(&regtest.join("wallets"))?;
+            (chain, regtest.join("wallets/synod"))
+        };
+        let layout = Self {
+            chain: DataDir::open(&chain)?,
+            wallets,
+        };
+        layout.remove_identity();
+        Ok(layout)
+    }
+
+    /// Creates the directory of the wallet service.
+    pub(super) fn create_wallets(&self) -> Result<&Path> {
+        create_private(&self.wallets)?;
+        Ok(&self.wallets)
+    }
+
+    /// Removes what copies of the chain must not share. Each start creates these files again.
+    pub(super) fn remove_identity(&self) {
+        for file in ["node/peers.json", "node/token"] {
+            // It is missing after a clean shutdown.
+            let _ = fs::remove_file(self.chain.join(file));
+        }
+    }
+}
+
+fn create_private(path: &Path) -> Result<()> {
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(path)
+        .with_context(|| format!("cannot create the directory {}", path.display()))
+}
