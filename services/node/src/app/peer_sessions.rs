@@ -39,11 +39,12 @@ impl PeerSessions {
         let node_id = NodeIdHex::from_bytes(random()?);
         let sessions = CancellationToken::new();
         let address_file = AddressFile::new(&config.data);
-        let node = GossipAdapter::new(
+        let mut node = GossipAdapter::new(
             opened.chain.clone(),
             opened.reader.clone(),
             opened.stake.state.clone(),
         );
+        node.tolerates_invalid_headers = config.has_manual_peers;
         let network = Arc::new(PeerNetwork::new(PeerNetworkConfig {
             node,
             identity: identity(config, spec, node_id, listen),

@@ -23,6 +23,9 @@ pub struct GossipAdapter {
     chain: ChainHandle,
     reader: Reader,
     stake: StakeState,
+    /// Whether invalid headers are declined without a penalty. Among test nodes, they are usually of a branch that was
+    /// invalidated on only this one.
+    pub(crate) tolerates_invalid_headers: bool,
 }
 
 impl GossipAdapter {
@@ -33,6 +36,7 @@ impl GossipAdapter {
             chain,
             reader,
             stake,
+            tolerates_invalid_headers: false,
         }
     }
 
@@ -71,11 +75,16 @@ impl NodeBackend for GossipAdapter {
         page: Vec<(Header, Bytes)>,
         has_more: bool,
     ) -> HeadersOutcome<HeaderSync> {
+        let is_tolerant = self.tolerates_invalid_headers;
         let answer = self.chain.run(move |node, now| {
             let judged = node
                 .chain_mut()
                 .process_headers(&mut sync, &page, has_more, now);
-            let verdict = judged.as_ref().map_or_else(blame, |_| Verdict::Accepted);
+            let verdict = match &judged {
+                Ok(_) => Verdict::Accepted,
+                Err(_) if is_tolerant => Verdict::Declined,
+                Err(refusal) => blame(refusal),
+            };
             let step = judged.unwrap_or_default();
             Ok(HeadersOutcome {
                 sync,

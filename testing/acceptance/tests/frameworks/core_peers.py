@@ -19,6 +19,7 @@ class PeersTest(BitcoinTestFramework):
     def run_test(self):
         self.each_link_is_one_entry_on_each_side()
         self.a_partition_holds_until_it_is_healed()
+        self.a_link_survives_an_invalidation_on_one_side()
         self.an_added_peer_is_dialed_until_it_is_removed()
         self.connect_dials_only_its_peer()
 
@@ -32,9 +33,6 @@ class PeersTest(BitcoinTestFramework):
             [(peer["addr"], peer["subver"], peer["connection_type"]) for peer in middle.getpeerinfo()],
             [(address(0), "/Satoshi:28.1.0(testnode0)/", "manual"), (address(2), "/Satoshi:28.1.0(testnode2)/", "inbound")],
         )
-        # The periodic handshake, every ten seconds, would not get this far before the timeout.
-        target = 30 * last.getpeerinfo()[0]["bytesrecv_per_msg"]["pong"]
-        self.wait_until(lambda: last.ping() is None and last.getpeerinfo()[0]["bytesrecv_per_msg"]["pong"] > target)
 
     def a_partition_holds_until_it_is_healed(self):
         first, middle, last = self.nodes
@@ -50,6 +48,15 @@ class PeersTest(BitcoinTestFramework):
             self.connect_nodes(2, 1)
             self.sync_blocks(wait=0.05)
             assert_equal(middle.getbestblockhash(), tips[winner])
+
+    def a_link_survives_an_invalidation_on_one_side(self):
+        _, middle, last = self.nodes
+        middle.invalidateblock(middle.getbestblockhash())
+        # Each ping makes `last` offer its branch. The periodic handshakes alone would not reach the target before the timeout.
+        target = last.getpeerinfo()[0]["bytesrecv_per_msg"]["pong"] + 10_000
+        self.wait_until(lambda: last.ping() is None and last.getpeerinfo()[0]["bytesrecv_per_msg"]["pong"] > target)
+        self.generate(middle, 2)
+        assert_equal(self.counts(), [1, 2, 1])
 
     def an_added_peer_is_dialed_until_it_is_removed(self):
         last = self.nodes[2]
