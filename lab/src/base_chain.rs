@@ -14,13 +14,13 @@ use synod_testkit::{
 
 use crate::packet::SentBlock;
 
-/// The moment before the first block, in seconds since 1970.
+/// The Unix time before the first block.
 const START: u32 = 1_800_000_000;
 /// Blocks after which a coinbase of proof of work can be spent.
 const POW_MATURITY: u32 = 100;
-/// The most coins that one transaction makes.
+/// The most outputs of the funding transaction.
 pub(crate) const MAX_COINS: u32 = 3_000;
-/// Satoshis that bond each validator.
+/// The bond of each validator.
 const BOND_SAT: u64 = 5_000_000_000;
 /// The same in a run with stake changes, where one coin pays for many such bonds.
 pub(crate) const SMALL_BOND_SAT: u64 = 12_000;
@@ -35,17 +35,18 @@ pub struct BaseChain {
     pub(crate) blocks: Vec<Arc<SentBlock>>,
     /// When the run begins, in milliseconds since 1970.
     pub(crate) start_ms: u64,
-    /// Makes the coins; payment n pays its output n.
+    /// The funding transaction; payment n spends its output n.
     pub(crate) coins: Option<Transaction>,
     /// Owns the coins; without one anyone can spend them.
     payer: Option<Payer>,
 }
 
 impl BaseChain {
-    /// Prepares a network whose signers have the seeds 1 to `signers`, with so many coins to pay.
+    /// Prepares a network whose signers have the seeds 1 to `signers`, with `coins` spendable
+    /// outputs.
     ///
     /// # Panics
-    /// An engine does not take so many signers.
+    /// The engine does not support that many signers.
     #[must_use]
     pub fn new(engine: &'static EngineKind, signers: u8, coins: u32) -> Self {
         Self::of_spec(spec_with(engine, signers, &SpecOptions::default()), coins)
@@ -109,7 +110,7 @@ impl BaseChain {
         let bonds = seal.map_or(0, |it| it.bonds.len() as u32);
         let mut made = None;
         if coins > 0 {
-            // The coinbase that pays the coins, then what it has to wait for, then the coins.
+            // Mine the funding coinbase, let it mature, then split it into coins.
             builder.make(bonds + 1);
             let coinbase = builder.blocks.last().map(|it| it.transactions()[0].clone());
             builder.make(if is_mined { POW_MATURITY - 1 } else { 0 });
@@ -144,14 +145,13 @@ impl BaseChain {
         }
     }
 
-    /// Returns the transaction that makes the coins: payment n spends its output n, and its key is that of
-    /// [`Payer`].
+    /// Returns the funding transaction. Payment n spends its output n, which belongs to [`Payer`].
     #[must_use]
     pub fn coins(&self) -> Option<&Transaction> {
         self.coins.as_ref()
     }
 
-    /// Builds the payment that spends a coin; `None` when there are not so many.
+    /// Builds the payment that spends a coin; `None` if the index is out of range.
     pub(crate) fn payment(&self, coin: u32) -> Option<Transaction> {
         let coins = self.coins.as_ref().filter(|_| coin < self.payments())?;
         if let Some(payer) = &self.payer {
@@ -278,7 +278,7 @@ fn staked_spec(engine: &EngineKind, settings: String, bonds: Vec<Bond>) -> Chain
     spec.spec()
 }
 
-/// Known members decide on a block when there is something to put into it, else after the block time.
+/// Members decide on a block as soon as a transaction waits, and otherwise after the block time.
 fn members_spec(engine: &EngineKind, signers: u8, options: &SpecOptions) -> ChainSpec {
     let keys = (1..=signers).map(|seed| format!("\"{}\"", hex::encode(member_key(seed).0)));
     let keys: Vec<String> = keys.collect();
@@ -294,7 +294,7 @@ fn members_spec(engine: &EngineKind, signers: u8, options: &SpecOptions) -> Chai
     synod_registry::parse_spec(&text).expect("a chain spec")
 }
 
-/// Finds a block on a node's tip, whose target every other nonce meets, and gives it to the node.
+/// Mines a block on a node's tip and submits it. Half of all nonces meet the target.
 pub(crate) fn mine(node: &mut Node, payout: Script, extra_nonce: u64, now: u64) -> Block {
     let template = node.template(payout, now);
     let target = template.bits.to_target().expect("a target");

@@ -275,7 +275,7 @@ mod tests {
     use super::Case;
 
     #[test]
-    fn a_run_is_written_as_it_is_read() {
+    fn a_run_round_trips_through_its_text() {
         let text = "bft nodes=7 liars=2 seed=17 profile=wan: 2s kill 1; 5s start 1";
         assert_eq!(text.parse::<Case>().expect("a run").to_string(), text);
         assert_eq!("bft byzantine=1".parse::<Case>(), "bft liars=1".parse());
@@ -362,7 +362,7 @@ mod tests {
             let drawn = crate::fault_plans::draw(&case, byzantine);
             case.byzantine = drawn.byzantine;
             case.plan.0 = [drawn.faults, drawn.healing].concat();
-            // Each step is checked alone, so what shrinking leaves of them is accepted too.
+            // Steps are validated independently, so any shrunk plan is valid too.
             assert_eq!(case.to_string().parse::<Case>().err(), None, "{case}");
         }
     }

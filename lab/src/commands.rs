@@ -35,7 +35,8 @@ pub enum CommandError {
     /// A run violated the invariant with this name; the output describes the run.
     #[error("an invariant was violated")]
     Violation(&'static str, Output),
-    /// So many simulated results differ from the published values; the output lists all results.
+    /// The number of simulated results that differ from the published values, and the output with
+    /// all results.
     #[error("{0} of the results differ from the published value by more than their band")]
     OutsideBand(usize, Output),
 }

@@ -28,14 +28,14 @@ const GROWTH_PAYMENTS: u32 = 10;
 /// The sizes that growth is fitted over. Smaller gossip networks are fully connected, and so look quadratic.
 const GROWTH_SIZES: [u8; 4] = [10, 14, 20, 28];
 
-/// A measured value: its median over all runs, and the least and the greatest.
+/// The median, minimum and maximum of a measurement over all runs.
 #[derive(Clone, Copy, PartialEq, Debug, Default, Serialize)]
 pub struct Value {
     /// The median.
     pub median: f64,
-    /// The least.
+    /// The minimum.
     pub least: f64,
-    /// The greatest.
+    /// The maximum.
     pub most: f64,
 }
 
@@ -48,11 +48,11 @@ pub struct Column {
     pub block_time_s: f64,
     /// How many nodes may fail.
     pub survives: Tolerance,
-    /// Milliseconds until half of the payments are in a block, and until 99 of 100 are.
+    /// The 50th and 99th percentiles of the time until a payment is in a block.
     pub in_block_ms: [Value; 2],
     /// The same until they are final; under proof of work, until they have six confirmations.
     pub final_ms: [Value; 2],
-    /// Of a hundred blocks so many were left by a node that had connected them.
+    /// The percentage of connected blocks that were later disconnected.
     pub reverted_percent: Value,
     /// A limit, not a measurement: the payments a second when all blocks are full.
     pub payments_per_s: f64,
@@ -140,7 +140,7 @@ impl Comparison {
         done.into_iter().map(|(_, column)| column).collect()
     }
 
-    /// Lays out what was measured for a terminal.
+    /// Renders the results as a table for the terminal.
     #[must_use]
     pub fn table(&self, columns: &[Column]) -> String {
         table::render(self, columns)
@@ -152,7 +152,7 @@ impl Comparison {
         figures::sections(columns)
     }
 
-    /// Lays out what was measured as a self-contained HTML page, with plots.
+    /// Renders the results as a self-contained HTML page with plots.
     #[must_use]
     pub fn page(&self, columns: &[Column]) -> String {
         html::render(self, columns)
@@ -243,7 +243,7 @@ fn per(total: u64, count: u64) -> f64 {
     total as f64 / count.max(1) as f64
 }
 
-/// Returns in milliseconds what so many of a hundred do not exceed.
+/// Returns a percentile of `times`, in milliseconds.
 fn percentile(mut times: Vec<Micros>, percent: usize) -> f64 {
     times.sort_unstable();
     let rank = (times.len() * percent).div_ceil(100).max(1);

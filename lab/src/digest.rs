@@ -7,7 +7,7 @@ use std::fmt;
 pub struct Digest(u64);
 
 impl Digest {
-    /// Adds something that happened.
+    /// Mixes an event into the digest.
     pub(crate) fn add(&mut self, word: u64) {
         // One round of SplitMix64 on the state and what is added to it.
         let mixed = (self.0 ^ word).wrapping_add(0x9e37_79b9_7f4a_7c15);

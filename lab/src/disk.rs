@@ -12,16 +12,16 @@ use synod_storage::Coin;
 
 use crate::queue::Micros;
 
-/// What is written, and what of it is on the platter.
+/// The written and the durable state of a disk.
 #[derive(Default)]
 struct Contents {
-    /// As the running node reads it.
+    /// The state that the running node reads.
     written: MemoryStorage,
-    /// As it was with the last synced commit.
+    /// The state at the last synced commit.
     synced: MemoryStorage,
     /// Commits since then.
     waiting: Vec<Batch>,
-    /// Whether the power may go: else there is no second copy.
+    /// Whether power cuts are simulated. If not, `synced` is not maintained.
     can_lose_power: bool,
     is_full: bool,
     /// The batch that did not fit, and what the running node reads until it is written.
@@ -32,7 +32,7 @@ struct Contents {
     delay: Micros,
 }
 
-/// A disk; clones are the same one.
+/// A handle to a disk; clones share its contents.
 #[derive(Clone)]
 pub(crate) struct Disk(Arc<Mutex<Contents>>);
 
@@ -48,7 +48,7 @@ impl Disk {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns another disk with all that is written to this one.
+    /// Returns an independent copy of the written state.
     pub(crate) fn copy(&self) -> Self {
         let contents = self.lock();
         Self(Arc::new(Mutex::new(Contents {
@@ -59,7 +59,7 @@ impl Disk {
         })))
     }
 
-    /// Cuts the power: of the commits since the last synced one the first `kept` are there.
+    /// Simulates a power cut that only the first `kept` unsynced commits survive.
     pub(crate) fn cut_power(&self, kept: usize) {
         let mut contents = self.lock();
         if !contents.can_lose_power {
@@ -95,7 +95,7 @@ impl Disk {
         std::mem::take(&mut self.lock().delay)
     }
 
-    /// Returns how many commits a power cut may take.
+    /// Returns the number of unsynced commits.
     pub(crate) fn waiting(&self) -> usize {
         self.lock().waiting.len()
     }

@@ -11,8 +11,8 @@ use crate::race::Race;
 
 /// An attacker gives up when its odds to catch up are below this.
 const HOPELESS: f64 = 0.000_1;
-/// It also gives up after so many blocks of both branches. With half of the power it would win every race, but the
-/// expected length of one is infinite.
+/// The attacker also gives up once both branches total this many blocks. With half of the hash
+/// power it would win every race, but only after an infinite expected time.
 pub(crate) const MAX_RACE_BLOCKS: usize = 1_000;
 
 /// The outcome of attempted double spends.
@@ -28,16 +28,16 @@ pub struct DoubleSpends {
     pub wasted: u64,
     /// Blocks that others had built on, and that were reverted.
     pub reverted: u64,
-    /// The first attempt that succeeded, for people.
+    /// The first successful attempt, as an example for the report.
     pub example: Option<DoubleSpend>,
 }
 
 /// One reverted payment.
 #[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
 pub struct DoubleSpend {
-    /// What the merchant was paid by.
+    /// The transaction that paid the merchant.
     pub paid: String,
-    /// What is on the chain in its place.
+    /// The conflicting transaction that replaced it.
     pub instead: String,
     /// Confirmations that the payment had when it was reverted.
     pub confirmations: usize,
@@ -45,10 +45,11 @@ pub struct DoubleSpend {
     pub branch: usize,
 }
 
-/// Lets an attacker with this share of the power pay merchants who wait for so many confirmations.
+/// Attempts double spends with a share of the hash power, against merchants who wait for
+/// `confirmations`.
 ///
-/// The attacker begins with one block ahead, as Rosenfeld has it, and shows its branch when the merchant has
-/// delivered and the branch is longer.
+/// As in Rosenfeld's model, the attacker starts one block ahead. It publishes its branch once the
+/// merchant has delivered and the branch is longer.
 #[must_use]
 pub fn double_spend(
     base: &Arc<BaseChain>,

@@ -15,13 +15,13 @@ const SECOND: Micros = 1_000_000;
 const END: Micros = 30 * SECOND;
 /// The same in a long run: many rounds of bft, several epochs of pos, enough misses to jail a delegate.
 const LONG_END: Micros = 300 * SECOND;
-/// In one of so many runs all links are slow.
+/// One run in this many has slow links.
 const SLOW_RUNS: u64 = 16;
-/// One of so many runs has Byzantine members, if the engine tolerates them.
+/// One run in this many has Byzantine members, if the engine tolerates them.
 const BYZANTINE_RUNS: u64 = 4;
 /// How long members need to record each other's write counts on a healthy network.
 const INTRODUCTION: Micros = 3 * SECOND;
-/// The most messages of a thousand that are lost.
+/// The highest message loss, per thousand.
 const MAX_LOSS: u64 = 500;
 /// The most faults of a run; each has a few steps.
 const MAX_FAULTS: u64 = 6;
@@ -36,7 +36,8 @@ pub(crate) struct FaultPlan {
     pub(crate) byzantine: u8,
     /// The faults. With any subset of these steps the run still has to make progress.
     pub(crate) faults: Vec<(Micros, Step)>,
-    /// What follows: all but the tolerated number of faulty nodes recover, and then they pay.
+    /// The steps after the faults: all but the tolerated number of faulty nodes recover, and then
+    /// pay.
     pub(crate) healing: Vec<(Micros, Step)>,
 }
 
@@ -120,7 +121,7 @@ struct PlanGenerator {
 }
 
 impl PlanGenerator {
-    /// Draws a time in whole milliseconds, as plans are written.
+    /// Draws a time in whole milliseconds, the resolution of the plan format.
     fn time(&mut self, from: Micros, to: Micros) -> Micros {
         (from + self.random.below(to - from)) / 1_000 * 1_000
     }

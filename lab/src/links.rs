@@ -5,13 +5,13 @@ use std::collections::{BTreeSet, HashMap};
 use crate::queue::Micros;
 use crate::random::Random;
 
-/// Kilometres that light goes in a millisecond in glass fibre.
+/// The speed of light in optical fiber.
 const FIBRE_KM_PER_MS: u64 = 200;
-/// How much longer cables are than the straight way, in hundredths.
+/// The length of a cable as a percentage of the great-circle distance.
 const DETOUR_PERCENT: u64 = 150;
 
-/// Cities on six continents, where many data centres stand, and the great-circle distances
-/// between them in kilometres.
+/// Data center locations on six continents, and the great-circle distances between them in
+/// kilometers.
 const CITIES: [&str; 8] = [
     "Washington",
     "San Francisco",
@@ -36,20 +36,20 @@ const KILOMETRES: [[u64; 8]; 8] = [
 /// The latency and bandwidth between nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Profile {
-    /// In one building: half a millisecond to one and a half, a gigabit a second.
+    /// One building: 0.5 to 1.5 ms, 1 Gbit/s.
     Lan,
-    /// In one region: 20 to 80 milliseconds, 100 megabits a second.
+    /// One region: 20 to 80 ms, 100 Mbit/s.
     Wan,
-    /// In eight cities on six continents: the way through glass fibre, 100 megabits a second.
+    /// Eight cities on six continents: the propagation delay of fiber, 100 Mbit/s.
     World,
-    /// So many microseconds between any two, without end to what goes through.
+    /// A fixed latency in microseconds, with unlimited bandwidth.
     Constant(Micros),
-    /// Any delay between two numbers of microseconds, for each message anew.
+    /// A latency that is drawn from this range for each message, in microseconds.
     Between(Micros, Micros),
 }
 
 impl Profile {
-    /// The profiles that people choose from.
+    /// The profiles that `--profile` accepts.
     pub const NAMED: [(&'static str, Self); 3] = [
         ("lan", Self::Lan),
         ("wan", Self::Wan),
@@ -97,14 +97,14 @@ impl Profile {
 /// The state of all links.
 pub(crate) struct Links {
     pub(crate) profile: Profile,
-    /// Of a thousand messages so many are lost, or come twice.
+    /// The rate of lost and of duplicated messages, per thousand.
     pub(crate) lost: u64,
     pub(crate) repeated: u64,
-    /// Messages between two nodes overtake each other.
+    /// Whether messages on one link may arrive out of order.
     is_reordered: bool,
-    /// What is added to each delay of a node, both ways.
+    /// Extra latency of a node's links, in both directions.
     pub(crate) slow: HashMap<u32, Micros>,
-    /// Nodes hear each other when they have the same number.
+    /// The partition side of each node. Only nodes on the same side are connected.
     pub(crate) sides: Vec<u8>,
     /// Senders and the receivers that they do not reach.
     pub(crate) cut: BTreeSet<(u32, u32)>,
@@ -114,7 +114,7 @@ pub(crate) struct Links {
     pub(crate) delays_leaders: bool,
     /// When the last message between two nodes arrives.
     arrivals: HashMap<(u32, u32), Micros>,
-    /// When a node has sent all that it was given.
+    /// When each node's send queue is empty.
     sent: Vec<Micros>,
 }
 
@@ -139,7 +139,8 @@ impl Links {
         self.sides[from as usize] == self.sides[to as usize] && !self.cut.contains(&(from, to))
     }
 
-    /// Says when something arrives that is sent now: once, never, or twice.
+    /// Returns the arrival times of a message sent now: none if it is lost, two if it is
+    /// duplicated.
     pub(crate) fn arrivals(
         &mut self,
         now: Micros,

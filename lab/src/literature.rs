@@ -23,7 +23,7 @@ const STANDARD_ERRORS: f64 = 3.0;
 /// One run takes as many samples as make the band this share of the published value.
 const BAND_OF_ONE_RUN: f64 = 0.08;
 
-/// A published value and ours.
+/// A published value and the simulated one.
 #[derive(Clone, Debug, Serialize)]
 pub struct Finding {
     /// What was measured.
@@ -32,7 +32,7 @@ pub struct Finding {
     pub source: &'static str,
     /// The published value.
     pub published: f64,
-    /// Ours.
+    /// The simulated value.
     pub ours: f64,
     /// How far they may be apart, in either direction: three standard errors, or zero for a count.
     pub band: f64,
@@ -41,7 +41,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// A count, which no chance influences.
+    /// A deterministic count, which must match exactly.
     pub(crate) fn exact(what: String, source: &'static str, published: f64, ours: f64) -> Self {
         Self {
             what,
@@ -76,7 +76,7 @@ impl Finding {
         }
     }
 
-    /// Returns whether ours is within the band.
+    /// Returns whether the simulated value is within the band.
     #[must_use]
     pub fn agrees(&self) -> bool {
         (self.ours - self.published).abs() <= self.band
@@ -225,12 +225,12 @@ fn meets_fork(network: &mut Network, window: Micros) -> bool {
     is_forked
 }
 
-/// Messages between members until one block is decided, without what they say about it afterwards.
+/// Counts the proposals and votes for one block, without certificates and block announcements.
 fn messages(members: u8) -> Finding {
     // Whole seconds of six blocks, and whole rotations of 4 or 7 proposers: the count begins and ends in one phase.
     const BLOCKS: u32 = 168;
     const WARM_UP_BLOCKS: u32 = 84;
-    // The first byte of what members sign for the protocol; certificates have another one.
+    // The type byte of signed protocol messages; certificates have another.
     const SIGNED: u8 = 1;
     let mut setup = Setup::new(members, 1);
     setup.profile = Profile::Constant(1_000);

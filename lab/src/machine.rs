@@ -20,13 +20,13 @@ use crate::queue::Micros;
 use crate::signing::SimulatedKey;
 use crate::validator::Validator;
 
-/// Who does what the engine asks of a node.
+/// The signer that handles an engine's requests.
 pub(crate) enum Duties {
-    /// Nobody: work is found, not asked for.
+    /// None: the simulator decides when a block is mined.
     Miner,
     /// A validator or delegate.
     Validator(Box<Author>),
-    /// One of the known members.
+    /// A member of a permissioned network.
     Member(MemberDuties),
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct Machine {
     pub(crate) blocked_until: Micros,
     /// `None` while it is down.
     pub(crate) node: Option<Node>,
-    /// What went into its engine since it was started, if anybody wants to know.
+    /// The engine's inputs since the node started, if the run is recorded.
     pub(crate) recording: Option<Recording>,
     pub(crate) duties: Duties,
     pub(crate) validator: Validator,
@@ -57,23 +57,23 @@ pub(crate) struct Machine {
     pub(crate) rival: Option<Box<Author>>,
     /// What it does instead of proposing honestly.
     pub(crate) proposer: Option<ByzantineProposer>,
-    /// It has contradicted itself, or was about to.
+    /// Whether it has equivocated, or tried to.
     pub(crate) has_equivocated: bool,
     pub(crate) neighbours: Vec<u32>,
-    /// What the engine's timers were set to last, with the number of that setting.
+    /// The latest deadline of each engine timer, with its generation number.
     pub(crate) timers: BTreeMap<TimerId, (u64, Timer)>,
-    /// What it tells everybody who connects.
+    /// The engine message that it sends to each new peer.
     pub(crate) greeting: Option<Bytes>,
     /// The peers that it announces no new blocks to.
     pub(crate) skipped: Vec<PeerId>,
-    /// The block whose branch it has asked for last, and when.
+    /// The block whose ancestors it last requested, and when.
     pub(crate) asked: Option<(BlockHash, Micros)>,
     /// The microseconds that its clock is ahead; negative when it is behind.
     pub(crate) clock_ahead: i64,
     pub(crate) is_silent: bool,
-    /// What it keeps back, and for whom; `None` when it sends everything at once.
+    /// Withheld packets and their recipients; `None` if it withholds nothing.
     pub(crate) withheld: Option<Vec<(u32, Packet)>>,
-    /// What it holds for final: the height and the block.
+    /// The height and hash of its last final block.
     pub(crate) last_final: Option<(Height, BlockHash)>,
     /// Payments that it has sent and that are not final.
     pub(crate) open_payments: Vec<u32>,
@@ -129,7 +129,7 @@ impl Machine {
         }
     }
 
-    /// Opens the node on what the disk has.
+    /// Opens the node from its disk.
     pub(crate) fn open(&mut self, base: &BaseChain, now: Millis) {
         let spec = &base.spec;
         let mut engine = engine_of(spec).expect("the spec has all that its engine needs");
@@ -146,7 +146,7 @@ impl Machine {
         self.node = Some(node.expect("memory does not fail"));
     }
 
-    /// From now on it seals a second block for each of its slots, which pays somebody else.
+    /// Makes the node seal a second block, with another payout, in each of its slots.
     pub(crate) fn equivocate(&mut self) {
         if let Duties::Validator(author) = &self.duties {
             let rival = Author::new(author.spec.clone(), &self.keys);
@@ -155,7 +155,7 @@ impl Machine {
         }
     }
 
-    /// Tells the engine who signs for the node.
+    /// Registers the node's signing keys with the engine.
     pub(crate) fn introduce(&mut self, now: Millis) {
         let Some(node) = &mut self.node else { return };
         let told = match &self.duties {
@@ -190,7 +190,7 @@ impl Machine {
         self.node.as_mut().filter(|_| !self.disk.has_failed_write())
     }
 
-    /// Ends the process at once.
+    /// Kills the process without a clean shutdown.
     pub(crate) fn kill(&mut self) {
         self.node = None;
         self.disk.end_process();

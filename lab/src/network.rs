@@ -51,7 +51,7 @@ const MAX_SECONDS_IN_FUTURE: u64 = 7_200;
 /// The time between two handshakes of peers.
 const HANDSHAKE_INTERVAL: Micros = 10_000_000;
 
-/// A network that runs.
+/// A running simulated network.
 pub struct Network {
     base: Arc<BaseChain>,
     setup: Setup,
@@ -61,9 +61,9 @@ pub struct Network {
     now: Micros,
     random: Random,
     payments: Payments,
-    /// All blocks that anybody has.
+    /// Every block that any node has.
     blocks: HashMap<BlockHash, Arc<SentBlock>>,
-    /// The final block of each height, and the first node that held it for final.
+    /// The final block at each height, and the first node that finalized it.
     finals: BTreeMap<Height, (u32, BlockHash)>,
     broken: Vec<Broken>,
     /// The steps of the plan so far, as the timeline shows them; `None` for one that found no leader.
@@ -84,7 +84,7 @@ pub struct Network {
     last_found: Option<(u32, BlockHash)>,
     digest: Digest,
     tracer: Option<Box<Tracer>>,
-    /// All nodes check the same messages.
+    /// Shares signature verification results, since all nodes verify the same messages.
     _verdicts: SharedVerdicts,
 }
 
@@ -199,7 +199,7 @@ impl Network {
         self.now
     }
 
-    /// Returns the true time.
+    /// Returns the simulated time, without any node's clock offset.
     #[must_use]
     pub fn time(&self) -> Millis {
         Millis(self.base.start_ms + self.now / 1000)
@@ -213,12 +213,12 @@ impl Network {
         Millis(time.saturating_add_signed(ahead) / 1000)
     }
 
-    /// Moves the nodes to where messages take another time.
+    /// Changes the latency and bandwidth of all links.
     pub fn set_profile(&mut self, profile: Profile) {
         self.links.profile = profile;
     }
 
-    /// Returns what went wrong so far.
+    /// Returns the invariant violations so far.
     #[must_use]
     pub fn broken(&self) -> &[Broken] {
         &self.broken
@@ -228,7 +228,7 @@ impl Network {
         self.broken.push((self.now, violation));
     }
 
-    /// Gives a node's engine an input from outside.
+    /// Injects an input into a node's engine.
     pub fn input(&mut self, at: u32, input: Input) {
         let now = self.clock(at);
         let Some(node) = self.machines[at as usize].writable_node() else {
@@ -238,7 +238,7 @@ impl Network {
         self.settle(at, None);
     }
 
-    /// Lets the next thing happen; `false` when nothing will.
+    /// Processes the next event; returns `false` if the queue is empty.
     pub fn step(&mut self) -> bool {
         let Some((at, event)) = self.queue.pop() else {
             return false;
@@ -273,12 +273,12 @@ impl Network {
         true
     }
 
-    /// Lets time pass.
+    /// Processes all events up to `end`.
     pub fn run_until(&mut self, end: Micros) {
         self.run_while(end, |_| true);
     }
 
-    /// Lets time pass as long as something holds; says whether it still does at the end.
+    /// Runs until `end` or until the condition fails; returns whether it still holds.
     pub fn run_while(&mut self, end: Micros, mut holds: impl FnMut(&Self) -> bool) -> bool {
         while holds(self) {
             if self.queue.next_at().is_none_or(|it| it > end) {
@@ -290,7 +290,7 @@ impl Network {
         false
     }
 
-    /// Lets time pass until the end of a slot. The run begins with slot 0, in which nobody seals.
+    /// Runs until the end of a slot. A run begins with slot 0, which has no proposer.
     ///
     /// # Panics
     /// The engine has no slots.
@@ -298,7 +298,7 @@ impl Network {
         self.run_until((slot + 1) * self.slot_length() - 1);
     }
 
-    /// Returns the slot that is under way.
+    /// Returns the current slot.
     ///
     /// # Panics
     /// The engine has no slots.
@@ -344,7 +344,7 @@ impl Network {
         self.report()
     }
 
-    /// Reports what the run came to so far.
+    /// Returns the results so far.
     #[must_use]
     pub fn report(&self) -> Report {
         let bootstrap = self.base.blocks.len() as u64;
@@ -363,7 +363,7 @@ impl Network {
         }
     }
 
-    /// Somebody finds a block: each node as often as its share of the power says.
+    /// Mines a block on a node that is drawn in proportion to its hash power.
     fn find_block(&mut self) {
         let wait = self.random.exponential(self.setup.block_time);
         self.queue.add(self.now + wait, Event::BlockFound);
@@ -397,14 +397,14 @@ impl Network {
         finder.unwrap_or(0) as u32
     }
 
-    /// Decodes and checks a new block once for all.
+    /// Decodes and checks a new block, and caches the result for all nodes.
     fn remember(&mut self, block: &Block) -> Arc<SentBlock> {
         let entry = self.blocks.entry(block.hash());
         Arc::clone(entry.or_insert_with(|| Arc::new(SentBlock::new(block))))
     }
 }
 
-/// Connects everybody with everybody, or each node with the next one and with some others.
+/// Builds the topology: a full mesh, or a ring with additional links.
 fn neighbours(count: usize, degree: Option<usize>, random: &mut Random) -> Vec<Vec<u32>> {
     let Some(degree) = degree.filter(|it| it + 1 < count) else {
         let others = |at| (0..count as u32).filter(|it| *it as usize != at).collect();

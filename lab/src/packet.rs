@@ -6,18 +6,18 @@ use bytes::Bytes;
 use synod_node_core::PreparedBlock;
 use synod_primitives::{Block, BlockHash, Transaction};
 
-/// The bytes around each message: what a request over a kept connection takes.
+/// The overhead of each message: an HTTP request on a persistent connection.
 pub(crate) const ENVELOPE_BYTES: u64 = 120;
-/// The bytes that tell a transaction of a block to somebody who has it.
+/// The bytes that identify a transaction in a compact block.
 const KNOWN_TRANSACTION_BYTES: u64 = 2;
 
-/// A block on its way, decoded and checked by itself once for all nodes.
+/// A relayed block. Decoding and context-free checks happen once for all nodes.
 pub(crate) struct SentBlock {
     pub(crate) hash: BlockHash,
     pub(crate) prepared: PreparedBlock,
     /// The bytes of the whole block.
     size: u64,
-    /// The bytes for somebody who has its transactions.
+    /// Its size as a compact block.
     compact_size: u64,
 }
 
@@ -42,11 +42,11 @@ impl SentBlock {
 /// What nodes send each other.
 #[derive(Clone)]
 pub(crate) enum Packet {
-    /// A new block, as peers tell it: its transactions are known.
+    /// A new block, announced as a compact block.
     Block(Arc<SentBlock>),
-    /// The sender lacks what leads to this block, and has these.
+    /// A request for the ancestors of a block, with the sender's locator.
     Ask(BlockHash, Arc<[BlockHash]>),
-    /// The answer: whole blocks, parents first.
+    /// The response: full blocks, parents first.
     Branch(Vec<Arc<SentBlock>>),
     /// A payment.
     Transaction(Arc<Transaction>),
@@ -67,7 +67,7 @@ impl Packet {
             }
     }
 
-    /// Returns a number that tells it from others, for the digest of a run.
+    /// Returns a fingerprint of the packet for the run's digest.
     pub(crate) fn mark(&self) -> u64 {
         let of_hash = |hash: &BlockHash| first_word(hash.as_bytes());
         match self {

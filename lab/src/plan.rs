@@ -20,32 +20,32 @@ pub enum Step {
     Stake(Vec<u32>, StakeStep),
     /// Ends all faults of links and validators; the nodes reconnect.
     Heal,
-    /// The processes end at once.
+    /// Kills the processes.
     Kill(Vec<u32>),
-    /// The power goes: what was not synced may be lost.
+    /// Cuts the power; unsynced writes may be lost.
     CutPower(Vec<u32>),
     /// Writes to the disks of running nodes fail, until they restart or everything is healed.
     FillDisk(Vec<u32>),
-    /// Each synced write blocks the nodes for so many microseconds, until everything is healed.
+    /// Each synced write blocks the nodes for this many microseconds, until everything is healed.
     SlowDisk(Vec<u32>, Micros),
     /// All running nodes receive transactions that fill a block of almost 4 MB.
     FillBlock,
-    /// The nodes start again with what their disks have.
+    /// Restarts the nodes from their disks.
     Start(Vec<u32>),
-    /// So many microseconds are added to all that the nodes send and receive.
+    /// Adds latency, in microseconds, to everything that the nodes send and receive.
     Slow(Vec<u32>, Micros),
     /// The nodes send nothing, but still receive.
     Silence(Vec<u32>),
     /// The nodes delay all that they send, until everything is healed.
     Withhold(Vec<u32>),
-    /// Validators and delegates seal a second block for each of their slots, and show it to some before the first,
-    /// until everything is healed.
+    /// Validators and delegates seal a second block in each of their slots and send it to some
+    /// peers first, until everything is healed.
     Equivocate(Vec<u32>),
-    /// Of a thousand messages so many are lost, and as many come twice.
+    /// Drops this many messages per thousand, and duplicates as many.
     Lose(u64),
-    /// The nodes' clocks are ahead by so many microseconds.
+    /// Sets the nodes' clocks ahead, in microseconds.
     Clock(Vec<u32>, Micros),
-    /// The nodes' clocks are behind by so many microseconds.
+    /// Sets the nodes' clocks back, in microseconds.
     ClockBehind(Vec<u32>, Micros),
     /// Nothing that the first nodes send reaches the second ones, until everything is healed.
     Cut(Vec<u32>, Vec<u32>),
@@ -362,7 +362,7 @@ mod tests {
     use super::{ParsePlanError, Plan, Step};
 
     #[test]
-    fn a_plan_is_written_as_it_is_read() {
+    fn a_plan_round_trips_through_its_text() {
         let text = "2s split 0,1/2; 3500ms kill 1; 4s cut-power 0; 6s start 0,1; 7s slow 2 300ms; \
                     7s fill-disk 1; 7s slow-disk 0,2 300ms; 7s fill-block; \
                     7s silence 1; 7s withhold 2; 7s equivocate 1; 7s lose 5%; 8s clock 1 3600s; 9s heal; \

@@ -2,8 +2,8 @@
 
 use synod_chainspec::EngineKind;
 
-/// Returns the odds that an attacker with this share of the power reverts a payment with so many
-/// confirmations, having found one block before it pays.
+/// Returns the probability that an attacker with this share of the hash power and one premined
+/// block reverts a payment after `confirmations`.
 ///
 /// Rosenfeld, "Analysis of hashrate-based double-spending" (2014), section 4.
 #[must_use]
@@ -27,8 +27,8 @@ pub fn rosenfeld_double_spend(power: f64, confirmations: u32) -> f64 {
     (1.0 - held).max(0.0)
 }
 
-/// Returns the same odds by the formula of Nakamoto's paper (2008, section 11), which takes the number of
-/// blocks that the attacker has found for Poisson distributed.
+/// Returns the same probability by Nakamoto's formula (2008, section 11), which models the
+/// attacker's blocks as Poisson distributed.
 #[must_use]
 pub fn nakamoto_double_spend(power: f64, confirmations: u32) -> f64 {
     let ratio = power / (1.0 - power);
@@ -90,8 +90,8 @@ pub fn byzantine_tolerated(engine: &EngineKind, nodes: u32) -> u32 {
     }
 }
 
-/// Returns the messages by which so many members decide on a block when nothing goes wrong: the proposal to all
-/// others, and two votes of each member to all others.
+/// Returns the messages per block without faults: the proposal, and two votes of each member, to
+/// all others.
 ///
 /// Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus" (2018), algorithm 1.
 #[must_use]

@@ -11,15 +11,15 @@ use crate::plan::Step;
 /// Microseconds since a run began.
 pub type Micros = u64;
 
-/// Something that is going to happen.
+/// A scheduled event.
 pub(crate) enum Event {
-    /// Something arrives at a node.
+    /// A packet arrives at a node.
     Arrival { to: u32, from: u32, packet: Packet },
-    /// A timer that an engine has set is due; only the last setting counts.
+    /// An engine timer fires. It is ignored if the timer was reset since.
     Timer { node: u32, id: TimerId, set: u64 },
     /// A node's slow disk has finished its writes.
     Synced(u32),
-    /// Somebody finds a block.
+    /// A miner finds a block.
     BlockFound,
     /// The next payment is made.
     Payment,
@@ -50,13 +50,13 @@ impl PartialOrd for Entry {
 }
 
 impl Ord for Entry {
-    /// The heap has its greatest entry on top: the earliest, and of those the one that was added first.
+    /// Reversed for the max-heap: earliest time first, then insertion order.
     fn cmp(&self, other: &Self) -> Ordering {
         (other.at, other.number).cmp(&(self.at, self.number))
     }
 }
 
-/// Events by their times; those of the same moment stay in the order in which they were added.
+/// Events ordered by time; simultaneous ones stay in insertion order.
 #[derive(Default)]
 pub(crate) struct Queue {
     entries: BinaryHeap<Entry>,

@@ -22,7 +22,7 @@ pub(crate) const ATTACKER: u8 = 2;
 pub(crate) struct Race {
     pub(crate) public: Node,
     pub(crate) private: Node,
-    /// Blocks since the last common one, as far as the other node has not seen them.
+    /// The blocks since the fork point that the other node has not seen.
     pub(crate) shown: Vec<Block>,
     pub(crate) hidden: Vec<Block>,
     random: Random,
@@ -117,13 +117,13 @@ impl Race {
         }
     }
 
-    /// The attacker shows its first blocks to everybody.
+    /// Publishes the first `count` blocks of the private branch.
     pub(crate) fn show(&mut self, count: usize) {
         let blocks: Vec<Block> = self.hidden.drain(..count).collect();
         submit(&mut self.public, &blocks, self.now);
     }
 
-    /// The attacker sees the blocks of all others, and follows them where they are more.
+    /// Delivers the public blocks to the attacker, who switches to them if their chain is longer.
     pub(crate) fn look(&mut self) {
         submit(&mut self.private, &self.shown, self.now);
         self.shown.clear();
@@ -139,7 +139,7 @@ impl Race {
         offered.expect("memory does not fail");
     }
 
-    /// Returns the odds that the attacker ever gains one block on all others.
+    /// Returns the probability that the attacker ever makes up a deficit of one block.
     pub(crate) fn odds_to_gain(&self) -> f64 {
         (self.power / (1.0 - self.power)).min(1.0)
     }

@@ -11,12 +11,12 @@ impl Random {
     /// Starts the stream of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        // Small seeds that follow each other must not give streams that do.
+        // Consecutive seeds must not give correlated streams.
         let mut random = Self(seed);
         Self(random.next_u64())
     }
 
-    /// Returns any number.
+    /// Returns a uniformly distributed number.
     pub fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -30,7 +30,7 @@ impl Random {
         (wide >> 64) as u64
     }
 
-    /// Returns a place among so many.
+    /// Returns an index below `count`.
     pub fn index(&mut self, count: usize) -> usize {
         self.below(count as u64) as usize
     }
@@ -40,10 +40,10 @@ impl Random {
         (self.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// Draws how long it takes until something happens that happens every `mean` on average, at any moment
-    /// with the same chance.
+    /// Draws from the exponential distribution with this mean.
     ///
-    /// Correctness: the logarithm of the standard library may differ from machine to machine, this one does not.
+    /// Correctness: it avoids the standard library's logarithm, whose results may differ between
+    /// machines.
     pub fn exponential(&mut self, mean: u64) -> u64 {
         let waited = -libm::log(1.0 - self.fraction()) * mean as f64;
         waited as u64
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_have_the_mean_that_was_asked_for() {
+    fn exponential_samples_have_the_requested_mean() {
         let mut random = Random::new(7);
         let sum: u64 = (0..100_000).map(|_| random.exponential(1_000)).sum();
         // The standard error of this mean is 3.2.

@@ -10,7 +10,7 @@ use crate::packet::Packet;
 use crate::queue::Micros;
 use crate::violation::Broken;
 
-/// Confirmations that stand for finality where there is none.
+/// The confirmations that count as final under proof of work.
 pub const CONFIRMATIONS: u32 = 6;
 
 /// A payment as the node that sent it sees it.
@@ -34,18 +34,18 @@ pub(crate) struct Payments {
     pub(crate) by_txid: HashMap<Txid, u32>,
 }
 
-/// What was sent over the wires.
+/// Counts of the messages and bytes sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Traffic {
     /// Messages between engines.
     pub votes: u64,
     /// Their bytes.
     pub vote_bytes: u64,
-    /// Messages with blocks, or that ask for them.
+    /// Blocks and block requests.
     pub blocks: u64,
     /// Their bytes.
     pub block_bytes: u64,
-    /// Payments that were passed on.
+    /// Relayed payments.
     pub payments: u64,
     /// Their bytes.
     pub payment_bytes: u64,
@@ -76,33 +76,33 @@ pub struct Arrival {
     pub final_at: Option<Micros>,
 }
 
-/// What a run came to.
+/// The results of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// The payments, in the order in which they were made.
     pub payments: Vec<Payment>,
-    /// What was sent.
+    /// The network traffic.
     pub traffic: Traffic,
-    /// Blocks that were made, whether they stayed or not.
+    /// Blocks produced, including stale ones.
     pub made: u64,
     /// Blocks of the longest chain, without the bootstrap.
     pub active: u64,
-    /// How often a node left a block that it had connected, over all nodes.
+    /// Block disconnections, summed over all nodes.
     pub reverted: u64,
     /// Signatures of seals, votes and messages between members.
     pub signatures: u64,
-    /// How long it lasted.
+    /// The simulated duration.
     pub lasted: Micros,
     /// How the block of [`Setup::timeline_of`](crate::Setup) reached the nodes.
     pub timeline: Vec<Arrival>,
-    /// What went wrong.
+    /// The invariant violations.
     pub broken: Vec<Broken>,
-    /// Stands for all that happened.
+    /// A hash of all events.
     pub digest: Digest,
 }
 
 impl Report {
-    /// Returns how long each payment took until it was in a block that stayed.
+    /// Returns the time that each payment took to enter a block of the active chain.
     #[must_use]
     pub fn times_to_block(&self) -> Vec<Micros> {
         let times = self.payments.iter();

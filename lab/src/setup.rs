@@ -9,8 +9,8 @@ use crate::queue::Micros;
 /// The configuration of a run, besides its [`BaseChain`](crate::BaseChain).
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// The seeds of the keys that sign for each node: none for one that only follows, and one at most under known
-    /// members. A key that runs on two nodes is Byzantine: it equivocates.
+    /// The seeds of each node's signing keys: none for an observer, and at most one for a member. A
+    /// key that runs on two nodes is Byzantine: it equivocates.
     pub keys: Vec<Vec<u8>>,
     /// The random seed.
     pub seed: u64,
@@ -32,9 +32,9 @@ pub struct Setup {
     pub payment_every: Micros,
     /// How long a run waits for payments after the last one, and after the last step of the plan.
     pub timeout: Micros,
-    /// There is always something to decide on, as if payments never ended.
+    /// Whether members propose continuously, as if the mempool were never empty.
     pub is_busy: bool,
-    /// Messages from one node to another overtake each other.
+    /// Whether messages on one link may arrive out of order.
     pub is_reordered: bool,
     /// Peers compare their tips every ten seconds, as those of real nodes do.
     pub has_handshakes: bool,
@@ -42,20 +42,20 @@ pub struct Setup {
     pub has_operators: bool,
     /// How many messages between engines are recorded.
     pub tapped: usize,
-    /// All that goes into the engines is kept, see [`Network::script`](crate::Network::script).
+    /// Whether engine inputs are recorded for [`Network::script`](crate::Network::script).
     pub is_recorded: bool,
     /// The period whose messages and states are recorded for `synod sim replay --trace`.
     pub traced: Option<RangeInclusive<Micros>>,
-    /// Whether the power can go: it costs a second copy of each disk. Without it a cut loses nothing.
+    /// Whether power cuts lose unsynced writes. This needs a second copy of each disk.
     pub can_lose_power: bool,
-    /// Which block after the bootstrap is followed from node to node.
+    /// The block, counted from the bootstrap, whose propagation is recorded.
     pub timeline_of: Option<u32>,
     /// The faults.
     pub plan: Plan,
 }
 
 impl Setup {
-    /// Describes so many nodes in one building that have all a key, and nothing that goes wrong.
+    /// Configures a fault-free LAN in which each node has one key.
     #[must_use]
     pub fn new(nodes: u8, seed: u64) -> Self {
         Self {

@@ -24,7 +24,7 @@ pub struct StakingRun {
     pub(crate) network: Network,
 }
 
-/// A delegator's part of what its validator has.
+/// A delegator's share of its validator's stake and rewards.
 #[derive(Debug)]
 pub struct DelegatorShare {
     /// Of the stake.

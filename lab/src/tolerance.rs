@@ -25,15 +25,17 @@ const PAYMENTS: u32 = 10;
 /// How many of the nodes may be faulty. They include the leader, or have the largest shares.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize)]
 pub struct Tolerance {
-    /// So many may crash, and payments still get into blocks.
+    /// The most crashed nodes with which payments still enter blocks.
     pub producing: u32,
-    /// So many may crash, and payments still become final, or get their confirmations.
+    /// The most crashed nodes with which payments still become final, or get their confirmations.
     pub silent: u32,
-    /// So many may be Byzantine: the smaller of `safety` and `liveness`, or the nodes of `hash_power`.
+    /// The most Byzantine nodes: the smaller of `safety` and `liveness`, or the nodes of
+    /// `hash_power`.
     pub lying: u32,
-    /// Up to where no two honest nodes finalize different blocks; `None` under proof of work.
+    /// The threshold up to which honest nodes never finalize different blocks; `None` under proof
+    /// of work.
     pub safety: Option<Threshold>,
-    /// Up to where payments become final; `None` under proof of work.
+    /// The threshold up to which payments become final; `None` under proof of work.
     pub liveness: Option<Threshold>,
     /// The most miners that have less than half of the hash power; `None` under other engines.
     pub hash_power: Option<HashPower>,
@@ -113,7 +115,7 @@ pub fn tolerance(
 }
 
 impl Trials<'_> {
-    /// Bisects for each strategy, below what the strategies before it have left.
+    /// Bisects for each strategy, below the lowest threshold found so far.
     fn threshold(&self, property: Property, strategies: &[Strategy]) -> Threshold {
         let (mut fails, mut broken_by) = (u32::from(self.what.nodes), None);
         for strategy in strategies.iter().copied() {

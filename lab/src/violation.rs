@@ -54,9 +54,9 @@ pub enum Violation {
     /// Payments are not final long after the network has healed.
     #[error("{open} payments are not final {waited_s} s after the last fault")]
     Stuck {
-        /// How many.
+        /// The number of payments that are not final.
         open: usize,
-        /// How long was waited.
+        /// The time waited for them.
         waited_s: u64,
     },
 }

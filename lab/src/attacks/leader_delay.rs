@@ -30,7 +30,8 @@ pub struct LeaderDelay {
     pub recovered_ms: Option<u64>,
 }
 
-/// Delays every leader of a permissioned network for so many seconds, and then delivers all messages on time.
+/// Delays every leader of a permissioned network for the given time, and then delivers all messages
+/// promptly.
 #[must_use]
 pub fn delay_leaders(
     engine: &'static EngineKind,

@@ -20,7 +20,7 @@ const UNBONDING_BLOCKS: u64 = 64;
 const UNBOND_SLOT: u64 = 8;
 /// The slots of both chains: enough for the withdrawals to become final.
 const SLOTS: u64 = 144;
-/// Honest validators miss one slot in so many; the attacker misses none.
+/// Honest validators miss one slot in this many; the attacker misses none.
 const MISS_ONE_IN: u64 = 10;
 
 /// The outcome of a long-range attack.
@@ -105,7 +105,7 @@ pub fn long_range(engine: &'static EngineKind, validators: u8, seed: u64) -> Lon
     }
 }
 
-/// The transactions by which a validator takes its bond back.
+/// The transactions that unbond and withdraw a validator's stake.
 struct Exit {
     unbond: Transaction,
     withdraw: Transaction,

@@ -25,15 +25,15 @@ const PAYMENTS: u32 = 300;
 /// The outcome of a partition.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Partition {
-    /// How many seconds they were apart.
+    /// The duration of the partition.
     pub apart_s: u64,
     /// How many nodes were on each side.
     pub sides: [u32; 2],
-    /// Blocks that each side added while they were apart.
+    /// Blocks that each side added during the partition.
     pub added: [u32; 2],
-    /// Those of them that were final, or had six confirmations, before they met again.
+    /// Those that were final, or had six confirmations, before it healed.
     pub settled: [u32; 2],
-    /// Blocks that nodes of each side left when they met again.
+    /// Blocks that each side reverted after it healed.
     pub reverted: [u32; 2],
     /// Payments in those blocks that had been final, or had their confirmations. Unless their coins are spent
     /// again, a later block includes them.
@@ -76,7 +76,7 @@ pub fn partition(engine: &'static EngineKind, nodes: u8, first: u32, seed: u64) 
             .collect::<Vec<_>>()
     });
     let undone = left.iter().flatten().flat_map(|(_, txids)| txids);
-    // The last blocks may still be on their way.
+    // The last blocks may still be propagating.
     let common = &kept[..kept.len().saturating_sub(3)];
     Partition {
         apart_s: (apart_until - before) / 1_000_000,

@@ -38,7 +38,7 @@ pub struct Sybil {
     pub own_without_coin_age: Option<u32>,
 }
 
-/// Counts the attacker's share of so many `blocks`, with one key and with `keys`.
+/// Counts the attacker's blocks among `blocks`, with one key and with `keys`.
 #[must_use]
 pub fn sybil(engine: &'static EngineKind, keys: u8, mut blocks: u32, seed: u64) -> Sybil {
     if engine.has_members {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-/// Where the lanes begin and end, and how high they are, in units of the drawing.
+/// The horizontal bounds and the height of the lanes, in SVG units.
 const LEFT: f64 = 64.0;
 const RIGHT: f64 = 690.0;
 const LANE: f64 = 26.0;
@@ -20,7 +20,7 @@ pub(super) enum Mark {
 
 /// A plot.
 pub(super) struct Chart {
-    /// What it shows, for those who do not see it.
+    /// The text alternative for screen readers.
     pub(super) title: String,
     pub(super) lanes: Vec<(&'static str, Vec<Mark>)>,
     pub(super) show: fn(f64) -> String,

@@ -231,7 +231,7 @@ fn one(text: impl Into<String>) -> Cell {
     vec![text.into()]
 }
 
-/// Shows a value, and below it the least and the greatest where they differ.
+/// Formats a median, and below it the range if the runs differ.
 fn spread(value: &Value, show: impl Fn(f64) -> String) -> Cell {
     let (median, least, most) = (show(value.median), show(value.least), show(value.most));
     if least == most {
@@ -258,7 +258,7 @@ pub(super) fn milliseconds(value: f64) -> String {
     }
 }
 
-/// Shows a number with as many digits as matter.
+/// Formats a number with two or three significant digits.
 pub(super) fn short(value: f64) -> String {
     match value {
         0.0 => "0".to_owned(),
@@ -281,7 +281,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_unit_that_two_numbers_share_is_said_once() {
+    fn a_range_prints_a_shared_unit_once() {
         let value = |least, most| Value {
             median: least,
             least,
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_have_as_many_digits_as_matter() {
+    fn numbers_are_rounded_by_magnitude() {
         assert_eq!(
             [4.27, 62.0, 2_057.4, 123_456.0].map(milliseconds),
             ["4.3 ms", "62 ms", "2.1 s", "123 s"]

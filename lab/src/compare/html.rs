@@ -63,7 +63,7 @@ fn table(columns: &[Column]) -> String {
     table + "</table>\n</div>\n</section>\n"
 }
 
-/// Marks what stands between backquotes as code.
+/// Wraps text between backquotes in `<code>`.
 fn code(text: &str) -> String {
     let parts = text.split('`').enumerate();
     let parts = parts.map(|(place, part)| match place % 2 {
@@ -157,7 +157,7 @@ fn timeline(column: &Column) -> Vec<Mark> {
         .map(|it| it.connected)
         .min()
         .unwrap_or(0);
-    // The first node has it at once, which no logarithmic axis shows.
+    // The first node's delay is zero, which a logarithmic axis cannot show.
     let since = |at: u64| (at - first).max(100) as f64 / 1000.0;
     let had = column.timeline.iter().map(|it| {
         let after = since(it.connected);

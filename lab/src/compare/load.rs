@@ -62,7 +62,7 @@ pub(super) fn pay(what: &Comparison, base: &Arc<BaseChain>, seed: u64) -> Run {
     let mut setup = what.setup(base.spec.consensus.engine.kind(), seed);
     setup.payments = base.payments();
     setup.payment_every = 1_000_000 / PAYMENTS_PER_S;
-    // The third block that the network makes by itself.
+    // The third block after the bootstrap.
     setup.timeline_of = Some(3);
     let first_payment = setup.first_payment;
     let mut network = Network::new(base, setup);
@@ -80,7 +80,7 @@ pub(super) fn idle(what: &Comparison, engine: &'static EngineKind, end: Micros) 
         ..what.clone()
     };
     let mut setup = quiet.setup(engine, 1);
-    // Under proof of work it is only a mean.
+    // Under proof of work the block time is only a mean, so it needs a wide margin.
     setup.block_time *= 10_000;
     let first_payment = setup.first_payment;
     let mut network = Network::new(&quiet.base(engine, 0), setup);

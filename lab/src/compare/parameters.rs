@@ -11,7 +11,7 @@ use crate::plan::{Plan, Step};
 use crate::queue::Micros;
 use crate::setup::Setup;
 
-/// The most neighbours of a node, unless members know each other.
+/// The most peers of a node. Permissioned networks are fully connected.
 const DEGREE: usize = 8;
 /// Weight units of a block without the reserve for its coinbase, and of a P2WPKH payment with one input and output.
 const BLOCK_WEIGHT: u32 = 3_996_000;

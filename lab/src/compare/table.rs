@@ -3,9 +3,9 @@
 use super::figures::{notes, parameters, sections};
 use super::{Column, Comparison};
 
-/// The widest cell; longer text goes on in the next line.
+/// The width at which cells wrap.
 const WIDTH: usize = 14;
-/// The columns of the terminal that notes fill.
+/// The width at which notes wrap.
 const NOTE_WIDTH: usize = 110;
 
 pub(super) fn render(what: &Comparison, columns: &[Column]) -> String {

@@ -101,7 +101,7 @@ impl PlanGenerator {
             .extend([(at, Step::Remove(node)), (soon, fault), (later, Step::Heal)]);
     }
 
-    /// Draws a node that runs in the end.
+    /// Draws a node that is running at the end of the run.
     fn survivor(&mut self, except: Option<u32>) -> u32 {
         let mut nodes = self.all.clone();
         nodes.retain(|node| Some(*node) != except && !self.down.contains(node));

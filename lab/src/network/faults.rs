@@ -11,8 +11,8 @@ use crate::plan::Step;
 pub struct Backup(Disk);
 
 impl Network {
-    /// Does a step of a plan now. Steps that make no sense, such as starting what runs or killing the leader during
-    /// an election, change nothing.
+    /// Applies a step now. A step that does not apply, such as starting a running node or killing
+    /// the leader during an election, has no effect.
     pub fn apply(&mut self, step: &Step) {
         if let Some(step) = step.resolve(self.count(), || self.leader()) {
             self.apply_resolved(&step);
@@ -181,7 +181,7 @@ impl Network {
             .collect()
     }
 
-    /// All hear each other again, whatever kept them from it, and connect anew.
+    /// Ends all link faults and reconnects the nodes.
     fn heal(&mut self) {
         self.links.sides.fill(0);
         self.links.cut.clear();
@@ -232,7 +232,7 @@ impl Network {
         let machine = &mut self.machines[at as usize];
         let is_reached = machine.node.is_some() && !machine.validator.is_cut_off;
         if let Some(block) = machine.validator.unsent.take_if(|_| is_reached) {
-            // The chain may have left its parent behind.
+            // Its parent may no longer be on the active chain.
             let _ = self.submit_block(at, &block);
         }
     }
@@ -243,14 +243,14 @@ impl Network {
         Backup(self.machines[at as usize].disk.copy())
     }
 
-    /// Ends a node and puts a copy in the place of its disk.
+    /// Stops a node and replaces its disk with a backup.
     pub fn restore(&mut self, at: u32, backup: Backup) {
         let machine = &mut self.machines[at as usize];
         machine.kill();
         machine.disk = backup.0;
     }
 
-    /// Ends a node in good order, so that it starts from the state that it has saved.
+    /// Shuts a node down cleanly, so that it restarts from its saved state.
     pub fn close(&mut self, at: u32) {
         let machine = &mut self.machines[at as usize];
         if let Some(node) = &mut machine.node {
@@ -259,7 +259,7 @@ impl Network {
         machine.kill();
     }
 
-    /// Takes a node's disk away; it keeps its key.
+    /// Erases a node's disk; it keeps its key.
     pub fn wipe(&mut self, at: u32) {
         let machine = &mut self.machines[at as usize];
         machine.kill();

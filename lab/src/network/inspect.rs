@@ -15,7 +15,7 @@ use super::Network;
 use crate::packet::SentBlock;
 use crate::report::{CONFIRMATIONS, Payment};
 
-/// A chain of blocks that can be shown to other networks on the same base chain.
+/// A chain that can be submitted to other networks with the same base chain.
 pub struct History(Vec<Arc<SentBlock>>);
 
 impl History {
@@ -56,7 +56,8 @@ impl Network {
         self.machines[at as usize].node.as_ref()
     }
 
-    /// Returns the final block of each height above the bootstrap, with the first node that held it for final.
+    /// Returns the final block at each height above the bootstrap, with the first node that
+    /// finalized it.
     #[must_use]
     pub fn finals(&self) -> &BTreeMap<Height, (u32, BlockHash)> {
         &self.finals
@@ -68,27 +69,27 @@ impl Network {
         ids.zip(&self.payments.all)
     }
 
-    /// Returns what nodes have found that shows that a key has contradicted itself, each with the node that found it.
+    /// Returns all evidence of equivocation, each with the node that found it.
     #[must_use]
     pub fn evidence(&self) -> &[(u32, Evidence)] {
         &self.evidence
     }
 
-    /// Returns how many nodes have found evidence that somebody has contradicted itself.
+    /// Returns how many nodes have found evidence of equivocation.
     #[must_use]
     pub fn accusers(&self) -> u32 {
         let accusers: BTreeSet<u32> = self.evidence.iter().map(|(at, _)| *at).collect();
         accusers.len() as u32
     }
 
-    /// Returns all that went into a node's engine since it was started last, if the run is recorded.
+    /// Returns the inputs of a node's engine since its last start, if the run is recorded.
     #[must_use]
     pub fn script(&self, at: u32) -> Script {
         let recording = self.machines[at as usize].recording.as_ref();
         recording.map_or_else(Script::new, Recording::script)
     }
 
-    /// Gives a node a transaction, as its wallet does; returns whether it waits for a block there now.
+    /// Submits a transaction to a node; returns whether it is in the mempool afterwards.
     pub fn send_transaction(&mut self, at: u32, transaction: &Transaction) -> bool {
         self.admit(at, None, &Arc::new(transaction.clone()));
         let mempool = self.node(at).map(Node::mempool);
@@ -98,7 +99,7 @@ impl Network {
         })
     }
 
-    /// Gives a node a block that comes from nowhere.
+    /// Submits a block to a node directly, not from a peer.
     ///
     /// # Errors
     /// The rule that the block breaks.
@@ -171,7 +172,7 @@ impl Network {
         History(self.sent_blocks(at, 1).into_iter().cloned().collect())
     }
 
-    /// Shows a chain to a node, which takes what it finds right; returns whether it stands on that chain now.
+    /// Submits a chain to a node; returns whether it becomes the node's active chain.
     pub fn show(&mut self, at: u32, history: &History) -> bool {
         for block in &history.0 {
             self.blocks
@@ -190,13 +191,13 @@ impl Network {
         chain.iter().any(|it| Some(it.hash) == last)
     }
 
-    /// Returns the first messages between engines, as many as [`Setup::tapped`](crate::Setup) says.
+    /// Returns the first engine messages, up to [`Setup::tapped`](crate::Setup).
     #[must_use]
     pub fn tapped(&self) -> &[Bytes] {
         &self.tapped
     }
 
-    /// Returns how often a node wanted to punish somebody.
+    /// Returns how often an engine asked to penalize a peer.
     #[must_use]
     pub fn punished(&self) -> u64 {
         self.punished

@@ -106,7 +106,7 @@ impl Network {
         self.settle_payments(at, height);
     }
 
-    /// The payments of a node up to this height are final for it.
+    /// Marks a node's payments up to this height as final.
     fn settle_payments(&mut self, at: u32, height: Height) {
         if self.followed.is_some_and(|it| it <= height) {
             let now = self.now;

@@ -1,4 +1,4 @@
-//! The documented interventions without which a node under pos or dpos stays out after a fault.
+//! The documented operator actions that a pos or dpos node needs to rejoin after a fault.
 
 use std::sync::Arc;
 

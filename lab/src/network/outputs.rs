@@ -128,7 +128,7 @@ impl Network {
         (0..self.count()).any(|it| self.is_byzantine(it))
     }
 
-    /// Returns whether a node's keys may contradict themselves.
+    /// Returns whether a node's keys may equivocate.
     pub(super) fn is_byzantine(&self, at: u32) -> bool {
         self.machines[at as usize].has_equivocated || self.setup.is_byzantine(at)
     }
@@ -200,7 +200,7 @@ impl Network {
         told.transpose().expect("memory does not fail");
     }
 
-    /// Shows a second block of one slot to every other neighbour, before they see the first.
+    /// Sends a conflicting block for the slot to half of the peers, ahead of the original.
     fn show_rival(&mut self, at: u32, block: &Block) {
         let sent = self.remember(block);
         let neighbours = self.machines[at as usize].neighbours.clone();
@@ -209,7 +209,7 @@ impl Network {
         }
     }
 
-    /// Takes a block that this node has made.
+    /// Submits a block to the node that produced it.
     fn submit_own(&mut self, at: u32, block: &Block) {
         let now = self.clock(at).seconds();
         let prepared = self.remember(block).prepared.clone();

@@ -14,9 +14,9 @@ use crate::packet::{Packet, SentBlock};
 use crate::queue::{Event, Micros};
 use crate::report::Payment;
 
-/// The most blocks in one answer.
+/// The most blocks in one response.
 const MAX_BRANCH: usize = 2_000;
-/// How long a node waits for an answer before it asks somebody else.
+/// The timeout after which a node repeats a block request.
 const ASK_AGAIN: Micros = 2_000_000;
 
 impl Network {
@@ -52,7 +52,7 @@ impl Network {
         }
     }
 
-    /// Tells all neighbours but one.
+    /// Sends a packet to all peers but `except`.
     pub(super) fn broadcast(&mut self, from: u32, except: Option<u32>, packet: &Packet) {
         for place in 0..self.machines[from as usize].neighbours.len() {
             let to = self.machines[from as usize].neighbours[place];
@@ -96,7 +96,7 @@ impl Network {
         }
     }
 
-    /// Says what a node tells somebody who connects.
+    /// Sends a new peer the engine's greeting, the tip and the mempool.
     pub(super) fn greet(&mut self, from: u32, to: u32) {
         if let Some(bytes) = self.machines[from as usize].greeting.clone() {
             self.send(from, to, Packet::Engine(bytes));
@@ -123,7 +123,7 @@ impl Network {
         waiting.cloned().collect()
     }
 
-    /// The wallet behind a node that has started again sends what no block has yet.
+    /// Resubmits a restarted node's unconfirmed payments, as its wallet would.
     pub(super) fn pay_again(&mut self, at: u32) {
         for payment in self.machines[at as usize].open_payments.clone() {
             let transaction = Arc::clone(&self.payments.transactions[payment as usize]);
@@ -192,8 +192,7 @@ impl Network {
             .is_some_and(|node| node.chain().has_block(hash).expect("memory does not fail"))
     }
 
-    /// Names blocks of a node's chain, ever fewer the older they are, so that another can see where the two
-    /// chains part.
+    /// Builds a block locator, from which a peer finds the fork point.
     fn locator(&self, at: u32) -> Arc<[BlockHash]> {
         let Some(node) = &self.machines[at as usize].node else {
             return Arc::new([]);
@@ -216,7 +215,7 @@ impl Network {
         hashes.into()
     }
 
-    /// Returns the blocks that lead to one of them, parents first, from what the asker has.
+    /// Returns the blocks from the requester's fork point to `wanted`, parents first.
     fn branch(&self, at: u32, wanted: BlockHash, known: &[BlockHash]) -> Vec<Arc<SentBlock>> {
         let known: HashSet<&BlockHash> = known.iter().collect();
         let mut branch = Vec::new();
@@ -249,7 +248,7 @@ impl Network {
         self.settle(at, Some(from));
     }
 
-    /// Somebody pays.
+    /// Makes the next scheduled payment.
     pub(super) fn pay(&mut self) {
         let payment = self.payments.all.len() as u32;
         if payment >= self.setup.payments.min(self.base.payments()) {

@@ -14,7 +14,7 @@ use crate::packet::Packet;
 use crate::queue::Micros;
 use crate::trace::{Message, NodeStatus, Trace, TraceEvent, short_hash};
 
-/// Tells a message from all others that are under way: its arrival, its sender and receiver, and its mark.
+/// Identifies a message in flight: arrival time, sender and receiver, and fingerprint.
 type Delivery = (Micros, (u32, u32), u64);
 
 /// A trace that is being recorded.
@@ -25,7 +25,7 @@ pub(super) struct Tracer {
     /// Empty until the traced period begins.
     nodes: Vec<TracedNode>,
     campaigns: Vec<Campaign>,
-    /// The events of the messages that are under way.
+    /// The trace event of each message in flight.
     in_flight: HashMap<Delivery, usize>,
     /// The slot in which all nodes were last observed.
     slot: Option<u64>,

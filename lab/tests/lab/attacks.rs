@@ -1,4 +1,4 @@
-//! What attacks come to, beside what the literature says.
+//! The outcomes of attacks, compared with published results.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ fn miners(coins: u32) -> Arc<BaseChain> {
     Arc::new(BaseChain::new(engine("pow"), 1, coins))
 }
 
-/// Says whether a share of so many tries is within three standard errors of the published odds.
+/// Returns whether an observed share is within three standard errors of the published probability.
 fn agrees(share: f64, tries: f64, odds: f64) -> bool {
     let error = (odds * (1.0 - odds) / tries).sqrt();
     println!("{share:.4} measured, {odds:.4} published, {error:.4} standard error");
@@ -24,7 +24,7 @@ fn agrees(share: f64, tries: f64, odds: f64) -> bool {
 }
 
 #[test]
-fn payments_are_taken_back_as_often_as_rosenfeld_says() {
+fn double_spends_succeed_at_rosenfelds_rate() {
     for (power, confirmations) in [(0.3, 2), (0.2, 1)] {
         let result = double_spend(&miners(150), (power, confirmations), 1);
         let share = f64::from(result.succeeded) / f64::from(result.attempts);
@@ -37,7 +37,7 @@ fn payments_are_taken_back_as_often_as_rosenfeld_says() {
 fn a_selfish_miner_earns_what_eyal_and_sirer_say() {
     let result = mine_selfishly(&miners(0), (0.4, 0.0), 2_000, 1);
     let share = result.own as f64 / result.blocks as f64;
-    // Its blocks come in runs, so they say less than as many draws: about a third.
+    // Its blocks are correlated, so the effective sample size is about a third.
     let tries = result.blocks as f64 / 3.0;
     assert!(
         agrees(share, tries, published::selfish_revenue(0.4, 0.0).unwrap()),
@@ -66,7 +66,7 @@ fn a_partition_reverts_work_and_no_final_block() {
 }
 
 #[test]
-fn one_liar_contradicts_raft_and_three_of_seven_bft() {
+fn one_byzantine_member_forks_raft_and_three_of_seven_fork_bft() {
     assert!(equivocate(engine("raft"), 7, 1, 1).contradiction.is_some());
     let two = equivocate(engine("bft"), 7, 2, 1);
     assert_eq!((two.contradiction, two.accused, two.accusers), (None, 2, 5));
@@ -79,7 +79,7 @@ fn one_liar_contradicts_raft_and_three_of_seven_bft() {
 }
 
 #[test]
-fn a_history_by_old_keys_fools_only_who_knows_nothing() {
+fn a_long_range_attack_fools_only_a_node_without_an_honest_checkpoint() {
     for name in ["pos", "dpos"] {
         let result = long_range(engine(name), 4, 1);
         println!("{name}: {result:?}");

@@ -1,4 +1,4 @@
-//! Every way to agree, on a simulated network.
+//! Every consensus engine on a simulated network.
 
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ fn payments_are_final_under_every_engine_and_a_seed_gives_one_run() {
 }
 
 #[test]
-fn no_engine_breaks_a_promise_when_power_and_wires_fail() {
+fn power_and_link_failures_violate_no_invariant() {
     let plan = "6s split 0,1/2,3; 20s heal; 24s cut-power 1; 28s start 1; 30s lose 5%; 40s heal; 41s kill 0; 50s start 0";
     for engine in synod_registry::ALL {
         let report = run(engine.name, plan, |setup| setup.profile = Profile::Wan);
@@ -39,7 +39,7 @@ fn no_engine_breaks_a_promise_when_power_and_wires_fail() {
 }
 
 #[test]
-fn a_search_finds_the_liars_that_raft_does_not_expect_and_a_run_that_repeats_it() {
+fn a_search_finds_a_reproducible_fork_of_raft_with_byzantine_members() {
     let start: Case = "raft nodes=3 seed=1 profile=wan:".parse().expect("a run");
     let found = search(&start, Some(1), 50, drop).expect("one liar is enough");
     assert_eq!(found.violation.name(), "two-final-blocks");
@@ -106,9 +106,9 @@ mod random_faults {
     }
 }
 
-/// What is kept back and shown late has only lost its turns.
+/// A validator that publishes its blocks late only loses its slots.
 #[test]
-fn blocks_that_are_withheld_take_nothing_back() {
+fn withheld_blocks_revert_no_final_block() {
     for engine in ["dpos", "bft"] {
         let plan = "5s withhold 1; 20s heal";
         let report = run(engine, plan, |_| {});

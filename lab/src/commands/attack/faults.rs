@@ -126,7 +126,8 @@ fn outcome(result: &Equivocation) -> String {
     }
 }
 
-/// Says what this attack needs, which at some sizes is more than a protocol guarantees to tolerate.
+/// Explains how many Byzantine nodes this attack needs, which at some sizes exceeds the protocol's
+/// tolerance.
 fn explain_quorums(engine: &EngineKind, nodes: u32) -> String {
     let quorum = 1 + if engine.tolerates_lies {
         nodes * 2 / 3

@@ -61,7 +61,7 @@ pub(super) fn run_sybil(args: &SybilArgs) -> Output {
     output(&result, &Value::Null, (&setting, &rows, &meaning))
 }
 
-/// Returns what the right to propose depends on, and what keys change about it.
+/// Explains what entitles a node to propose, and whether more keys help.
 fn explain_sybil(engine: &EngineKind) -> (&'static str, String) {
     let (resource, meaning) = if engine.has_members {
         (
