@@ -17,7 +17,7 @@ export const launch = executablePath => chromium.launch({
   args: ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--disable-gpu'],
 });
 
-/** Runs `use` with the link of a new network, and removes the network afterwards. */
+/** Runs `use` with the link and the data directory of a new network, and removes the network afterwards. */
 export async function withNetwork(synod, options, use) {
   const data = await mkdtemp(join(tmpdir(), 'synod-'));
   const command = ['up', '--data', data, '--ports', 'auto', '--until-input-ends', ...options];
@@ -26,7 +26,7 @@ export async function withNetwork(synod, options, use) {
   try {
     for await (const line of createInterface(child.stdout)) {
       const link = /http:\S+#key=\w+/.exec(line);
-      if (link) return await use(link[0]);
+      if (link) return await use(link[0], data);
     }
     throw new Error('synod up printed no link');
   } finally {

@@ -1,17 +1,45 @@
 // Takes the README's screenshots: `just pictures`.
 //
 // Arguments: the paths of synod and Chromium, and the folder of the pictures.
+import { readFile } from 'node:fs/promises';
 import { launch, leader, newTab, press, withNetwork } from './operator.js';
+
+const WALLETS = ['demo-alice', 'demo-bob', 'demo-carol'];
+// The number of payments and their fee rate in sat/vB, for one block each.
+const BURSTS = [[9, 3], [18, 16], [3, 1], [24, 40], [12, 7], [6, 3], [15, 20]];
 
 const [synod, chromium, folder] = process.argv.slice(2);
 const browser = await launch(chromium);
 
+/** Returns a function that sends the next burst of payments between the demo wallets. */
+async function traffic(data) {
+  const { wallet } = JSON.parse(await readFile(`${data}/endpoints.json`, 'utf8'));
+  const call = async (path, body) => {
+    const response = await fetch(`${wallet.url}/v1/wallets/${path}`, {
+      method: body ? 'POST' : 'GET',
+      headers: { authorization: `Bearer ${wallet.token}`, 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    });
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+    return response.json();
+  };
+  const addresses = await Promise.all(WALLETS.map(async name => (await call(name)).first_address));
+  let bursts = 0;
+  return async () => {
+    const [count, rate] = BURSTS[bursts++ % BURSTS.length];
+    for (let index = 0; index < count; index++) {
+      const recipients = [{ address: addresses[(index + 1) % WALLETS.length], amount_sat: (index + bursts) * 250_000 }];
+      await call(`${WALLETS[index % WALLETS.length]}/payments`, { recipients, fee_rate_sat_vb: rate, unconfirmed: true });
+    }
+  };
+}
+
 async function picture(file, options, view, arrange) {
-  await withNetwork(synod, options, async link => {
+  await withNetwork(synod, options, async (link, data) => {
     const page = await newTab(browser, { reducedMotion: 'reduce', ...view });
     await page.goto(link);
     await press(page, 'Create demo wallets');
-    await arrange(page);
+    await arrange(page, await traffic(data));
     await page.mouse.move(0, 0);
     await page.evaluate(() => scrollTo(0, 0));
     await page.screenshot({ path: `${folder}/${file}` });
@@ -19,19 +47,32 @@ async function picture(file, options, view, arrange) {
   });
 }
 
+/** Waits until a block has taken all payments from the mempool. */
+async function confirmed(page) {
+  const mempool = new URL('/api/mempool', page.url());
+  while ((await (await fetch(mempool)).json()).count > 0) await page.waitForTimeout(100);
+}
+
 try {
-  const light = { colorScheme: 'light', viewport: { width: 1280, height: 624 } };
-  await picture('explorer.png', ['--engine', 'pos', '--slot-time', '1s'], light, async page => {
-    await press(page, 'Pay');
+  const light = { colorScheme: 'light', viewport: { width: 1280, height: 860 } };
+  await picture('explorer.png', ['--engine', 'pos', '--slot-time', '3s'], light, async (page, pay) => {
     await page.getByRole('link', { name: 'Home' }).click();
-    await page.locator('.slots a').nth(49).waitFor({ state: 'attached' });
+    while (await page.locator('.slots .final').count() < 2) {
+      await pay();
+      await confirmed(page);
+    }
+    await pay();
+    await page.reload();
   });
-  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 824 } };
-  await picture('network.png', ['--engine', 'raft', '--nodes', '5', '--block-time', '1s'], dark, async page => {
+  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 860 } };
+  await picture('network.png', ['--engine', 'raft', '--nodes', '5', '--block-time', '1s'], dark, async (page, pay) => {
+    await pay();
+    await confirmed(page);
     const first = await leader(page);
     await press(page, `Stop ${first}`);
     await leader(page, first);
-    await page.locator('.slots a').nth(19).waitFor({ state: 'attached' });
+    await pay();
+    await confirmed(page);
     await page.reload();
     await page.getByRole('button', { name: 'Sign out' }).waitFor();
   });
