@@ -4,6 +4,7 @@
 
 mod chain;
 mod checks;
+mod explorer;
 mod faucet;
 mod fees;
 mod load;
@@ -93,6 +94,7 @@ fn reads() -> OpenApiRouter<ControlState> {
     OpenApiRouter::new()
         .routes(routes!(status::status))
         .routes(routes!(nodes::list))
+        .routes(routes!(explorer::show))
         .routes(routes!(time::show))
         .routes(routes!(members::list))
         .routes(routes!(snapshots::list))
@@ -117,6 +119,7 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(step(routes!(nodes::add)))
         .routes(step(routes!(nodes::set_state)))
         .routes(step(routes!(nodes::set_link)))
+        .routes(step(routes!(explorer::follow)))
         .routes(step(routes!(partition::part, partition::heal)))
         .routes(step(routes!(snapshots::save)))
         .routes(step(routes!(snapshots::revert)))

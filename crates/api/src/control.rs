@@ -122,6 +122,24 @@ pub struct SetNodeLink {
     pub drop_percent: Option<u32>,
 }
 
+/// The node that the explorer follows: `GET` and `PUT /control/v1/explorer/node`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(examples(json!({"node": "node-1"})))]
+#[non_exhaustive]
+pub struct FollowedNode {
+    /// The node's name. While it is stopped or paused, the explorer follows the first running node.
+    pub node: String,
+}
+
+impl FollowedNode {
+    /// Names a node.
+    #[must_use]
+    pub fn new(node: impl Into<String>) -> Self {
+        Self { node: node.into() }
+    }
+}
+
 /// A network partition: `PUT /control/v1/partition`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

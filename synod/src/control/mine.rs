@@ -204,7 +204,8 @@ impl Source {
             client.map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))?;
         // The miner would wait for unreachable nodes.
         let is_whole = network.nodes.len() == network.all_nodes.len();
-        let is_plain = named.is_none() && args.to.is_none() && is_whole;
+        let is_miners_node = network.nodes[0].name == network.all_nodes[0].name;
+        let is_plain = named.is_none() && args.to.is_none() && is_whole && is_miners_node;
         if is_plain && !is_bulk(network, &client, args.blocks).await {
             return Ok(Self::Miner(client));
         }

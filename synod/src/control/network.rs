@@ -45,13 +45,15 @@ pub(super) struct Services {
     pub(super) endpoints: EndpointsFile,
     /// All nodes, also those that do not run.
     pub(super) all_nodes: Vec<NamedNode>,
-    /// The nodes that commands address and wait for: they run, and reach each other.
+    /// The nodes that commands address and wait for: they run, and reach each other. The explorer's node comes first.
     pub(super) nodes: Vec<NamedNode>,
     /// Whether the explorer's node is one of them.
     pub(super) has_explorer: bool,
     pub(super) explorer: ExplorerClient,
-    /// The node whose side of a partition the command is for; by default the first one that runs.
+    /// The node whose side of a partition the command is for; by default the explorer's.
     chosen: Option<String>,
+    /// The node that the explorer prefers.
+    followed: Option<String>,
 }
 
 /// A network that is ready.
@@ -122,6 +124,7 @@ impl Services {
             all_nodes,
             has_explorer: true,
             chosen: None,
+            followed: None,
             explorer: ExplorerClient::new(&endpoints.explorer.url)?,
             endpoints,
         })
@@ -151,7 +154,16 @@ impl Services {
         if self.endpoints.control.is_none() {
             return Ok(());
         }
-        let known = self.control()?.nodes().await;
+        let control = self.control()?;
+        let known = control.nodes().await;
+        if self.all_nodes.len() > 1 {
+            // Earlier releases lack this route, and always prefer the first node.
+            self.followed = control
+                .followed_node()
+                .await
+                .ok()
+                .map(|followed| followed.node);
+        }
         let known =
             known.map_err(|error| Failure::of_request("the nodes are not known", &error))?;
         for (node, known) in self.all_nodes.iter_mut().zip(known.nodes) {
@@ -170,10 +182,13 @@ impl Services {
         };
         let mut all = self.all_nodes.iter();
         let chosen = all.find(|it| Some(&it.name) == self.chosen.as_ref());
-        let first = running().next();
+        let is_followed = |node: &NamedNode| Some(&node.name) == self.followed.as_ref();
+        let first = running()
+            .find(|node| is_followed(node))
+            .or_else(|| running().next());
         let is_meant = |node: &&NamedNode| chosen.or(first).is_some_and(|it| it.reaches(node));
         self.nodes = running().filter(is_meant).cloned().collect();
-        // The explorer follows a node on the side of the first one that runs.
+        self.nodes.sort_by_key(|node| !is_followed(node));
         self.has_explorer = first.as_ref().is_some_and(is_meant);
     }
 

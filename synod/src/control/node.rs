@@ -34,6 +34,8 @@ pub enum NodeCommand {
     /// Stop a node abruptly: open requests get no response. It still closes its files cleanly, since it
     /// is a part of the network's process; for a crash kill that process.
     Kill(NodeArgs),
+    /// Make the explorer follow a node; wallets, the faucet and commands then use its side of a partition.
+    Follow(NodeArgs),
 }
 
 /// Arguments of the commands for one node.
@@ -61,6 +63,7 @@ pub async fn run(command: &NodeCommand) -> Result<CommandOutput, Failure> {
             let nodes = network.services.control()?.add_node().await;
             return listed(nodes, "the new node is not ready");
         }
+        NodeCommand::Follow(args) => return follow(args).await,
         NodeCommand::Stop(args) => (args, NodeState::Stopped, false),
         NodeCommand::Kill(args) => (args, NodeState::Stopped, true),
         NodeCommand::Pause(args) => (args, NodeState::Paused, false),
@@ -71,6 +74,18 @@ pub async fn run(command: &NodeCommand) -> Result<CommandOutput, Failure> {
     let control = network.services.control()?;
     let nodes = control.set_node_state(&args.name, wanted).await;
     listed(nodes, &format!("{} was not changed", args.name))
+}
+
+async fn follow(args: &NodeArgs) -> Result<CommandOutput, Failure> {
+    let network = RunningNetwork::find(&args.network).await?;
+    let followed = network
+        .services
+        .control()?
+        .follow_node(&args.name)
+        .await
+        .map_err(|error| Failure::of_request("cannot move the explorer", &error))?;
+    let text = format!("the explorer follows {}", followed.node);
+    Ok(CommandOutput::new(json!(followed), text))
 }
 
 /// Waits until all nodes have a chain as long as that of the first one is now.

@@ -6,7 +6,7 @@ mod links;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -39,6 +39,8 @@ pub(crate) struct NodeControl {
     faulty_links: Mutex<BTreeMap<(usize, usize), FaultyLink>>,
     /// The nodes that the explorer and the miners use.
     choices: tokio::sync::Mutex<Vec<NodeChoice>>,
+    /// The index of the node that the explorer prefers.
+    followed: AtomicUsize,
 }
 
 /// A node with the channel to its task.
@@ -82,6 +84,7 @@ impl NodeControl {
             shown: Mutex::new(shown),
             faulty_links: Mutex::default(),
             choices: tokio::sync::Mutex::default(),
+            followed: AtomicUsize::new(0),
         }
     }
 

@@ -98,7 +98,7 @@ impl Services {
         let place = (data, network, args.labels.as_deref());
         let shown_lightning = explorer::start(
             place,
-            (&nodes, node_control.node_for(0).await?),
+            (&nodes, node_control.node_for_explorer().await?),
             &wallet,
             (operator, &payout),
             explorer_listeners,

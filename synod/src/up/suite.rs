@@ -68,13 +68,14 @@ impl Suite<'_> {
         show_endpoints(&self.with_interfaces(endpoints), &link, self.args)?;
         while let Some((order, rewinds_keys, reply)) = self.next_order(&mut services).await? {
             let nodes = services.node_control.list();
+            let followed = services.node_control.followed();
             let done = self.execute_order(order, rewinds_keys, services).await?;
             match self.start(Instant::now()).await? {
                 Some(started) => services = started,
                 None => return Ok(()),
             }
             let done = match self.network.memory.start {
-                Start::AfterSave => restore_links(&services, nodes).await.and(done),
+                Start::AfterSave => restore_links(&services, nodes, &followed).await.and(done),
                 _ => done,
             };
             // The caller may have stopped waiting.
@@ -303,8 +304,13 @@ impl Suite<'_> {
     }
 }
 
-/// Gives restarted nodes the delays and losses that they had.
-async fn restore_links(services: &Services, before: NetworkNodes) -> Result<(), Failure> {
+/// Gives restarted nodes the delays and losses that they had, and the explorer its node.
+async fn restore_links(
+    services: &Services,
+    before: NetworkNodes,
+    followed: &str,
+) -> Result<(), Failure> {
+    services.node_control.follow(followed).await?;
     for node in before
         .nodes
         .iter()

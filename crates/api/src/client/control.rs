@@ -9,10 +9,10 @@ use reqwest::Method;
 use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::control::{
-    ClientsReport, FaucetPaid, FaucetPayment, LoadReport, MineNetworkBlocks, NetworkBlocks,
-    NetworkLog, NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus, NetworkTime,
-    Partition, Reached, ReplaceBlocks, ReplacedBlocks, RunScenario, SaveSnapshot, ScenarioReport,
-    SendLoad, SetNetworkTime, SetNodeLink, SetNodeState, WaitFor,
+    ClientsReport, FaucetPaid, FaucetPayment, FollowedNode, LoadReport, MineNetworkBlocks,
+    NetworkBlocks, NetworkLog, NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus,
+    NetworkTime, Partition, Reached, ReplaceBlocks, ReplacedBlocks, RunScenario, SaveSnapshot,
+    ScenarioReport, SendLoad, SetNetworkTime, SetNodeLink, SetNodeState, WaitFor,
 };
 
 /// Stopping and starting all services may wait for a long chain to be indexed, and 10,000 blocks take a while to mine.
@@ -125,6 +125,22 @@ impl ControlClient {
     ) -> Result<NetworkNodes, ClientError> {
         let path = ["control", "v1", "nodes", name, "link"];
         let request = self.http.request(Method::PUT, &path, &[]).json(&link);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Reads `GET /control/v1/explorer/node`.
+    pub async fn followed_node(&self) -> Result<FollowedNode, ClientError> {
+        let request = self.http.get(&["control", "v1", "explorer", "node"], &[]);
+        self.http.json(request).await
+    }
+
+    /// Moves the explorer to another node: `PUT /control/v1/explorer/node` (token).
+    pub async fn follow_node(&self, name: &str) -> Result<FollowedNode, ClientError> {
+        let path = ["control", "v1", "explorer", "node"];
+        let request = self
+            .http
+            .request(Method::PUT, &path, &[])
+            .json(&FollowedNode::new(name));
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }
 

@@ -3,6 +3,7 @@
 //! A service uses its own node while that runs, and otherwise the first one that does. The choice is made here and not by
 //! the services, since only the control plane knows that a node is paused or on another side of a partition.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use synod_api::control::{NetworkNode, NodeState};
@@ -10,15 +11,16 @@ use synod_api::{ClientError, NodeClient};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::{NodeControl, POLL};
+use super::{NodeControl, POLL, node_name};
+use crate::failure::{Exit, Failure};
 
 /// How long a node may take to get the blocks and transactions of the node that it replaces.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The node of one service.
 pub(super) struct NodeChoice {
-    /// The node that it prefers, counted from 0.
-    home: usize,
+    /// The node that it prefers, counted from 0; `None` for the explorer, whose node the operator chooses.
+    home: Option<usize>,
     current: usize,
     client: watch::Sender<NodeClient>,
 }
@@ -32,21 +34,73 @@ impl NodeControl {
         &self,
         home: usize,
     ) -> Result<watch::Receiver<NodeClient>, ClientError> {
-        let (client, receiver) = watch::channel(self.client_without_token(home)?);
+        self.add_choice(Some(home)).await
+    }
+
+    /// As [`Self::node_for`], for the explorer.
+    pub(in crate::up) async fn node_for_explorer(
+        &self,
+    ) -> Result<watch::Receiver<NodeClient>, ClientError> {
+        self.add_choice(None).await
+    }
+
+    async fn add_choice(
+        &self,
+        home: Option<usize>,
+    ) -> Result<watch::Receiver<NodeClient>, ClientError> {
+        let current = home.unwrap_or(0);
+        let (client, receiver) = watch::channel(self.client_without_token(current)?);
         let choice = NodeChoice {
             home,
-            current: home,
+            current,
             client,
         };
         self.choices.lock().await.push(choice);
         Ok(receiver)
     }
 
+    /// Returns the name of the node that the explorer follows while that node runs.
+    pub(crate) fn followed(&self) -> String {
+        node_name(self.followed.load(Ordering::Relaxed))
+    }
+
+    /// Moves the explorer to a node, even if that one is behind.
+    ///
+    /// # Errors
+    /// There is no such node, or it is not running.
+    pub(crate) async fn follow(&self, name: &str) -> Result<(), Failure> {
+        let _changing = self.changing.lock().await;
+        let (index, nodes) = (self.find(name)?, self.list().nodes);
+        if nodes[index].state != NodeState::Running {
+            let message = format!("{name} is not running");
+            return Err(Failure::new(Exit::Refused, "no-node", message)
+                .hint(format!("run `synod node start {name}`")));
+        }
+        let client = self
+            .client_without_token(index)
+            .map_err(anyhow::Error::from)?;
+        let mut choices = self.choices.lock().await;
+        let explorer = choices.iter_mut().find(|choice| choice.home.is_none());
+        if let Some(choice) = explorer
+            && choice.current != index
+        {
+            if nodes[index].side == nodes[choice.current].side {
+                // A block that is still being relayed should not appear as a reorganization.
+                let _ = timeout(HANDOVER_TIMEOUT, self.catch_up(index, choice.current)).await;
+            }
+            choice.current = index;
+            choice.client.send_replace(client);
+        }
+        self.followed.store(index, Ordering::Relaxed);
+        Ok(())
+    }
+
     /// Moves the services to the nodes that they should use once the nodes are in these states.
     pub(super) async fn fail_over(&self, nodes: &[NetworkNode]) {
         let is_running = |index: &usize| nodes[*index].state == NodeState::Running;
         for choice in self.choices.lock().await.iter_mut() {
-            let mut candidates = [choice.home].into_iter().chain(0..nodes.len());
+            let home = choice.home.unwrap_or(self.followed.load(Ordering::Relaxed));
+            let mut candidates = [home].into_iter().chain(0..nodes.len());
             let current = choice.current;
             let Some(wanted) = candidates.find(is_running).filter(|it| *it != current) else {
                 continue;
