@@ -1,9 +1,10 @@
-// The controls of the Network page. They appear once the explorer has accepted this browser's token.
+// The controls of the Network and home pages. They appear once the explorer has accepted this browser's token.
 "use strict";
 (() => {
   const STORAGE_KEY = "synod-token";
   const MESSAGE_MS = 4000;
-  const signInForm = /** @type {HTMLFormElement} */ (document.getElementById("sign-in"));
+  const session = /** @type {HTMLFormElement} */ (document.getElementById("session"));
+  const signInForm = /** @type {HTMLFormElement | null} */ (document.getElementById("sign-in"));
   const outcome = /** @type {HTMLElement} */ (document.getElementById("outcome"));
   const words = outcome.dataset;
   let token = "";
@@ -20,7 +21,7 @@
 
   /** @type {(route: string, secret: string, body?: URLSearchParams) => Promise<Response>} */
   const post = (route, secret, body) =>
-    fetch(new URL(route, signInForm.action), { method: "POST", headers: { authorization: `Bearer ${secret}` }, body });
+    fetch(new URL(route, session.action), { method: "POST", headers: { authorization: `Bearer ${secret}` }, body });
 
   /** @param {string} value */
   const setToken = (value) => {
@@ -49,6 +50,8 @@
     const body = new URLSearchParams({ action: form.dataset.action ?? "" });
     new FormData(form).forEach((value, name) => body.append(name, String(value)));
     const response = await post("actions", token, body);
+    const result = response.headers.get("location");
+    if (result) location.assign(new URL(result, response.url));
     if (response.ok) return report(response.status === 202 ? words.restarting : words.done, "done");
     if (response.status === 401) setToken("");
     // The problem's hint is left out: it names commands and routes.
@@ -67,7 +70,7 @@
     dispatchEvent(new Event("operated"));
   });
 
-  signInForm.addEventListener("submit", async (event) => {
+  signInForm?.addEventListener("submit", async (event) => {
     event.preventDefault();
     const isAccepted = await signIn(signInForm.querySelector("input")?.value.trim() ?? null);
     signInForm.reset();
@@ -75,7 +78,10 @@
   });
   document.getElementById("sign-out")?.addEventListener("click", () => setToken(""));
   outcome.addEventListener("click", () => { outcome.textContent = ""; });
+  addEventListener("keydown", (event) => {
+    if (event.key === "Escape" && document.querySelector(".drawer:target")) location.hash = "content";
+  });
   addEventListener("hashchange", openLink);
-  signInForm.hidden = false;
+  if (signInForm) signInForm.hidden = false;
   openLink();
 })();

@@ -126,6 +126,7 @@ async fn follow_and_serve(
         other_nodes: other_nodes(&config)?,
         peers_source: config.peers_source.clone().map(Arc::new),
         console: config.console.clone(),
+        monitor: config.handle.monitor.clone(),
         lightning: Arc::new(Lightning::new(Arc::clone(&config.lightning))?),
         shutdown: shutdown.child(),
         records,

@@ -1,4 +1,4 @@
-//! The health of consensus, as the followed node sees it.
+//! The health of consensus, as the followed node sees it. Under `synod up` the state of its side takes precedence.
 //!
 //! It is polled, because a halted chain emits no events. The node's warnings are classified and never shown verbatim:
 //! they are in English only, and some name the addresses of its peers.
@@ -11,6 +11,7 @@ use synod_explorer_index::follow::{LiveEvent, NodeFault};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::http::state::Explorer;
+use crate::monitor::Progress;
 
 const POLL: Duration = Duration::from_secs(1);
 /// How long to wait for the node's view of members or validators.
@@ -68,6 +69,11 @@ pub(crate) enum Halt {
     Validators,
     /// A block of a permissioned network is overdue, and the cause is unknown.
     Members,
+    NoNode,
+    NoMiner,
+    NoValidator,
+    /// A quorum is connected, and still no block arrives.
+    Overdue,
     NoQuorum {
         reachable: usize,
         members: usize,
@@ -76,6 +82,30 @@ pub(crate) enum Halt {
 }
 
 impl ConsensusHealth {
+    /// Returns whether it only describes the flow of blocks, which the state of a side explains better.
+    pub(crate) fn is_about_progress(self) -> bool {
+        matches!(
+            self,
+            Self::Running
+                | Self::Idle
+                | Self::Warning
+                | Self::Isolated
+                | Self::FinalityLag
+                | Self::Halted(_)
+        )
+    }
+
+    fn with_progress(self, progress: Progress) -> Self {
+        match progress {
+            _ if !self.is_about_progress() => self,
+            Progress::Stalled(halt) => Self::Halted(halt),
+            Progress::Producing(_) => Self::FinalityLag,
+            // The poll is older than the sample, or was of another node.
+            Progress::Finalizing(_) if self.is_halted() => Self::Running,
+            _ => self,
+        }
+    }
+
     /// Returns whether pages must not promise a next block.
     pub(crate) fn is_halted(self) -> bool {
         matches!(
@@ -96,7 +126,10 @@ impl Explorer {
         } else if !progress.has_caught_up || progress.lag.is_some() {
             ConsensusHealth::Indexing
         } else {
-            *self.polled_health.borrow()
+            let polled = *self.polled_health.borrow();
+            self.monitor.latest().map_or(polled, |sample| {
+                polled.with_progress(sample.side(sample.followed).progress)
+            })
         }
     }
 }
@@ -133,6 +166,7 @@ pub(crate) async fn watch(explorer: Explorer) {
     let watching = async {
         let mut announced = explorer.consensus_health();
         let mut pace = Pace::new();
+        let mut announced_sides = None;
         loop {
             let mut polled = ConsensusHealth::Unknown;
             if let Some(chain) = explorer.node.chain_or_timeout().await {
@@ -140,6 +174,12 @@ pub(crate) async fn watch(explorer: Explorer) {
                 polled = classify(&explorer, &chain.status, &pace).await;
             }
             let has_changed = explorer.polled_health.send_replace(polled) != polled;
+            let sides = explorer
+                .sample_network()
+                .await
+                .map(|sample| (sample.followed, sample.sides.clone()));
+            let has_changed = has_changed || sides != announced_sides;
+            announced_sides = sides;
             let health = explorer.consensus_health();
             if std::mem::replace(&mut announced, health) != health || has_changed {
                 explorer.live.announce(LiveEvent::Health);
@@ -153,14 +193,26 @@ pub(crate) async fn watch(explorer: Explorer) {
     }
 }
 
+/// Classifies the most severe of a node's known warnings.
+pub(crate) fn reported_health(status: &ChainStatus) -> Option<ConsensusHealth> {
+    let is_reported = |phrase: &str| {
+        status
+            .warnings
+            .iter()
+            .any(|warning| warning.contains(phrase))
+    };
+    WARNINGS
+        .iter()
+        .find(|(phrase, _)| is_reported(phrase))
+        .map(|(_, health)| *health)
+}
+
 async fn classify(explorer: &Explorer, status: &ChainStatus, pace: &Pace) -> ConsensusHealth {
-    let is_reported = |phrase: &str| status.warnings.iter().any(|it| it.contains(phrase));
-    let reported = WARNINGS.iter().find(|(phrase, _)| is_reported(phrase));
     // A node reports no halt under proof of work. Without retargeting, blocks are mined on demand.
     let spacing_s = explorer.retarget().map(|it| u64::from(it.spacing_s));
     let is_long_ago =
         |at: Instant| spacing_s.is_some_and(|it| at.elapsed().as_secs() > it * MAX_IDLE_INTERVALS);
-    match reported.map(|(_, health)| *health) {
+    match reported_health(status) {
         Some(ConsensusHealth::Halted(Halt::Members)) => {
             ConsensusHealth::Halted(missing_quorum(explorer).await.unwrap_or(Halt::Members))
         }

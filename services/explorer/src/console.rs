@@ -10,7 +10,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use anyhow::Context as _;
 use axum::http::{HeaderMap, StatusCode};
 use synod_api::problem::code;
-use synod_api::{ControlClient, NodeClient, WalletClient};
+use synod_api::{
+    ClientError, ControlClient, MinerClient, NodeClient, ValidatorClient, WalletClient,
+};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::{ApiError, Token};
 
@@ -21,18 +23,49 @@ pub struct Console {
     pub operator: Arc<Operator>,
     /// The wallet service that holds the demo wallets, with its token.
     pub wallets: WalletClient,
-    /// The nodes with their tokens, which their lists of peers require.
-    pub nodes: Vec<NodeClient>,
-    /// The name of each miner or validator, and the index of the node that it prefers.
-    pub producers: Vec<(String, usize)>,
+    /// The miners or validators.
+    pub producers: Vec<Producer>,
+    /// The name and URL of each further interface of the first node, such as JSON-RPC.
+    pub interfaces: Vec<(String, String)>,
+}
+
+/// A miner or validator.
+#[derive(Debug)]
+pub struct Producer {
+    /// Its name, such as `validator-1`.
+    pub name: String,
+    /// The index of the node that it prefers.
+    pub home: usize,
+    /// Its API, with the token.
+    pub client: ProducerClient,
+}
+
+/// The API of a [`Producer`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum ProducerClient {
+    /// A miner.
+    Miner(MinerClient),
+    /// A validator.
+    Validator(ValidatorClient),
+}
+
+impl ProducerClient {
+    pub(crate) async fn set_running(&self, is_running: bool) -> Result<(), ClientError> {
+        match (self, is_running) {
+            (Self::Miner(miner), true) => miner.start().await.map(drop),
+            (Self::Miner(miner), false) => miner.stop().await.map(drop),
+            (Self::Validator(validator), true) => validator.start().await.map(drop),
+            (Self::Validator(validator), false) => validator.stop().await.map(drop),
+        }
+    }
 }
 
 impl Console {
-    /// Returns a client with a token for a node. One that was added after the start accepts the control token.
+    /// Returns a client of a node, with the token that its list of peers requires.
     pub(crate) fn node(&self, url: &str) -> Option<NodeClient> {
-        let known = self.nodes.iter().find(|it| it.root() == url).cloned();
         let token = self.operator.control_token.reveal();
-        known.or_else(|| NodeClient::new(url).ok()?.with_token(token).ok())
+        NodeClient::new(url).ok()?.with_token(token).ok()
     }
 }
 

@@ -9,10 +9,13 @@ use synod_service::{IdempotencyKeys, Shutdown};
 use synod_webhooks::UsedSequences;
 use tokio::sync::watch;
 
+use crate::monitor::Monitor;
+
 /// The state of an explorer that outlives one run. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct ExplorerHandle {
     pub(crate) live: Live,
+    pub(crate) monitor: Monitor,
     pub(crate) idempotency_keys: IdempotencyKeys,
     pub(crate) webhooks: Arc<WebhookControl>,
     /// Stops the main listener, which holds a receiver while it serves.
@@ -70,6 +73,7 @@ impl ExplorerHandle {
     /// Notifies subscribers and webhooks that the stopped explorer's database was replaced by an earlier copy.
     pub fn announce_revert(&self) {
         self.idempotency_keys.forget();
+        self.monitor.revert();
         self.live.log().announce_revert();
         self.webhooks.is_reverted.store(true, Ordering::Relaxed);
     }

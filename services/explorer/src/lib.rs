@@ -22,6 +22,7 @@ mod faucet;
 mod fees;
 mod handle;
 mod http;
+mod monitor;
 mod pages;
 mod proxy;
 mod readiness;
@@ -31,7 +32,7 @@ mod webhooks;
 
 pub use app::{Listeners, openapi, run};
 pub use config::ExplorerConfig;
-pub use console::{Console, Operator};
+pub use console::{Console, Operator, Producer, ProducerClient};
 pub use electrum::ElectrumConfig;
 pub use error::ExplorerError;
 pub use faucet::{Faucet, WalletFaucet};

@@ -4,16 +4,21 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
-use synod_api::{AmountSat, NodeClient, Payout, WalletClient};
+use synod_api::endpoints::CompatEndpoints;
+use synod_api::{AmountSat, MinerClient, NodeClient, Payout, ValidatorClient, WalletClient};
 use synod_engine_pow::Pow;
-use synod_explorer::{Console, ExplorerConfig, Listeners, Names, Operator, Retarget, WalletFaucet};
+use synod_explorer::{
+    Console, ExplorerConfig, Listeners, Names, Operator, Producer, ProducerClient, Retarget,
+    WalletFaucet,
+};
 use synod_service::DataDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::group::{FirstEnded, Group};
+use super::listeners::url;
 use super::network::Network;
-use super::{members, node_control, sealing};
+use super::{members, node_control, sealing, token};
 use crate::layout::FAUCET_WALLET;
 
 /// The most that the faucet pays at once: ten coins.
@@ -29,13 +34,13 @@ pub(super) fn start(
     (data, network, labels): (&DataDir, &Network, Option<&Path>),
     (nodes, followed): (&[(String, String)], watch::Receiver<NodeClient>),
     (wallet_url, wallet_token): &(String, String),
-    (operator, payout): (&Arc<Operator>, &Payout),
+    (console, payout): (Console, &Payout),
     (main, esplora, electrum): (TcpListener, TcpListener, TcpListener),
     group: &mut Group,
 ) -> Result<Arc<OnceLock<String>>> {
     let wallets = WalletClient::new(wallet_url)?.with_token(wallet_token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
-    let faucet = WalletFaucet::new(wallets.clone(), FAUCET_WALLET.to_owned(), limit);
+    let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
     let mut config = ExplorerConfig::new(followed.borrow().root(), data.join("explorer"));
     config.failover = Some(followed);
     // A wallet that is refused while the index catches up would wait a quarter of a second before it retries.
@@ -50,13 +55,7 @@ pub(super) fn start(
         .allowed_origins
         .clone_from(&network.allowed_origins);
     config.names = Arc::new(names(network, labels, payout)?);
-    let with_token = |(url, token): &(String, String)| NodeClient::new(url)?.with_token(token);
-    config.console = Some(Arc::new(Console {
-        operator: Arc::clone(operator),
-        wallets,
-        nodes: nodes.iter().map(with_token).collect::<Result<_, _>>()?,
-        producers: producers(network),
-    }));
+    config.console = Some(Arc::new(console));
     let listeners = Listeners {
         main,
         esplora_root: Some(esplora),
@@ -109,12 +108,49 @@ fn names(network: &Network, labels: Option<&Path>, payout: &Payout) -> Result<Na
     Ok(names)
 }
 
-/// Lists the miners or validators with their nodes: each has the node after that of the one before.
-fn producers(network: &Network) -> Vec<(String, usize)> {
-    let validators = network.sealing.as_ref().map_or(0, |it| it.validators.len());
-    let names = (1..=validators).map(sealing::validator_name);
-    let names = names.chain((0..miner_count(network)).map(miner_name));
-    names.zip((0..network.nodes.into()).cycle()).collect()
+/// Connects the Network page to the services, all of which accept the network's token.
+///
+/// # Errors
+/// A listener or the token cannot be used.
+pub(super) fn console(
+    data: &DataDir,
+    network: &Network,
+    listeners: &super::listeners::Listeners,
+    compat: &CompatEndpoints,
+    operator: &Arc<Operator>,
+) -> Result<Console> {
+    let token = token::of_network(data.path())?;
+    let mut clients = Vec::new();
+    for (number, listener) in (1..).zip(&listeners.validators) {
+        let client = ValidatorClient::new(&url(listener)?)?.with_token(token.reveal())?;
+        clients.push((
+            sealing::validator_name(number),
+            ProducerClient::Validator(client),
+        ));
+    }
+    for (index, listener) in (0..miner_count(network)).zip(&listeners.miners) {
+        let client = MinerClient::new(&url(listener)?)?.with_token(token.reveal())?;
+        clients.push((miner_name(index), ProducerClient::Miner(client)));
+    }
+    let homes = (0..usize::from(network.nodes)).cycle();
+    let producers = clients
+        .into_iter()
+        .zip(homes)
+        .map(|((name, client), home)| Producer { name, home, client });
+    let rpc = compat
+        .rpc
+        .iter()
+        .map(|rpc| ("JSON-RPC".to_owned(), rpc.url.clone()));
+    let zmq = compat
+        .zmq
+        .iter()
+        .map(|(topic, address)| (format!("ZMQ {topic}"), address.clone()));
+    Ok(Console {
+        operator: Arc::clone(operator),
+        wallets: WalletClient::new(&url(&listeners.wallet)?)?.with_token(token.reveal())?,
+        producers: producers.collect(),
+        interfaces: rpc.chain(zmq).collect(),
+    })
 }
 
 fn miner_count(network: &Network) -> u16 {

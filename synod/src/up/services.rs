@@ -70,6 +70,8 @@ impl Services {
         operator: &Arc<Operator>,
     ) -> Result<Self> {
         let (explorer_url, esplora_url) = (url(&listeners.explorer)?, url(&listeners.esplora)?);
+        let console =
+            explorer::console(data, network, &listeners, &interfaces.endpoints, operator)?;
         let service = WalletService::open(args, data, &network.memory, &esplora_url).await?;
         let wallets = Arc::clone(&service.wallets);
         let address = service.faucet_address(&network.faucet_seed).await?;
@@ -100,7 +102,7 @@ impl Services {
             place,
             (&nodes, node_control.node_for_explorer().await?),
             &wallet,
-            (operator, &payout),
+            (console, &payout),
             explorer_listeners,
             &mut explorer_group,
         )?;

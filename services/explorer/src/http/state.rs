@@ -21,6 +21,7 @@ use crate::consensus_health::ConsensusHealth;
 use crate::console::Console;
 use crate::faucet::Faucet;
 use crate::fees::FeeCache;
+use crate::monitor::Monitor;
 use crate::webhooks::FeedPositions;
 
 /// The service as its handlers see it.
@@ -52,6 +53,8 @@ pub(crate) struct Explorer {
     /// The followed node with its token.
     pub(crate) peers_source: Option<Arc<NodeClient>>,
     pub(crate) console: Option<Arc<Console>>,
+    /// Empty without a console.
+    pub(crate) monitor: Monitor,
     /// The announced payment channels.
     pub(crate) lightning: Arc<Lightning>,
     pub(crate) shutdown: Shutdown,

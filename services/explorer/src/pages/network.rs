@@ -4,6 +4,9 @@
 
 mod actions;
 mod diagram;
+mod experiments;
+mod sides;
+mod timeline;
 mod topology;
 mod wallet_actions;
 pub(super) mod wallet_names;
@@ -19,9 +22,10 @@ use synod_explorer_index::store::Tip;
 use synod_explorer_index::text;
 
 pub(super) use self::actions::{act, sign_in};
+use self::sides::SideCard;
+use self::timeline::TimelineRow;
 use self::topology::{SeenNode, Topology};
 use self::wallets::DemoWallets;
-use super::assets;
 use super::consensus_card::ConsensusCard;
 use super::failure::{PageResult, page_or_error};
 use super::home::{paced_blocks, recent_blocks};
@@ -29,8 +33,10 @@ use super::html::Html;
 use super::node_tips::Standing;
 use super::page::{Page, Visit, respond};
 use super::proposers::Proposers;
+use super::status::ProgressLabel;
 use super::texts::Texts;
 use crate::http::state::Explorer;
+use crate::monitor::{ProducerSample, Sample};
 
 #[derive(Template)]
 #[template(path = "network.html")]
@@ -39,12 +45,21 @@ struct NetworkPage {
     consensus: ConsensusCard,
     diagram: Html,
     nodes: Vec<NodeCard>,
+    sides: Vec<SideCard>,
+    producers: Vec<ProducerSample>,
     controls: Option<Controls>,
+}
+
+impl NetworkPage {
+    fn node_name(&self, producer: &ProducerSample) -> Option<&str> {
+        Some(&self.nodes.get(producer.node?)?.seen.name)
+    }
 }
 
 /// What only a network of `synod up` has.
 struct Controls {
-    script: &'static str,
+    timeline: Vec<TimelineRow>,
+    interfaces: Vec<(String, String)>,
     has_faults: bool,
     is_mined: bool,
     snapshots: Vec<NetworkSnapshot>,
@@ -96,7 +111,7 @@ impl NodeCard {
             (NodeState::Stopped, _) => ("off", t.network_page.node_stopped.to_owned()),
             (NodeState::Paused, _) => ("pending", t.network_page.node_paused.to_owned()),
             _ if !seen.is_reachable => ("off", t.unreachable.to_owned()),
-            (_, Some(standing)) => standing.describe(t.network_page.in_sync, t),
+            (_, Some(standing)) => describe(&seen, standing, t),
             (_, None) => ("ok", t.network_page.connected.to_owned()),
         };
         let is_own = |name: &String| *name == seen.name || seen.producers.contains(name);
@@ -125,8 +140,24 @@ impl NodeCard {
         }
     }
 
+    fn url(&self) -> Option<&str> {
+        self.seen.url.as_deref()
+    }
+
     fn is_running(&self) -> bool {
         self.seen.state == NodeState::Running
+    }
+}
+
+/// During a partition, having the explorer's tip says little about a node, so it gets the state of its side.
+fn describe(seen: &SeenNode, standing: Standing, t: &Texts) -> (&'static str, String) {
+    let Some(progress) = seen.progress else {
+        return standing.describe(t.network_page.in_sync, t);
+    };
+    let label = ProgressLabel::new(progress, t);
+    match standing {
+        Standing::OtherBranch => (label.class, t.other_branch.to_owned()),
+        _ => (label.class, label.state.to_owned()),
     }
 }
 
@@ -138,9 +169,11 @@ pub(super) async fn network(State(explorer): State<Explorer>, visit: Visit) -> R
 
 async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let t = visit.language.texts();
-    let page = Page::new(explorer, visit, t.network).in_section("network");
     let known = explorer.snapshot().await?.tip.height;
-    let Topology { nodes: seen, links } = topology::read(explorer, &page).await;
+    let sample = explorer.sample_network().await;
+    let sample: Option<&Sample> = sample.as_deref();
+    let page = Page::new(explorer, visit, t.network).in_section("network");
+    let Topology { nodes: seen, links } = topology::read(explorer, sample, &page).await;
     let controls = Controls::of(explorer, &page, &seen).await;
     let mut snapshot = explorer.snapshot().await?;
     let (blocks, first) = recent_blocks(&mut snapshot).await?;
@@ -162,6 +195,12 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         consensus,
         nodes,
         controls,
+        sides: sample
+            .map(|sample| sides::cards(sample, t))
+            .unwrap_or_default(),
+        producers: sample
+            .map(|sample| sample.producers.clone())
+            .unwrap_or_default(),
     };
     Ok(respond(StatusCode::OK, &page))
 }
@@ -170,9 +209,10 @@ impl Controls {
     async fn of(explorer: &Explorer, page: &Page, nodes: &[SeenNode]) -> Option<Self> {
         let console = explorer.console.as_ref()?;
         let saved = console.operator.control.snapshots().await;
-        let is_faulty = |it: &SeenNode| it.side + it.delay_ms + it.drop_percent > 0;
+        let is_faulty = |it: &SeenNode| it.side > 0 || it.delay_ms + it.drop_percent > 0;
         Some(Self {
-            script: assets::controls_path(),
+            timeline: timeline::rows(explorer, page.t),
+            interfaces: console.interfaces.clone(),
             has_faults: nodes.iter().any(is_faulty),
             is_mined: !page.has_validators && !page.has_members,
             snapshots: saved.map(|it| it.snapshots).unwrap_or_default(),

@@ -149,6 +149,8 @@ pub(crate) struct Page {
     /// The part of the site that the page belongs to.
     pub(crate) section: &'static str,
     pub(crate) status: Status,
+    /// The script of the controls; `None` without `synod up`.
+    pub(crate) controls_script: Option<&'static str>,
     /// The API route with the same data.
     pub(crate) api: Option<String>,
     pub(crate) clock: Clock,
@@ -192,7 +194,13 @@ impl Page {
             is_posted: visit.is_posted,
             clock: explorer.clock.clone(),
             role: visit.role,
-            status: Status::new(engine, explorer.consensus_health(), t),
+            status: Status::new(
+                engine,
+                explorer.consensus_health(),
+                explorer.monitor.latest().as_deref(),
+                t,
+            ),
+            controls_script: explorer.console.is_some().then(assets::controls_path),
         }
     }
 

@@ -10,7 +10,7 @@ use synod_api::control::{
 };
 use synod_service::ApiError;
 
-use super::wallet_actions;
+use super::{experiments, wallet_actions};
 use crate::console::Console;
 use crate::http::state::Explorer;
 use crate::pages::form::Form;
@@ -34,21 +34,50 @@ pub(in crate::pages) async fn act(
     State(explorer): State<Explorer>,
     headers: HeaderMap,
     body: Bytes,
-) -> Result<StatusCode, ApiError> {
+) -> Result<Response, ApiError> {
     console(&explorer)?.operator.check(&headers)?;
     let stopping = explorer.shutdown.stopping_owned();
     // A task of its own, so that leaving the page does not interrupt an action halfway.
     let action = tokio::spawn(async move {
         let (console, form) = (console(&explorer)?, Form::parse(&body));
-        match form.text("wallet") {
-            "" => control(&console.operator.control, &form).await,
-            _ => wallet_actions::execute(&explorer, console, &form).await,
-        }
+        let result = execute(&explorer, console, &form).await;
+        // Two quick actions must not merge into one change of the timeline.
+        explorer.sample_network().await;
+        result
     });
-    tokio::select! {
-        done = action => done.map_err(ApiError::internal)?.map(|()| StatusCode::NO_CONTENT),
-        () = stopping => Ok(StatusCode::ACCEPTED),
+    let page = tokio::select! {
+        done = action => done.map_err(ApiError::internal)??,
+        () = stopping => return Ok(StatusCode::ACCEPTED.into_response()),
+    };
+    let location = page.map(|page| [(header::LOCATION, page)]);
+    Ok((StatusCode::NO_CONTENT, location, ()).into_response())
+}
+
+/// Returns the page that shows the result, if that is another one.
+async fn execute(
+    explorer: &Explorer,
+    console: &Console,
+    form: &Form,
+) -> Result<Option<String>, ApiError> {
+    match form.text("action") {
+        "try-payment" => return experiments::payment(explorer, console).await.map(Some),
+        "try-partition" => return experiments::partition(explorer, console).await.map(Some),
+        "try-double-spend" => return experiments::double_spend(explorer, console).await.map(Some),
+        action @ ("start-producer" | "stop-producer") => {
+            let producer = console
+                .producers
+                .iter()
+                .find(|producer| producer.name == form.text("producer"))
+                .ok_or_else(|| invalid("producer"))?;
+            producer
+                .client
+                .set_running(action == "start-producer")
+                .await?;
+        }
+        _ if form.text("wallet").is_empty() => control(&console.operator.control, form).await?,
+        _ => wallet_actions::execute(explorer, console, form).await?,
     }
+    Ok(None)
 }
 
 async fn control(control: &ControlClient, form: &Form) -> Result<(), ApiError> {
@@ -78,6 +107,7 @@ async fn control(control: &ControlClient, form: &Form) -> Result<(), ApiError> {
             let sides = vec![nodes.filter(|it| !form.text(it).is_empty()).collect()];
             control.part(&Partition { sides }).await?;
         }
+        "follow" => drop(control.follow_node(node).await?),
         "heal" => drop(control.heal().await?),
         "mine" => {
             let blocks = MineNetworkBlocks {

@@ -8,6 +8,7 @@ use askama::Template;
 
 use super::NodeCard;
 use crate::pages::html::Html;
+use crate::pages::status::ProgressLabel;
 use crate::pages::texts::Texts;
 
 /// The space of a node with its margin; the template draws it around its center.
@@ -35,8 +36,8 @@ struct Diagram<'a> {
     t: &'a Texts,
     width: f64,
     height: f64,
-    /// The left edge and the width of each side; empty without a partition.
-    sides: Vec<(f64, f64)>,
+    /// The left edge, the width and the color class of each side; empty without a partition.
+    sides: Vec<(f64, f64, &'static str)>,
     /// Where the cuts between them are.
     cuts: Vec<f64>,
     links: Vec<Link>,
@@ -93,13 +94,12 @@ fn ellipse(count: usize, is_only_side: bool) -> (Vec<Point>, Point) {
 }
 
 pub(super) fn draw(nodes: &[NodeCard], links: &BTreeSet<(usize, usize)>, t: &Texts) -> Html {
-    let mut groups: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+    let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for (index, node) in nodes.iter().enumerate() {
         groups.entry(node.seen.side).or_default().push(index);
     }
     // The side of the first node is on the left.
-    let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
-    groups.sort();
+    let groups: Vec<Vec<usize>> = groups.into_values().collect();
     let is_whole = groups.len() == 1;
     let shapes: Vec<_> = groups
         .iter()
@@ -111,7 +111,9 @@ pub(super) fn draw(nodes: &[NodeCard], links: &BTreeSet<(usize, usize)>, t: &Tex
         for (index, (x, y)) in members.iter().zip(points) {
             centers[*index] = ((left + x).round(), (y + (height - size.1) / 2.0).round());
         }
-        sides.push((left, size.0));
+        let progress = nodes[members[0]].seen.progress;
+        let class = progress.map_or("", |progress| ProgressLabel::new(progress, t).class);
+        sides.push((left, size.0, class));
         left += size.0 + GAP;
     }
     let link = |(from, to): &(usize, usize)| Link {
@@ -129,7 +131,7 @@ pub(super) fn draw(nodes: &[NodeCard], links: &BTreeSet<(usize, usize)>, t: &Tex
         cuts: sides
             .iter()
             .skip(1)
-            .map(|(left, _)| left - GAP / 2.0)
+            .map(|(left, ..)| left - GAP / 2.0)
             .collect(),
         sides: if is_whole { Vec::new() } else { sides },
         links: links.iter().map(link).collect(),

@@ -3,16 +3,14 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
-use synod_api::control::{NetworkNode, NodeState};
+use synod_api::NodeClient;
+use synod_api::control::NodeState;
 use synod_api::node::{MemberBody, MemberRole, MemberStatus, PeerBody};
-use synod_api::{ClientError, NodeClient};
 use synod_explorer_index::node::Node;
 use synod_primitives::BlockHash;
-use tokio::time::timeout;
 
-use crate::consensus_health::NODE_TIMEOUT;
-use crate::console::Console;
 use crate::http::state::Explorer;
+use crate::monitor::{Progress, Sample, promptly};
 use crate::pages::page::Page;
 use crate::pages::texts::Texts;
 
@@ -32,7 +30,11 @@ pub(super) struct SeenNode {
     pub(super) node: Option<Node>,
     pub(super) state: NodeState,
     pub(super) is_reachable: bool,
-    pub(super) side: u32,
+    pub(super) side: usize,
+    /// The state of its side, during a partition.
+    pub(super) progress: Option<Progress>,
+    /// Shown only under `synod up`.
+    pub(super) url: Option<String>,
     pub(super) delay_ms: u32,
     pub(super) drop_percent: u32,
     pub(super) height: Option<u32>,
@@ -62,6 +64,8 @@ impl SeenNode {
             state: NodeState::Running,
             is_reachable: true,
             side: 0,
+            progress: None,
+            url: None,
             delay_ms: 0,
             drop_percent: 0,
             height: None,
@@ -109,82 +113,69 @@ impl SeenNode {
     }
 }
 
-async fn promptly<T>(request: impl Future<Output = Result<T, ClientError>>) -> Option<T> {
-    timeout(NODE_TIMEOUT, request).await.ok()?.ok()
-}
-
 /// Returns all nodes of `synod up`, or else the followed node and its peers.
-pub(super) async fn read(explorer: &Explorer, page: &Page) -> Topology {
-    if let Some(console) = &explorer.console
-        && let Ok(listed) = console.operator.control.nodes().await
-    {
-        return of_network(explorer, console, &listed.nodes, page).await;
-    }
-    of_followed_node(explorer, page).await
-}
-
-async fn of_network(
-    explorer: &Explorer,
-    console: &Console,
-    listed: &[NetworkNode],
-    page: &Page,
-) -> Topology {
-    let found = join_all(listed.iter().map(|it| controlled_node(console, it, page))).await;
-    let followed = explorer.node.url();
-    let (mut nodes, mut links) = (Vec::new(), BTreeSet::new());
-    for (index, (mut node, peers)) in found.into_iter().enumerate() {
-        node.is_followed = listed[index].url == followed;
-        nodes.push(node);
-        // A delayed connection goes to the address of a relay, but its other end lists the node's own URL.
-        for url in peers.iter().filter_map(|it| it.url.as_deref()) {
-            let other = listed
-                .iter()
-                .position(|it| it.url == url.trim_end_matches('/'));
-            // A peer is listed as connected until a request to it fails.
-            let other = other.filter(|it| listed[*it].state != NodeState::Stopped);
-            links.extend(other.map(|it| (index.min(it), index.max(it))));
-        }
-    }
-    // Producers move to another node when theirs stops, except validators while faults are injected.
-    let has_faults = listed
-        .iter()
-        .any(|it| it.side + it.delay_ms + it.drop_percent > 0);
-    let may_move = !(page.has_validators && has_faults);
-    let is_running = |index: &usize| {
-        listed
-            .get(*index)
-            .is_some_and(|it| it.state == NodeState::Running)
+pub(super) async fn read(explorer: &Explorer, sample: Option<&Sample>, page: &Page) -> Topology {
+    let Some(sample) = sample else {
+        return of_followed_node(explorer, page).await;
     };
-    for (name, home) in &console.producers {
-        let others = (0..listed.len()).filter(|_| may_move);
-        if let Some(index) = [*home].into_iter().chain(others).find(is_running) {
-            nodes[index].producers.push(name.clone());
+    let mut queries = Vec::new();
+    for node in &sample.nodes {
+        queries.push(connected_peers(
+            node.chain.is_some().then_some(&node.client),
+        ));
+    }
+    let (mut nodes, mut links) = (Vec::new(), BTreeSet::new());
+    for (index, peers) in join_all(queries).await.into_iter().enumerate() {
+        nodes.push(controlled_node(sample, index, page.t));
+        // A delayed connection goes to the address of a relay, but its other end lists the node's own URL.
+        for url in peers
+            .iter()
+            .flatten()
+            .filter_map(|peer| peer.url.as_deref())
+        {
+            // A peer is listed as connected until a request to it fails.
+            let other = sample.nodes.iter().position(|node| {
+                node.listed.url == url.trim_end_matches('/')
+                    && node.listed.state != NodeState::Stopped
+            });
+            links.extend(other.map(|other| (index.min(other), index.max(other))));
         }
     }
     Topology { nodes, links }
 }
 
-async fn controlled_node(
-    console: &Console,
-    listed: &NetworkNode,
-    page: &Page,
-) -> (SeenNode, Vec<PeerBody>) {
+fn controlled_node(sample: &Sample, index: usize, t: &Texts) -> SeenNode {
+    let node = &sample.nodes[index];
+    let producers = sample
+        .producers
+        .iter()
+        .filter(|producer| producer.works_on(&[index]));
     let mut seen = SeenNode {
-        state: listed.state,
-        side: listed.side,
-        delay_ms: listed.delay_ms,
-        drop_percent: listed.drop_percent,
-        ..SeenNode::named(listed.name.clone())
+        node: Some(Node::new(node.client.clone())),
+        url: Some(node.listed.url.clone()),
+        state: node.listed.state,
+        is_reachable: node.chain.is_some(),
+        side: sample.side_index(index),
+        progress: sample.is_partitioned().then(|| sample.side(index).progress),
+        delay_ms: node.listed.delay_ms,
+        drop_percent: node.listed.drop_percent,
+        height: node.tip().map(|tip| tip.height),
+        hash: node
+            .tip()
+            .map(|tip| BlockHash::from_bytes(tip.hash.to_internal())),
+        mempool_count: node.chain.as_ref().map(|chain| chain.mempool_count),
+        producers: producers.map(|producer| producer.name.clone()).collect(),
+        is_followed: index == sample.followed,
+        ..SeenNode::named(node.listed.name.clone())
     };
-    if listed.state == NodeState::Stopped {
-        return (seen, Vec::new());
+    if let Some(status) = &node.members {
+        seen.set_role(
+            status,
+            status.members.iter().find(|member| member.is_self),
+            t,
+        );
     }
-    let client = console.node(&listed.url);
-    if let Some(client) = client.clone() {
-        seen.query(Node::new(client), page).await;
-    }
-    let peers = connected_peers(client.as_ref().filter(|_| seen.is_reachable)).await;
-    (seen, peers.unwrap_or_default())
+    seen
 }
 
 async fn connected_peers(node: Option<&NodeClient>) -> Option<Vec<PeerBody>> {

@@ -5,7 +5,7 @@ use synod_api::wallet::{
     CreatePayment, CreateWallet, DelegateStake, FeeBumpKind, MendPayment, Recipient, UnbondStake,
     UnlockWallet, WithdrawStake,
 };
-use synod_api::{AmountSat, WalletClient};
+use synod_api::{AmountSat, HashHex, WalletClient};
 use synod_service::ApiError;
 
 use super::actions::invalid;
@@ -17,6 +17,8 @@ use crate::pages::form::Form;
 
 /// What the faucet pays to a demo wallet at once: ten coins.
 const FUNDS_SAT: u64 = 1_000_000_000;
+/// What Alice pays in the experiments of the home page: half a coin.
+const EXAMPLE_SAT: u64 = 50_000_000;
 
 pub(super) async fn execute(
     explorer: &Explorer,
@@ -32,18 +34,67 @@ pub(super) async fn execute(
     if form.text("action") == "fund" {
         return fund(explorer, &wallets.wallet(wallet).await?.first_address).await;
     }
-    match spend(wallets, wallet, form).await {
-        // The wallet service was restarted since the wallet was last used.
-        Err(error) if error.problem().code == "wallet-locked" => {
-            let unlock = UnlockWallet {
-                passphrase: passphrase.to_owned(),
-                timeout_s: None,
-            };
-            wallets.unlock(wallet, &unlock).await?;
-            spend(wallets, wallet, form).await
-        }
-        done => done,
+    unlocking(console, wallet, || spend(wallets, wallet, form)).await
+}
+
+/// Makes the payment of the home page, after creating or topping up the wallets.
+pub(super) async fn alice_pays_bob(
+    explorer: &Explorer,
+    console: &Console,
+) -> Result<HashHex, ApiError> {
+    let wallets = &console.wallets;
+    let [(alice, _), (bob, _), ..] = ACCOUNTS;
+    create(
+        explorer,
+        wallets,
+        console.operator.wallet_passphrase.reveal(),
+    )
+    .await?;
+    let balance = wallets.balance(alice).await?;
+    if balance.spendable_sat.to_sat() + balance.untrusted_pending_sat.to_sat() < 2 * EXAMPLE_SAT {
+        fund(explorer, &wallets.wallet(alice).await?.first_address).await?;
     }
+    let amount = AmountSat::new(EXAMPLE_SAT).map_err(ApiError::internal)?;
+    unlocking(console, alice, || pay(wallets, alice, bob, amount)).await
+}
+
+/// Runs an operation, and again after unlocking the wallet if the wallet service was restarted since its last use.
+async fn unlocking<T, F>(
+    console: &Console,
+    wallet: &str,
+    operation: impl Fn() -> F,
+) -> Result<T, ApiError>
+where
+    F: Future<Output = Result<T, ApiError>>,
+{
+    match operation().await {
+        Err(error) if error.problem().code == "wallet-locked" => {}
+        result => return result,
+    }
+    let unlock = UnlockWallet {
+        passphrase: console.operator.wallet_passphrase.reveal().to_owned(),
+        timeout_s: None,
+    };
+    console.wallets.unlock(wallet, &unlock).await?;
+    operation().await
+}
+
+async fn pay(
+    wallets: &WalletClient,
+    payer: &str,
+    payee: &str,
+    amount_sat: AmountSat,
+) -> Result<HashHex, ApiError> {
+    let address = wallets.wallet(payee).await?.first_address;
+    let payment = CreatePayment {
+        recipients: vec![Recipient {
+            address,
+            amount_sat,
+        }],
+        unconfirmed: true,
+        ..CreatePayment::default()
+    };
+    Ok(wallets.pay(payer, &payment, None).await?.txid)
 }
 
 /// Creates, names and funds the wallets that do not exist yet.
@@ -85,16 +136,7 @@ async fn fund(explorer: &Explorer, address: &str) -> Result<(), ApiError> {
 async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
     match form.text("action") {
         "pay" => {
-            let recipient = Recipient {
-                address: wallets.wallet(account(form, "to")?).await?.first_address,
-                amount_sat: amount(form)?,
-            };
-            let payment = CreatePayment {
-                recipients: vec![recipient],
-                unconfirmed: true,
-                ..CreatePayment::default()
-            };
-            wallets.pay(wallet, &payment, None).await?;
+            pay(wallets, wallet, account(form, "to")?, amount(form)?).await?;
         }
         "bump" => {
             let txid = form.text("txid").parse().map_err(|_| invalid("txid"))?;

@@ -1,0 +1,89 @@
+//! The three things to try on the home page. Each prepares what it needs, and returns the page that shows its result,
+//! relative to `/network/actions`.
+
+use axum::http::StatusCode;
+use synod_api::control::{DoubleSpend, MineNetworkBlocks, Partition};
+use synod_api::{ControlClient, HashHex};
+use synod_service::ApiError;
+
+use super::wallet_actions;
+use crate::console::Console;
+use crate::http::state::Explorer;
+use crate::monitor::Event;
+
+const NETWORK_PAGE: &str = "../network";
+
+pub(super) async fn payment(explorer: &Explorer, console: &Console) -> Result<String, ApiError> {
+    let txid = wallet_actions::alice_pays_bob(explorer, console).await?;
+    Ok(format!("../tx/{txid}"))
+}
+
+/// Splits off the leader, or else the last node. Under proof of work each side then mines, so that their tips compete.
+pub(super) async fn partition(explorer: &Explorer, console: &Console) -> Result<String, ApiError> {
+    let control = &console.operator.control;
+    if control.nodes().await?.nodes.len() == 1 {
+        control.add_node().await?;
+    }
+    let too_few = || {
+        ApiError::new(
+            StatusCode::CONFLICT,
+            "no-node",
+            "A partition needs two running nodes.",
+        )
+    };
+    let sample = explorer.sample_network().await.ok_or_else(too_few)?;
+    if sample.is_partitioned() {
+        return Ok(NETWORK_PAGE.to_owned());
+    }
+    let last = (0..sample.nodes.len())
+        .rfind(|node| *node != sample.followed && sample.nodes[*node].is_running())
+        .ok_or_else(too_few)?;
+    let alone = sample.name(sample.leader().map_or(last, |(_, leader)| leader));
+    let sides = vec![vec![alone.to_owned()]];
+    control.part(&Partition { sides }).await?;
+    if let Some(chain) = &sample.nodes[last].chain
+        && chain.is_mined()
+    {
+        mine(control, 1, Some(alone)).await?;
+        mine(control, 2, None).await?;
+    }
+    Ok(NETWORK_PAGE.to_owned())
+}
+
+/// Confirms a payment, and tries to replace its block by one that returns the coins. Finality defeats the attempt.
+pub(super) async fn double_spend(
+    explorer: &Explorer,
+    console: &Console,
+) -> Result<String, ApiError> {
+    let control = &console.operator.control;
+    let payment: HashHex = wallet_actions::alice_pays_bob(explorer, console).await?;
+    mine(control, 1, None).await?;
+    // The timeline reports a reorganization only if it has seen the old tip.
+    explorer.sample_network().await;
+    let event = match control
+        .double_spend(payment, &DoubleSpend { to: None })
+        .await
+    {
+        Ok(spent) => Event::DoubleSpent {
+            payment,
+            conflict: spent.replaced_by,
+        },
+        Err(error) if matches!(error.code(), Some("final" | "locked")) => {
+            Event::DoubleSpendFailed(payment)
+        }
+        Err(error) => return Err(error.into()),
+    };
+    explorer.sample_network().await;
+    explorer.monitor.record(explorer.clock.now(), event);
+    Ok(NETWORK_PAGE.to_owned())
+}
+
+async fn mine(control: &ControlClient, blocks: u32, node: Option<&str>) -> Result<(), ApiError> {
+    let request = MineNetworkBlocks {
+        blocks,
+        to: None,
+        node: node.map(str::to_owned),
+    };
+    control.mine(&request).await?;
+    Ok(())
+}
