@@ -1,5 +1,7 @@
 //! The explorer's Network page, with the requests that its script sends.
 
+mod partitions;
+
 use std::path::Path;
 
 use synod_api::NodeClient;
@@ -134,6 +136,7 @@ async fn only_an_authorized_browser_operates(browser: &Browser, here: &Path) {
     }
     for form in [
         "action=x",
+        "action=stop-producer&producer=node-1",
         "action=mine&blocks=-1",
         "action=pay&wallet=faucet&to=demo-bob&amount=1",
     ] {

@@ -1,4 +1,5 @@
 // A user stops the Raft leader on the Network page, sees the election, pays, and sees the payment become final.
+// Then the user opens the details of a node, and tries two suggestions of the home page.
 //
 // Arguments: the paths of synod and Chromium. Fails with an exception.
 import assert from 'node:assert/strict';
@@ -6,6 +7,24 @@ import { launch, leader, newTab, press, withNetwork } from './operator.js';
 
 const MAX_PAGE_BYTES = 100_000;
 const [synod, chromium] = process.argv.slice(2);
+
+async function explore(page) {
+  await page.locator('#topology a[href="#node-2"]').click();
+  const details = page.getByRole('region', { name: 'node-2', exact: true });
+  const command = await details.locator('pre').first().innerText();
+  assert.equal((await (await fetch(command.replace('curl ', ''))).json()).engine, 'raft');
+  await press(page, 'Follow node-2');
+  await page.locator('#consensus', { hasText: 'node-2' }).waitFor();
+  await page.keyboard.press('Escape');
+  await details.waitFor({ state: 'hidden' });
+
+  await page.locator('.brand').click();
+  await page.getByRole('button', { name: 'Make a payment' }).click();
+  await page.waitForURL('**/tx/*');
+  await page.locator('.brand').click();
+  await page.getByRole('button', { name: 'Split the network' }).click();
+  for (const state of ['Stalled', 'Finalizing']) await page.locator('[data-side]').getByText(state).waitFor();
+}
 
 async function operate(browser, link) {
   const [url, key] = link.split('#key=');
@@ -51,6 +70,9 @@ async function operate(browser, link) {
   await page.locator('#sums', { hasText: '9.8749' }).waitFor();
   const address = await page.locator('#addresses .short').first().getAttribute('title');
   assert.ok(await page.evaluate(text => window.find(text), address));
+
+  await page.goto(url);
+  await explore(page);
   assert.deepEqual(errors, []);
   assert.deepEqual(requests.filter(it => it.includes(key) || !it.startsWith(new URL(url).origin)), []);
 }
