@@ -21,7 +21,7 @@ use utoipa::ToSchema;
 pub(crate) const LOG_FILE: &str = "synod.log";
 /// The log before it.
 pub(crate) const OLD_LOG_FILE: &str = "synod.log.1";
-/// The size in bytes past which a new file is begun.
+/// The size in bytes at which the log is rotated.
 const MAX_LOG_BYTES: u64 = 16 * 1024 * 1024;
 
 /// A service whose events are in the log.

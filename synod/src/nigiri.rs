@@ -120,7 +120,7 @@ async fn pay(State(network): State<Network>, body: Bytes) -> Response {
     #[allow(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
-        reason = "what is no amount becomes 0 or more than there is"
+        reason = "an invalid amount saturates to 0 or exceeds the supply"
     )]
     let Some(amount) = AmountSat::new(sat as u64).ok().filter(|it| it.to_sat() > 0) else {
         return (StatusCode::BAD_REQUEST, "Invalid amount").into_response();

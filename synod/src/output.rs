@@ -56,7 +56,7 @@ pub fn print(outcome: &Result<CommandOutput, Failure>, as_json: bool) -> ExitCod
         print_text(outcome)
     };
     match printed {
-        // A reader that has seen enough, such as `head`, is no failure of the command.
+        // A closed pipe, as with `head`, is not a failure of the command.
         Err(error) if error.kind() != ErrorKind::BrokenPipe => ExitCode::FAILURE,
         _ => ExitCode::from(exit as u8),
     }

@@ -24,7 +24,7 @@ use tokio::sync::{Semaphore, watch};
 
 /// The socket in the data directory.
 pub(crate) const SOCKET_FILE: &str = "control.sock";
-/// The longest path that an address of a socket holds on every system.
+/// The maximum portable length of a Unix socket path.
 const MAX_SOCKET_PATH: usize = 103;
 /// The most connections at once; further ones wait.
 const MAX_CONNECTIONS: usize = 256;

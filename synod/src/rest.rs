@@ -34,7 +34,7 @@ use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
 use self::step::step;
-pub(crate) use state::{ControlState, Reply, SnapshotOrder, SuiteOrder};
+pub(crate) use state::{ControlState, Reply, SnapshotOperation, SuiteCommand};
 
 /// The time that open requests have to end when the network has ended.
 const GRACE: Duration = Duration::from_secs(1);

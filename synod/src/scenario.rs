@@ -68,10 +68,10 @@ pub async fn run(command: &ScenarioCommand) -> Result<CommandOutput, Failure> {
     }
 }
 
-/// Carries out steps on the running network of a data directory.
+/// Runs steps on the running network of a data directory.
 ///
 /// # Errors
-/// A step is no command for that network.
+/// A step is not a valid command for that network.
 pub(crate) async fn run_on(data: &Path, scenario: &RunScenario) -> Result<ScenarioReport, Failure> {
     file::check_steps(&scenario.steps)
         .map_err(|fault| Failure::new(Exit::Usage, "bad-scenario", fault))?;

@@ -59,7 +59,7 @@ async fn watch(terminal: &mut DefaultTerminal, args: &TopArgs, first: Value) -> 
             .await
             .map(CommandOutput::into_data)
     };
-    // Keys do not cut it off: a service may take long to respond.
+    // Key presses do not cancel it: a service may take long to respond.
     let mut asking = Box::pin(next_status());
     loop {
         terminal.draw(|frame| page.draw(frame))?;
@@ -71,7 +71,7 @@ async fn watch(terminal: &mut DefaultTerminal, args: &TopArgs, first: Value) -> 
             event = events.recv() => match event {
                 Some(Event::Key(key)) if is_quit(key) => return Ok(()),
                 Some(Event::Key(key)) => page.scroll(key.code),
-                // Another size, for which the page is drawn again.
+                // A resize, which redraws the page.
                 Some(_) => {}
                 None => return Ok(()),
             },

@@ -154,7 +154,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     ended
 }
 
-/// Stops the network when standard input ends. What comes over it is not read for anything else.
+/// Stops the network when standard input ends. Its content is discarded.
 fn stop_with_input(shutdown: &Shutdown) -> Result<()> {
     let shutdown = shutdown.clone();
     let wait = move || {

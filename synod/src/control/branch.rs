@@ -8,11 +8,11 @@ use synod_primitives::{
     sha256d,
 };
 
-/// What the coinbases of these blocks are marked with.
+/// The tag in the coinbases of these blocks.
 const MARK: &[u8] = b"/reorg/";
-/// How a coinbase's commitment to the witnesses begins (BIP141).
+/// The prefix of the witness commitment (BIP141).
 const COMMITMENT: [u8; 6] = [0x6a, 0x24, 0xaa, 0x21, 0xa9, 0xed];
-/// The greatest push that is written as its length alone.
+/// The largest push whose opcode is its length.
 const MAX_PLAIN_PUSH: u8 = 75;
 
 /// A block that still needs its parent and its work.
@@ -20,7 +20,7 @@ pub(super) struct Draft {
     /// The coinbase of a block of the same height; the new one pays the same scripts.
     pub(super) coinbase: Transaction,
     pub(super) payments: Vec<Transaction>,
-    /// What the coinbase pays in all.
+    /// The total value of the coinbase.
     pub(super) reward: Amount,
     pub(super) version: i32,
     pub(super) time: u32,
@@ -28,7 +28,7 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    /// Searches the nonce with which the block follows `previous`; `None` if the target is no valid one.
+    /// Searches the nonce with which the block follows `previous`; `None` if the target is invalid.
     pub(super) fn solve(&self, previous: BlockHash) -> Option<Block> {
         let target = self.bits.to_target().ok()?;
         for extra in 0u32.. {
@@ -91,7 +91,7 @@ fn height_push(script: &[u8]) -> &[u8] {
     script.get(..size).unwrap_or(script)
 }
 
-/// Replaces the commitment to the witnesses, where there is one.
+/// Replaces the witness commitment, if any.
 fn commit(outputs: &mut [TxOut], commitment: &[u8; 32]) {
     let is_commitment = |it: &&mut TxOut| it.script_pubkey.as_bytes().starts_with(&COMMITMENT);
     if let Some(output) = outputs.iter_mut().rev().find(is_commitment) {
@@ -99,7 +99,7 @@ fn commit(outputs: &mut [TxOut], commitment: &[u8; 32]) {
     }
 }
 
-/// Makes the outputs pay `reward` in all; the greatest one changes.
+/// Adjusts the largest output so that the total is `reward`.
 fn pay(outputs: &mut [TxOut], reward: Amount) {
     let total: i64 = outputs.iter().map(|it| it.value.sat()).sum();
     if let Some(output) = outputs.iter_mut().max_by_key(|it| it.value) {
@@ -107,12 +107,12 @@ fn pay(outputs: &mut [TxOut], reward: Amount) {
     }
 }
 
-/// Chooses which payments of replaced blocks the new ones have too.
+/// Selects the transactions of the replaced blocks that are mined again.
 #[derive(Default)]
 pub(super) struct Choice {
     /// Leaves out all of them.
     pub(super) leaves_all: bool,
-    /// What is left out, in the order of the chain.
+    /// The omitted transactions, in chain order.
     left_out: Vec<Txid>,
     /// The same, and what has to be left out.
     dropped: HashSet<Txid>,

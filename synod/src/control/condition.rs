@@ -241,7 +241,7 @@ fn names(network: &Services) -> String {
     names.join(", ")
 }
 
-/// Adds to a result what was not waited for. That comes first: scripts read the height from the end of the line.
+/// Adds the skipped services to a result. They come first: scripts read the height from the end of the line.
 fn to_output(network: &Services, mut data: Value, text: String) -> CommandOutput {
     let left_out = network.left_out();
     if left_out.is_empty() {

@@ -63,7 +63,7 @@ impl FaucetArgs {
     }
 }
 
-/// An amount, and what its user should type instead where it has no unit.
+/// An amount, with a warning if it was given without a unit.
 #[derive(Clone)]
 struct TypedAmount {
     amount: AmountSat,
@@ -71,7 +71,7 @@ struct TypedAmount {
 }
 
 impl TypedAmount {
-    /// Reads an amount. A number without a unit is in bitcoin, as scripts of the first release have it.
+    /// Reads an amount. A number without a unit is in bitcoin, for compatibility with the first release.
     fn parse(text: &str) -> Result<Self, PaymentTextError> {
         let amount = parse_amount(text, BareNumber::Bitcoin)?;
         let (text, sat) = (text.trim(), amount.to_sat());

@@ -17,7 +17,7 @@ use crate::layout::FAUCET_WALLET;
 
 /// The most unconfirmed transactions that can descend from one group.
 pub(super) const MAX_DESCENDANTS: usize = 24;
-/// What a coin of the faucet must have beyond its group: the fee of 1,200 vB at the highest rate, and change.
+/// The margin that a faucet coin needs above its group's value: the fee of 1,200 vB at the highest rate, and change.
 const RESERVE_SAT: u64 = 2_000_000;
 
 /// Creates groups of outputs, and returns their outpoints in the same order once all nodes have them. The scripts of
@@ -80,11 +80,11 @@ async fn confirmed_coins(
         if cursor.is_none() {
             let (has, needs) = (coins.len(), groups.len());
             let message = format!(
-                "without a block this needs {needs} confirmed coins of the faucet, which has {has}"
+                "the faucet has {has} confirmed coins, but {needs} are needed to fund this without mining"
             );
             return Err(
                 Failure::new(Exit::Refused, "too-few-coins", message).hint(format!(
-                    "ask for less, or first run `synod mine {}`",
+                    "request fewer transactions, or first run `synod mine {}`",
                     needs - has
                 )),
             );
@@ -101,5 +101,5 @@ fn recipient(output: &TxOut) -> Result<Recipient, anyhow::Error> {
 
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
 fn unpaid(error: ClientError) -> Failure {
-    Failure::of_request("the faucet gave no coins", &error)
+    Failure::of_request("cannot get coins from the faucet", &error)
 }

@@ -24,7 +24,7 @@ use crate::output::CommandOutput;
 /// Arguments of `synod load`.
 #[derive(Args)]
 pub struct LoadArgs {
-    /// Payments a second, to all nodes together.
+    /// Payments per second, across all nodes.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_LOAD_TPS)))]
     tps: u32,
     /// For how long, such as 30s or 10m.

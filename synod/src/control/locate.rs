@@ -10,7 +10,7 @@ use clap::Args;
 use crate::failure::{Exit, Failure};
 use crate::layout::{DEFAULT_DATA, SEED_FILE, files_of};
 
-/// What to do where there is no network.
+/// The hint when no network is found.
 pub(super) const START_ONE: &str = "start one with `synod up`";
 
 /// The arguments of every command that controls a network.
@@ -54,7 +54,7 @@ impl NetworkArgs {
         }
     }
 
-    /// Returns the data directory of the network that is meant.
+    /// Returns the data directory of the selected network.
     ///
     /// # Errors
     /// None was named, and there is none here or above.
@@ -110,7 +110,7 @@ mod tests {
             fs::create_dir_all(data.join("nodes/1")).expect("made");
             fs::write(data.join(SEED_FILE), "").expect("written");
         }
-        // The wallet's directory has the same name, and is no network.
+        // The wallet's directory has the same name, but is not a network.
         fs::create_dir_all(root.path().join("shop/src").join(DEFAULT_DATA)).expect("made");
         let user = fs::metadata(root.path()).expect("there").uid();
         for (here, wanted) in [

@@ -52,7 +52,7 @@ pub async fn run(args: &LogsArgs) -> Result<CommandOutput, Failure> {
         printed = printed.and_then(|()| log.print_new_lines(&data));
     }
     match printed {
-        // A reader that has seen enough, such as `head`, is no failure.
+        // A closed pipe, as with `head`, is not a failure.
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(unreadable(&data, &error)),
         _ => Ok(CommandOutput::printed()),
     }
@@ -110,10 +110,10 @@ fn parse(line: &str) -> (Option<LoggedService>, &str) {
     }
 }
 
-/// The log as far as it was read.
+/// A log reader and its position.
 struct Log {
     file: BufReader<File>,
-    /// The beginning of a line whose end is still to be written.
+    /// An incomplete last line.
     begun: Vec<u8>,
     service: Option<LoggedService>,
     as_json: bool,

@@ -145,7 +145,7 @@ async fn approve(network: &Services, change: &ChangeMembers, force: bool) -> Res
         };
         match approved {
             Ok(_) => has_approved = true,
-            // The last ones find it decided already, and some nodes are no members.
+            // The change may be decided before the last approvals, and some nodes are not members.
             Err(error) => refusal = refusal.or(Some(error)),
         }
     }

@@ -19,9 +19,9 @@ use crate::failure::{Exit, Failure};
 use crate::layout::FAUCET_BLOCKS;
 use crate::output::CommandOutput;
 
-/// The time that one request for blocks should take; the number of its blocks follows.
+/// The target duration of one mining request; the batch size adapts to it.
 const REQUEST_TIME: Duration = Duration::from_secs(2);
-/// The blocks of the first request to a node where they cost no work.
+/// The initial batch size at minimum difficulty.
 const FREE_BATCH: u32 = 128;
 /// From this many such blocks on, the node mines them in one commit; the miner needs several requests for each.
 const BULK_BLOCKS: u32 = 10;

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn delays_have_a_unit_and_shares_are_of_a_hundred() {
+    fn delays_and_percentages_are_parsed_up_to_their_limits() {
         assert_eq!(parse_delay("200ms"), Ok(200));
         assert_eq!([parse_delay("2s"), parse_delay("0")], [Ok(2000), Ok(0)]);
         assert_eq!([parse_share("5%"), parse_share("100")], [Ok(5), Ok(100)]);

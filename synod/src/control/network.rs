@@ -65,7 +65,7 @@ pub(super) struct RunningNetwork {
 }
 
 impl RunningNetwork {
-    /// Finds the network that is meant; one that is starting is waited for.
+    /// Finds the selected network; one that is starting is waited for.
     ///
     /// # Errors
     /// None runs there, or it is another user's.
@@ -164,8 +164,7 @@ impl Services {
                 .ok()
                 .map(|followed| followed.node);
         }
-        let known =
-            known.map_err(|error| Failure::of_request("the nodes are not known", &error))?;
+        let known = known.map_err(|error| Failure::of_request("cannot list the nodes", &error))?;
         for (node, known) in self.all_nodes.iter_mut().zip(known.nodes) {
             (node.state, node.side) = (known.state, known.side);
             node.drops_everything = known.drop_percent >= 100;
@@ -246,8 +245,7 @@ impl Services {
     /// A service does not respond.
     pub(super) async fn outside_peer(&self) -> Result<Option<String>, Failure> {
         let nodes = self.control()?.nodes().await;
-        let nodes =
-            nodes.map_err(|error| Failure::of_request("the nodes are not known", &error))?;
+        let nodes = nodes.map_err(|error| Failure::of_request("cannot list the nodes", &error))?;
         let token = self.endpoints.control.as_ref().map_or("", |it| &it.token);
         super::peers::find_outside(&nodes.nodes, token).await
     }

@@ -30,7 +30,7 @@ const SPREAD_POLL: Duration = Duration::from_millis(2);
 /// The most transactions of each mempool that are copied to the others.
 const MAX_SHARED: u32 = 1000;
 
-/// Has blocks made on nodes that reach each other, with the payments of all their mempools; returns their hashes.
+/// Produces blocks on nodes that reach each other, with the payments of all their mempools; returns their hashes.
 ///
 /// # Errors
 /// A node does not respond, or no block comes.

@@ -25,7 +25,7 @@ use crate::output::CommandOutput;
 /// The most blocks that are replaced: coins of a block can be spent once a hundred are on top, so
 /// a deeper branch would take payments away for good.
 pub(crate) const MAX_DEPTH: u32 = 100;
-/// How often the branch is made longer when the old one has grown meanwhile.
+/// The maximum number of attempts to overtake an old branch that keeps growing.
 const MAX_ROUNDS: usize = 100;
 /// The timeout for all nodes and the explorer to have the new tip.
 const SPREAD_LIMIT: Duration = Duration::from_secs(60);
@@ -36,7 +36,7 @@ pub struct ReorgArgs {
     /// How many of the last blocks are replaced.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_DEPTH)))]
     pub(crate) depth: u32,
-    /// Leave this payment out of the new blocks: it waits for the next one again; may be given several times.
+    /// Leave this payment out of the new blocks: it returns to the mempool; may be given several times.
     #[arg(long, value_name = "TXID")]
     pub(crate) drop: Vec<HashHex>,
     /// Leave out all payments of the replaced blocks; else the new blocks have them too.
@@ -87,7 +87,7 @@ pub(crate) async fn execute(
     catch_up(&network.services, &node).await;
     let height = node.chain().await.map_err(unread)?.height;
     let Some(fork) = height.checked_sub(args.depth) else {
-        let message = format!("the chain has {height} blocks after its first, which stays");
+        let message = format!("the depth exceeds the chain's height, {height}");
         return Err(Failure::new(Exit::Refused, "too-deep", message));
     };
     check_dropped(&node, &args.drop, fork).await?;
@@ -148,7 +148,7 @@ async fn check_dropped(node: &NodeClient, dropped: &[HashHex], fork: u32) -> Res
     Ok(())
 }
 
-/// The new branch as far as it is made.
+/// The new branch under construction.
 struct Branch {
     node: NodeClient,
     /// The height of the last block that both branches have.
@@ -222,9 +222,9 @@ impl Branch {
         })
     }
 
-    /// Drafts the block with which the branch is the longer one; `None` when the other one has grown.
+    /// Drafts the block that overtakes the old branch; `None` when the other one has grown.
     ///
-    /// Targets follow from times and targets before, which are the same on both branches.
+    /// A target depends on earlier timestamps and targets, which are the same on both branches.
     async fn next_block(&self) -> Result<Option<Draft>, Failure> {
         let tip = self
             .node
@@ -271,15 +271,16 @@ impl Branch {
         }))
     }
 
-    /// Finds the work of a block on this branch and posts it.
+    /// Mines a block on this branch and submits it.
     async fn add(&mut self, draft: Draft) -> Result<SubmitStatus, Failure> {
         let previous = self.tip;
         let solved = tokio::task::spawn_blocking(move || draft.solve(previous)).await;
         let block = solved.ok().flatten();
         let block = block.ok_or_else(|| malformed("a target that no block can meet"))?;
         let posted = self.node.submit_block(block.raw().clone()).await;
-        let posted =
-            posted.map_err(|error| Failure::of_request("a new block is refused", &error))?;
+        let posted = posted.map_err(|error| {
+            Failure::of_request("the node rejected a block of the new branch", &error)
+        })?;
         self.tip = block.hash();
         self.height += 1;
         self.blocks.push(shown(self.tip));
@@ -296,7 +297,7 @@ impl Branch {
     }
 }
 
-/// Adds the witness that commitments of templates are made with (BIP141).
+/// Adds the witness reserved value that templates commit to (BIP141).
 fn with_reserved_value(stripped: &Transaction) -> Transaction {
     let reserved = Witness::from_items(&[[0; 32]]);
     let inputs = stripped.inputs().iter().map(|input| TxIn {

@@ -1,6 +1,6 @@
 //! A reorganization where validators seal the blocks.
 //!
-//! No key signs anything that it must not. All nodes invalidate the old blocks, and the validators seal the new branch
+//! No key equivocates. All nodes invalidate the old blocks, and the validators seal the new branch
 //! in later slots, as they would after losing blocks in a partition.
 
 use futures_util::future::try_join_all;
@@ -159,7 +159,8 @@ async fn restore(nodes: &[NodeClient], fork: u32, tip: HashHex, failure: Failure
 async fn add_fee_deltas(nodes: &[NodeClient], txids: &[HashHex], sat: i64) -> Result<(), Failure> {
     for txid in txids {
         let added = try_join_all(nodes.iter().map(|it| it.add_fee_delta(*txid, sat))).await;
-        added.map_err(|error| Failure::of_request("a priority was not changed", &error))?;
+        added
+            .map_err(|error| Failure::of_request("cannot set a transaction's fee delta", &error))?;
     }
     Ok(())
 }

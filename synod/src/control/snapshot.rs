@@ -54,7 +54,8 @@ pub async fn run(command: &SnapshotCommand) -> Result<CommandOutput, Failure> {
     match command {
         SnapshotCommand::List(_) => {
             let all = control.snapshots().await;
-            let all = all.map_err(|error| Failure::of_request("no list of snapshots", &error))?;
+            let all =
+                all.map_err(|error| Failure::of_request("cannot list the snapshots", &error))?;
             let mut text = String::new();
             for snapshot in &all.snapshots {
                 // Writing to a string does not fail.

@@ -23,11 +23,11 @@ pub struct StatusArgs {
     network: NetworkArgs,
 }
 
-/// A service: what `--json` shows of it, and what people see.
+/// The status of a service, as JSON and as text.
 struct Row {
     name: String,
     url: String,
-    /// Members for `--json`, and a summary; or why it does not respond.
+    /// The JSON fields and a summary; or why it does not respond.
     state: Result<(Value, String), ClientError>,
 }
 

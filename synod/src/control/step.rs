@@ -39,7 +39,8 @@ pub(super) async fn request<T: DeserializeOwned>(
     match exchange.await {
         Ok(outcome) => outcome.map_err(to_failure),
         Err(error) => {
-            let failure = Failure::of_request("the step has no result", &error.into());
+            let failure =
+                Failure::of_request("no valid response from the control API", &error.into());
             Err(network.stopped_or(failure).await)
         }
     }

@@ -191,7 +191,7 @@ pub(crate) fn reason_for_running_clock(spec: &ChainSpec) -> Option<&'static str>
     let engine = &spec.consensus.engine;
     if let Some(pow) = engine.downcast::<Pow>() {
         pow.retarget
-            .then_some("the work of its blocks follows their times")
+            .then_some("its difficulty depends on block timestamps")
     } else if engine.kind().has_members {
         Some("its members need a running clock for their timeouts")
     } else {

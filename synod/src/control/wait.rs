@@ -17,7 +17,7 @@ use crate::output::CommandOutput;
 #[derive(Args)]
 pub struct WaitArgs {
     #[command(flatten)]
-    pub(crate) wanted: Wanted,
+    pub(crate) target: WaitTarget,
     /// How many confirmations the transaction needs; 0 waits until it is in every mempool.
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["height", "synced", "is_final"])]
     pub(crate) conf: u32,
@@ -31,7 +31,7 @@ pub struct WaitArgs {
 /// What is waited for, on all nodes and in the explorer.
 #[derive(Args)]
 #[group(required = true, multiple = false)]
-pub(crate) struct Wanted {
+pub(crate) struct WaitTarget {
     /// A chain of at least this height.
     #[arg(long, value_name = "H")]
     pub(crate) height: Option<u32>,
@@ -60,16 +60,16 @@ pub async fn run(args: &WaitArgs) -> Result<CommandOutput, Failure> {
         );
         Failure::new(Exit::Timeout, "timeout", message)
     })??;
-    let condition = match &args.wanted {
-        Wanted {
+    let condition = match &args.target {
+        WaitTarget {
             height: Some(height),
             ..
         } => Condition::Height(*height),
-        Wanted { tx: Some(txid), .. } => Condition::Transaction {
+        WaitTarget { tx: Some(txid), .. } => Condition::Transaction {
             txid: *txid,
             confirmations: args.conf,
         },
-        Wanted { is_final: true, .. } => final_tip(&network.services).await?,
+        WaitTarget { is_final: true, .. } => final_tip(&network.services).await?,
         _ => Condition::Synced,
     };
     let left = args.timeout.saturating_sub(started.elapsed());

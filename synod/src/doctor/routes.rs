@@ -112,7 +112,7 @@ impl Route {
                 let is_there = payments.iter().any(|it| it["txid"] == *sample.txid);
                 check(
                     is_there || payments.len() >= 25,
-                    "the last payment to it is not there",
+                    "its latest transaction is missing",
                 )
             }
             Self::Address => check(json()?["chain_stats"].is_object(), "no chain_stats"),

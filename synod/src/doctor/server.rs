@@ -45,7 +45,7 @@ pub(super) struct Sample {
     pub(super) block: String,
     /// A transaction of the last block.
     pub(super) txid: String,
-    /// Of an output of it: the address, and the SHA-256 of the script.
+    /// The address and the script's SHA-256 of one of its outputs.
     pub(super) address: String,
     pub(super) script_hash: String,
 }
@@ -90,7 +90,7 @@ impl Server {
     /// Requests a path of the API.
     ///
     /// # Errors
-    /// With what is wrong with the response.
+    /// The request failed, or its response is invalid.
     pub(super) async fn get(&self, path: &str) -> Result<Vec<u8>, String> {
         self.ask(Method::GET, &format!("{}{path}", self.root), "")
             .await
@@ -159,7 +159,7 @@ impl Server {
                 text(&it["scriptpubkey"])?,
             ))
         });
-        let (address, script) = output.ok_or("its first payment goes to no address")?;
+        let (address, script) = output.ok_or("its first transaction pays no address")?;
         let script = bytes(&script).ok_or("a script that is not hex")?;
         Ok(Sample {
             network: network.map_or("another network", |(_, name)| name),

@@ -8,7 +8,7 @@ use super::problems::ControlProblem;
 use super::state::ControlState;
 use crate::{control, doctor, scenario};
 
-/// Says which clients of others work with the network's explorer.
+/// Reports which third-party clients work with the network's explorer.
 ///
 /// Security: it takes no URL, so that the token does not let anybody send requests from this machine.
 #[utoipa::path(
@@ -26,7 +26,7 @@ pub(super) async fn doctor(
     Ok(Json(doctor::examine(&url).await?))
 }
 
-/// Carries out the steps of a scenario.
+/// Runs the steps of a scenario.
 #[utoipa::path(
     post, path = "/control/v1/scenario", tag = "network", operation_id = "runScenario",
     summary = "Run and check scenario steps",

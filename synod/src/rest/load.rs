@@ -16,7 +16,7 @@ use crate::control::load;
                    run. The response is sent at the end, and reports what the nodes rejected.",
     security(("bearer" = [])),
     request_body = SendLoadWithFee,
-    responses((status = 200, description = "What became of them", body = LoadReport), ControlProblem)
+    responses((status = 200, description = "The results of the payments", body = LoadReport), ControlProblem)
 )]
 pub(super) async fn send(
     State(state): State<ControlState>,

@@ -16,11 +16,11 @@ use crate::log_file::LoggedService;
 /// The most lines of one response.
 const MAX_LINES: u32 = 1000;
 
-/// Which lines are wanted.
+/// Selects the log lines.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct LogQuery {
     /// Those of one service.
     #[param(inline)]
     service: Option<LoggedService>,
@@ -45,18 +45,18 @@ fn some() -> u32 {
     summary = "Show the log",
     description = "The newest lines that the services of a network in the background have logged.",
     security(("bearer" = [])),
-    params(Wanted),
+    params(LogQuery),
     responses((status = 200, description = "The lines", body = NetworkLog), ControlProblem, CursorGone)
 )]
 pub(super) async fn show(
     State(state): State<ControlState>,
-    Query(wanted): Query<Wanted>,
+    Query(filter): Query<LogQuery>,
 ) -> Result<Json<Paged<NetworkLog>>, ApiError> {
-    check_range("lines", wanted.lines, MAX_LINES)?;
-    let count = wanted.limit.unwrap_or(wanted.lines);
+    check_range("lines", filter.lines, MAX_LINES)?;
+    let count = filter.limit.unwrap_or(filter.lines);
     check_range("limit", count, MAX_LINES)?;
     let data = state.data().to_owned();
-    let read = move || logs::newest(&data, wanted.service, ALL);
+    let read = move || logs::newest(&data, filter.service, ALL);
     let read = tokio::task::spawn_blocking(read).await;
     // The network runs, so a retry would not help: it logs to its terminal.
     let refused = |failure: Failure| match failure.exit() {
@@ -66,7 +66,7 @@ pub(super) async fn show(
     let all = read.map_err(ApiError::internal)?.map_err(refused)?.lines;
     let query = PageQuery {
         limit: None,
-        cursor: wanted.cursor,
+        cursor: filter.cursor,
     };
     // Lines may be equal, so their position is part of their key.
     let newest_first = all.into_iter().enumerate().rev();

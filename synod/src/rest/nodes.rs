@@ -6,7 +6,7 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Path, Query};
 
 use super::problems::ControlProblem;
-use super::state::{ControlState, SuiteOrder};
+use super::state::{ControlState, SuiteCommand};
 use crate::control::node;
 
 /// Lists the nodes.
@@ -35,7 +35,7 @@ pub(super) async fn list(
     responses((status = 200, description = "All nodes; the new one is the last", body = NetworkNodes), ControlProblem)
 )]
 pub(super) async fn add(State(state): State<ControlState>) -> Result<Json<NetworkNodes>, ApiError> {
-    let nodes = state.order(SuiteOrder::AddNode).await?;
+    let nodes = state.order(SuiteCommand::AddNode).await?;
     node::wait_for_chain(&state.network()).await?;
     Ok(Json(nodes))
 }
@@ -58,7 +58,7 @@ pub(super) async fn set_state(
     Ok(Json(state.nodes()?.set_state(&name, request).await?))
 }
 
-/// Makes the connections of a node slow, or lets them break.
+/// Sets the latency and message loss of a node.
 #[utoipa::path(
     put, path = "/control/v1/nodes/{name}/link", tag = "nodes", operation_id = "setNodeLink",
     summary = "Delay or drop a node's traffic",

@@ -7,7 +7,7 @@ use synod_service::{ApiError, Json};
 use super::problems::ControlProblem;
 use super::state::ControlState;
 
-/// Cuts the network into sides.
+/// Partitions the network.
 #[utoipa::path(
     put, path = "/control/v1/partition", tag = "nodes", operation_id = "partNetwork",
     summary = "Partition the network",

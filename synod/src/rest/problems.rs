@@ -9,11 +9,11 @@ use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
 synod_service::problems! {
-    /// Why the network does not do it; `code` is the one that the command has with `--json`.
+    /// Why a control request failed; `code` is the one that the command has with `--json`.
     ControlProblem {
         /// The network cannot do it, or one of its services refused
         Refused = 409,
-        /// A value is past its limits, or contradicts another
+        /// A value is out of range, or contradicts another
         Usage = 422,
         /// A service of the network does not respond
         Unreachable = 502,

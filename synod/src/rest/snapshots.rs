@@ -8,7 +8,7 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, IdempotencyKeys, Json, Path, Query};
 
 use super::problems::ControlProblem;
-use super::state::{ControlState, SnapshotOrder, SuiteOrder};
+use super::state::{ControlState, SnapshotOperation, SuiteCommand};
 use crate::failure::Failure;
 use crate::up::snapshots;
 
@@ -45,7 +45,7 @@ pub(super) async fn save(
     State(state): State<ControlState>,
     Json(request): Json<SaveSnapshot>,
 ) -> Result<Json<NetworkSnapshot>, ApiError> {
-    let order = |reply| SuiteOrder::Snapshot(SnapshotOrder::Save(request.name), reply);
+    let order = |reply| SuiteCommand::Snapshot(SnapshotOperation::Save(request.name), reply);
     Ok(Json(state.order(order).await?))
 }
 
@@ -64,7 +64,7 @@ pub(super) async fn revert(
     Extension(keys): Extension<IdempotencyKeys>,
     Path(name): Path<String>,
 ) -> Result<Json<NetworkSnapshot>, ApiError> {
-    let order = |reply| SuiteOrder::Snapshot(SnapshotOrder::Revert(name), reply);
+    let order = |reply| SuiteCommand::Snapshot(SnapshotOperation::Revert(name), reply);
     let snapshot = state.order(order).await?;
     // A kept response may describe blocks and payments that no longer exist.
     keys.forget();

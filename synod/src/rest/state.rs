@@ -22,16 +22,16 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 /// The channel for the result of a command.
 pub(crate) type Reply<T> = oneshot::Sender<Result<T, Failure>>;
 
-/// Something that changes which services run.
-pub(crate) enum SuiteOrder {
+/// A command that starts or stops services.
+pub(crate) enum SuiteCommand {
     /// Start one more node.
     AddNode(Reply<NetworkNodes>),
     /// Stop all services for a moment.
-    Snapshot(SnapshotOrder, Reply<NetworkSnapshot>),
+    Snapshot(SnapshotOperation, Reply<NetworkSnapshot>),
 }
 
 /// What happens while all services are stopped.
-pub(crate) enum SnapshotOrder {
+pub(crate) enum SnapshotOperation {
     /// Save a snapshot of this name.
     Save(String),
     /// Go back to the snapshot of this name.
@@ -45,7 +45,7 @@ pub(crate) struct ControlState(Arc<Shared>);
 struct Shared {
     data: PathBuf,
     shutdown: Shutdown,
-    orders: mpsc::Sender<SuiteOrder>,
+    orders: mpsc::Sender<SuiteCommand>,
     /// None until the network is ready.
     nodes: Mutex<Option<Arc<NodeControl>>>,
     /// The wallets of the running wallet service.
@@ -63,7 +63,7 @@ impl ControlState {
         data: &Path,
         shutdown: &Shutdown,
         explorer: &ExplorerHandle,
-    ) -> (Self, mpsc::Receiver<SuiteOrder>) {
+    ) -> (Self, mpsc::Receiver<SuiteCommand>) {
         let (orders, ordered) = mpsc::channel(1);
         let shared = Shared {
             data: data.to_owned(),
@@ -165,7 +165,7 @@ impl ControlState {
     /// Sends a command and waits until it has been executed.
     pub(super) async fn order<T>(
         &self,
-        order: impl FnOnce(Reply<T>) -> SuiteOrder,
+        order: impl FnOnce(Reply<T>) -> SuiteCommand,
     ) -> Result<T, Failure> {
         let ended = || Failure::new(Exit::NotRunning, "stopped", "the network is stopping");
         let (reply, done) = oneshot::channel();

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 
 use super::problems::{ControlProblem, body};
 use super::state::ControlState;
-use crate::control::wait::{self, WaitArgs, Wanted};
+use crate::control::wait::{self, WaitArgs, WaitTarget};
 use crate::failure::{Exit, Failure};
 
 /// The default timeout, the same as on the command line.
@@ -64,7 +64,7 @@ pub(super) async fn wait(
         return Err(Failure::new(Exit::Usage, "usage", message).into());
     }
     let args = WaitArgs {
-        wanted: Wanted {
+        target: WaitTarget {
             height: request.height,
             tx: request.txid,
             synced: named == 0,

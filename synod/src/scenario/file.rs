@@ -15,7 +15,7 @@ pub(super) struct Scenario {
     pub(super) name: Option<String>,
     #[serde(default)]
     pub(super) network: NetworkTable,
-    /// Wallets that there are before the first step, and what each has.
+    /// The wallets that are created before the first step, with their balances.
     #[serde(default)]
     wallets: BTreeMap<String, String>,
     #[serde(rename = "step")]
@@ -35,7 +35,7 @@ impl Scenario {
     /// Reads a file.
     ///
     /// # Errors
-    /// With the line and what is wrong there.
+    /// The file is invalid; the error names the line.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let scenario: Self =
             toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;

@@ -18,7 +18,7 @@ const CONTROL_COMMANDS: [&str; 14] = [
     "faucet", "fees", "load", "members", "mempool", "mine", "net", "node", "reorg", "snapshot",
     "status", "time", "tx", "wait",
 ];
-/// Their options that lead to another network.
+/// Their options that select another network.
 const OTHER_NETWORK_OPTIONS: [&str; 2] = ["--data", "--explorer"];
 
 /// Starts the network, and runs the steps until one fails.
@@ -50,7 +50,7 @@ pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepRe
 /// Runs steps on a running network, and on nothing else.
 ///
 /// # Errors
-/// A step is no command for this network; then none is carried out.
+/// A step is not a valid command for this network; then none is executed.
 pub(super) async fn run_confined(
     data: &Path,
     steps: &[ScenarioStep],
@@ -112,7 +112,7 @@ struct Runner {
     data: PathBuf,
     /// Whether each step is printed when it is done.
     is_told: bool,
-    /// Whether only commands for this network are carried out.
+    /// Whether only commands for this network are executed.
     is_confined: bool,
 }
 

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 /// Substitutes values for `{name.member}`.
 ///
 /// # Errors
-/// With the name that is undefined.
+/// A name is undefined.
 pub(super) fn fill_in(text: &str, known: &Map<String, Value>) -> Result<String, String> {
     let mut parts = text.split('{');
     let mut filled = parts.next().unwrap_or_default().to_owned();

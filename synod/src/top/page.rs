@@ -13,7 +13,7 @@ use crate::failure::Failure;
 /// A heading, the width of its column, and the member of a service's status that it shows.
 type Column = (&'static str, usize, &'static str);
 
-/// The tables: how the names of their services begin, and their columns.
+/// The service name prefix and the columns of each table.
 const TABLES: [(&str, &[Column]); 3] = [
     (
         "node",
@@ -48,14 +48,14 @@ const TABLES: [(&str, &[Column]); 3] = [
 ];
 /// The width of the column of names.
 const NAME_WIDTH: usize = 13;
-/// The lines that a key for a page moves.
+/// The number of lines that Page Up and Page Down scroll.
 const PAGE_LINES: u16 = 10;
 
 /// What is shown.
 pub(super) struct Page {
     /// The latest output of `synod status --json`.
     status: Value,
-    /// Why there is no newer one.
+    /// Why the last refresh failed.
     problem: Option<String>,
     /// The lines that are above the screen.
     scrolled: u16,
@@ -70,7 +70,7 @@ impl Page {
         }
     }
 
-    /// Takes a new status; without one the last stays, below the reason.
+    /// Updates the status; on an error, keeps the previous one below the message.
     pub(super) fn update(&mut self, status: Result<Value, Failure>) {
         match status {
             Ok(status) => (self.status, self.problem) = (status, None),
@@ -179,7 +179,7 @@ fn name(service: &Value) -> Span<'static> {
     }
 }
 
-/// Shows a service, with what is wrong with it at the end.
+/// Formats the row of a service, with its error last.
 fn row(service: &Value, columns: &[Column]) -> Line<'static> {
     let mut spans = vec![name(service)];
     if !service["error"].is_null() {

@@ -27,7 +27,7 @@ const MAX_MINERS: i64 = 8;
 const MAX_VALIDATORS: i64 = 32;
 /// The most Lightning nodes of a network.
 pub(super) const MAX_LIGHTNING: u16 = 16;
-/// The most slots of an epoch, as chain specs have it.
+/// The maximum epoch length that a chain spec allows.
 const MAX_EPOCH_SLOTS: i64 = 65_536;
 
 /// Which rules the network has.
@@ -62,11 +62,11 @@ fn engine_parser() -> impl TypedValueParser<Value = &'static EngineKind> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mine {
-    /// All the time where blocks cost work; else as soon as a payment waits, and one each block time.
+    /// Continuously under real proof of work; otherwise for each new transaction, and once per block time.
     Auto,
-    /// One block each block time, whatever waits.
+    /// One block per block time, regardless of the mempool.
     Interval,
-    /// Only while a payment waits.
+    /// Only while the mempool has a transaction.
     OnTx,
     /// Only by `synod mine`.
     Manual,
@@ -78,7 +78,7 @@ pub enum Mine {
 pub enum Compat {
     /// Its ports, its RPC login, its faucet, and a block for each payment that is sent.
     Nigiri,
-    /// No other program; ends what an earlier start chose.
+    /// None; clears the setting of an earlier start.
     None,
 }
 
@@ -86,9 +86,9 @@ pub enum Compat {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Ports {
-    /// The ports of the documentation, from 9330 on.
+    /// The default ports, from 9330 on.
     Default,
-    /// Those of the last start while they are free, else as the system gives them.
+    /// The ports of the last start if they are free, otherwise any free ports.
     Auto,
 }
 

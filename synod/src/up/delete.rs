@@ -40,7 +40,7 @@ pub(crate) fn delete_files(data: &Path) -> Result<()> {
         .into_iter()
         .filter(|name| ownership::is_log(&data.join(name)));
     let conf = (!has_users_conf(data)).then_some(CONF_FILE);
-    // The seed marks the directory as a network's, so it goes late.
+    // The seed marks the directory as a network's, so it is deleted late.
     let last = [SOCKET_FILE, SEED_FILE, USERS_FILES];
     let files = logs.chain(conf).chain(WRITTEN).chain(INPUTS).chain(last);
     created.extend(

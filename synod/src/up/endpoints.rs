@@ -108,7 +108,7 @@ pub(super) fn last_endpoints(path: &Path) -> Result<Option<AllEndpoints>> {
     };
     match AllEndpoints::parse(&path.display().to_string(), &text) {
         Ok(endpoints) => Ok(Some(endpoints)),
-        // It is written anew when everything is ready; all that is lost are the ports.
+        // The file is rewritten once the network is ready; only the previous ports are lost.
         Err(FileError::Damaged { .. }) => Ok(None),
         Err(error @ FileError::Newer { .. }) => Err(error.into()),
     }

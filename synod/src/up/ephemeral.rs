@@ -184,7 +184,7 @@ fn free_abandoned(memory: &Path) {
             && let Ok(lock) = File::open(folder.join(LOCK_FILE))
             && lock.try_lock().is_ok()
         {
-            // What stays is another start's to delete.
+            // A later start retries what cannot be deleted now.
             let _ = fs::remove_dir_all(folder);
         }
     }

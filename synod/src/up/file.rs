@@ -71,7 +71,7 @@ fn sentence(error: &impl ToString) -> String {
     error.to_string().trim_end().to_owned()
 }
 
-/// Returns what is wrong, without the advice for the command line behind it.
+/// Returns the error message without the usage text.
 fn first_paragraph(error: &clap::Error) -> String {
     let text = sentence(error);
     let text = text.trim_start_matches("error: ");

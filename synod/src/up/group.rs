@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_first_task_that_ends_is_told_also_after_a_panic() {
+    async fn the_first_ended_task_is_reported_even_after_a_panic() {
         let ended = FirstEnded::new();
         let (mut steady, mut broken) = (Group::new("steady", &ended), Group::new("broken", &ended));
         let stop = steady.stop.clone();

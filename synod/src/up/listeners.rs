@@ -174,7 +174,7 @@ async fn bind_single(documented: u16, ports: Ports, last: Option<u16>) -> Result
     }
 }
 
-/// Binds the ports of the documentation.
+/// Binds the default ports.
 async fn bind_documented(
     counts: &ServiceCounts,
     explorer_ports: [u16; 2],
@@ -198,7 +198,7 @@ async fn bind_free(
     last: Option<&EndpointsFile>,
 ) -> Result<Vec<TcpListener>> {
     let mut bound = Vec::new();
-    // All old ports first: a new one could else be one of them.
+    // Bind the previous ports first, so that the system does not assign one of them to another service.
     for port in last_ports(counts, last) {
         let again = match port {
             Some(port) => bind_port(port).await.ok(),

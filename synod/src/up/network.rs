@@ -37,7 +37,7 @@ pub(super) struct Network {
     /// None where blocks are sealed.
     pub(super) miners: u16,
     pub(super) faucet_seed: [u8; 32],
-    /// When the first blocks were, where the spec does not fix it.
+    /// The time of the bootstrap blocks, unless the spec sets it.
     pub(super) start_time: u32,
     /// Whether `--seed` and `--time` fix all blocks; their hashes are then the same in every release.
     pub(super) is_reproducible: bool,
@@ -180,7 +180,7 @@ fn chosen(args: &UpArgs, is_new: bool) -> Result<(Option<Preset>, Option<&'stati
     };
     let has_slots = match (is_new, engine) {
         (_, Some(engine)) => engine.is_sealed() && !engine.has_members,
-        // What the directory holds decides, see `check`.
+        // The stored network takes precedence; see `check`.
         (false, None) => true,
         (true, None) => false,
     };
@@ -339,7 +339,7 @@ fn new_spec(
         spec.consensus.engine = EngineSpec::new(Pow { start_bits, ..pow });
     }
     if let Some(bootstrap) = &mut spec.consensus.bootstrap {
-        // So the last bootstrap block is as young as the network.
+        // This dates the last bootstrap block at the network's creation.
         bootstrap.time = time - bootstrap.blocks;
     }
     Ok(spec)

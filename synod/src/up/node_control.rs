@@ -28,7 +28,7 @@ const POLL: Duration = Duration::from_millis(20);
 
 /// The nodes of a network, as commands control them.
 pub(crate) struct NodeControl {
-    /// By their numbers; there are never fewer.
+    /// Ordered by number; nodes are never removed.
     nodes: Mutex<Vec<ControlledNode>>,
     /// Set while nodes are partitioned or their connections have faults.
     pub(super) has_faults: Arc<AtomicBool>,
@@ -52,7 +52,7 @@ pub(super) struct ControlledNode {
 }
 
 impl ControlledNode {
-    /// Shows it as it is when it starts, counted from 0.
+    /// Returns its initial state; `index` counts from 0.
     fn shown(&self, index: usize) -> NetworkNode {
         NetworkNode {
             name: node_name(index),

@@ -1,4 +1,4 @@
-//! The nodes of a network: opened side by side, given the first blocks, and served.
+//! The nodes of a network: opened in parallel, given the first blocks, and served.
 
 use std::path::Path;
 

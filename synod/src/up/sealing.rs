@@ -1,7 +1,7 @@
 //! A network whose blocks are sealed: its spec, and the keys that follow from the network's seed.
 //!
 //! The seed file gives the key of the bootstrap, the validators' keys and the owner of the first
-//! bonds, so that a start that broke off goes on where it was.
+//! bonds, so that an interrupted start can resume.
 
 use std::fmt::Write as _;
 
@@ -21,7 +21,7 @@ const DEFAULT_SLOT_S: u32 = 2;
 /// minute.
 const DEFAULT_EPOCH_SLOTS: u32 = 8;
 
-/// The least bond: what the faucet pays at once.
+/// The minimum bond, which equals the faucet's maximum payment.
 const MIN_BOND_SAT: u64 = 1_000_000_000;
 
 /// The options for creating a network.
@@ -150,7 +150,7 @@ pub(super) fn bootstrap_key(seed: &[u8; 32]) -> Result<SigningKey> {
         .map_err(|_| anyhow!("this seed gives no valid key; use another"))
 }
 
-/// Derives the keys of the first validators, side by side: each has a hash chain to compute.
+/// Derives the keys of the first validators, in parallel: each has a hash chain to compute.
 fn validator_keys(seed: &[u8; 32], count: usize) -> Result<Vec<SealingKey>> {
     std::thread::scope(|scope| {
         let derive = |number| scope.spawn(move || validator_key(seed, number));

@@ -134,7 +134,7 @@ pub(super) async fn fund(services: &Services, args: &UpArgs, data: &DataDir) -> 
         &[&serde_json::to_vec(&payment)?],
     ));
     let paid = client.pay(FAUCET_WALLET, &payment, Some(&key)).await;
-    paid.context("the faucet cannot pay the first coins of the wallets")?;
+    paid.context("the faucet cannot fund the wallets")?;
     if let Some((url, token)) = services.miners.first() {
         MinerClient::new(url)?.with_token(token)?.mine(1).await?;
     } else if args.mine == Some(Mine::Manual) {
@@ -145,7 +145,7 @@ pub(super) async fn fund(services: &Services, args: &UpArgs, data: &DataDir) -> 
         made.map_err(|failure| anyhow!("{failure}"))?;
     }
     let confirmed = timeout(LIMIT, confirmed(&client, unpaid.into_keys()));
-    let late = |_| anyhow!("the first coins of the wallets are in no block after {LIMIT:?}");
+    let late = |_| anyhow!("the initial funding of the wallets is unconfirmed after {LIMIT:?}");
     confirmed.await.map_err(late)?
 }
 

@@ -13,7 +13,7 @@ use super::validators::{PASSPHRASE_FILE, VALIDATORS};
 use super::{lightning, miners};
 use crate::layout::{holds_service_data, is_service_number};
 
-/// What services append to the name of a file for its companions.
+/// The suffixes of a file's sidecar files.
 const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];
 /// What any numbered data directory may have.
 const COMMON: [&str; 4] = ["lock", "token", "events.log", "events.log.old"];

@@ -1,7 +1,7 @@
 //! Snapshots of a whole network: copies of all its files, taken while nothing runs.
 //!
 //! A revert first copies the snapshot beside the present files, then marks that copy as complete, and then links it
-//! into their place. A start finishes what broke off after the mark.
+//! into their place. The next start completes a revert that was interrupted after the mark.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -138,7 +138,7 @@ pub(super) fn save(data: &Path, snapshot: &NetworkSnapshot) -> Result<()> {
     saved
 }
 
-/// Puts the files of a snapshot into the place of those of a network that does not run.
+/// Replaces the files of a stopped network with those of a snapshot.
 ///
 /// Security: the validators' signing history goes back too only if `rewinds_keys`. That is safe while no node outside the
 /// network has their later signatures (ADR 17).
@@ -170,7 +170,7 @@ pub(super) fn finish_revert(data: &Path) -> Result<()> {
         return Ok(());
     }
     for folder in FOLDERS {
-        // Lightning nodes go in any case: the coins of their channels are not on that chain.
+        // Lightning nodes are always deleted: the coins of their channels are not on that chain.
         if copy.join(folder).exists() || folder == lightning::FOLDER {
             for entry in service_entries(data, folder)? {
                 remove(&data.join(entry))?;

@@ -25,12 +25,12 @@ use super::{remembered, seeded_wallets, snapshots};
 use crate::control::peers;
 use crate::failure::{Exit, Failure};
 use crate::process::ControlSocket;
-use crate::rest::{ControlState, Reply, SnapshotOrder, SuiteOrder};
+use crate::rest::{ControlState, Reply, SnapshotOperation, SuiteCommand};
 
 /// The timeout for the services to become ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What stays while services stop and start.
+/// The state that survives restarts of the services.
 pub(super) struct Suite<'a> {
     pub(super) args: &'a UpArgs,
     pub(super) data: &'a DataDir,
@@ -44,7 +44,7 @@ pub(super) struct Suite<'a> {
     pub(super) operator: Arc<Operator>,
     /// Where scripts for Nigiri are served.
     pub(super) nigiri_url: Option<String>,
-    pub(super) orders: mpsc::Receiver<SuiteOrder>,
+    pub(super) orders: mpsc::Receiver<SuiteCommand>,
     /// Where the services listened last.
     pub(super) last: Option<EndpointsFile>,
     /// The sockets stay open during a restart: no other process gets their ports, and clients wait to be accepted.
@@ -127,7 +127,7 @@ impl Suite<'_> {
         Ok(Some(services))
     }
 
-    /// Writes down where the services listen.
+    /// Saves the endpoints of the services.
     fn publish(&mut self, services: &Services, ready_ms: u64) -> Result<()> {
         let own = (&self.control_endpoint, self.nigiri_url.as_ref());
         let endpoints = endpoints(&self.network, services, own, ready_ms);
@@ -146,7 +146,7 @@ impl Suite<'_> {
         AllEndpoints { services, compat }
     }
 
-    /// Starts one more node while all else goes on.
+    /// Adds a node without stopping the other services.
     async fn add_node(&mut self, services: &mut Services) -> Result<NetworkNodes, Failure> {
         if self.network.nodes >= MAX_NODES {
             let message = format!("a network has {MAX_NODES} nodes at most");
@@ -154,7 +154,7 @@ impl Suite<'_> {
         }
         let nodes = services.node_control.list().nodes;
         if nodes.iter().all(|it| it.state != NodeState::Running) {
-            let message = "no node is running from which a new one could get the chain";
+            let message = "a new node needs a running node to sync from";
             return Err(Failure::new(Exit::Refused, "no-node", message)
                 .hint("start one with `synod node start NAME`, or `synod node resume NAME`"));
         }
@@ -181,7 +181,7 @@ impl Suite<'_> {
     async fn next_order(
         &mut self,
         services: &mut Services,
-    ) -> Result<Option<(SnapshotOrder, bool, Reply<NetworkSnapshot>)>> {
+    ) -> Result<Option<(SnapshotOperation, bool, Reply<NetworkSnapshot>)>> {
         let failed = loop {
             let order = tokio::select! {
                 () = self.shutdown.stopping() => break None,
@@ -190,8 +190,8 @@ impl Suite<'_> {
             };
             // The caller may have stopped waiting.
             match order {
-                SuiteOrder::AddNode(reply) => drop(reply.send(self.add_node(services).await)),
-                SuiteOrder::Snapshot(order, reply) => match self.check(&order, services).await {
+                SuiteCommand::AddNode(reply) => drop(reply.send(self.add_node(services).await)),
+                SuiteCommand::Snapshot(order, reply) => match self.check(&order, services).await {
                     Ok(rewinds_keys) => return Ok(Some((order, rewinds_keys, reply))),
                     Err(failure) => drop(reply.send(Err(failure))),
                 },
@@ -210,15 +210,15 @@ impl Suite<'_> {
     }
 
     /// Checks that a command can be executed; returns whether a revert rewinds the signing history.
-    async fn check(&self, order: &SnapshotOrder, services: &Services) -> Result<bool, Failure> {
+    async fn check(&self, order: &SnapshotOperation, services: &Services) -> Result<bool, Failure> {
         read_clock(self.data.path()).map_err(|error| {
             Failure::new(Exit::Refused, "name-taken", format!("{error:#}"))
                 .hint("move it: the network keeps its clock under that name")
         })?;
         let nodes = services.node_control.list().nodes;
         match order {
-            SnapshotOrder::Save(name) => snapshots::check_new(self.data.path(), name)?,
-            SnapshotOrder::Revert(name) => {
+            SnapshotOperation::Save(name) => snapshots::check_new(self.data.path(), name)?,
+            SnapshotOperation::Revert(name) => {
                 snapshots::find(self.data.path(), name)?;
                 let engine = self.network.spec.consensus.engine.kind();
                 if !engine.is_sealed() {
@@ -253,7 +253,7 @@ impl Suite<'_> {
     /// Stops all services, and copies or replaces their files.
     async fn execute_order(
         &mut self,
-        order: SnapshotOrder,
+        order: SnapshotOperation,
         rewinds_keys: bool,
         mut services: Services,
     ) -> Result<Result<NetworkSnapshot, Failure>> {
@@ -263,7 +263,7 @@ impl Suite<'_> {
         tracing::debug!("stopping the services for a snapshot");
         services.stop_producers().await?;
         services.stop_rpc().await?;
-        let is_revert = matches!(order, SnapshotOrder::Revert(_));
+        let is_revert = matches!(order, SnapshotOperation::Revert(_));
         if !is_revert {
             services.sync_wallets().await;
         }
@@ -273,7 +273,7 @@ impl Suite<'_> {
         drop(services);
         let data = self.data.path().to_owned();
         let copying = tokio::task::spawn_blocking(move || match order {
-            SnapshotOrder::Save(name) => {
+            SnapshotOperation::Save(name) => {
                 let chain =
                     chain.map_err(|error| Failure::of_request("nothing was saved", &error))?;
                 let snapshot = NetworkSnapshot {
@@ -285,7 +285,7 @@ impl Suite<'_> {
                 snapshots::save(&data, &snapshot)?;
                 Ok(snapshot)
             }
-            SnapshotOrder::Revert(name) => {
+            SnapshotOperation::Revert(name) => {
                 snapshots::revert(&data, &name, rewinds_keys)?;
                 snapshots::find(&data, &name)
             }

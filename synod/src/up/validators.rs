@@ -138,7 +138,7 @@ impl ValidatorFiles {
         // it again.
         ensure!(
             self.is_new_chain || (has_key && Protection::chain_of(&paths)?.is_some()),
-            "its key or its protection is gone from {}; restore both, or start a new network",
+            "its key or slashing protection database is missing from {}; restore both, or start a new network",
             data.path().display()
         );
         let options = ProtectionOptions::default();

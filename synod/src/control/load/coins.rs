@@ -1,6 +1,6 @@
 //! The coins of a load, and the key that spends them.
 //!
-//! Each payment spends a coin and makes the next one. Mempools take 25 of such a row until a block comes, so there are
+//! Each payment spends a coin and makes the next one. Mempools accept 25 unconfirmed transactions in such a chain, so there are
 //! enough coins for all payments without a block, up to [`MAX_COINS`]. Where blocks are only made on request, the coins
 //! themselves stay unconfirmed.
 
@@ -33,7 +33,7 @@ const PAYMENT_VB: u64 = 110;
 const PAYMENT_FEE: Amount = Amount::from_sat(250);
 /// The fee for each coin that is made, at that rate.
 const COIN_FEE: Amount = Amount::from_sat(70);
-/// What is left of a coin in the end: more than dust.
+/// The value of a coin after its last payment, above the dust limit.
 const REST: Amount = Amount::from_sat(400);
 /// The timeout for the coins to confirm.
 const CONFIRM_LIMIT: Duration = Duration::from_secs(300);
@@ -57,7 +57,7 @@ impl Coin {
     }
 }
 
-/// A key that is made for one load, and forgotten after it.
+/// A temporary key for one load test.
 pub(super) struct Payer {
     curve: Secp256k1<All>,
     secret: SecretKey,
@@ -176,7 +176,7 @@ impl Payer {
         network: &mut RunningNetwork,
         all: Amount,
     ) -> Result<Coin, Failure> {
-        let no_coins = |error| Failure::of_request("the faucet gave no coins", &error);
+        let no_coins = |error| Failure::of_request("cannot get coins from the faucet", &error);
         let address = Address::p2wpkh(&self.public, KnownHrp::Regtest).to_string();
         let amount = AmountSat::new(all.to_sat()).map_err(anyhow::Error::from)?;
         let paid = network.services.explorer.faucet(&address, amount).await;
@@ -201,7 +201,7 @@ async fn confirm(
 ) -> Result<(), Failure> {
     let node = network.services.first_node()?;
     let sent = node.submit_transaction(serialize(transaction)).await;
-    let sent = sent.map_err(|error| Failure::of_request("no coins were made", &error))?;
+    let sent = sent.map_err(|error| Failure::of_request("cannot fund the load test", &error))?;
     // Each block holds only some of the pending transactions.
     while network.services.endpoints.miner.is_some() {
         let one = MineArgs {

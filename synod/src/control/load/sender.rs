@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::coins::{Coin, Payer};
 
-/// The requests that are open at once.
+/// The maximum number of concurrent requests.
 const CONNECTIONS: usize = 16;
 /// How long after the end a payment that is late is still sent.
 const GRACE: Duration = Duration::from_secs(1);
@@ -59,7 +59,7 @@ impl Schedule {
 pub(super) struct Tally {
     /// How long each accepted payment took, in milliseconds.
     waits: Vec<f32>,
-    /// How many were not accepted, by the code of the reason.
+    /// The number of rejected payments, by error code.
     pub(super) refused: BTreeMap<String, u64>,
 }
 
@@ -84,7 +84,7 @@ impl Tally {
     }
 }
 
-/// Sends all payments. They take the coins in turn, and those of one coin go to one node, which so knows each parent.
+/// Sends all payments. They take the coins in turn, and those of one coin go to one node, so that it has each parent.
 pub(super) async fn send_all(
     payer: Payer,
     coins: Vec<Coin>,
@@ -107,7 +107,7 @@ pub(super) async fn send_all(
     tally
 }
 
-/// Spends some of all coins again and again; each has its number among all.
+/// Repeatedly spends a subset of the coins, each given with its index in the full set.
 async fn send(
     payer: &Payer,
     (mut coins, all): (Vec<(u64, Coin)>, u64),

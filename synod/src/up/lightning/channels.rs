@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use super::{LightningContext, client};
 use crate::layout::FAUCET_WALLET;
 
-/// What a channel holds: a tenth of a coin.
+/// The capacity of a channel: a tenth of a coin.
 const CHANNEL_SAT: u64 = 10_000_000;
 /// What each node gets on the chain: enough for a channel, and for closing two.
 const COINS_SAT: u64 = 3 * CHANNEL_SAT;

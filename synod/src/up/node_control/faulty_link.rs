@@ -1,6 +1,6 @@
 //! A connection between two nodes that is slow or breaks: everything passes a listener on loopback.
 //!
-//! What breaks does so by count, not by chance, so that the same network has the same faults again.
+//! Losses follow a counter instead of a random source, so they are reproducible.
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -21,10 +21,10 @@ const MAX_CHUNKS: usize = 256;
 /// The wait after a connection that could not be accepted, as when too many files are open.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// What is wrong with a connection.
+/// The faults injected into a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct LinkFault {
-    /// How much later everything arrives, in each direction.
+    /// The added latency in each direction.
     pub(super) delay: Duration,
     /// The percentage of messages that are lost; each loss resets the connection.
     pub(super) lost_percent: u32,
@@ -143,7 +143,7 @@ impl Losses {
 mod tests {
     use super::*;
 
-    /// Answers each byte with itself.
+    /// Starts an echo server.
     async fn echo() -> SocketAddr {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
         let listener = listener.expect("a free port");

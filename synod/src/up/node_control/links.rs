@@ -19,7 +19,7 @@ use super::faulty_link::{FaultyLink, LinkFault};
 use super::{NodeControl, POLL};
 use crate::failure::{Exit, Failure};
 
-/// How long connections that are not wanted may last.
+/// The timeout for closing the connections across a partition.
 const CUT_LIMIT: Duration = Duration::from_secs(20);
 
 /// Two nodes by their numbers, the lower one first.
@@ -55,10 +55,10 @@ impl NodeControl {
         .await
     }
 
-    /// Makes all connections of a node slow, or lets them break.
+    /// Sets the latency and message loss of all connections of a node.
     ///
     /// # Errors
-    /// There is no such node, or a number is past its limit.
+    /// There is no such node, or a value is out of range.
     pub(crate) async fn set_link(
         &self,
         name: &str,
@@ -71,7 +71,7 @@ impl NodeControl {
             return usage(format!("the delay must be at most {MAX_LINK_DELAY_MS} ms"));
         }
         if wanted.drop_percent.is_some_and(|it| it > 100) {
-            return usage("no more than 100 of 100 messages can be dropped".to_owned());
+            return usage("drop_percent must be at most 100".to_owned());
         }
         self.rewire(|nodes| {
             let node = &mut nodes[index];
@@ -128,7 +128,7 @@ impl NodeControl {
         Ok(now)
     }
 
-    /// Connects a node to another one in the way that they are to have.
+    /// Connects two nodes, through a proxy if their link has faults.
     pub(super) async fn open_link(
         &self,
         nodes: &[NetworkNode],
@@ -153,7 +153,7 @@ impl NodeControl {
         }
         let url = self.url_between(nodes, from, to);
         let added = self.node(from).client.add_peer(&url).await;
-        added.map_err(|error| Failure::of_request("a peer was not added", &error))?;
+        added.map_err(|error| Failure::of_request("cannot connect two nodes", &error))?;
         Ok(())
     }
 
@@ -163,7 +163,7 @@ impl NodeControl {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// By which address a node reaches another one.
+    /// Returns the URL at which a node reaches another one.
     fn url_between(&self, nodes: &[NetworkNode], from: usize, to: usize) -> String {
         let links = self.faulty_links();
         let link = links.get(&(from, to)).map(|link| &link.url);
@@ -180,7 +180,7 @@ impl NodeControl {
             .collect()
     }
 
-    /// Ends the connections of these pairs and of different sides; others may begin while it looks.
+    /// Ends the connections of these pairs and of different sides; repeats, since new ones may be opening.
     pub(super) async fn cut(&self, pairs: &[Pair]) -> Result<(), Failure> {
         let started = Instant::now();
         let mut quiet = 0;
@@ -210,14 +210,15 @@ impl NodeControl {
             }
             let node = self.node(index);
             let peers = node.client.peers().await;
-            let peers = peers.map_err(|error| Failure::of_request("no list of peers", &error))?;
+            let peers =
+                peers.map_err(|error| Failure::of_request("cannot list a node's peers", &error))?;
             for peer in peers {
                 let Some(other) = self.other_end(&nodes, index, &peer) else {
                     continue;
                 };
                 let is_named = pairs.contains(&(index.min(other), index.max(other)));
                 if is_named || nodes[index].side != nodes[other].side {
-                    // It may have gone by itself.
+                    // The peer may have disconnected already.
                     let _ = node.client.remove_peer(peer.id).await;
                     was_connected = true;
                 }
@@ -226,7 +227,7 @@ impl NodeControl {
         Ok(was_connected)
     }
 
-    /// Finds out which node of the network a peer of one is.
+    /// Returns the index of the node behind a peer connection.
     fn other_end(&self, nodes: &[NetworkNode], index: usize, peer: &PeerBody) -> Option<usize> {
         let url = peer.url.as_deref()?.trim_end_matches('/');
         let is_outbound = peer.direction == PeerDirection::Outbound;
@@ -236,7 +237,7 @@ impl NodeControl {
     }
 }
 
-/// What is wrong between two nodes; `None` when they are on different sides.
+/// Returns the faults of the link between two nodes; `None` when they are on different sides.
 fn fault_between(nodes: &[NetworkNode], (one, other): Pair) -> Option<LinkFault> {
     let (one, other) = (&nodes[one], &nodes[other]);
     (one.side == other.side).then(|| LinkFault {
