@@ -67,8 +67,11 @@ async fn serve_and_publish(
         ..AccessPolicy::default()
     };
     let about = Info::new("Synod JSON-RPC", env!("CARGO_PKG_VERSION"));
+    let rest = config
+        .serves_rest
+        .then(|| crate::rest::routes(Arc::clone(&context)));
     let router = App::new(OpenApi::new(about, Paths::new()), &limits)
-        .pages(http::routes(context, credentials, &metrics))
+        .pages(http::routes(context, credentials, &metrics).merge(rest.unwrap_or_default()))
         .access(access)
         .health(&health)
         .metrics(&metrics)

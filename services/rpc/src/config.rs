@@ -35,6 +35,8 @@ pub struct Config {
     pub credentials: Vec<Credential>,
     /// The file that holds a new cookie while the service runs.
     pub cookie_file: Option<PathBuf>,
+    /// Whether Bitcoin Core's `/rest` routes are served. They need no login.
+    pub serves_rest: bool,
     /// The ZMQ publishers.
     pub zmq: Vec<ZmqEndpoint>,
     /// What the ZMQ publishers keep across restarts within one process.
@@ -61,6 +63,7 @@ impl Config {
             subversion: format!("/{USER_AGENT}/"),
             credentials: Vec::new(),
             cookie_file: None,
+            serves_rest: false,
             zmq: Vec::new(),
             zmq_state: ZmqState::default(),
             on_stop: None,

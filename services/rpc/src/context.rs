@@ -7,6 +7,7 @@ use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
 use tokio::sync::watch;
 
+use crate::block_cache::BlockCache;
 use crate::methods::FilterHeaders;
 use crate::{Config, IpNet, WalletSettings, ZmqTopic};
 
@@ -25,6 +26,8 @@ pub(crate) struct Context {
     pub(crate) on_stop: Shutdown,
     pub(crate) started: Instant,
     pub(crate) filter_headers: FilterHeaders,
+    /// The number of transactions up to a block.
+    pub(crate) transaction_counts: BlockCache<u64>,
     allowed_clients: Option<Vec<IpNet>>,
 }
 
@@ -46,6 +49,7 @@ impl Context {
             on_stop: config.on_stop.as_ref().unwrap_or(shutdown).clone(),
             started: Instant::now(),
             filter_headers: FilterHeaders::default(),
+            transaction_counts: BlockCache::default(),
             allowed_clients: config.allowed_clients.clone(),
         })
     }

@@ -1,6 +1,7 @@
 //! The two routes, `POST /` and `POST /wallet/NAME`: authentication, limits and dispatch.
 
 use std::net::SocketAddr;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use axum::extract::{ConnectInfo, Request as HttpRequest, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use futures_util::FutureExt as _;
 use percent_encoding::percent_decode_str;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
@@ -164,7 +166,18 @@ impl Server {
             };
             (method.handler)(call).await
         };
-        let result = run.await;
+        // A bug in a handler fails its own call, not the connection or the rest of a batch.
+        let result = AssertUnwindSafe(run)
+            .catch_unwind()
+            .await
+            .unwrap_or_else(|panic| {
+                let cause = panic
+                    .downcast_ref::<String>()
+                    .map(String::as_str)
+                    .or_else(|| panic.downcast_ref::<&str>().copied());
+                tracing::error!(method = name.as_str(), cause, "the handler panicked");
+                Err(Code::INTERNAL.error("Internal bug detected; see the log"))
+            });
         let labels = CallLabels {
             method: method.map_or("unknown", |it| it.name),
             code: result.as_ref().map_or_else(|it| it.code.0, |_| 0),

@@ -10,6 +10,7 @@
 mod amount;
 mod app;
 mod auth;
+mod block_cache;
 mod call;
 mod config;
 mod context;
@@ -22,6 +23,7 @@ mod json;
 mod methods;
 mod psbt;
 mod render;
+mod rest;
 mod settings;
 mod signing;
 mod table;

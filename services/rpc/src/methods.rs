@@ -6,6 +6,7 @@ mod block_filter;
 mod block_stats;
 mod blocks;
 mod chain;
+mod chain_stats;
 mod control;
 mod create_transaction;
 mod descriptors;
@@ -26,6 +27,7 @@ use self::block_filter::getblockfilter;
 use self::block_stats::getblockstats;
 use self::blocks::*;
 use self::chain::*;
+use self::chain_stats::*;
 use self::control::*;
 use self::create_transaction::createrawtransaction;
 use self::descriptors::*;
@@ -42,7 +44,9 @@ use self::transactions::*;
 use crate::table::{Method, Param, method};
 
 pub(crate) use block_filter::FilterHeaders;
+pub(crate) use blocks::block_header;
 pub(crate) use create_transaction::unsigned_transaction;
+pub(crate) use outputs::find_unspent;
 pub(crate) use signatures::sign_message;
 
 const fn text(names: &'static str) -> Param {
@@ -65,7 +69,9 @@ pub(crate) const BLOCKCHAIN: &[Method] = &[
     method!(getblockheader, [text("blockhash"), json("verbose").optional()], "Returns a block's header, decoded or in hex."),
     method!(getblockstats, [json("hash_or_height"), json("stats").optional()], "Returns statistics of a block; amounts are in satoshis."),
     method!(getchaintips, [], "Returns the tips of up to 100 branches, the latest to arrive."),
+    method!(getchaintxstats, [json("nblocks").optional(), text("blockhash").optional()], "Returns the number of transactions up to a block, and their rate in a window of blocks."),
     method!(getdeploymentinfo, [text("blockhash").optional()], "Returns the state of the soft forks after a block, by default the tip."),
+    method!(getdifficulty, [], "Returns the difficulty of the tip."),
     method!(getmempoolancestors, [text("txid"), json("verbose").optional()], "Returns the unconfirmed ancestors of a transaction in the mempool."),
     method!(getmempooldescendants, [text("txid"), json("verbose").optional()], "Returns the descendants of a transaction in the mempool."),
     method!(getmempoolentry, [text("txid")], "Returns the mempool entry of a transaction."),
@@ -73,6 +79,7 @@ pub(crate) const BLOCKCHAIN: &[Method] = &[
     method!(getrawmempool, [json("verbose").optional(), json("mempool_sequence").optional()], "Returns the transaction ids or the entries of the mempool."),
     method!(gettxout, [text("txid"), json("n"), json("include_mempool").optional()], "Returns an unspent output, or null."),
     method!(gettxoutproof, [json("txids"), text("blockhash").optional()], "Returns a Merkle proof that transactions are in one block."),
+    method!(gettxoutsetinfo, [text("hash_type").optional(), json("hash_or_height").optional(), json("use_index").optional()], "Returns the size, sum and hash of the UTXO set at the tip."),
     method!(gettxspendingprevout, [json("outputs")], "Finds the transactions in the mempool that spend outputs."),
     method!(invalidateblock, [text("blockhash")], "Marks a block as invalid. A final block cannot be invalidated."),
     method!(reconsiderblock, [text("blockhash")], "Reverts invalidateblock."),
@@ -105,6 +112,8 @@ pub(crate) const GENERATING: &[Method] = &[
 pub(crate) const MINING: &[Method] = &[
     method!(getblocktemplate, [json("template_request")], "Returns a block template (BIP22, BIP145), with long polling."),
     method!(getmininginfo, [], "Returns the difficulty, and the hash rate over the last 120 blocks."),
+    method!(getnetworkhashps, [json("nblocks").optional(), json("height").optional()], "Returns the hashes per second over a number of blocks, by default the last 120."),
+    method!(getprioritisedtransactions, [], "Returns the fee deltas of prioritisetransaction, in satoshis."),
     method!(prioritisetransaction, [text("txid"), json("dummy").optional(), json("fee_delta")],
         "Adds satoshis to the fee with which a transaction competes for blocks."),
     method!(submitblock, [text("hexdata"), text("dummy").optional()], "Submits a block; returns null, or why it is not on the active chain (BIP22)."),

@@ -5,9 +5,10 @@ mod script;
 
 use bitcoin::consensus::{Decodable, deserialize, serialize};
 use bitcoin::hashes::{Hash, sha256d};
-use bitcoin::{Script, Transaction, TxIn, TxOut};
+use bitcoin::{Amount, Script, Transaction, TxIn, TxOut};
 use serde_json::{Value, json};
 use synod_api::HashHex;
+use synod_api::node::OutputBody;
 use synod_api::node::coins::UtxoBody;
 
 use crate::amount::btc;
@@ -32,6 +33,14 @@ pub(crate) fn hash_hex(hash: impl Into<sha256d::Hash>) -> HashHex {
 pub(crate) fn decode<T: Decodable>(bytes: &[u8]) -> Result<T> {
     let invalid = |error| Code::INTERNAL.error(format!("Cannot decode the node's data: {error}"));
     deserialize(bytes).map_err(invalid)
+}
+
+/// Converts an output that the node sent, if it still knows its contents.
+pub(crate) fn decode_output(output: OutputBody) -> Option<TxOut> {
+    Some(TxOut {
+        value: Amount::from_sat(output.value_sat?.to_sat()),
+        script_pubkey: output.script_pubkey?.0.into(),
+    })
 }
 
 /// Encodes a transaction. One without inputs has no witness marker in Core, unlike in rust-bitcoin.

@@ -39,6 +39,8 @@ pub struct Settings {
     pub password: Option<String>,
     /// Users as `USER:SALT$HASH`, like Bitcoin Core's `rpcauth`.
     pub rpcauth: Vec<String>,
+    /// Whether to serve Bitcoin Core's `/rest` routes, which need no login.
+    pub rest: bool,
     /// The address that publishes the ZMQ topic `hashblock`.
     pub zmq_hashblock: Option<SocketAddr>,
     /// The address that publishes the ZMQ topic `hashtx`.
@@ -68,6 +70,7 @@ impl Default for Settings {
             user: None,
             password: None,
             rpcauth: Vec::new(),
+            rest: false,
             zmq_hashblock: None,
             zmq_hashtx: None,
             zmq_rawblock: None,
@@ -99,6 +102,7 @@ impl Settings {
         }
         config.credentials = self.credentials()?;
         config.cookie_file = Some(data.join(COOKIE_FILE));
+        config.serves_rest = self.rest;
         config.zmq = self.bind_zmq().await?;
         config.allowed_hosts.clone_from(&self.allowed_hosts);
         Ok(config)
@@ -162,8 +166,7 @@ pub struct Arguments {
     /// The node's base URL [default: http://127.0.0.1:9330]
     #[arg(long, value_name = "URL")]
     node: Option<String>,
-    /// The file with the node's token, which the network methods, prioritisetransaction and
-    /// scantxoutset need
+    /// The file with the node's token, for the methods about peers, priorities and the whole UTXO set
     #[arg(long, value_name = "FILE")]
     node_token_file: Option<PathBuf>,
     /// The wallet service's base URL; without it there are no wallet methods
@@ -176,6 +179,10 @@ pub struct Arguments {
     #[arg(long, value_name = "USER:SALT$HASH")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     rpcauth: Vec<String>,
+    /// Serve Bitcoin Core's /rest routes, which need no login
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    rest: bool,
     /// Publish the ZMQ topic hashblock on this address; topics may share one
     #[arg(long, value_name = "ADDR")]
     zmq_hashblock: Option<SocketAddr>,

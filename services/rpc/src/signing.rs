@@ -20,7 +20,7 @@ use crate::descriptor::SECP;
 use crate::error::{Code, Found as _, Result};
 use crate::json::Object;
 use crate::psbt::{self, Spend, pushes};
-use crate::render::{encode_transaction, hash_hex, multisig, without_nulls};
+use crate::render::{decode_output, encode_transaction, hash_hex, multisig, without_nulls};
 
 /// Stands for an amount that is not given. Only segwit signatures need it.
 const UNKNOWN_AMOUNT: Amount = Amount::MAX_MONEY;
@@ -209,12 +209,7 @@ async fn find_coin(node: &NodeClient, outpoint: OutPoint) -> Result<Option<TxOut
         .found()?;
     Ok(output
         .filter(|output| output.status != OutputStatus::Spent)
-        .and_then(|output| {
-            Some(TxOut {
-                value: Amount::from_sat(output.value_sat?.to_sat()),
-                script_pubkey: ScriptBuf::from(output.script_pubkey?.0),
-            })
-        }))
+        .and_then(decode_output))
 }
 
 /// Adds an element of `prevtxs` to its input.

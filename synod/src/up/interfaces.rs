@@ -150,6 +150,7 @@ impl RpcService {
         config.wallet_settings.keeps_loaded = true;
         config.control = Some(self.control);
         config.credentials = vec![Credential::password(&self.login.user, &self.login.password)];
+        config.serves_rest = true;
         config.zmq = self.zmq;
         config.zmq_state = self.zmq_state;
         config.on_stop = Some(network.clone());

@@ -61,3 +61,39 @@ pub struct ScannedCoin {
     /// The coin.
     pub coin: UtxoBody,
 }
+
+/// The size and hash of the UTXO set: `GET /v1/outputs/stats`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UtxoSetStats {
+    /// The tip whose UTXO set was measured.
+    pub tip: BlockRef,
+    /// Bitcoin Core's `hash_serialized_3` of the coins, or on request their MuHash3072.
+    pub hash: HashHex,
+    /// The sum of the coins.
+    pub total_sat: AmountSat,
+    /// The number of coins.
+    pub coins: u64,
+    /// The number of transactions with an unspent output.
+    pub transactions: u64,
+    /// The total length of the coins' scripts.
+    pub script_bytes: u64,
+    /// The total length of the stored keys and values, without the database's overhead.
+    pub stored_bytes: u64,
+}
+
+impl UtxoSetStats {
+    /// Returns statistics whose counts are zero.
+    #[must_use]
+    pub fn new(tip: BlockRef, hash: HashHex, total_sat: AmountSat) -> Self {
+        Self {
+            tip,
+            hash,
+            total_sat,
+            coins: 0,
+            transactions: 0,
+            script_bytes: 0,
+            stored_bytes: 0,
+        }
+    }
+}

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::MempoolEntry;
+use super::{MempoolEntry, Priority};
 use crate::HashHex;
 
 /// The whole mempool at one time: `GET /v1/mempool/txids`.
@@ -45,4 +45,20 @@ pub struct DetailedEntry {
     pub sigop_cost: u64,
     /// True when it or an unconfirmed ancestor signals that it may be replaced.
     pub signals_replacement: bool,
+}
+
+/// The transactions with a fee delta: `GET /v1/mempool/priorities`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Priorities {
+    /// Their priorities.
+    pub items: Vec<Priority>,
+}
+
+impl Priorities {
+    /// Wraps a list.
+    #[must_use]
+    pub fn new(items: Vec<Priority>) -> Self {
+        Self { items }
+    }
 }

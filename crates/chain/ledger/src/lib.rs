@@ -56,7 +56,7 @@ pub use lock_time::{
     LOCK_TIME_THRESHOLD, MEDIAN_TIME_SPAN, MedianTimes, SequenceLocks, is_final_transaction,
     median_time_past, sequence_locks,
 };
-pub use muhash::MuHash;
+pub use muhash::{MuHash, coin_element};
 pub use rules::{Activations, Rules};
 pub use scripts::{
     NoSignatureCache, PendingScripts, ScriptFailure, Scripts, SignatureCache, Workers,

@@ -110,7 +110,8 @@ impl MuHash {
 }
 
 /// Writes a coin as an element (Core: `TxOutSer`).
-fn coin_element(outpoint: &OutPoint, coin: &Coin) -> Vec<u8> {
+#[must_use]
+pub fn coin_element(outpoint: &OutPoint, coin: &Coin) -> Vec<u8> {
     let script = coin.script_pubkey.as_bytes();
     let mut out = Vec::with_capacity(OutPoint::SIZE + 4 + 8 + 9 + script.len());
     out.extend_from_slice(&outpoint.encode());

@@ -4,6 +4,7 @@ mod cursor;
 mod entries;
 mod entry;
 mod lookup;
+mod priorities;
 mod prioritise;
 mod recent;
 mod show;
@@ -35,7 +36,9 @@ pub(crate) fn entries_routes() -> OpenApiRouter<AppState> {
 
 /// What the operator decides.
 pub(crate) fn operator_routes() -> OpenApiRouter<AppState> {
-    OpenApiRouter::new().routes(routes!(prioritise::prioritise))
+    OpenApiRouter::new()
+        .routes(routes!(prioritise::prioritise))
+        .routes(routes!(priorities::list_priorities))
 }
 
 /// Locks the mempool for reading.

@@ -3,6 +3,7 @@
 mod find;
 mod scan;
 mod show;
+mod stats;
 
 use synod_service::{body_limit, routes};
 use utoipa_axum::router::OpenApiRouter;
@@ -16,8 +17,10 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new().routes(routes!(show::get_output))
 }
 
-/// The scan of all coins, which is expensive.
+/// The scans of all coins, which are expensive.
 pub(crate) fn operator_routes() -> OpenApiRouter<AppState> {
-    let routes = OpenApiRouter::new().routes(routes!(scan::scan_coins));
+    let routes = OpenApiRouter::new()
+        .routes(routes!(scan::scan_coins))
+        .routes(routes!(stats::get_utxo_set_stats));
     routes.layer(body_limit(MAX_SCAN_BODY_BYTES))
 }

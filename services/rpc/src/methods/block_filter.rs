@@ -1,8 +1,5 @@
 //! `getblockfilter`: BIP158 filters, computed on request.
 
-use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use bitcoin::Block;
 use bitcoin::bip158::{BlockFilter, BlockFilterWriter, FilterHash, FilterHeader};
 use bitcoin::hashes::Hash;
@@ -10,22 +7,15 @@ use serde_json::{Value, json};
 use synod_api::{HashHex, NodeClient};
 
 use super::blocks::FullBlock;
+use crate::block_cache::BlockCache;
 use crate::call::Call;
 use crate::error::{Code, Result};
 use crate::render::hash_hex;
 
-/// The most filter headers that are cached; at the limit the cache is emptied.
-const MAX_CACHED: usize = 100_000;
-
-/// Filter headers by block. A header depends on all filters before it, and never changes.
-#[derive(Default)]
-pub(crate) struct FilterHeaders(Mutex<HashMap<HashHex, FilterHeader>>);
+/// Filter headers by block.
+pub(crate) type FilterHeaders = BlockCache<FilterHeader>;
 
 impl FilterHeaders {
-    fn lock(&self) -> MutexGuard<'_, HashMap<HashHex, FilterHeader>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns the filter header of a block, going back to a cached one or to the genesis block.
     async fn of(&self, node: &NodeClient, mut hash: HashHex) -> Result<FilterHeader> {
         let mut missing = Vec::new();
@@ -33,8 +23,8 @@ impl FilterHeaders {
             if hash == HashHex::from_bytes([0; 32]) {
                 break FilterHeader::all_zeros();
             }
-            if let Some(header) = self.lock().get(&hash) {
-                break *header;
+            if let Some(header) = self.get(hash) {
+                break header;
             }
             let (filter, parent) = filter_and_parent(node, hash).await?;
             missing.push((hash, FilterHash::hash(&filter.content)));
@@ -45,14 +35,6 @@ impl FilterHeaders {
             self.insert(hash, header);
         }
         Ok(header)
-    }
-
-    fn insert(&self, hash: HashHex, header: FilterHeader) {
-        let mut cached = self.lock();
-        if cached.len() >= MAX_CACHED {
-            cached.clear();
-        }
-        cached.insert(hash, header);
     }
 }
 

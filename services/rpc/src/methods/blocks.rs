@@ -87,7 +87,7 @@ pub(super) async fn getblock(call: Call) -> Result<Value> {
         return Ok(const_hex::encode(raw).into());
     }
     let block = find_block(node, hash).await?;
-    let mut shown = header(&block);
+    let mut shown = block_header(&block);
     shown["strippedsize"] = block.stripped_size.into();
     shown["size"] = block.size.into();
     shown["weight"] = block.weight.into();
@@ -105,13 +105,13 @@ pub(super) async fn getblockheader(call: Call) -> Result<Value> {
     let (hash, is_verbose) = (call.get("blockhash")?, call.get_or("verbose", true)?);
     let block = find_block(&call.context.node, hash).await?;
     Ok(if is_verbose {
-        header(&block)
+        block_header(&block)
     } else {
         json!(block.header.header)
     })
 }
 
-fn header(block: &BlockBody) -> Value {
+pub(crate) fn block_header(block: &BlockBody) -> Value {
     let header = &block.header;
     let is_active = header.status == TipStatus::Active;
     without_nulls(json!({

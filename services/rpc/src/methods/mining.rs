@@ -3,12 +3,13 @@
 use std::collections::{BTreeSet, HashMap};
 
 use bitcoin::consensus::{deserialize, serialize};
-use bitcoin::{Address, Block, Network, Script, Transaction, TxOut, Witness, Work};
+use bitcoin::{Address, Block, Network, Script, Transaction, TxOut, Witness};
 use serde_json::{Value, json};
-use synod_api::node::{HeaderBody, SubmitStatus, Template, TemplateQuery};
+use synod_api::node::{SubmitStatus, Template, TemplateQuery};
 use synod_api::{ClientError, NodeClient};
 
 use super::chain::CHAIN;
+use super::chain_stats::{HASH_RATE_BLOCKS, hash_rate};
 use super::mempool::look_up;
 use crate::call::Call;
 use crate::error::{Code, Result};
@@ -17,8 +18,6 @@ use crate::render::{self, hash_hex, without_nulls};
 
 /// How the output with the witness commitment begins (BIP141).
 const COMMITMENT_PREFIX: [u8; 6] = [0x6a, 0x24, 0xaa, 0x21, 0xa9, 0xed];
-/// The blocks over which the hash rate is estimated.
-const HASH_RATE_BLOCKS: u32 = 120;
 const MAX_SIGOP_COST: u32 = 80_000;
 const MAX_WEIGHT: u32 = 4_000_000;
 
@@ -157,27 +156,28 @@ pub(super) async fn submitblock(call: Call) -> Result<Value> {
 pub(super) async fn getmininginfo(call: Call) -> Result<Value> {
     let node = &call.context.node;
     let chain = node.chain().await?;
-    let first = chain.height.saturating_sub(HASH_RATE_BLOCKS);
-    let headers = node.headers(first, chain.height - first + 1).await?.items;
-    let rate = chain.is_mined().then(|| hash_rate(&headers)).flatten();
+    let rate = hash_rate(node, &chain, chain.height, HASH_RATE_BLOCKS).await?;
     Ok(json!({
         "blocks": chain.height,
         "difficulty": chain.difficulty,
-        "networkhashps": rate.unwrap_or(0.0),
+        "networkhashps": rate,
         "pooledtx": chain.mempool_count,
         "chain": CHAIN,
         "warnings": chain.warnings,
     }))
 }
 
-/// Returns the work per second between the first and the last header; `None` if no time passed.
-fn hash_rate(headers: &[HeaderBody]) -> Option<f64> {
-    let times = || headers.iter().map(|it| it.time);
-    let seconds = times().max()? - times().min()?;
-    let work_of = |header: &HeaderBody| Work::from_be_bytes(header.chainwork.to_bytes());
-    let work = (work_of(headers.last()?) - work_of(headers.first()?)).to_be_bytes();
-    let work = work
-        .iter()
-        .fold(0.0, |sum, byte| sum * 256.0 + f64::from(*byte));
-    (seconds > 0).then(|| work / f64::from(seconds))
+pub(super) async fn getprioritisedtransactions(call: Call) -> Result<Value> {
+    let (node, mut shown, mut pooled) = (&call.context.node, json!({}), Vec::new());
+    for priority in node.priorities().await? {
+        shown[priority.txid.to_string()] =
+            json!({ "fee_delta": priority.fee_delta_sat, "in_mempool": false });
+        pooled.extend(priority.in_mempool.then_some(priority.txid));
+    }
+    for found in look_up(node, &pooled).await? {
+        let member = &mut shown[found.entry.txid.to_string()];
+        member["in_mempool"] = true.into();
+        member["modified_fee"] = found.modified_fee_sat.into();
+    }
+    Ok(shown)
 }

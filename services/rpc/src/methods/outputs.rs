@@ -21,17 +21,26 @@ pub(super) fn is_coin(output: &OutputBody) -> bool {
         && script.is_some_and(|it| !is_unspendable(Script::from_bytes(&it.0)))
 }
 
+/// Finds an output in the UTXO set, or in that set as the mempool changes it.
+pub(crate) async fn find_unspent(
+    node: &NodeClient,
+    txid: HashHex,
+    vout: u32,
+    includes_mempool: bool,
+) -> Result<Option<OutputBody>> {
+    Ok(node.output(txid, vout).await.found()?.filter(|output| {
+        if includes_mempool {
+            output.status == OutputStatus::Unspent && (output.height.is_none() || is_coin(output))
+        } else {
+            is_coin(output)
+        }
+    }))
+}
+
 pub(super) async fn gettxout(call: Call) -> Result<Value> {
     let (node, txid, vout) = (&call.context.node, call.get("txid")?, call.get("n")?);
     let includes_mempool = call.get_or("include_mempool", true)?;
-    let output = node.output(txid, vout).await.found()?.filter(|it| {
-        if includes_mempool {
-            it.status == OutputStatus::Unspent && (it.height.is_none() || is_coin(it))
-        } else {
-            is_coin(it)
-        }
-    });
-    let Some(output) = output else {
+    let Some(output) = find_unspent(node, txid, vout, includes_mempool).await? else {
         return Ok(Value::Null);
     };
     let script = output.script_pubkey.as_ref();

@@ -5,9 +5,9 @@ use bytes::Bytes;
 use super::NodeClient;
 use crate::client::SLOW_TIMEOUT;
 use crate::node::admission::{Admit, Admitted};
-use crate::node::coins::{CoinScan, ScanCoins, SpentCoins};
+use crate::node::coins::{CoinScan, ScanCoins, SpentCoins, UtxoSetStats};
 use crate::node::dev_block::{DevBlock, DevBlockMined};
-use crate::node::mempool_lookup::{FoundEntries, LookUpEntries, MempoolTxids};
+use crate::node::mempool_lookup::{FoundEntries, LookUpEntries, MempoolTxids, Priorities};
 use crate::node::status::NodeStatus;
 use crate::node::{Prioritise, Priority};
 use crate::{ClientError, HashHex};
@@ -30,6 +30,20 @@ impl NodeClient {
     pub async fn scan_coins(&self, scan: &ScanCoins) -> Result<CoinScan, ClientError> {
         let request = self.http.post(&["v1", "outputs", "scan"], scan);
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Reads `GET /v1/outputs/stats` (token).
+    pub async fn utxo_set_stats(&self, uses_muhash: bool) -> Result<UtxoSetStats, ClientError> {
+        let query = [("muhash", if uses_muhash { "true" } else { "false" })];
+        let request = self.http.get(&["v1", "outputs", "stats"], &query);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Reads `GET /v1/mempool/priorities` (token).
+    pub async fn priorities(&self) -> Result<Vec<Priority>, ClientError> {
+        let request = self.http.get(&["v1", "mempool", "priorities"], &[]);
+        let body: Priorities = self.http.json(request).await?;
+        Ok(body.items)
     }
 
     /// Reads `GET /v1/mempool/txids`.

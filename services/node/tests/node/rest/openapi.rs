@@ -12,6 +12,8 @@ fn every_operation_is_described_and_the_operators_want_the_token() {
     let guarded = [
         "/v1/peers",
         "/v1/outputs/scan",
+        "/v1/outputs/stats",
+        "/v1/mempool/priorities",
         "/v1/duties",
         "/v1/votes",
         "/v1/members/changes",
