@@ -14,6 +14,7 @@ mod finalize;
 mod finding;
 mod limits;
 mod ownership;
+mod record;
 mod restore;
 mod review;
 mod search;
@@ -40,6 +41,7 @@ pub use self::{
         FEE_SHARE_FLOOR_SAT, MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT,
         MAX_INDEX_AHEAD, RECOVERY_GAP, WARN_FEE_SHARE_PERCENT,
     },
+    record::RecordView,
     restore::restore_coins,
     review::{ApprovedPsbt, Overrides, Review, review, spends_from},
     sign::{Signed, Signer},

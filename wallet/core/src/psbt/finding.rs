@@ -147,6 +147,9 @@ pub enum Finding {
     /// A registration without its data at output 0, which no network takes.
     #[error("output {0} registers a key without its anchor")]
     RegistrationMissing(usize),
+    /// The transaction changes a store of records: a summary of how.
+    #[error("the transaction {0}, in the name of the address that its first input spends")]
+    RecordOperation(String),
     /// Coins are locked and can be lost.
     #[error(
         "{} are locked for {delegate}: they can be withdrawn only after the unbonding period, and part or all of them is \
@@ -199,6 +202,7 @@ impl Finding {
             Self::ForeignStake(_) => "foreign-stake",
             Self::StakeForNobody(_) => "stake-for-nobody",
             Self::RegistrationMissing(_) => "registration-missing",
+            Self::RecordOperation(_) => "record-operation",
             Self::StakeAtRisk { .. } => "stake-at-risk",
         }
     }
@@ -213,6 +217,7 @@ impl Finding {
             | Self::ForeignInputs(_)
             | Self::FeeShareNotable(..)
             | Self::SamePaymentSigned(_)
+            | Self::RecordOperation(_)
             | Self::StakeAtRisk { .. } => Severity::Warning,
             _ => Severity::Refusal,
         }

@@ -11,6 +11,7 @@ use super::{
     contract::{ContractView, OwnContract, own_contracts, witness_size_vb},
     fees::{OutputSums, check_fee, expected_size_vb, fee},
     ownership::{check_inputs, input_positions, input_views, output_views},
+    record::RecordView,
     search::search,
     stake::{OwnStake, RegistrationView, check_outputs, check_stake, own_stakes, registration},
     views::{InputView, OutputView, Role},
@@ -73,6 +74,9 @@ pub struct Review {
     /// The contracts that are spent and that this wallet has a key of.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub contracts: Vec<ContractView>,
+    /// The record operation that the transaction carries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record_operation: Option<RecordView>,
     /// What the PSBT claims of the network's terms of stake; nothing proves it.
     pub claimed_terms: Option<StakeTerms>,
     /// What speaks against signing.
@@ -119,7 +123,8 @@ impl ApprovedPsbt {
 
 /// Reviews a PSBT. It never fails: what is wrong is a finding.
 pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
-    let mut findings = Vec::new();
+    let record_operation = RecordView::decode(&psbt.unsigned_tx);
+    let mut findings = Vec::from_iter(record_operation.as_ref().map(RecordView::warning));
     let coins: Vec<Option<Coin>> = (0..psbt.inputs.len())
         .map(|i| {
             coin(&psbt, i)
@@ -173,6 +178,7 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
             .flatten()
             .map(|it| it.view.clone())
             .collect(),
+        record_operation,
         claimed_terms: find_terms(&psbt),
         findings,
         notes: Vec::new(),

@@ -2,6 +2,7 @@
 
 mod chain_state;
 mod multisig;
+mod record;
 mod stake;
 
 use bdk_wallet::{

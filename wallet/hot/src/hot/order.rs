@@ -334,6 +334,7 @@ impl HotWallet {
         };
         let mut review = psbt::review(psbt, context);
         review.notes = notes;
+        review.accept_own_record();
         review.set_payees(&order.payees);
         wallet.review_ancestors(&mut review);
         review.set_chain_state(ChainState {

@@ -55,6 +55,7 @@ pub fn render(review: &Review) -> String {
             format_btc(output.amount_sat)
         );
     }
+    text.push_str(&record_text(review));
     text.push_str(&contract::render(review));
     text.push_str(&stake::render(review));
     let _ = writeln!(text, "sent         {}", format_btc(review.sent_sat));
@@ -77,6 +78,25 @@ pub fn render(review: &Review) -> String {
         let _ = writeln!(text, "{kind}      {finding}");
     }
     text.truncate(text.trim_end().len());
+    text
+}
+
+fn record_text(review: &Review) -> String {
+    let Some(record) = &review.record_operation else {
+        return String::new();
+    };
+    let author = review
+        .inputs
+        .first()
+        .and_then(|input| input.address.as_deref());
+    let mut text = format!(
+        "record       {}, as {}\n",
+        record.summary,
+        author.unwrap_or("the first input")
+    );
+    for detail in &record.details {
+        let _ = writeln!(text, "             {detail}");
+    }
     text
 }
 

@@ -172,8 +172,8 @@ pub fn ask(
     is_stdin_taken: bool,
     question: &str,
 ) -> Result<(), Failure> {
-    // Contract terms are always shown: the address does not reveal them.
-    if !session.yes || !review.contracts.is_empty() {
+    // Contract terms and record operations are always shown: addresses and amounts do not reveal them.
+    if !session.yes || !review.contracts.is_empty() || review.record_operation.is_some() {
         eprintln!("{}", render(review));
     }
     if is_prompted(session, is_stdin_taken) {
