@@ -41,8 +41,8 @@ pub use evidence::{
 };
 pub use finality::{CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag};
 pub use members::{
-    CertificateBody, ChangeMembers, MemberBody, MemberRole, MemberSignature, MemberStatus,
-    MemberVote, MemberVotes, ProposedChange, VotingRound,
+    CertificateBody, ChangeMembers, DecidedChange, MemberBody, MemberHistory, MemberRole,
+    MemberSignature, MemberStatus, MemberVote, MemberVotes, ProposedChange, VotingRound,
 };
 pub use mempool::{FeeEstimates, MempoolEntry, MempoolPage, MempoolStatus, Prioritise, Priority};
 pub use mining::{SubmitWork, Template, TemplateQuery, TemplateTransaction};

@@ -9,7 +9,7 @@ mod write;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::node::FinalityProof;
+use crate::node::{DecidedChange, FinalityProof};
 use crate::{HashHex, HexBytes};
 
 pub use order::*;
@@ -117,7 +117,30 @@ pub struct RecordChanges {
     pub position: String,
 }
 
-/// Shows that a version was written, and that the store's owner had named its writer.
+/// A version with all that verifying its proof needs: `GET /v1/stores/{store}/record`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct FullRecord {
+    /// The version.
+    #[serde(flatten)]
+    pub record: Record,
+    /// With `proof=true`: the changes that lead from the chain spec's members to those who signed the certificates.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub member_changes: Vec<DecidedChange>,
+}
+
+impl FullRecord {
+    /// Adds the membership changes to a version.
+    #[must_use]
+    pub fn new(record: Record, member_changes: Vec<DecidedChange>) -> Self {
+        Self {
+            record,
+            member_changes,
+        }
+    }
+}
+
+/// Shows that a write is in a block, and that the store's owner had named its writer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RecordProof {
     /// The transaction that wrote the version.

@@ -16,7 +16,7 @@ use crate::tools::recover::Changes;
 use crate::{NodeConfig, peers, tools};
 use arguments::{Cli, Command, NodeArgs, RunArgs, SnapshotCommand};
 
-/// The exit code of `check-record` for a valid proof whose blocks are not shown to be final.
+/// The exit code of `check-record` for a valid proof that shows only inclusion in a block.
 const INCLUSION_ONLY: u8 = 3;
 
 /// Describes the command line, for man pages and completions.
@@ -86,10 +86,15 @@ pub async fn run() -> Result<ExitCode> {
                 tools::check_finality::run(&without_data(node)?, &file)?
             );
         }
-        Command::CheckRecord { node, owner, file } => {
+        Command::CheckRecord {
+            node,
+            owner,
+            require_effect,
+            file,
+        } => {
             let report = tools::check_record::run(&without_data(node)?, &owner, &file)?;
             println!("{}", report.text);
-            if !report.is_final {
+            if report.is_inclusion_only(require_effect) {
                 return Ok(ExitCode::from(INCLUSION_ONLY));
             }
         }

@@ -17,11 +17,11 @@ use crate::HashHex;
 use crate::node::{
     AddPeer, BlockBody, ChainStatus, ChainTip, ChainTips, ChangeMembers, DevClock, DevHash,
     DevMine, DevMined, DevTime, Duties, DutiesAnswer, DutiesQuery, EvidencePage, FeeEstimates,
-    FinalityProof, FinalityStatus, HeaderPage, MemberStatus, MempoolEntry, MempoolPage,
-    MempoolStatus, NewestEvent, OutputBody, PackageResult, PeerBody, SignedVote, StateDigest,
-    SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence, Template,
-    TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails, ValidatorPage,
-    ValidatorsQuery, mining,
+    FinalityProof, FinalityStatus, HeaderPage, MemberHistory, MemberStatus, MempoolEntry,
+    MempoolPage, MempoolStatus, NewestEvent, OutputBody, PackageResult, PeerBody, SignedVote,
+    StateDigest, SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence,
+    Template, TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails,
+    ValidatorPage, ValidatorsQuery, mining,
 };
 
 /// A client of the node's routes.
@@ -366,6 +366,16 @@ impl NodeClient {
     /// The request failed, or the engine has no such members.
     pub async fn members(&self) -> Result<MemberStatus, ClientError> {
         self.http.json(self.http.get(&["v1", "members"], &[])).await
+    }
+
+    /// Reads `GET /v1/members/history`.
+    ///
+    /// # Errors
+    /// The request failed, or the engine has no members.
+    pub async fn member_history(&self) -> Result<MemberHistory, ClientError> {
+        self.http
+            .json(self.http.get(&["v1", "members", "history"], &[]))
+            .await
     }
 
     /// Reads the prevotes and precommits of the latest round by `GET /v1/members/votes`.

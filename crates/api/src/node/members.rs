@@ -151,3 +151,37 @@ pub struct MemberSignature {
     /// 64 bytes (BIP340).
     pub signature: HexBytes,
 }
+
+/// A membership change that a block has decided.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DecidedChange {
+    /// The height of that block. The new members decide from the next one on.
+    pub height: u32,
+    /// The change and the previous members' signatures on it, encoded as in the block's seal.
+    pub approved: HexBytes,
+}
+
+impl DecidedChange {
+    /// Creates the entry of the block at a height.
+    #[must_use]
+    pub fn new(height: u32, approved: HexBytes) -> Self {
+        Self { height, approved }
+    }
+}
+
+/// All membership changes: `GET /v1/members/history`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct MemberHistory {
+    /// The changes, oldest first.
+    pub items: Vec<DecidedChange>,
+}
+
+impl MemberHistory {
+    /// Wraps the changes.
+    #[must_use]
+    pub fn new(items: Vec<DecidedChange>) -> Self {
+        Self { items }
+    }
+}

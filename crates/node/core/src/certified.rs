@@ -2,8 +2,8 @@
 
 use synod_chainspec::ChainSpec;
 use synod_engine_members::{FaultModel, MemberSet, Settings};
-use synod_primitives::{BlockHash, Header};
-use synod_seal::{Certificate, SealKey};
+use synod_primitives::{BlockHash, Header, Height};
+use synod_seal::{ApprovedChange, Certificate, SealKey};
 
 /// Why a certificate shows nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -30,16 +30,65 @@ pub enum NotCertified {
     /// A signature is wrong.
     #[error("a signature is invalid for this block and network")]
     Signature,
+    /// A membership change does not follow from the previous members.
+    #[error(
+        "the membership change at height {0} is out of sequence, or a quorum of the previous members has not approved it"
+    )]
+    Change(Height),
 }
 
-/// Checks that members have decided on a block: those of the spec, or `members` where they have changed.
+/// Whose certificates are accepted.
+#[derive(Clone, Copy, Debug)]
+pub enum TrustedMembers<'a> {
+    /// Those of exactly these keys.
+    Named(&'a [SealKey]),
+    /// Those of the spec's members, as changed at these heights, oldest first.
+    ///
+    /// Security: the list may be cut short, so a former quorum is trusted as much as the current one.
+    FromSpec(&'a [(Height, ApprovedChange)]),
+}
+
+/// Applies the changes between the spec's last recovery and a height, verifying the approvals of each.
+fn members_at(
+    spec: &ChainSpec,
+    settings: &Settings,
+    changes: &[(Height, ApprovedChange)],
+    height: Height,
+) -> Result<MemberSet, NotCertified> {
+    let recovered = spec
+        .recoveries
+        .iter()
+        .map(|recovery| recovery.height)
+        .rfind(|at| *at < height);
+    let mut members = settings.named_members(height).clone();
+    // The spec does not state how many changes precede a recovery.
+    let mut next_number = recovered.is_none().then_some(0);
+    for (at, approved) in changes
+        .iter()
+        .filter(|(at, _)| recovered < Some(*at) && *at < height)
+    {
+        let number = approved.change.number;
+        if next_number.is_some_and(|next| next != number)
+            || !members.approves(approved, &settings.chain_id)
+        {
+            return Err(NotCertified::Change(*at));
+        }
+        members = members
+            .after(&approved.change)
+            .ok_or(NotCertified::Change(*at))?;
+        next_number = Some(number.saturating_add(1));
+    }
+    Ok(members)
+}
+
+/// Checks that members have decided on a block.
 /// `headers` lead from the block to the one that they have signed.
 ///
 /// # Errors
 /// What is missing.
 pub fn check_certified(
     spec: &ChainSpec,
-    members: Option<&[SealKey]>,
+    members: TrustedMembers<'_>,
     (block, headers): (BlockHash, &[Header]),
     certificate: &Certificate,
 ) -> Result<(), NotCertified> {
@@ -55,9 +104,12 @@ pub fn check_certified(
     if last != Some(certificate.hash) {
         return Err(NotCertified::Headers);
     }
-    let set = members.map_or(settings.named_members(certificate.height).clone(), |keys| {
-        MemberSet::new(keys.iter().copied(), faults)
-    });
+    let set = match members {
+        TrustedMembers::Named(keys) => MemberSet::new(keys.iter().copied(), faults),
+        TrustedMembers::FromSpec(changes) => {
+            members_at(spec, &settings, changes, certificate.height)?
+        }
+    };
     let signers = certificate.signatures.iter().map(|(key, _)| key);
     if let Some(signer) = signers.clone().find(|key| !set.contains(key)) {
         return Err(NotCertified::NotMember(*signer));

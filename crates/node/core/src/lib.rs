@@ -28,7 +28,7 @@ mod unadmitted;
 mod verdict;
 
 pub use bulk_import::{BulkImport, Verdicts};
-pub use certified::{NotCertified, check_certified};
+pub use certified::{NotCertified, TrustedMembers, check_certified};
 pub use chain::{
     BLOCK_IS_FINAL, BlockTree, COMMITMENT_PERIOD, Chain, ChainSettings, ChainView,
     DEFAULT_FINAL_WINDOW, EngineStart, Entry, EntryId, FORK_WARNING_BLOCKS, HeaderSync,

@@ -7,8 +7,8 @@ use bytes::{Buf as _, Bytes};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
     BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityProof, FinalityStatus,
-    MemberStatus, MemberVotes, MempoolStatus, PackageResult, Retarget, Template, TemplateQuery,
-    Topic, ValidatorDetails, ValidatorPage, ValidatorsQuery,
+    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, PackageResult, Retarget, Template,
+    TemplateQuery, Topic, ValidatorDetails, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
@@ -374,6 +374,11 @@ impl Node {
     pub async fn finality_proof(&self, block: BlockHash) -> Result<FinalityProof, ClientError> {
         let hash = HashHex::from_internal(block.to_bytes());
         self.client().finality(hash).await
+    }
+
+    /// Reads the decided membership changes.
+    pub async fn member_history(&self) -> Result<MemberHistory, ClientError> {
+        self.client().member_history().await
     }
 
     /// Returns a block at least as high as any that the network had committed before this call.

@@ -9,7 +9,7 @@ use synod_api::HexBytes;
 use synod_api::node::FinalityProof;
 use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
-use synod_node_core::check_certified;
+use synod_node_core::{TrustedMembers, check_certified};
 use synod_primitives::{BlockHash, Header};
 use synod_seal::{Certificate, SealKey};
 
@@ -28,7 +28,9 @@ pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
             serde_json::from_str(&text).context("not a response of /v1/blocks/{hash}/finality")?;
         verify(
             &config.spec()?,
-            named_members(config)?.as_deref(),
+            named_members(config)?
+                .as_deref()
+                .map_or(TrustedMembers::FromSpec(&[]), TrustedMembers::Named),
             &response,
         )
     });
@@ -76,7 +78,7 @@ pub(super) fn check_engine(spec: &ChainSpec, response: &FinalityProof) -> Result
 /// Verifies that the block of a response is final at its height; returns a summary.
 pub(super) fn verify(
     spec: &ChainSpec,
-    members: Option<&[SealKey]>,
+    members: TrustedMembers<'_>,
     response: &FinalityProof,
 ) -> Result<String> {
     check_engine(spec, response)?;

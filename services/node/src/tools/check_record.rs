@@ -1,32 +1,27 @@
 //! `synod-node check-record`: verifies the proof of a record offline.
 
 mod inclusion;
+mod report;
 
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use synod_api::HashHex;
-use synod_api::records::{Record, RecordProof};
+use synod_api::records::{FullRecord, Record, RecordProof};
 use synod_chainspec::ChainSpec;
+use synod_node_core::TrustedMembers;
+use synod_primitives::Height;
 use synod_records::Payload;
 use synod_script::{Address, Network};
-use synod_seal::SealKey;
+use synod_seal::{ApprovedChange, SealKey};
 
 use self::inclusion::Included;
+pub use self::report::{Effect, Report};
 use super::check_finality::{named_members, read_response};
 use crate::config::NodeConfig;
 
 /// The most bytes of a response: two previous transactions as large as a block, in hex, and the rest.
 const MAX_BYTES: u64 = 20 << 20;
-
-/// What a valid proof shows.
-#[derive(Debug)]
-pub struct Report {
-    /// What it shows and what it does not, in sentences.
-    pub text: String,
-    /// Whether its blocks are shown to be final. Otherwise anyone could have made them.
-    pub is_final: bool,
-}
 
 /// Verifies the response to a read with `proof=true`, for a store that `owner` is known to own.
 ///
@@ -48,8 +43,17 @@ fn check(
     spec: &ChainSpec,
     members: Option<&[SealKey]>,
     owner: &Address,
-    record: &Record,
+    response: &FullRecord,
 ) -> Result<Report> {
+    let record = &response.record;
+    let mut changes = Vec::new();
+    for change in &response.member_changes {
+        let approved = ApprovedChange::decode(change.approved.as_bytes())
+            .context("a membership change is malformed")?;
+        changes.push((Height(change.height), approved));
+    }
+    let from_spec = TrustedMembers::FromSpec(&changes);
+    let members = members.map_or(from_spec, TrustedMembers::Named);
     let RecordProof { write, grant } = record
         .proof
         .as_deref()
@@ -57,57 +61,16 @@ fn check(
     let write = Included::verify(spec, members, write).context("the write")?;
     // The grant may be older than the membership change that `members` follows.
     let grant = Included::verify(spec, members, grant)
-        .or_else(|error| Included::verify(spec, None, grant).map_err(|_| error))
+        .or_else(|error| Included::verify(spec, from_spec, grant).map_err(|_| error))
         .context("the grant")?;
-    let has_conditions = check_write(record, &write)?;
+    check_write(record, &write)?;
     check_grant(&record.store, owner, &grant, &write)?;
-    let is_final = spec.consensus.engine.kind().has_members;
-    let verdict = if is_final {
-        "verified: members have certified both blocks as final".to_owned()
-    } else {
-        format!(
-            "inclusion only: under {} finality cannot be verified offline, and anyone can make up a block; \
-             look up both blocks on a node that you trust",
-            spec.consensus.engine.name()
-        )
-    };
-    let effect = match &record.value {
-        Some(value) => format!("set to the response's value of {} bytes", value.len()),
-        None => "deleted".to_owned(),
-    };
-    let mut text = format!(
-        "{verdict}\n\
-         key {:?} of store {} was {effect} by {}, as version {}, in block {} at height {}\n\
-         {} had allowed that address to write, in block {} at height {}\n\
-         not shown: that this version is the latest\n\
-         not shown: that the address given by --owner owns the store",
-        record.key,
-        record.store,
-        record.writer,
-        record.version,
-        write.header.block_hash(),
-        write.height,
-        owner.format(Network::Regtest),
-        grant.header.block_hash(),
-        grant.height,
-    );
-    if write.author != grant.author {
-        text += "\nnot shown: that the writer was not removed between the two transactions";
-    }
-    if has_conditions {
-        text += "\nnot shown: that the write's conditions held; if they did not, it had no effect";
-    }
-    Ok(Report { text, is_final })
+    Ok(Report::new(spec, owner, record, &write, &grant))
 }
 
-/// Checks that the response describes the transaction; returns whether the write has conditions.
-fn check_write(record: &Record, write: &Included) -> Result<bool> {
-    let Payload::Batch {
-        store,
-        conditions,
-        changes,
-    } = &write.payload
-    else {
+/// Checks that the response describes the transaction.
+fn check_write(record: &Record, write: &Included) -> Result<()> {
+    let Payload::Batch { store, changes, .. } = &write.payload else {
         bail!("the write changes no keys");
     };
     let change = changes.iter().find(|it| it.key == record.key);
@@ -128,7 +91,7 @@ fn check_write(record: &Record, write: &Included) -> Result<bool> {
     if let Some((field, _)) = fields.iter().find(|(_, matches)| !matches) {
         bail!("the response's {field} is not that of the proven write");
     }
-    Ok(!conditions.is_empty())
+    Ok(())
 }
 
 /// Checks that the owner had allowed the author to write to the store.

@@ -10,9 +10,9 @@ use super::ExplorerClient;
 use crate::HashHex;
 use crate::client::{ClientError, LONG_POLL_GRACE};
 use crate::records::{
-    MAX_WAIT_MS, Record, RecordChanges, RecordHistoryQuery, RecordListQuery, RecordListing,
-    RecordPage, RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery, RecordWrite,
-    StoreDetails, StoreQuery, WriteQuery,
+    FullRecord, MAX_WAIT_MS, Record, RecordChanges, RecordHistoryQuery, RecordListQuery,
+    RecordListing, RecordPage, RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery,
+    RecordWrite, StoreDetails, StoreQuery, WriteQuery,
 };
 
 /// # Errors
@@ -43,6 +43,16 @@ impl ExplorerClient {
     pub async fn record(&self, store: &str, query: &RecordQuery) -> Result<Record, ClientError> {
         let path = ["v1", "stores", store, "record"];
         self.read(&path, query, None).await
+    }
+
+    /// Like [`Self::record`], with the membership changes that a proof needs.
+    pub async fn full_record(
+        &self,
+        store: &str,
+        query: &RecordQuery,
+    ) -> Result<FullRecord, ClientError> {
+        self.read(&["v1", "stores", store, "record"], query, None)
+            .await
     }
 
     /// Reads a page of keys: `GET /v1/stores/{store}/records`.

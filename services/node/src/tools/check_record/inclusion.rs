@@ -5,9 +5,9 @@ use bytes::Bytes;
 use synod_api::HashHex;
 use synod_api::records::InclusionProof;
 use synod_chainspec::ChainSpec;
+use synod_node_core::TrustedMembers;
 use synod_primitives::{Header, Script, Transaction, Txid, sha256d};
 use synod_records::Payload;
-use synod_seal::SealKey;
 
 use crate::tools::check_finality::{self, check_engine, decode_header};
 
@@ -23,10 +23,10 @@ pub(super) struct Included {
 }
 
 impl Included {
-    /// Verifies a proof; `members` replace those of the spec.
+    /// Verifies a proof.
     pub(super) fn verify(
         spec: &ChainSpec,
-        members: Option<&[SealKey]>,
+        members: TrustedMembers<'_>,
         proof: &InclusionProof,
     ) -> Result<Self> {
         let transaction =
@@ -98,7 +98,7 @@ fn merkle_root(txid: Txid, proof: &InclusionProof) -> Result<[u8; 32]> {
 
 fn check_final(
     spec: &ChainSpec,
-    members: Option<&[SealKey]>,
+    members: TrustedMembers<'_>,
     proof: &InclusionProof,
     header: &Header,
 ) -> Result<()> {

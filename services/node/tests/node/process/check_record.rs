@@ -9,7 +9,7 @@ use synod_primitives::{
 };
 use synod_records::{Change, Condition, Payload};
 use synod_script::{Address, Network};
-use synod_seal::Certificate;
+use synod_seal::{ApprovedChange, Certificate, MemberChange};
 use synod_testkit::{member_key, member_signer, member_spec};
 
 use crate::process::support::{Data, OTHER_PAYOUT, PAYOUT, program, stderr};
@@ -175,7 +175,61 @@ fn a_valid_proof_says_what_it_does_not_show() {
     let block = [[7; 32], grant.leaf(), write.leaf()];
     let proofs = [&write, &grant].map(|it| it.among(&block, 9, QUORUM));
     let (code, text) = check(&write.response(OWNER, &proofs[0], &proofs[1]));
-    assert!(code == 0 && text.contains("conditions held"), "{text}");
+    assert!(code == 3 && text.contains("conditions held"), "{text}");
+    assert!(
+        !text.contains("verified") && !text.contains("was set"),
+        "{text}"
+    );
+}
+
+#[test]
+fn only_an_unconditional_write_by_the_owner_is_reported_as_effective() {
+    let grant = Authored::grant("registry", &[WRITER]).at(8, QUORUM);
+    for (author, expected) in [(OWNER, (0, true)), (WRITER, (3, false))] {
+        let write = Authored::write(author, Vec::new());
+        let response = write.response(author, &write.at(9, QUORUM), &grant);
+        let (code, text) = check_under(&spec(), &["--owner", OWNER, "--require-effect"], &response);
+        assert_eq!((code, text.contains("took effect")), expected, "{text}");
+    }
+}
+
+/// Change `number`, at height 7 + `number`, replaces member 1 + `number` by 5 + `number`.
+fn replacement(number: u8, approvers: &[u8], chain: &ChainSpec) -> Value {
+    let change = MemberChange {
+        joins: Some(member_key(5 + number)),
+        leaves: Some(member_key(1 + number)),
+        number: number.into(),
+    };
+    let digest = change.digest(&chain.chain_id().0);
+    let approve = |seed: &u8| (member_key(*seed), member_signer(*seed).sign(digest));
+    let mut approvals = Vec::from_iter(approvers.iter().map(approve));
+    approvals.sort_unstable();
+    json!({"height": 7 + number, "approved": hex(&ApprovedChange { change, approvals }.encode())})
+}
+
+#[test]
+fn membership_changes_in_a_proof_need_a_quorum_of_the_previous_members() {
+    let (write, grant, _) = valid(QUORUM);
+    let mut response = write.response(WRITER, &write.at(9, &[4, 5, 6]), &grant.at(8, &[2, 3, 5]));
+    let first = replacement(0, QUORUM, &spec());
+    let second = |approvers: &[u8]| replacement(1, approvers, &spec());
+    response["member_changes"] = json!([first, second(&[2, 3, 5])]);
+    assert_eq!(check(&response).0, 0);
+    let other_chain = member_spec("bft", &[1, 2, 3, 4], 11);
+    for (changes, reason) in [
+        (json!([first]), "is not a member"),
+        (json!([second(QUORUM)]), "change at height 8"),
+        (json!([first, second(&[2, 3])]), "change at height 8"),
+        (json!([first, second(QUORUM)]), "change at height 8"),
+        (
+            json!([replacement(0, QUORUM, &other_chain)]),
+            "change at height 7",
+        ),
+        (json!([{"height": 7, "approved": "00"}]), "malformed"),
+    ] {
+        response["member_changes"] = changes;
+        assert_rejected(&response, reason);
+    }
 }
 
 #[test]

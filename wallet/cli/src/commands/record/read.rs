@@ -9,8 +9,8 @@ use std::{
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use synod_api::records::{
-    Consistency, Record, RecordHistoryQuery, RecordListQuery, RecordListing, RecordPage,
-    RecordQuery,
+    Consistency, FullRecord, Record, RecordHistoryQuery, RecordListQuery, RecordListing,
+    RecordPage, RecordQuery,
 };
 use synod_wallet_core::text::displayable;
 use synod_wallet_hot::records::check_key;
@@ -131,11 +131,12 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
         key: args.key,
         proof: args.proof.as_ref().map(|_| true),
     };
-    let record = hot.explorer.record(store, &query).await?;
+    let response: FullRecord = hot.explorer.read_store(store, "/record", &query).await?;
+    let record = &response.record;
     if let Some(path) = &args.proof {
         write_output(
             path,
-            format!("{:#}\n", json!(record)).as_bytes(),
+            format!("{:#}\n", json!(response)).as_bytes(),
             args.force,
         )?;
     }
@@ -148,7 +149,7 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
         false => record.value.clone().unwrap_or_default(),
     };
     if hot.as_json || args.print_version || std::io::stdout().is_terminal() {
-        return Ok(Output::new(record, text));
+        return Ok(Output::new(&response, text));
     }
     // A file or a pipe gets the exact value, without a final newline or the filter for terminals.
     let mut stdout = std::io::stdout();

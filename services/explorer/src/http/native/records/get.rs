@@ -1,13 +1,20 @@
 //! `GET /v1/stores/{store}/record`.
 
+use std::time::Duration;
+
 use axum::extract::State;
-use synod_api::records::{InclusionProof, Record, RecordQuery};
+use synod_api::node::DecidedChange;
+use synod_api::records::{FullRecord, InclusionProof, RecordProof, RecordQuery};
 use synod_primitives::Header;
 use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{StoreProblem, check_key, failed};
 use crate::http::state::Explorer;
+
+/// How often, and at which interval, a certificate is requested while the members' signatures are in transit.
+const CERTIFICATE_ATTEMPTS: usize = 40;
+const CERTIFICATE_INTERVAL: Duration = Duration::from_millis(50);
 
 synod_service::problems! {
     /// Why there is no record or no proof.
@@ -27,7 +34,7 @@ synod_service::problems! {
     tag = "records",
     params(("store" = String, Path, description = "The store's name.", example = "registry"), RecordQuery),
     responses(
-        (status = 200, description = "The current version.", body = Record),
+        (status = 200, description = "The current version.", body = FullRecord),
         StoreProblem,
         RecordProblem,
         FinalityProblem,
@@ -38,7 +45,7 @@ pub(crate) async fn get(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
     Query(query): Query<RecordQuery>,
-) -> Result<Json<Record>, ApiError> {
+) -> Result<Json<FullRecord>, ApiError> {
     check_key(&query.key)?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
     let record = snapshot.kv_record(&store, &query.key).await;
@@ -46,6 +53,7 @@ pub(crate) async fn get(
         let detail = format!("The store \"{name}\" has no key {:?}.", query.key);
         RecordProblem::NotFound.error(detail)
     })?;
+    let mut changes = Vec::new();
     if query.proof == Some(true) {
         let proof = snapshot.kv_proof(&record).await.map_err(failed)?;
         let mut proof = proof.ok_or_else(|| {
@@ -60,9 +68,10 @@ pub(crate) async fn get(
                 add_certificate(&explorer, inclusion).await?;
             }
         }
+        changes = member_changes(&explorer, &proof).await?;
         record.proof = Some(Box::new(proof));
     }
-    Ok(Json(record))
+    Ok(Json(FullRecord::new(record, changes)))
 }
 
 /// Adds the finality certificate of a block, if the node has one.
@@ -72,14 +81,49 @@ async fn add_certificate(
 ) -> Result<(), ApiError> {
     let header = inclusion.header.as_bytes().try_into();
     let block = Header::decode(header.map_err(ApiError::internal)?).block_hash();
-    inclusion.finality = match explorer.node.finality_proof(block).await {
-        Ok(found) => Some(found).filter(|it| !it.proof.as_bytes().is_empty()),
-        Err(error) if matches!(error.status(), Some(404 | 409)) => None,
-        Err(_) => {
-            return Err(ApiError::unavailable(
-                "The node, which has the finality certificate, is unreachable.",
-            ));
+    for _ in 0..CERTIFICATE_ATTEMPTS {
+        match explorer.node.finality_proof(block).await {
+            Ok(found) if found.proof.as_bytes().is_empty() => {
+                tokio::time::sleep(CERTIFICATE_INTERVAL).await;
+            }
+            Ok(found) => {
+                inclusion.finality = Some(found);
+                break;
+            }
+            Err(error) if matches!(error.status(), Some(404 | 409)) => break,
+            Err(_) => {
+                return Err(ApiError::unavailable(
+                    "The node, which has the finality certificate, is unreachable.",
+                ));
+            }
         }
-    };
+    }
     Ok(())
+}
+
+/// Returns the membership changes below the highest block that a proof has a certificate for.
+async fn member_changes(
+    explorer: &Explorer,
+    proof: &RecordProof,
+) -> Result<Vec<DecidedChange>, ApiError> {
+    let highest = [&proof.write, &proof.grant]
+        .into_iter()
+        .filter_map(|inclusion| inclusion.finality.as_ref()?.certificate.as_ref())
+        .map(|certificate| certificate.block.height)
+        .max();
+    let Some(highest) = highest else {
+        return Ok(Vec::new());
+    };
+    match explorer.node.member_history().await {
+        Ok(history) => Ok(history
+            .items
+            .into_iter()
+            .filter(|change| change.height < highest)
+            .collect()),
+        // Nodes of earlier releases lack the route.
+        Err(error) if error.status() == Some(404) => Ok(Vec::new()),
+        Err(_) => Err(ApiError::unavailable(
+            "The node has not returned the membership changes; try again.",
+        )),
+    }
 }
