@@ -48,8 +48,9 @@ pub use self::records::{
     WalletEvent, WalletEventKind,
 };
 pub use self::reserves::{
-    PrivateReservesClaim, PrivateReservesProof, PrivateReservesVerification, ProvePrivateReserves,
-    ProveReserves, ReservesProof, ReservesVerdict, VerifyReserves,
+    PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport, PrivateReservesStatus,
+    PrivateReservesVerification, ProvePrivateReserves, ProveReserves, ReservesProof,
+    ReservesVerdict, VerifyPrivateReserves, VerifyReserves,
 };
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
 pub use self::stake::{

@@ -155,7 +155,7 @@ fn remedy(code: &str) -> Option<&'static str> {
             "GET /v1/wallets/{name}/balance shows what is unconfirmed, immature, held or frozen."
         }
         "proof-is-private" => "POST /v1/reserves/private/verify verifies it.",
-        "too-few-keys" => "Lower `amount_sat`, or change `anonymity_set`.",
+        "too-few-keys" => "Lower `amount_sat` or `anonymity_set`.",
         "chain-does-not-connect" => {
             "If the network was recreated, run `synod-wallet sync --new-network -w NAME --dir WALLET_DIR --explorer URL` with the settings of the service."
         }

@@ -68,7 +68,7 @@ pub struct ProvePrivateReserves {
     pub message: String,
     /// The amount that every coin of the proof holds at least.
     pub amount_sat: AmountSat,
-    /// The number of distinct keys to hide among, including the prover's; 16 by default.
+    /// The fewest distinct keys to hide among, including the prover's; 16 by default. The proof has all that qualify.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 2, maximum = 4096)]
     pub anonymity_set: Option<u32>,
@@ -98,14 +98,15 @@ pub struct PrivateReservesProof {
     pub height: u32,
     /// How many keys of the anonymity set belong to this wallet. Do not pass this on to the verifier.
     pub own_keys: u32,
-    /// The proof library and its audit status.
+    /// The audit status of the proof library, and a warning if the set could not have all qualifying keys.
     pub notice: String,
 }
 
-/// The result of `POST /v1/reserves/private/verify`.
+/// What a private proof shows of its block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PrivateReservesVerification {
-    /// True when the proof holds for the challenge, its block is on the active chain, and `lost` is empty.
+    /// True when the proof holds for the challenge, its block is on the active chain, `lost` is empty, and a required amount is
+    /// met. This describes that block: see `status` for what holds now.
     pub valid: bool,
     /// What the proof claims; null when it does not hold for the challenge.
     pub claim: Option<PrivateReservesClaim>,
@@ -117,4 +118,58 @@ pub struct PrivateReservesVerification {
     pub spent_since: u32,
     /// The proof library and its audit status.
     pub notice: String,
+}
+
+/// Verifies a private proof: `POST /v1/reserves/private/verify`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct VerifyPrivateReserves {
+    /// The challenge.
+    #[schema(max_length = 65536)]
+    pub message: String,
+    /// The proof.
+    pub proof: String,
+    /// The required amount. A proof of less, or one whose coins are all spent, is then not valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amount_sat: Option<AmountSat>,
+}
+
+/// What a private proof shows now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum PrivateReservesStatus {
+    /// All its coins are unspent, so the prover's is.
+    Unspent,
+    /// Some of its coins have been spent, possibly the prover's.
+    PartlySpent,
+    /// All its coins have been spent, including the prover's.
+    Spent,
+    /// It claims less than the required amount.
+    Insufficient,
+    /// It does not hold for the challenge or the chain.
+    Invalid,
+}
+
+/// The result of `POST /v1/reserves/private/verify`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PrivateReservesReport {
+    /// What the proof shows now.
+    pub status: PrivateReservesStatus,
+    /// What it shows of its block.
+    #[serde(flatten)]
+    pub verification: PrivateReservesVerification,
+}
+
+impl PrivateReservesReport {
+    /// Adds the status to a verification.
+    #[must_use]
+    pub fn new(status: PrivateReservesStatus, verification: PrivateReservesVerification) -> Self {
+        Self {
+            status,
+            verification,
+        }
+    }
 }

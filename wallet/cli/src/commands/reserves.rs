@@ -6,6 +6,7 @@ use std::{path::PathBuf, sync::Arc};
 
 use clap::{Args, Subcommand, builder::RangedU64ValueParser};
 use serde_json::{Value, json};
+use synod_api::AmountSat;
 use synod_api::wallet::{ProvePrivateReserves, ReservesVerdict};
 use synod_wallet_core::{
     amount::{format_btc, parse_amount},
@@ -57,7 +58,7 @@ pub(crate) struct SignArgs {
     /// The amount that a private proof claims: 50000, 50000sat or 0.0005btc
     #[arg(long, requires = "private")]
     amount: Option<String>,
-    /// The number of keys that a private proof hides among, including yours [default: 16]
+    /// The fewest keys that a private proof may hide among; it has all that qualify [default: 16]
     #[arg(long, value_name = "N", requires = "private", value_parser = RangedU64ValueParser::<u32>::from(MIN_KEYS as u64..=MAX_KEYS as u64))]
     anonymity_set: Option<u32>,
     /// Write to this file instead of standard output
@@ -76,6 +77,9 @@ pub(crate) struct VerifyArgs {
     proof: String,
     #[command(flatten)]
     text: TextArgs,
+    /// Fail if the proof is for less than this amount, or all its coins are spent
+    #[arg(long)]
+    amount: Option<String>,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: &ReservesCommand) -> Result<Output, Failure> {
@@ -129,13 +133,26 @@ fn deliver(
 }
 
 async fn verify(hot: &HotSession, args: &VerifyArgs) -> Result<Output, Failure> {
+    let required = match &args.amount {
+        Some(text) => Some(amount(parse_amount(text)?.to_sat())?),
+        None => None,
+    };
     let written = read_text(&args.proof, MAX_PROOF_BYTES)?;
     let forms = args.text.read_forms()?;
     if is_private_proof(&written) {
-        return private::output(&verify_private(online(hot)?, written, forms).await?);
+        return private::output(&verify_private(online(hot)?, written, forms, required).await?);
     }
     let proof = check(&written, &forms)?;
-    output(&proof, &check_coins(online(hot)?, &proof).await?)
+    output(&proof, &check_coins(online(hot)?, &proof).await?, required)
+}
+
+fn insufficient(proven: AmountSat) -> Failure {
+    let message = format!(
+        "the proof is for {}, which is less than --amount",
+        format_btc(proven.to_sat())
+    );
+    Failure::new(Exit::InvalidData, "reserves-insufficient", message)
+        .hint("request a proof of that amount")
 }
 
 fn online(hot: &HotSession) -> Result<&Explorer, Failure> {
@@ -155,12 +172,19 @@ fn check(written: &str, forms: &[String]) -> Result<Proof, MessageError> {
     outcome
 }
 
-fn output(proof: &Proof, seen: &ReservesVerdict) -> Result<Output, Failure> {
+fn output(
+    proof: &Proof,
+    seen: &ReservesVerdict,
+    required: Option<AmountSat>,
+) -> Result<Output, Failure> {
     let data = with_fields(seen, json!({"is_valid": seen.valid}));
     let (sum, lost) = (format_btc(seen.sum_sat.to_sat()), &seen.lost);
     let height = seen.height.unwrap_or_default();
     let text = format!("{sum} in {} coins at height {height}", seen.coins);
     if lost.is_empty() {
+        if required.is_some_and(|required| seen.sum_sat < required) {
+            return Err(insufficient(seen.sum_sat));
+        }
         let text = format!("valid: the signer can spend {text}");
         return Ok(Output::new(data, text));
     }

@@ -3,7 +3,10 @@
 use serde_json::json;
 use synod_api::{
     AmountSat,
-    wallet::{ProvePrivateReserves, VerifyReserves},
+    wallet::{
+        PrivateReservesStatus as Status, ProvePrivateReserves, VerifyPrivateReserves,
+        VerifyReserves,
+    },
 };
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
@@ -97,6 +100,44 @@ fn a_private_proof_holds_for_its_challenge_and_block() {
 }
 
 #[test]
+fn verification_requires_an_amount_and_reports_that_all_coins_are_spent() {
+    let program = HotProgram::new();
+    let mock = &program.mock;
+    program.ok(&["create", "shop", "--type", "tr"]);
+    let own = mock.pay(&program.new_address("shop"), &[7000]);
+    let decoy = mock.fund(&taproot(1), &[7000]);
+    program.ok(&words(
+        "reserves prove audit --private -o private --amount 7000 --anonymity-set 2",
+    ));
+    program.ok(&words("reserves prove audit -o public"));
+    let assert_rejected = |arguments: &[&str], code: &str| {
+        let (exit, result) = program.run(program.command(arguments));
+        assert_eq!(exit, 10);
+        assert_eq!(result["error"]["code"], code);
+        assert_ne!(result["data"]["valid"], true);
+    };
+    for file in ["private", "public"] {
+        let verify = |amount| ["reserves", "verify", file, "audit", "--amount", amount];
+        assert_eq!(program.ok(&verify("7000"))["valid"], true);
+        assert_rejected(&verify("7001"), "reserves-insufficient");
+    }
+    let verify = words("reserves verify private audit");
+    for (coin, status, headline) in [
+        (decoy, "partly_spent", "valid at its block only"),
+        (own, "spent", "outdated"),
+    ] {
+        mock.pay_on(coin, &foreign(9), 6000);
+        assert_eq!(program.ok(&verify)["status"], status);
+        let output = program.command(&verify).output().expect("runs");
+        assert!(output.stdout.starts_with(headline.as_bytes()), "{output:?}");
+    }
+    assert_rejected(
+        &words("reserves verify private audit --amount 7000"),
+        "reserves-spent",
+    );
+}
+
+#[test]
 fn a_correct_proof_of_a_false_claim_is_rejected() {
     let program = HotProgram::new();
     let mock = &program.mock;
@@ -174,7 +215,21 @@ async fn a_private_proof_is_created_and_verified_over_rest() {
     };
     let made = client.prove_private_reserves("vault", &request).await;
     let made = made.expect("proven");
-    assert_eq!(made.claim.anonymity_set, 16);
+    assert_eq!(made.claim.anonymity_set, 20);
+    let mut required = VerifyPrivateReserves::default();
+    required.message.clone_from(&made.message);
+    required.proof.clone_from(&made.proof);
+    for (sat, expected) in [
+        (1000, (true, Status::Unspent)),
+        (1001, (false, Status::Insufficient)),
+    ] {
+        required.amount_sat = AmountSat::new(sat).ok();
+        let report = client
+            .check_private_reserves(&required)
+            .await
+            .expect("a result");
+        assert_eq!((report.verification.valid, report.status), expected);
+    }
     let refused = code(client.prove_private_reserves("faucet", &request).await);
     assert_eq!(refused, (422, "not-taproot".to_owned()));
     request.anonymity_set = Some(1);

@@ -35,7 +35,7 @@ use crate::{keys::AccountKeys, psbt::KeychainPosition};
 
 /// The smallest anonymity set.
 pub const MIN_KEYS: usize = 2;
-/// The size of the anonymity set unless the prover chooses one.
+/// The smallest anonymity set that a prover accepts by default.
 pub const DEFAULT_KEYS: usize = 16;
 /// The largest anonymity set; it bounds the verifier's work.
 pub const MAX_KEYS: usize = 4096;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use synod_api::{
-    HashHex,
+    AmountSat, HashHex,
     wallet::{
-        PrivateReservesClaim, PrivateReservesProof, PrivateReservesVerification,
-        ProvePrivateReserves,
+        PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport,
+        PrivateReservesStatus as Status, PrivateReservesVerification, ProvePrivateReserves,
     },
 };
 use synod_wallet_core::{
@@ -22,6 +22,8 @@ use crate::{
     hot::HotWallet,
     responses::{amount, count},
 };
+
+const PARTIAL_SET_NOTICE: &str = "too many keys qualify, so the set has only those that begin like yours: two such proofs with a payment in between can identify your coin, which a higher amount may avoid";
 
 /// Proves control of one coin of at least an amount, at the explorer's tip.
 ///
@@ -48,21 +50,47 @@ pub async fn prove(
         };
         let proof =
             private_reserves::prove(challenge.as_bytes(), &claim, selection.position, &keys)?;
-        Ok((proof, claim, selection.own_keys))
+        Ok((proof, claim, selection.own_keys, selection.is_partial))
     });
-    let (proof, claim, own_keys) = proven.await?.map_err(proof_failure)?;
+    let (proof, claim, own_keys, is_partial) = proven.await?.map_err(proof_failure)?;
     Ok(PrivateReservesProof {
         message: request.message,
         proof,
         claim: claim_body(&claim)?,
         height: listed.height,
         own_keys: count(own_keys),
-        notice: LIBRARY_NOTICE.to_owned(),
+        notice: if is_partial {
+            format!("{PARTIAL_SET_NOTICE}; {LIBRARY_NOTICE}")
+        } else {
+            LIBRARY_NOTICE.to_owned()
+        },
     })
 }
 
 /// Verifies a proof for any one of the forms of a challenge, and checks its claim against the chain.
 pub async fn verify(
+    explorer: &Explorer,
+    proof: String,
+    challenges: Vec<String>,
+    required: Option<AmountSat>,
+) -> Result<PrivateReservesReport, Failure> {
+    let mut result = verify_claim(explorer, proof, challenges).await?;
+    let status = match result.claim.as_ref().filter(|_| result.valid) {
+        None => Status::Invalid,
+        Some(claim) if required.is_some_and(|required| claim.amount_sat < required) => {
+            Status::Insufficient
+        }
+        Some(claim) if result.spent_since == claim.anonymity_set => Status::Spent,
+        Some(_) if result.spent_since > 0 => Status::PartlySpent,
+        Some(_) => Status::Unspent,
+    };
+    if required.is_some() && matches!(status, Status::Insufficient | Status::Spent) {
+        result.valid = false;
+    }
+    Ok(PrivateReservesReport::new(status, result))
+}
+
+async fn verify_claim(
     explorer: &Explorer,
     proof: String,
     challenges: Vec<String>,
@@ -131,10 +159,7 @@ pub fn proof_failure(error: PrivateProofError) -> Failure {
             Exit::Refused,
             Some("choose a lower --amount or a smaller --anonymity-set"),
         ),
-        PrivateProofError::OnlyOwnKeys => (
-            Exit::Refused,
-            Some("choose a lower --amount or a larger --anonymity-set"),
-        ),
+        PrivateProofError::OnlyOwnKeys => (Exit::Refused, Some("choose a lower --amount")),
         PrivateProofError::Malformed(_) => {
             (Exit::InvalidData, Some("copy the proof again in full"))
         }

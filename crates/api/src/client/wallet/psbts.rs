@@ -7,9 +7,9 @@ use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
     CombinePsbts, CombinedPsbt, DrawPsbt, DrawnPsbt, FinalizePsbt, FinalizedPsbt,
-    PrivateReservesProof, PrivateReservesVerification, ProvePrivateReserves, ProveReserves,
-    ReservesProof, ReservesVerdict, ScanPsbt, ScannedPsbt, SignPsbt, SignedPsbt, SignerKeyBody,
-    VerifyReserves,
+    PrivateReservesProof, PrivateReservesReport, PrivateReservesVerification, ProvePrivateReserves,
+    ProveReserves, ReservesProof, ReservesVerdict, ScanPsbt, ScannedPsbt, SignPsbt, SignedPsbt,
+    SignerKeyBody, VerifyPrivateReserves, VerifyReserves,
 };
 
 /// # Errors
@@ -120,6 +120,17 @@ impl WalletClient {
     ) -> Result<PrivateReservesVerification, ClientError> {
         let path = ["v1", "reserves", "private", "verify"];
         let request = self.http.post(&path, proof);
+        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Like [`Self::verify_private_reserves`], with a required amount and the status of the coins.
+    pub async fn check_private_reserves(
+        &self,
+        proof: &VerifyPrivateReserves,
+    ) -> Result<PrivateReservesReport, ClientError> {
+        let request = self
+            .http
+            .post(&["v1", "reserves", "private", "verify"], proof);
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }
 }

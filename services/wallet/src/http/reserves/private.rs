@@ -2,7 +2,7 @@
 
 use axum::{extract::State, http::StatusCode};
 use synod_api::wallet::{
-    PrivateReservesProof, PrivateReservesVerification, ProvePrivateReserves, VerifyReserves,
+    PrivateReservesProof, PrivateReservesReport, ProvePrivateReserves, VerifyPrivateReserves,
 };
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::reserves::private;
@@ -11,7 +11,7 @@ use crate::{AppState, error::of_failure, problems::WalletProblem};
 
 /// Create a private proof of reserves
 ///
-/// Proves in zero knowledge that the wallet controls one of several taproot coins of at least an amount. The wallet must be
+/// Proves in zero knowledge that the wallet controls one of all taproot coins of at least an amount. The wallet must be
 /// unlocked and of type `tr`, and the chain must have enough such coins (else 422 `too-few-keys`). The proof library has
 /// not been audited.
 #[utoipa::path(
@@ -42,23 +42,29 @@ pub(crate) async fn prove_private(
 /// Verify a private proof of reserves
 ///
 /// No wallet is needed. A malformed proof is an error; one for another message, another chain or a false coin is reported
-/// as not valid. A valid proof describes its block: unless `spent_since` is 0, the prover may have spent the coin since.
+/// as not valid. A valid proof describes its block: unless `status` is `unspent`, the prover may have spent the coin since.
 #[utoipa::path(
     post,
     path = "/v1/reserves/private/verify",
     operation_id = "verifyPrivateReserves",
     tag = "wallets",
     security(("bearer" = [])),
-    request_body = VerifyReserves,
+    request_body = VerifyPrivateReserves,
     responses(
-        (status = 200, description = "The verification result.", body = PrivateReservesVerification),
+        (status = 200, description = "The verification result.", body = PrivateReservesReport),
         WalletProblem,
     ),
 )]
 pub(crate) async fn verify_private(
     State(state): State<AppState>,
-    Json(body): Json<VerifyReserves>,
-) -> Result<Json<PrivateReservesVerification>, ApiError> {
-    let result = private::verify(state.wallets.explorer(), body.proof, vec![body.message]).await;
+    Json(body): Json<VerifyPrivateReserves>,
+) -> Result<Json<PrivateReservesReport>, ApiError> {
+    let result = private::verify(
+        state.wallets.explorer(),
+        body.proof,
+        vec![body.message],
+        body.amount_sat,
+    )
+    .await;
     result.map(Json).map_err(|e| of_failure(&e))
 }

@@ -1,7 +1,10 @@
 //! The output of zero-knowledge proofs of reserves.
 
-use serde_json::json;
-use synod_api::wallet::{PrivateReservesClaim, PrivateReservesProof, PrivateReservesVerification};
+use serde_json::{Value, json};
+use synod_api::wallet::{
+    PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport,
+    PrivateReservesStatus as Status,
+};
 use synod_wallet_core::{amount::format_btc, message::private_reserves::PrivateProofError};
 use synod_wallet_hot::{reserves::private::proof_failure, responses::with_fields};
 use synod_wallet_offline::{
@@ -9,7 +12,7 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::shorten;
+use super::{insufficient, shorten};
 
 /// Describes a claim in words.
 pub(super) fn describe(claim: &PrivateReservesClaim, height: u32) -> String {
@@ -25,12 +28,13 @@ pub(super) fn warnings(made: &PrivateReservesProof) -> Vec<String> {
 }
 
 /// Turns the result of a verification into the command's output or failure.
-pub(super) fn output(result: &PrivateReservesVerification) -> Result<Output, Failure> {
+pub(super) fn output(report: &PrivateReservesReport) -> Result<Output, Failure> {
+    let result = &report.verification;
     let Some(claim) = &result.claim else {
         return Err(proof_failure(PrivateProofError::Invalid));
     };
     let (size, block) = (claim.anonymity_set, claim.block_hash);
-    let data = with_fields(result, json!({"is_valid": result.valid}));
+    let data = with_fields(report, json!({"is_valid": result.valid}));
     let invalid = |code, message: String| {
         Failure::new(Exit::InvalidData, code, message)
             .hint("request a new proof")
@@ -40,7 +44,7 @@ pub(super) fn output(result: &PrivateReservesVerification) -> Result<Output, Fai
         let message = format!("block {block} of the proof is not on the explorer's active chain");
         return Err(invalid("proof-block-inactive", message));
     };
-    if !result.valid {
+    if !result.lost.is_empty() {
         let message = format!(
             "{} of {size} coins were not unspent at height {height} with the claimed key and amount: {}",
             result.lost.len(),
@@ -48,14 +52,47 @@ pub(super) fn output(result: &PrivateReservesVerification) -> Result<Output, Fai
         );
         return Err(invalid("reserves-lost", message));
     }
-    let (claim, spent) = (describe(claim, height), result.spent_since);
-    let text = format!(
-        "valid: the prover has the key of {claim}\nblock: {block}\nanonymity set: {size} distinct keys\nspent since: {spent} of {size} coins"
+    match report.status {
+        Status::Insufficient => {
+            Err(insufficient(claim.amount_sat).with_output(data, "not valid".to_owned()))
+        }
+        Status::Spent if !result.valid => Err(invalid(
+            "reserves-spent",
+            format!("all {size} coins have been spent since height {height}"),
+        )),
+        _ => Ok(accepted(report, claim, height, data)),
+    }
+}
+
+fn accepted(
+    report: &PrivateReservesReport,
+    claim: &PrivateReservesClaim,
+    height: u32,
+    data: Value,
+) -> Output {
+    let (headline, warning) = match report.status {
+        Status::Unspent => ("valid: the prover has", None),
+        Status::Spent => (
+            "outdated, all coins are spent: the prover had",
+            Some("the prover's coin is spent; request a new proof"),
+        ),
+        _ => (
+            "valid at its block only: the prover had",
+            Some(
+                "the prover's coin may be among those spent since; request a new proof to be sure",
+            ),
+        ),
+    };
+    let (size, block, spent) = (
+        claim.anonymity_set,
+        claim.block_hash,
+        report.verification.spent_since,
     );
-    let outdated = (spent > 0).then(|| {
-        format!("the prover's coin may be among those spent since height {height}; request a new proof to be sure")
-    });
-    Ok(Output::new(data, text)
-        .warn_all(outdated)
-        .warn(&result.notice))
+    let text = format!(
+        "{headline} the key of {}\nblock: {block}\nanonymity set: {size} distinct keys\nspent since: {spent} of {size} coins",
+        describe(claim, height)
+    );
+    Output::new(data, text)
+        .warn_all(warning.map(str::to_owned))
+        .warn(&report.verification.notice)
 }

@@ -1,18 +1,15 @@
 //! Selects the anonymity set.
 //!
-//! Every key is ranked by a hash that is keyed with the wallet's secret, and the first keys are taken. To everyone else that is a
-//! uniformly random choice.
+//! The set is every key with a coin of at least the amount, so all provers at one block have the same set.
 //!
-//! Security: a fresh random choice for each proof would be worse, because two such sets have little in common but the prover's
-//! key. For a similar reason the wallet's other keys are ranked like all others: keys that were never chosen would stand out.
+//! Security: any sample around the prover's coin depends on that coin. Fresh samples intersect in it, and fixed ones differ by
+//! exactly that coin and its change after a payment.
 
-use super::{PrivateProofError, TaprootCoin, check_size};
+use super::{MAX_KEYS, PrivateProofError, TaprootCoin, check_size};
 use crate::{
     keys::{AccountKeys, ScriptKind},
     psbt::KeychainPosition,
 };
-
-const RANK_DOMAIN: &[u8] = b"synod/private-reserves/rank";
 
 /// An unspent coin of at least the amount to prove.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +29,8 @@ pub struct Selection {
     pub position: KeychainPosition,
     /// How many of the keys are the wallet's.
     pub own_keys: usize,
+    /// Whether there are too many keys for one proof, so that the set reveals the first bits of the prover's key.
+    pub is_partial: bool,
 }
 
 /// Checks what can be known before the candidates are fetched.
@@ -45,7 +44,7 @@ pub fn check_request(size: usize, keys: &AccountKeys) -> Result<(), PrivateProof
     check_size(size)
 }
 
-/// Selects exactly `size` distinct, valid keys, of which at least one is the wallet's and one is not.
+/// Selects all distinct, valid keys. There must be at least `size`, one of them the wallet's and one not.
 ///
 /// # Errors
 /// When the candidates do not allow that, and as [`check_request`].
@@ -56,26 +55,49 @@ pub fn select(
 ) -> Result<Selection, PrivateProofError> {
     check_request(size, keys)?;
     // Of several coins with one key, the lowest outpoint is kept, whoever owns it.
-    candidates.sort_by_cached_key(|it| (keys.keyed_hash(RANK_DOMAIN, &it.coin.key), it.coin));
+    candidates.sort_by_key(|candidate| candidate.coin);
     candidates.dedup_by_key(|it| it.coin.key);
     let first_own = candidates.iter().find_map(|it| Some((*it, it.own?)));
     let (real, position) = first_own.ok_or(PrivateProofError::NoCoin)?;
-    let decoys = candidates.into_iter();
-    let decoys = decoys.filter(|it| it.coin != real.coin && it.coin.point().is_some());
-    let chosen: Vec<Candidate> = std::iter::once(real).chain(decoys).take(size).collect();
+    let group = prefix_group(&candidates, &real.coin.key, MAX_KEYS);
+    let chosen: Vec<&Candidate> = valid(group).collect();
     if chosen.len() < size {
         let (found, wanted) = (chosen.len(), size);
         return Err(PrivateProofError::TooFewKeys { found, wanted });
     }
     let own_keys = chosen.iter().filter(|it| it.own.is_some()).count();
-    if own_keys == size {
+    if own_keys == chosen.len() {
         return Err(PrivateProofError::OnlyOwnKeys);
     }
-    let mut coins: Vec<TaprootCoin> = chosen.iter().map(|it| it.coin).collect();
-    coins.sort_unstable();
     Ok(Selection {
-        coins,
+        coins: chosen.iter().map(|candidate| candidate.coin).collect(),
+        is_partial: group.len() < candidates.len(),
         position,
         own_keys,
     })
+}
+
+fn valid(candidates: &[Candidate]) -> impl Iterator<Item = &Candidate> {
+    candidates
+        .iter()
+        .filter(|candidate| candidate.coin.point().is_some())
+}
+
+/// Splits sorted candidates by the leading bits of their keys, until the group with `key` has at most `limit` valid ones.
+/// Every key of that group leads to the same group.
+pub(super) fn prefix_group<'a>(
+    mut group: &'a [Candidate],
+    key: &[u8; 32],
+    limit: usize,
+) -> &'a [Candidate] {
+    for bit in 0..8 * key.len() {
+        if group.len() <= limit || valid(group).nth(limit).is_none() {
+            break;
+        }
+        let is_clear = |key: &[u8; 32]| key[bit / 8] & (0x80 >> (bit % 8)) == 0;
+        let (clear, set) =
+            group.split_at(group.partition_point(|candidate| is_clear(&candidate.coin.key)));
+        group = if is_clear(key) { clear } else { set };
+    }
+    group
 }

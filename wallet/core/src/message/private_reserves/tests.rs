@@ -224,37 +224,41 @@ fn a_selection_needs_an_own_key_and_a_foreign_one() {
 #[test]
 fn repeated_selections_do_not_narrow_the_set() {
     let (keys, mut all) = (wallet(1), candidates(3, 60));
-    let first = select(all.clone(), 8, &keys).expect("selected");
+    let mut first = select(all.clone(), 8, &keys).expect("selected");
     all.reverse();
-    assert_eq!(select(all.clone(), 8, &keys).as_ref(), Ok(&first));
-    let kept = |later: Selection| {
-        first
-            .coins
-            .iter()
-            .filter(|it| later.coins.contains(it))
-            .count()
-    };
-    assert_eq!(select(all.clone(), 20, &keys).map(kept), Ok(8));
-    let spent = all
-        .iter()
-        .position(|it| it.own.is_none() && first.coins.contains(&it.coin));
-    all.remove(spent.expect("a decoy"));
-    assert_eq!(select(all, 8, &keys).map(kept), Ok(7));
+    for size in [8, 20] {
+        assert_eq!(select(all.clone(), size, &keys).as_ref(), Ok(&first));
+    }
+    let spent = all.remove(0).coin;
+    first.coins.retain(|coin| *coin != spent);
+    assert_eq!(select(all, 8, &keys), Ok(first));
 }
 
 #[test]
-fn over_many_wallets_every_key_is_a_decoy_equally_often() {
-    let all = candidates(1, 10);
-    let selected = |seed| {
-        select(all.clone(), 6, &wallet(seed))
-            .expect("selected")
-            .coins
-    };
-    let chosen: Vec<_> = (0..200).flat_map(selected).collect();
-    for decoy in &all[1..] {
-        // Binomial with a mean of 100 and a standard deviation of 7.
-        let count = chosen.iter().filter(|it| **it == decoy.coin).count();
-        assert!((72..=128).contains(&count), "{count}");
+fn the_set_is_the_same_whichever_coin_is_the_provers() {
+    let mut expected = coins(2, 10);
+    expected.sort_unstable();
+    for prover in 0..10 {
+        let mut all = candidates(0, 10);
+        all[usize::from(prover)].own = Some(position(0));
+        let selection = select(all, 6, &wallet(prover)).expect("selected");
+        assert_eq!((&selection.coins, selection.is_partial), (&expected, false));
+    }
+}
+
+#[test]
+fn above_the_limit_all_keys_of_a_group_select_that_group() {
+    let mut all = candidates(0, 20);
+    all.sort_by_key(|candidate| candidate.coin);
+    assert_eq!(selection::prefix_group(&all, &all[0].coin.key, 20), all);
+    for limit in [19, 5] {
+        for prover in &all {
+            let group = selection::prefix_group(&all, &prover.coin.key, limit);
+            assert!(group.len() <= limit && group.contains(prover));
+            for other in group {
+                assert_eq!(selection::prefix_group(&all, &other.coin.key, limit), group);
+            }
+        }
     }
 }
 
