@@ -266,3 +266,36 @@ fn many_files_with_odd_names_are_stamped_through_a_psbt() {
             .all(|it| it.starts_with("confirmed  ") && !it.contains('\x1b'))
     );
 }
+
+#[test]
+fn lists_may_have_crlf_and_a_byte_order_mark() {
+    let program = with_files(&["a", "é b"]);
+    let list = "\u{feff}a\r\né b\r\n\r\n";
+    let utf16 = Vec::from_iter(list.encode_utf16().flat_map(u16::to_le_bytes));
+    for bytes in [list.as_bytes(), &list.as_bytes()[3..], &utf16] {
+        program.write("list", bytes);
+        let stamped = program.ok(&["stamp", "--again", "--files-from", "list"]);
+        let files = stamped["files"].as_array().expect("files");
+        assert_eq!(
+            Vec::from_iter(files.iter().map(|file| text(&file["file"]))),
+            ["a", "é b"]
+        );
+    }
+}
+
+#[test]
+fn a_wildcard_skips_the_receipts_that_again_has_kept() {
+    let program = with_files(&["a", "a.1"]);
+    program.ok(&["stamp", "a"]);
+    program.write("a", "edited");
+    program.ok(&["stamp", "--again", "a", "a.ots"]);
+    for command in ["--again", "verify"] {
+        let result = program.ok(&["stamp", command, "a", "a.1", "a.ots", "a.ots.1"]);
+        assert_eq!(
+            result["files"].as_array().map(Vec::len),
+            Some(2),
+            "{result}"
+        );
+        program.mock.mine();
+    }
+}

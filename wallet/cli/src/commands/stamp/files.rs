@@ -10,7 +10,10 @@ use std::{
 };
 
 use clap::Args;
-use synod_wallet_core::bitcoin::hashes::{Hash as _, sha256};
+use synod_wallet_core::{
+    bitcoin::hashes::{Hash as _, sha256},
+    text,
+};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::read_input,
@@ -45,11 +48,7 @@ impl FileArgs {
     pub(super) fn paths(&self) -> Result<Vec<PathBuf>, Failure> {
         let mut paths = self.files.clone();
         if let Some(list) = &self.files_from {
-            let list = read_input(list, MAX_LIST_BYTES)?;
-            let separator = if list.contains(&0) { 0 } else { b'\n' };
-            let names = list.split(|byte| *byte == separator);
-            let names = names.filter(|name| !name.is_empty());
-            paths.extend(names.map(|name| PathBuf::from(OsStr::from_bytes(name))));
+            paths.extend(parse_list(&read_input(list, MAX_LIST_BYTES)?)?);
         }
         if paths.is_empty() {
             return Err(Failure::new(
@@ -60,6 +59,41 @@ impl FileArgs {
         }
         Ok(paths)
     }
+}
+
+/// Splits a list of names, which need not be UTF-8. UTF-16 is recognized only by its BOM, since NUL also separates names.
+fn parse_list(list: &[u8]) -> Result<Vec<PathBuf>, Failure> {
+    let decoded;
+    let list = match list {
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
+            decoded = text::decode(list).map_err(|error| {
+                Failure::new(
+                    Exit::InvalidData,
+                    "not-text",
+                    format!("--files-from: {error}"),
+                )
+            })?;
+            decoded.as_bytes()
+        }
+        [0xef, 0xbb, 0xbf, rest @ ..] => rest,
+        _ => list,
+    };
+    let separator = if list.contains(&0) { 0 } else { b'\n' };
+    Ok(list
+        .split(|byte| *byte == separator)
+        .map(|name| match name {
+            [line @ .., b'\r'] if separator != 0 => line,
+            _ => name,
+        })
+        .filter(|name| !name.is_empty())
+        .map(|name| PathBuf::from(OsStr::from_bytes(name)))
+        .collect())
+}
+
+/// Returns `FILE.ots` for `FILE.ots.N`, the name under which `--again` keeps an old receipt.
+fn superseded_by(path: &Path) -> Option<PathBuf> {
+    let _number: usize = path.extension()?.to_str()?.parse().ok()?;
+    Some(path.with_extension(""))
 }
 
 /// A file and its receipt.
@@ -107,18 +141,35 @@ fn entry(path: &Path) -> PathBuf {
 }
 
 /// Leaves out files that are named twice.
-pub(super) fn distinct(documents: impl Iterator<Item = Document>) -> Vec<Document> {
+fn distinct(documents: impl Iterator<Item = Document>) -> Vec<Document> {
     let mut seen = HashSet::new();
     documents
         .filter(|it| seen.insert(entry(&it.file)))
         .collect()
 }
 
-/// Also leaves out the receipts of the other files, which a wildcard includes.
+/// Returns the documents to verify. Old receipts of named files are left out: they may be for earlier contents.
+pub(super) fn to_verify(paths: Vec<PathBuf>) -> Vec<Document> {
+    let mut documents = distinct(paths.into_iter().map(Document::of_either));
+    let receipts: HashSet<PathBuf> = documents
+        .iter()
+        .map(|document| entry(&document.receipt))
+        .collect();
+    documents
+        .retain(|document| !is_old_receipt(&document.file, &receipts) || document.receipt.exists());
+    documents
+}
+
+fn is_old_receipt(path: &Path, receipts: &HashSet<PathBuf>) -> bool {
+    superseded_by(path).is_some_and(|current| receipts.contains(&entry(&current)))
+}
+
+/// Returns the documents to stamp, without the current and old receipts of the others, which a wildcard includes.
 pub(super) fn without_receipts(documents: impl Iterator<Item = Document>) -> Vec<Document> {
     let mut documents = distinct(documents);
     let receipts: HashSet<PathBuf> = documents.iter().map(|it| entry(&it.receipt)).collect();
-    documents.retain(|it| !receipts.contains(&entry(&it.file)));
+    documents
+        .retain(|it| !receipts.contains(&entry(&it.file)) && !is_old_receipt(&it.file, &receipts));
     documents
 }
 

@@ -100,7 +100,7 @@ pub(super) async fn run(hot: &HotSession, args: &VerifyArgs) -> Result<Output, F
 fn read(args: &VerifyArgs) -> Result<Vec<Matched>, Failure> {
     let paths = args.files.paths()?;
     let documents = match (&args.receipt, paths.as_slice()) {
-        (None, _) => files::distinct(paths.into_iter().map(Document::of_either)),
+        (None, _) => files::to_verify(paths),
         (Some(receipt), [file]) => vec![Document {
             file: file.clone(),
             receipt: receipt.clone(),
