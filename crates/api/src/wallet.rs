@@ -12,6 +12,7 @@ mod records;
 mod reserves;
 mod signers;
 mod stake;
+mod stamps;
 mod tokens;
 mod webhooks;
 
@@ -56,6 +57,9 @@ pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, 
 pub use self::stake::{
     BondStake, DelegateStake, UnbondStake, WalletSlashedStake, WalletStake, WalletStakeOutput,
     WalletStakeReport, WalletStakeTerms, WithdrawStake,
+};
+pub use self::stamps::{
+    CreateStamp, MAX_STAMPED_DIGESTS, StampBody, StampReceipt, StampStatus, StampVerification,
 };
 pub use self::tokens::{CreateWalletToken, TokenScope, WalletToken, WalletTokenList};
 pub use self::webhooks::{WalletWebhook, WalletWebhookPage};

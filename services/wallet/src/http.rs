@@ -15,6 +15,7 @@ mod raw;
 mod reserves;
 mod signers;
 mod stake;
+mod stamps;
 mod stores;
 mod sweep;
 mod tokens;
@@ -100,7 +101,11 @@ fn long_bodies() -> OpenApiRouter<AppState> {
     let proof = OpenApiRouter::new()
         .routes(routes!(reserves::verify))
         .routes(routes!(reserves::verify_private));
+    let stamps = OpenApiRouter::new()
+        .routes(routes!(stamps::create))
+        .routes(routes!(stamps::verify));
     one.layer(body_limit(psbts::MAX_PSBT_BODY_BYTES))
+        .merge(stamps.layer(body_limit(stamps::MAX_STAMP_BODY_BYTES)))
         .merge(definitions.layer(body_limit(wallets::MAX_CREATE_BODY_BYTES)))
         .merge(several.layer(body_limit(psbts::MAX_COPIES_BODY_BYTES)))
         .merge(images.layer(body_limit(psbts::MAX_SCAN_BODY_BYTES)))

@@ -14,12 +14,16 @@ use bdk_wallet::bitcoin::{
 };
 use opentimestamps::op::Op;
 
+use crate::keys::AccountKeys;
+
 /// The largest receipt, in bytes. One with the largest transaction and the deepest trees has less than half of this.
 pub const MAX_RECEIPT_BYTES: usize = 16 * 1024;
 /// The largest operand and the largest result of an operation, in bytes (OpenTimestamps: `MAX_RESULT_LENGTH`).
 const MAX_MESSAGE_BYTES: usize = 4096;
 /// The most operations before the locator, and after it. OpenTimestamps' readers accept 256 steps in all.
 const MAX_OPERATIONS: usize = 120;
+
+const NONCE_DOMAIN: &[u8] = b"synod/stamp/nonce";
 
 type Nonce = [u8; 16];
 
@@ -69,6 +73,29 @@ impl Batch {
         let mut nonces = vec![Nonce::default(); digests.len()];
         getrandom::fill(nonces.as_flattened_mut()).map_err(|_| StampError::NoRandomness)?;
         Self::with_nonces(digests.iter().copied().zip(nonces).collect())
+    }
+
+    /// Builds the same tree each time that a request is repeated. The nonces are derived from the wallet's private key.
+    ///
+    /// # Errors
+    /// When there are no hashes.
+    pub fn for_request(
+        digests: &[sha256::Hash],
+        request_id: &str,
+        keys: &AccountKeys,
+    ) -> Result<Self, StampError> {
+        let files = (0_u64..).zip(digests).map(|(position, digest)| {
+            let input = [
+                &position.to_le_bytes()[..],
+                &digest[..],
+                request_id.as_bytes(),
+            ]
+            .concat();
+            let secret = keys.keyed_hash(NONCE_DOMAIN, sha256::Hash::hash(&input).as_byte_array());
+            let nonce: Nonce = std::array::from_fn(|at| secret[at]);
+            (*digest, nonce)
+        });
+        Self::with_nonces(files.collect())
     }
 
     fn with_nonces(files: Vec<(sha256::Hash, Nonce)>) -> Result<Self, StampError> {

@@ -10,6 +10,7 @@ mod raw;
 mod records;
 mod signers;
 mod stake;
+mod stamps;
 mod stores;
 mod tokens;
 mod webhooks;

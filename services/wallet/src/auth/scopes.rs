@@ -48,6 +48,7 @@ const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Spend, "POST", "/payouts/{payout}/retry"),
     (Spend, "POST", "/psbts"),
     (Spend, "DELETE", "/psbts/{payment}"),
+    (Spend, "POST", "/stamps"),
 ];
 
 fn required(method: &str, route: &str) -> Option<TokenScope> {

@@ -1,0 +1,96 @@
+//! `POST /v1/wallets/{name}/stamps`.
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use synod_api::wallet::{CreateStamp, MAX_STAMPED_DIGESTS, StampBody, StampReceipt};
+use synod_service::{ApiError, Json, Path};
+use synod_wallet_core::{
+    bitcoin::{
+        base64::{Engine as _, engine::general_purpose::STANDARD},
+        hashes::sha256,
+    },
+    psbt::Overrides,
+    stamp::{Batch, Locator},
+    text::counted,
+};
+use synod_wallet_hot::hot::{Intent, Order};
+
+use super::parse_digest;
+use crate::{
+    AppState,
+    bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key, paid_body},
+    problems::{PaymentProblem, WalletProblem},
+    spend::Spend,
+};
+
+/// Timestamp documents
+///
+/// Publishes one Merkle root for all digests, and returns a receipt for each. A repeat with the same `Idempotency-Key` returns
+/// the receipts again and pays nothing; like the first request, it needs the wallet unlocked.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/stamps",
+    operation_id = "createStamp",
+    tag = "wallets",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+    ),
+    request_body = CreateStamp,
+    responses(
+        (status = 201, description = "The transaction, which was broadcast, and the receipts.", body = StampBody),
+        (status = 202, description = "The transaction is signed and stored, and the service retries the broadcast.", body = StampBody),
+        WalletProblem,
+        PaymentProblem,
+    ),
+)]
+pub(crate) async fn create(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    Json(body): Json<CreateStamp>,
+) -> Result<(StatusCode, Json<StampBody>), ApiError> {
+    let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
+    let (digests, key) = (parse_digests(&body.digests)?, idempotency_key(&headers)?);
+    let batch = match &key {
+        Some(key) => Batch::for_request(&digests, key, wallet.keys()?.as_ref()),
+        None => Batch::new(&digests),
+    }
+    .map_err(ApiError::internal)?;
+    let intent = Intent::new(key, format!("stamp {}", batch.root()))
+        .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
+    let spend = Spend::new(&state, &wallet, intent);
+    // Nothing is awaited after the payment, where a timeout would lose the receipts.
+    let chain_id = explorer.chain_id().await;
+    let order = Box::pin(async {
+        let fee_rate = fee_rate_or_estimate(body.fee_rate_sat_vb, explorer).await?;
+        let mut order = Order::of_data(batch.root()[..].to_vec(), fee_rate, Overrides::default());
+        order.label = Some(format!("timestamp of {}", counted(digests.len(), "file")));
+        Ok(order)
+    });
+    let paid = spend.pay(order).await?;
+    let input = paid
+        .transaction
+        .tx_in(0)
+        .map_err(ApiError::internal)?
+        .previous_output;
+    let receipts = digests.iter().enumerate().map(|(position, digest)| {
+        let receipt = batch.receipt(position, Locator { input, chain_id });
+        StampReceipt::new(digest.to_string(), STANDARD.encode(receipt.encode()))
+    });
+    let (status, Json(payment)) = paid_body(&paid);
+    Ok((status, Json(StampBody::new(payment, receipts.collect()))))
+}
+
+fn parse_digests(texts: &[String]) -> Result<Vec<sha256::Hash>, ApiError> {
+    if !(1..=MAX_STAMPED_DIGESTS).contains(&texts.len()) {
+        return Err(ApiError::bad_request(format!(
+            "`digests` must have 1 to {MAX_STAMPED_DIGESTS} items, not {}.",
+            texts.len()
+        )));
+    }
+    texts.iter().map(|text| parse_digest(text)).collect()
+}
