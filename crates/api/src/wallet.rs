@@ -4,6 +4,7 @@ mod backups;
 mod codes;
 mod coins;
 mod contracts;
+pub mod journal;
 mod payments;
 mod payouts;
 mod psbts;

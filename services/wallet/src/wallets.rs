@@ -7,6 +7,7 @@ mod closed;
 mod double_spend;
 mod error;
 pub(crate) mod events;
+mod journal;
 mod listeners;
 mod manage;
 mod messages;
@@ -349,6 +350,7 @@ impl WalletAccess {
             unlocked: Some(UnlockedKeys {
                 keys: Arc::new(keystore.keys()?),
                 keystore: Some(Arc::new(keystore.reopening_key())),
+                test_master_key: None,
                 until: None,
             }),
         })

@@ -29,13 +29,14 @@ const NODE: [&str; 10] = [
     "snapshot",
     "background",
 ];
-const WALLET_ENDINGS: [&str; 7] = [
+const WALLET_ENDINGS: [&str; 8] = [
     ".tokens.json",
     ".wallet",
     ".watch.json",
     ".contracts",
     ".sqlite",
     ".test.json",
+    ".test.log",
     "test-wallets.json",
 ];
 const HIDDEN_WALLET_ENDINGS: [&str; 4] = [".lock", ".rename", ".delete", ".copy"];

@@ -36,7 +36,8 @@ pub struct SelectTestWallet {
     /// Whether the service loads it at startup; unchanged when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load_on_startup: Option<bool>,
-    /// The kind of addresses of a new wallet: `wpkh` (default), `tr`, `sh-wpkh` or `pkh`.
+    /// The kind of addresses of a new wallet: `wpkh` (default), `tr`, `sh-wpkh` or `pkh`. A `blank` wallet has no keys, and
+    /// is not served under `/v1/wallets`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
 }

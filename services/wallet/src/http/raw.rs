@@ -1,6 +1,7 @@
-//! The routes behind Bitcoin Core's wallet methods: test wallets, outputs and raw transactions.
+//! The routes of test wallets, their journals, outputs and raw transactions.
 
 mod funding;
+mod journal;
 mod keys;
 mod test_wallets;
 mod transactions;
@@ -23,12 +24,15 @@ use crate::{AppState, OpenWallet};
 const DEFAULT_LIMIT: usize = 100;
 /// The largest body with a transaction: one of the largest standard size in hex, and its spent outputs.
 const MAX_BODY_BYTES: usize = 2 << 20;
+/// The largest append to a journal: a transaction that fills a block, in hex, and 1 MiB of other entries.
+const MAX_APPEND_BYTES: usize = 9 << 20;
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     let transactions = OpenApiRouter::new()
         .routes(routes!(transactions::list, funding::send))
         .routes(routes!(funding::fund))
         .routes(routes!(funding::sign));
+    let journals = OpenApiRouter::new().routes(routes!(journal::read, journal::append));
     OpenApiRouter::new()
         .routes(routes!(test_wallets::list, test_wallets::create))
         .routes(routes!(test_wallets::load))
@@ -36,6 +40,9 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(keys::address))
         .routes(routes!(keys::outputs))
         .routes(routes!(transactions::show))
+        .routes(routes!(journal::keys))
+        .routes(routes!(journal::sync))
+        .merge(journals.layer(body_limit(MAX_APPEND_BYTES)))
         .merge(transactions.layer(body_limit(MAX_BODY_BYTES)))
 }
 

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use synod_wallet_core::{
+    NETWORK,
+    bitcoin::bip32::Xpriv,
     descriptors::Descriptors,
     keys::{AccountKeys, ScriptKind},
     keystore::{KdfParams, Keystore, KeystoreError, NewKeystore, create_private_file},
@@ -128,6 +130,7 @@ impl Wallets {
             unlocked: Some(UnlockedKeys {
                 keys: Arc::new(keys),
                 keystore: None,
+                test_master_key: Xpriv::new_master(NETWORK, seed).ok(),
                 until: None,
             }),
         };

@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::wallet::{ChainChange, Wallet};
+use synod_wallet_core::wallet::{ChainChange, LOOKAHEAD, Wallet, WalletError};
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::{HotError, SyncScope},
@@ -154,10 +154,19 @@ impl OpenWallet {
         } else {
             None
         };
-        let reached = self
+        let reached = match self
             .hot
             .sync_scripts(explorer, SyncScope::Incremental)
-            .await?;
+            .await
+        {
+            // A test wallet follows a reorganization of any depth, since `invalidateblock` causes them.
+            Err(HotError::Wallet(WalletError::CannotConnect)) if self.is_repeatable => {
+                self.hot
+                    .sync(explorer, SyncScope::NewNetwork(LOOKAHEAD))
+                    .await?
+            }
+            result => result?,
+        };
         self.reporter.lock().await.set_final_height(final_height);
         let Some(reached) = reached else {
             return Ok(());

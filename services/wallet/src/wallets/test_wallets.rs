@@ -23,7 +23,7 @@ use synod_wallet_offline::{
 };
 use zeroize::Zeroizing;
 
-use super::{OpenWallet, Wallets, WalletsError, blocking};
+use super::{OpenWallet, Wallets, WalletsError, blocking, unlocked::current_keys};
 
 /// The longest alias in bytes, as for a file name.
 const MAX_ALIAS_BYTES: usize = 255;
@@ -36,6 +36,8 @@ const STARTUP_FILE: &str = "test-wallets.json";
 #[derive(Debug, Default)]
 pub(super) struct TestWallets {
     names: BTreeMap<String, String>,
+    /// The names of those without keys.
+    blank: BTreeSet<String>,
     loaded: BTreeSet<String>,
     on_startup: BTreeSet<String>,
 }
@@ -45,7 +47,8 @@ struct WalletFile {
     alias: String,
     #[serde(rename = "type")]
     kind: ScriptKind,
-    seed_words: String,
+    /// `None` for a blank wallet.
+    seed_words: Option<String>,
 }
 
 impl OpenWallet {
@@ -56,6 +59,10 @@ impl OpenWallet {
             return Err(Failure::new(Exit::Refused, "not-a-test-wallet", message).into());
         }
         self.keys()
+    }
+
+    pub(crate) fn test_master_key(&self) -> Option<String> {
+        Some(current_keys(&self.unlocked)?.test_master_key?.to_string())
     }
 }
 
@@ -69,6 +76,9 @@ impl Wallets {
             let file_name = entry.file_name().to_string_lossy().into_owned();
             if let Some(name) = file_name.strip_suffix(WALLET_ENDING) {
                 let file: WalletFile = read_json(&entry.path())?;
+                if file.seed_words.is_none() {
+                    wallets.blank.insert(name.to_owned());
+                }
                 wallets.names.insert(file.alias, name.to_owned());
             } else if file_name == STARTUP_FILE {
                 wallets.on_startup = read_json(&entry.path())?;
@@ -79,6 +89,19 @@ impl Wallets {
             self.open_test_file(name).await?;
         }
         Ok(())
+    }
+
+    /// Finds the account of a test wallet; a blank wallet has none.
+    pub(crate) async fn test_account(
+        &self,
+        name: &str,
+    ) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
+        if self.test_wallets.lock().await.blank.contains(name) {
+            return Ok(None);
+        }
+        let account = self.find(name).await?;
+        account.test_keys()?;
+        Ok(Some(account))
     }
 
     /// Lists the test wallets by alias.
@@ -112,14 +135,14 @@ impl Wallets {
         }
     }
 
-    /// Creates and loads a test wallet with new keys.
+    /// Creates and loads a test wallet with new keys, or a blank one if there is no `kind`.
     ///
     /// # Errors
     /// When the alias is too long or taken, or a file cannot be written.
     pub(crate) async fn create_test_wallet(
         &self,
         alias: &str,
-        kind: ScriptKind,
+        kind: Option<ScriptKind>,
         on_startup: Option<bool>,
     ) -> Result<TestWallet, WalletsError> {
         let mut wallets = self.test_wallets.lock().await;
@@ -131,11 +154,15 @@ impl Wallets {
         let words = SeedWords::generate(WordCount::TwentyFour)?;
         let file = WalletFile {
             alias: alias.to_owned(),
-            kind,
-            seed_words: words.as_str().to_owned(),
+            kind: kind.unwrap_or_default(),
+            seed_words: kind.map(|_| words.as_str().to_owned()),
         };
+        self.home.make()?;
+        // A journal exists only if the file of an earlier wallet with this name was deleted.
+        let _ = std::fs::remove_file(self.journal_file(name.as_str()));
         write_json(self.test_file(name.as_str()), &file).await?;
         let name = name.as_str().to_owned();
+        set(&mut wallets.blank, &name, kind.is_none());
         wallets.names.insert(alias.to_owned(), name);
         self.change_loaded(&mut wallets, alias, true, on_startup)
             .await
@@ -192,7 +219,10 @@ impl Wallets {
 
     async fn open_test_file(&self, name: &str) -> Result<(), WalletsError> {
         let file: WalletFile = read_json(&self.test_file(name))?;
-        let seed = SeedWords::parse(&file.seed_words)?.seed();
+        let Some(words) = &file.seed_words else {
+            return Ok(());
+        };
+        let seed = SeedWords::parse(words)?.seed();
         self.open_from_seed(name, seed.as_slice(), file.kind)
             .await
             .map(drop)

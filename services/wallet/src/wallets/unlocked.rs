@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synod_wallet_core::{keys::AccountKeys, keystore::KeystoreKey};
+use synod_wallet_core::{bitcoin::bip32::Xpriv, keys::AccountKeys, keystore::KeystoreKey};
 
 use super::{OpenWallet, WalletsError};
 
@@ -19,6 +19,8 @@ pub(super) struct UnlockedKeys {
     pub(super) keys: Arc<AccountKeys>,
     /// Opens the keystore again, to look up and to write what was signed.
     pub(super) keystore: Option<Arc<KeystoreKey>>,
+    /// Only a test wallet keeps it, for the other accounts that JSON-RPC derives.
+    pub(super) test_master_key: Option<Xpriv>,
     /// When the wallet locks itself; `None` keeps it unlocked until the service stops.
     pub(super) until: Option<Instant>,
 }

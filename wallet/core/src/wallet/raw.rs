@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bdk_wallet::{
-    IsDust as _, Utxo,
+    IsDust as _, KeychainKind, Utxo,
     bitcoin::{
         Amount, FeeRate, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Witness,
         key::Secp256k1, psbt::PsbtSighashType, secp256k1::rand::rngs::OsRng,
@@ -62,6 +62,15 @@ pub struct Funded {
 }
 
 impl Wallet {
+    /// Reveals the first `count` addresses of a keychain.
+    pub fn reveal_first(&mut self, keychain: KeychainKind, count: u32) {
+        if let Some(last) = count.checked_sub(1)
+            && let Some((_, changes)) = self.graph.index.reveal_to_target(keychain, last)
+        {
+            self.record(changes);
+        }
+    }
+
     /// Adds inputs and change to a transaction whose inputs are this wallet's. Existing inputs and outputs keep their order.
     ///
     /// # Errors

@@ -86,6 +86,16 @@ impl Wallet {
         coins
     }
 
+    /// Returns the unspent outputs that are frozen or held by a payment.
+    pub fn locked_coins(&self) -> Vec<OutPoint> {
+        self.view()
+            .coins
+            .values()
+            .filter(|coin| self.is_held(coin) || self.is_frozen(coin))
+            .map(|coin| coin.outpoint)
+            .collect()
+    }
+
     /// Returns the ids of all transactions that [`Wallet::raw_transaction`] finds.
     pub fn raw_txids(&self) -> impl Iterator<Item = Txid> {
         let txids = self.graph.graph().full_txs().map(|node| node.txid);

@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 
 use serde_json::json;
 use synod_wallet_core::{
+    bdk_wallet::KeychainKind,
     bitcoin::{Transaction, TxIn, Txid, absolute::LockTime},
+    keystore::Revealed,
     psbt::Overrides,
     wallet::{Funded, RawFunding, RawTransaction, Wallet},
 };
@@ -13,6 +15,9 @@ use super::{
     HotError, HotWallet, Order,
     amend::{bumped_by, replaced_by},
 };
+
+/// The most addresses of a keychain that one call reveals.
+const MAX_REVEALED: u32 = 1000;
 
 impl Order {
     /// Returns the order that funds a raw transaction, locked to the current height. Only `funding` limits its fee.
@@ -47,6 +52,24 @@ impl HotWallet {
     /// Reads the wallet while no other operation can change it.
     pub async fn read<T>(&self, read: impl FnOnce(&Wallet) -> T) -> Result<T, HotError> {
         Ok(read(&self.lock().await?.state.wallet))
+    }
+
+    /// Reveals addresses that were issued elsewhere, and returns how many are revealed now.
+    pub async fn reveal_up_to(&self, wanted: Revealed) -> Result<Revealed, HotError> {
+        let mut locked = self.lock().await?;
+        let known = locked.state.wallet.revealed();
+        for (keychain, known, wanted) in [
+            (KeychainKind::External, known.external, wanted.external),
+            (KeychainKind::Internal, known.internal, wanted.internal),
+        ] {
+            if wanted > known {
+                locked
+                    .edit()
+                    .reveal_first(keychain, wanted.min(known + MAX_REVEALED));
+                self.save(&mut locked).await?;
+            }
+        }
+        Ok(locked.state.wallet.revealed())
     }
 
     /// Funds a raw transaction and reserves its change address, but not its coins.

@@ -5,6 +5,9 @@ use serde::de::DeserializeOwned;
 use super::WalletClient;
 use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
+use crate::wallet::journal::{
+    AppendJournal, IssuedAddresses, JournalPart, SharedWalletState, TestWalletKeys,
+};
 use crate::wallet::raw::{
     FundTransaction, FundedTransaction, SelectTestWallet, SendTransaction, SignTransaction,
     SignedTransaction, TestWallet, TestWalletPage, WalletOutputPage, WalletTransaction,
@@ -41,6 +44,46 @@ impl WalletClient {
     ) -> Result<TestWallet, ClientError> {
         let verb = if is_loaded { "load" } else { "unload" };
         let request = self.http.post(&["v1", "test-wallets", verb], wallet);
+        self.http.json(request).await
+    }
+
+    /// Reads `GET /v1/test-wallets/{name}/keys`.
+    pub async fn test_wallet_keys(&self, name: &str) -> Result<TestWalletKeys, ClientError> {
+        let path = ["v1", "test-wallets", name, "keys"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads `GET /v1/test-wallets/{name}/journal?from=`.
+    pub async fn read_journal(&self, name: &str, from: u64) -> Result<JournalPart, ClientError> {
+        let (path, from) = (["v1", "test-wallets", name, "journal"], from.to_string());
+        let request = self.http.get(&path, &[("from", from.as_str())]);
+        self.http.json(request).await
+    }
+
+    /// Appends entries by `POST /v1/test-wallets/{name}/journal`, and returns the new end.
+    pub async fn append_journal(
+        &self,
+        name: &str,
+        position: u64,
+        entries: Vec<serde_json::Value>,
+    ) -> Result<u64, ClientError> {
+        let path = ["v1", "test-wallets", name, "journal"];
+        let request = self.http.post(&path, &AppendJournal { position, entries });
+        let rest: JournalPart = self.http.json(request).await?;
+        Ok(rest.end)
+    }
+
+    /// Reports the numbers of issued addresses by `POST /v1/test-wallets/{name}/sync`.
+    pub async fn sync_test_wallet(
+        &self,
+        name: &str,
+        receiving: u32,
+        change: u32,
+    ) -> Result<SharedWalletState, ClientError> {
+        let path = ["v1", "test-wallets", name, "sync"];
+        let request = self
+            .http
+            .post(&path, &IssuedAddresses { receiving, change });
         self.http.json(request).await
     }
 

@@ -1,6 +1,7 @@
 //! `/v1/test-wallets`.
 
 use axum::{extract::State, http::StatusCode};
+use synod_api::wallet::journal::BLANK;
 use synod_api::wallet::raw::{SelectTestWallet, TestWallet, TestWalletPage};
 use synod_service::{
     ApiError, Json, Query,
@@ -63,13 +64,18 @@ pub(super) async fn create(
     State(state): State<AppState>,
     Json(body): Json<SelectTestWallet>,
 ) -> Result<(StatusCode, Json<TestWallet>), ApiError> {
-    let kind = body
-        .kind
-        .as_deref()
-        .map_or(Ok(ScriptKind::Wpkh), str::parse);
-    let kind = kind.ok().filter(|kind| !kind.is_shared()).ok_or_else(|| {
-        CreateProblem::BadScriptKind.error("The type must be wpkh, tr, sh-wpkh or pkh.")
-    })?;
+    let kind = match body.kind.as_deref() {
+        None => Some(ScriptKind::Wpkh),
+        Some(BLANK) => None,
+        Some(name) => {
+            let kind = name
+                .parse::<ScriptKind>()
+                .ok()
+                .filter(|kind| !kind.is_shared());
+            let detail = "The type must be wpkh, tr, sh-wpkh, pkh or blank.";
+            Some(kind.ok_or_else(|| CreateProblem::BadScriptKind.error(detail))?)
+        }
+    };
     let wallets = &state.wallets;
     let wallet = wallets.create_test_wallet(&body.alias, kind, body.load_on_startup);
     Ok((StatusCode::CREATED, Json(wallet.await?)))

@@ -1,0 +1,68 @@
+//! What the JSON-RPC service reads from a test wallet, and the journal that it keeps with it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+/// The `type` of a test wallet that is created without keys.
+pub const BLANK: &str = "blank";
+
+/// The keys of a test wallet: `GET /v1/test-wallets/{name}/keys`.
+#[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct TestWalletKeys {
+    /// The private master key (BIP32); null for a blank wallet.
+    pub master_key: Option<String>,
+    /// The kind of addresses of its account under `/v1/wallets`; null for a blank wallet.
+    #[serde(rename = "type")]
+    pub kind: Option<String>,
+}
+
+/// A part of a journal: `GET /v1/test-wallets/{name}/journal`.
+#[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct JournalPart {
+    /// The entries, oldest first; none at the end of the journal.
+    #[schema(value_type = Vec<Object>)]
+    pub entries: Vec<Value>,
+    /// The position after them.
+    pub end: u64,
+}
+
+/// Appends to a journal: `POST /v1/test-wallets/{name}/journal`.
+#[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AppendJournal {
+    /// The position at which the caller expects the journal to end.
+    pub position: u64,
+    /// The entries, which are stored together or not at all. Without any, nothing is checked or written.
+    #[schema(value_type = Vec<Object>)]
+    pub entries: Vec<Value>,
+}
+
+/// The numbers of addresses that an account has issued.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct IssuedAddresses {
+    /// Receiving addresses.
+    pub receiving: u32,
+    /// Change addresses.
+    pub change: u32,
+}
+
+/// The state that REST and JSON-RPC share: `POST /v1/test-wallets/{name}/sync`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct SharedWalletState {
+    /// The position at which the journal ends.
+    pub journal_end: u64,
+    /// The addresses that the account has issued.
+    pub issued: IssuedAddresses,
+    /// The account's labels by address, transaction id or coin.
+    pub labels: BTreeMap<String, String>,
+    /// The account's coins that are frozen or held by a payment, as `TXID:VOUT`.
+    pub locked: Vec<String>,
+}

@@ -1,0 +1,127 @@
+//! `/v1/test-wallets/{name}`: what the JSON-RPC service needs to run a wallet.
+
+use axum::extract::State;
+use serde::Deserialize;
+use synod_api::wallet::journal::{
+    AppendJournal, IssuedAddresses, JournalPart, SharedWalletState, TestWalletKeys,
+};
+use synod_service::{ApiError, Json, Path, Query};
+use synod_wallet_core::{keystore::Revealed, wallet::Wallet};
+
+use crate::{AppState, error::of_hot, problems::WalletProblem};
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct JournalQuery {
+    #[serde(default)]
+    from: u64,
+}
+
+/// Get the master key of a test wallet
+///
+/// The keys of other wallets are never returned (`not-a-test-wallet`).
+#[utoipa::path(
+    get,
+    path = "/v1/test-wallets/{name}/keys",
+    operation_id = "getTestWalletKeys",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    responses((status = 200, description = "The keys.", body = TestWalletKeys), WalletProblem),
+)]
+pub(super) async fn keys(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+) -> Result<Json<TestWalletKeys>, ApiError> {
+    let mut keys = TestWalletKeys::default();
+    if let Some(account) = state.wallets.test_account(&name).await? {
+        keys.kind = Some(account.test_keys()?.kind().to_string());
+        keys.master_key = account.test_master_key();
+    }
+    Ok(Json(keys))
+}
+
+/// Read the journal of a test wallet
+///
+/// The JSON-RPC service keeps the wallet's descriptors and transactions in it. A response has about 1 MiB of entries.
+#[utoipa::path(
+    get,
+    path = "/v1/test-wallets/{name}/journal",
+    operation_id = "readTestWalletJournal",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("from" = Option<u64>, Query, description = "The `end` of an earlier response; 0 by default."),
+    ),
+    responses((status = 200, description = "The next entries.", body = JournalPart), WalletProblem),
+)]
+pub(super) async fn read(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<JournalQuery>,
+) -> Result<Json<JournalPart>, ApiError> {
+    Ok(Json(state.wallets.read_journal(&name, query.from).await?))
+}
+
+/// Append to the journal of a test wallet
+///
+/// For the JSON-RPC service, which defines the entries. Fails with `journal-changed` unless the journal ends at `position`.
+#[utoipa::path(
+    post,
+    path = "/v1/test-wallets/{name}/journal",
+    operation_id = "appendTestWalletJournal",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = AppendJournal,
+    responses((status = 200, description = "The new end, without entries.", body = JournalPart), WalletProblem),
+)]
+pub(super) async fn append(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<AppendJournal>,
+) -> Result<Json<JournalPart>, ApiError> {
+    let mut rest = JournalPart::default();
+    rest.end = state.wallets.append_journal(&name, body).await?;
+    Ok(Json(rest))
+}
+
+/// Exchange the state that REST and JSON-RPC share
+///
+/// Raises the account's numbers of issued addresses to the given ones, by at most 1000 each.
+#[utoipa::path(
+    post,
+    path = "/v1/test-wallets/{name}/sync",
+    operation_id = "syncTestWallet",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = IssuedAddresses,
+    responses((status = 200, description = "The shared state.", body = SharedWalletState), WalletProblem),
+)]
+pub(super) async fn sync(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<IssuedAddresses>,
+) -> Result<Json<SharedWalletState>, ApiError> {
+    let mut shared = SharedWalletState::default();
+    shared.journal_end = state.wallets.journal_end(&name).await?;
+    if let Some(account) = state.wallets.test_account(&name).await? {
+        let wanted = Revealed {
+            external: body.receiving,
+            internal: body.change,
+        };
+        let revealed = account.hot().reveal_up_to(wanted).await.map_err(of_hot)?;
+        shared.issued.receiving = revealed.external;
+        shared.issued.change = revealed.internal;
+        shared.labels = account.hot().labels().await.map_err(of_hot)?;
+        let locked = account
+            .hot()
+            .read(Wallet::locked_coins)
+            .await
+            .map_err(of_hot)?;
+        shared.locked = locked.iter().map(ToString::to_string).collect();
+    }
+    Ok(Json(shared))
+}
