@@ -1,6 +1,7 @@
 //! Every method that `help` lists, read by `corepc-types`, which rejects missing and unknown fields.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use bitcoin::consensus::encode::serialize_hex;
 use bitcoind::{BitcoinD, Conf};
@@ -10,6 +11,10 @@ use serde_json::{json, Value};
 
 /// Methods that Bitcoin Core does not have.
 const OWN_METHODS: [&str; 1] = ["getsynodinfo"];
+
+/// The private key 1, and its public key.
+const PRIVATE_KEY: &str = "cMahea7zqjxrtgAbB7LSGbcQUr1uX1ojuat9jZodMN87JcbXMTcA";
+const PUBLIC_KEY: &str = "0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798";
 
 struct Checker {
     node: BitcoinD,
@@ -72,6 +77,9 @@ fn every_method_returns_the_fields_of_bitcoin_core_28() {
     let txid = payments(c, &address);
     mempool(c, &address);
     chain(c, &address, &txid);
+    statistics(c, &txid);
+    keys_and_scripts(c);
+    psbt_roles(c, &address);
     mining(c, &address);
     wallet(c, &address, &txid);
     let help = control(c);
@@ -134,6 +142,12 @@ fn mempool(c: &mut Checker, address: &Value) {
     let child = &spender[0]["spendingtxid"];
 
     typed!(c, bool, "prioritisetransaction", [txid, 0, 100]);
+    typed!(
+        c,
+        GetPrioritisedTransactions,
+        "getprioritisedtransactions",
+        []
+    );
     model!(c, GetMempoolEntry, "getmempoolentry", [txid]);
     model!(c, GetMempoolAncestors, "getmempoolancestors", [child]);
     model!(
@@ -205,6 +219,83 @@ fn chain(c: &mut Checker, address: &Value, txid: &Value) {
     typed!(c, (), "reconsiderblock", [tip]);
 }
 
+fn statistics(c: &mut Checker, txid: &Value) {
+    typed!(c, GetDifficulty, "getdifficulty", []);
+    typed!(c, f64, "getnetworkhashps", []);
+    model!(c, GetChainTxStats, "getchaintxstats", []);
+    model!(c, GetTxOutSetInfo, "gettxoutsetinfo", []);
+    let proof = typed!(c, String, "gettxoutproof", [[txid]]);
+    model!(c, VerifyTxOutProof, "verifytxoutproof", [proof]);
+}
+
+fn keys_and_scripts(c: &mut Checker) {
+    let descriptor = format!("pkh({PRIVATE_KEY})");
+    let info = typed!(c, GetDescriptorInfo, "getdescriptorinfo", [descriptor]);
+    let addresses = model!(c, DeriveAddresses, "deriveaddresses", [info["descriptor"]]);
+    let signature = model!(
+        c,
+        SignMessageWithPrivKey,
+        "signmessagewithprivkey",
+        [PRIVATE_KEY, "text"]
+    );
+    typed!(
+        c,
+        VerifyMessage,
+        "verifymessage",
+        [addresses[0], signature, "text"]
+    );
+    let multisig = model!(c, CreateMultisig, "createmultisig", [1, [PUBLIC_KEY]]);
+    model!(c, DecodeScript, "decodescript", [multisig["redeemScript"]]);
+    let script = format!("21{PUBLIC_KEY}ac");
+    let coins = json!([{ "txid": "11".repeat(32), "vout": 0, "scriptPubKey": script }]);
+    let raw = typed!(c, String, "createrawtransaction", [coins, { "data": "00" }]);
+    model!(
+        c,
+        SignRawTransactionWithKey,
+        "signrawtransactionwithkey",
+        [raw, [PRIVATE_KEY], coins]
+    );
+}
+
+fn psbt_roles(c: &mut Checker, address: &Value) {
+    let coin = typed!(c, ListUnspent, "listunspent", [])[0].clone();
+    let outputs = json!({ address.as_str().expect("text"): 0.1 });
+    let paying = typed!(c, CreatePsbt, "createpsbt", [[], outputs]);
+    let raw = typed!(c, String, "createrawtransaction", [[coin], []]);
+    let spending = model!(c, ConvertToPsbt, "converttopsbt", [raw]);
+    let joined = model!(c, JoinPsbts, "joinpsbts", [[paying, spending]]);
+    let updated = model!(
+        c,
+        UtxoUpdatePsbt,
+        "utxoupdatepsbt",
+        [joined, [coin["desc"]]]
+    );
+    typed!(c, DecodePsbt, "decodepsbt", [updated]);
+    model!(c, AnalyzePsbt, "analyzepsbt", [updated]);
+    model!(c, CombinePsbt, "combinepsbt", [[joined, updated]]);
+    model!(c, FinalizePsbt, "finalizepsbt", [updated]);
+}
+
+/// Connects a second instance, and disconnects it again.
+fn peers(c: &mut Checker) {
+    let mut conf = Conf::default();
+    conf.p2p = bitcoind::P2P::Yes;
+    let program = bitcoind::exe_path().expect("BITCOIND_EXE");
+    let other = BitcoinD::with_conf(program, &conf).expect("it starts");
+    let address = other.params.p2p_socket.expect("it listens").to_string();
+    typed!(c, (), "addnode", [address, "add"]);
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while typed!(c, GetConnectionCount, "getconnectioncount", []) == 0 {
+        assert!(Instant::now() < deadline, "the peer does not connect");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    typed!(c, GetAddedNodeInfo, "getaddednodeinfo", []);
+    typed!(c, GetNetTotals, "getnettotals", []);
+    typed!(c, (), "ping", []);
+    typed!(c, (), "addnode", [address, "remove"]);
+    typed!(c, (), "disconnectnode", [address]);
+}
+
 fn mining(c: &mut Checker, address: &Value) {
     typed!(c, GetMiningInfo, "getmininginfo", []);
     let tip = model!(c, GenerateBlock, "generateblock", [address, []]);
@@ -237,8 +328,11 @@ fn wallet(c: &mut Checker, address: &Value, txid: &Value) {
 fn control(c: &mut Checker) -> String {
     model!(c, GetNetworkInfo, "getnetworkinfo", []);
     typed!(c, GetPeerInfo, "getpeerinfo", []);
+    peers(c);
     typed!(c, GetIndexInfo, "getindexinfo", []);
     typed!(c, Vec<GetZmqNotifications>, "getzmqnotifications", []);
+    typed!(c, (), "syncwithvalidationinterfacequeue", []);
+    typed!(c, Vec<String>, "echo", ["text"]);
     typed!(c, u32, "uptime", []);
     let help = typed!(c, String, "help", []);
     typed!(c, String, "stop", []);
