@@ -71,7 +71,10 @@ async fn serve_and_publish(
         .serves_rest
         .then(|| crate::rest::routes(Arc::clone(&context)));
     let router = App::new(OpenApi::new(about, Paths::new()), &limits)
-        .pages(http::routes(context, credentials, &metrics).merge(rest.unwrap_or_default()))
+        .pages(
+            http::routes(Arc::clone(&context), credentials, &metrics)
+                .merge(rest.unwrap_or_default()),
+        )
         .access(access)
         .health(&health)
         .metrics(&metrics)
@@ -79,6 +82,7 @@ async fn serve_and_publish(
     tokio::select! {
         served = serve(listener, router, shutdown, limits) => Ok(served?),
         never = publishing => match never {},
+        never = crate::wallet::follow_node(&context) => match never {},
         never = check_node(&config.node, health.check("node")) => match never {},
     }
 }

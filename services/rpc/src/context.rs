@@ -1,6 +1,7 @@
 //! What all calls share.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Instant;
 
 use synod_api::{ControlClient, NodeClient, WalletClient};
@@ -9,6 +10,7 @@ use tokio::sync::watch;
 
 use crate::block_cache::BlockCache;
 use crate::methods::FilterHeaders;
+use crate::wallet::OpenWallets;
 use crate::{Config, IpNet, WalletSettings, ZmqTopic};
 
 /// The clients and settings that handlers use.
@@ -16,6 +18,7 @@ pub(crate) struct Context {
     pub(crate) node: NodeClient,
     pub(crate) wallet: Option<WalletClient>,
     pub(crate) wallet_settings: WalletSettings,
+    pub(crate) open_wallets: Arc<tokio::sync::Mutex<OpenWallets>>,
     pub(crate) control: Option<ControlClient>,
     /// What is published where.
     pub(crate) zmq: Vec<(ZmqTopic, SocketAddr)>,
@@ -42,6 +45,7 @@ impl Context {
             node: config.node.clone(),
             wallet: config.wallet.clone(),
             wallet_settings: config.wallet_settings.clone(),
+            open_wallets: Arc::default(),
             control: config.control.clone(),
             zmq,
             zmq_position: watch::Sender::new(0),

@@ -46,7 +46,7 @@ use crate::table::{Method, Param, method};
 pub(crate) use block_filter::FilterHeaders;
 pub(crate) use blocks::block_header;
 pub(crate) use create_transaction::unsigned_transaction;
-pub(crate) use outputs::find_unspent;
+pub(crate) use outputs::{find_unspent, outpoint};
 pub(crate) use signatures::sign_message;
 
 const fn text(names: &'static str) -> Param {

@@ -202,7 +202,7 @@ impl RawSigning {
 }
 
 /// Finds an output in the UTXO set or the mempool, even if the mempool spends it.
-async fn find_coin(node: &NodeClient, outpoint: OutPoint) -> Result<Option<TxOut>> {
+pub(crate) async fn find_coin(node: &NodeClient, outpoint: OutPoint) -> Result<Option<TxOut>> {
     let output = node
         .output(hash_hex(outpoint.txid), outpoint.vout)
         .await

@@ -1,31 +1,56 @@
-//! The wallet's methods, over the test wallets of the wallet service.
+//! The wallet's methods. A wallet is a set of descriptors that follows the node, and the wallet service stores it (ADR 26).
+//!
+//! `ledger` is the state, which `follower` and `scan` update and `storage` saves. `session` hands it to one call at a time.
 
+mod account;
 mod addresses;
 mod balances;
+mod builder;
+mod bump;
+mod coins;
+mod descriptors;
+mod entry;
 mod fees;
+mod follower;
 mod funding;
 mod history;
+mod keychains;
+mod ledger;
 mod locks;
 mod manage;
+mod options;
+mod payments;
+mod scan;
+mod selection;
+mod session;
 mod settings;
 mod signing;
+mod storage;
+mod sweep;
 
+use bitcoin::hashes::Hash;
 use serde_json::Value;
 use synod_api::wallet::raw::TestWallet;
-use synod_api::{ClientError, WalletClient};
+use synod_api::{ClientError, HashHex, WalletClient};
 
+pub(crate) use follower::{OpenWallets, follow_node, update_wallets};
 pub use settings::{AddressType, WalletSettings};
 
 use crate::call::Call;
 use crate::error::{Code, Result, RpcError};
 use crate::table::{Method, Param, method};
-use addresses::{getaddressinfo, getnewaddress};
-use balances::{getbalance, getbalances, getwalletinfo, listunspent};
-use funding::{bumpfee, fundrawtransaction, sendmany, sendtoaddress};
-use history::{gettransaction, listtransactions};
+use addresses::{getaddressinfo, getnewaddress, getrawchangeaddress};
+use balances::{getbalance, getbalances, getreceivedbyaddress, getwalletinfo, listunspent};
+use bump::{bumpfee, psbtbumpfee};
+use descriptors::{importdescriptors, listdescriptors};
+use funding::{fundrawtransaction, walletcreatefundedpsbt};
+use history::{abandontransaction, gettransaction, listsinceblock, listtransactions};
 use locks::{listlockunspent, lockunspent};
 use manage::{createwallet, listwalletdir, listwallets, loadwallet, unloadwallet};
-use signing::signrawtransactionwithwallet;
+use payments::{send, sendmany, sendtoaddress};
+use signing::{signmessage, signrawtransactionwithwallet, walletprocesspsbt};
+use storage::Wallet;
+use sweep::sendall;
 
 /// The items of a page that is requested from the wallet service.
 const PAGE: u32 = 1000;
@@ -46,74 +71,75 @@ const fn json(name: &'static str) -> Param {
     Param::json(name).optional()
 }
 
+/// Like [`method`], for `async fn NAME(call: &Call, wallet: &mut Wallet) -> Result<Value>`.
+macro_rules! on_wallet {
+    ($name:ident, [$($param:expr),*], $summary:literal) => {
+        Method {
+            name: stringify!($name),
+            params: &[$($param),*],
+            summary: $summary,
+            handler: |call| Box::pin(session::with_wallet(call, |call, wallet| Box::pin($name(call, wallet)))),
+        }
+    };
+}
+
 #[rustfmt::skip]
 pub(crate) const METHODS: &[Method] = &[
-    method!(bumpfee, [Param::text("txid"), Param::options(funding::BUMP_OPTIONS)],
+    on_wallet!(abandontransaction, [Param::text("txid")], "Frees the inputs of a transaction that is neither in the chain nor in the mempool."),
+    on_wallet!(bumpfee, [Param::text("txid"), Param::options(options::BUMP)],
         "Replaces an unconfirmed payment by one with a higher fee."),
     method!(createwallet, [Param::text("wallet_name"), json("disable_private_keys"), json("blank"), text("passphrase"),
         json("avoid_reuse"), json("descriptors"), json("load_on_startup"), json("external_signer")],
-        "Creates and loads a wallet with new, unencrypted keys."),
-    method!(fundrawtransaction, [Param::text("hexstring"), Param::options(funding::FUND_OPTIONS), json("iswitness")],
+        "Creates and loads a wallet with new, unencrypted keys, or a blank or watch-only one."),
+    on_wallet!(fundrawtransaction, [Param::text("hexstring"), Param::options(options::FUND), json("iswitness")],
         "Adds inputs and change to a transaction."),
-    method!(getaddressinfo, [Param::text("address")], "Describes an address, and its key if it is the wallet's."),
-    method!(getbalance, [text("dummy"), json("minconf"), json("include_watchonly"), json("avoid_reuse")],
+    on_wallet!(getaddressinfo, [Param::text("address")], "Describes an address, and its key if it is the wallet's."),
+    on_wallet!(getbalance, [text("dummy"), json("minconf"), json("include_watchonly"), json("avoid_reuse")],
         "Returns the trusted balance."),
-    method!(getbalances, [], "Returns the trusted, pending and immature balances."),
-    method!(getnewaddress, [text("label"), text("address_type")], "Returns a new receiving address."),
-    method!(gettransaction, [Param::text("txid"), json("include_watchonly"), json("verbose")],
+    on_wallet!(getbalances, [], "Returns the trusted, pending and immature balances."),
+    on_wallet!(getnewaddress, [text("label"), text("address_type")], "Returns a new receiving address."),
+    on_wallet!(getrawchangeaddress, [text("address_type")], "Returns a new change address."),
+    on_wallet!(getreceivedbyaddress, [Param::text("address"), json("minconf"), json("include_immature_coinbase")],
+        "Returns the total that an address has received."),
+    on_wallet!(gettransaction, [Param::text("txid"), json("include_watchonly"), json("verbose")],
         "Describes a transaction of the wallet."),
-    method!(getwalletinfo, [], "Describes the wallet."),
-    method!(listlockunspent, [], "Lists the outputs that are locked."),
-    method!(listtransactions, [text("label"), json("count"), json("skip"), json("include_watchonly")],
+    on_wallet!(getwalletinfo, [], "Describes the wallet."),
+    on_wallet!(importdescriptors, [Param::json("requests")], "Adds descriptors, and scans the chain from their timestamps."),
+    on_wallet!(listdescriptors, [json("private")], "Lists the wallet's descriptors."),
+    on_wallet!(listlockunspent, [], "Lists the outputs that are locked."),
+    on_wallet!(listsinceblock, [text("blockhash"), json("target_confirmations"), json("include_watchonly"), json("include_removed"),
+        json("include_change"), text("label")],
+        "Lists the payments after a block, and those that a reorganization has removed since."),
+    on_wallet!(listtransactions, [text("label"), json("count"), json("skip"), json("include_watchonly")],
         "Lists the most recent payments, oldest first."),
-    method!(listunspent, [json("minconf"), json("maxconf"), json("addresses"), json("include_unsafe"), json("query_options")],
+    on_wallet!(listunspent, [json("minconf"), json("maxconf"), json("addresses"), json("include_unsafe"), json("query_options")],
         "Lists the wallet's unspent outputs."),
     method!(listwalletdir, [], "Lists the wallets that exist."),
     method!(listwallets, [], "Lists the wallets that are loaded."),
     method!(loadwallet, [Param::text("filename"), json("load_on_startup")], "Loads a wallet."),
-    method!(lockunspent, [Param::json("unlock"), json("transactions"), json("persistent")],
+    on_wallet!(lockunspent, [Param::json("unlock"), json("transactions"), json("persistent")],
         "Excludes outputs from coin selection, or includes them again."),
-    method!(sendmany, [text("dummy"), Param::json("amounts"), json("minconf"), text("comment"), json("subtractfeefrom"),
+    on_wallet!(psbtbumpfee, [Param::text("txid"), Param::options(options::BUMP)], "Returns the replacement of bumpfee as an unsigned PSBT."),
+    on_wallet!(send, [Param::json("outputs"), json("conf_target"), text("estimate_mode"), json("fee_rate"), Param::options(options::FUND)],
+        "Pays outputs, or returns a PSBT if the wallet cannot sign alone."),
+    on_wallet!(sendall, [Param::json("recipients"), json("conf_target"), text("estimate_mode"), json("fee_rate"), Param::options(options::SEND_ALL)],
+        "Spends all coins, or the given ones, without change."),
+    on_wallet!(sendmany, [text("dummy"), Param::json("amounts"), json("minconf"), text("comment"), json("subtractfeefrom"),
         json("replaceable"), json("conf_target"), text("estimate_mode"), json("fee_rate"), json("verbose")],
         "Pays several addresses in one transaction."),
-    method!(sendtoaddress, [Param::text("address"), Param::json("amount"), text("comment"), text("comment_to"),
+    on_wallet!(sendtoaddress, [Param::text("address"), Param::json("amount"), text("comment"), text("comment_to"),
         json("subtractfeefromamount"), json("replaceable"), json("conf_target"), text("estimate_mode"), json("avoid_reuse"),
         json("fee_rate"), json("verbose")],
         "Pays an address."),
-    method!(signrawtransactionwithwallet, [Param::text("hexstring"), json("prevtxs"), text("sighashtype")],
+    on_wallet!(signmessage, [Param::text("address"), Param::text("message")], "Signs a message with the key of a legacy address."),
+    on_wallet!(signrawtransactionwithwallet, [Param::text("hexstring"), json("prevtxs"), text("sighashtype")],
         "Signs the wallet's inputs of a transaction."),
     method!(unloadwallet, [text("wallet_name"), json("load_on_startup")], "Unloads a wallet."),
+    on_wallet!(walletcreatefundedpsbt, [json("inputs"), Param::json("outputs"), json("locktime"), Param::options(options::FUND), json("bip32derivs")],
+        "Returns an unsigned PSBT with inputs and change."),
+    on_wallet!(walletprocesspsbt, [Param::text("psbt"), json("sign"), text("sighashtype"), json("bip32derivs"), json("finalize")],
+        "Adds the wallet's data and signatures to a PSBT."),
 ];
-
-/// The loaded wallet that a call addresses.
-struct Wallet<'a> {
-    client: &'a WalletClient,
-    /// Its name in JSON-RPC.
-    alias: String,
-    /// Its name in the wallet service.
-    name: String,
-}
-
-impl<'a> Wallet<'a> {
-    /// Finds the wallet of the path `/wallet/NAME`, or else the only loaded one.
-    async fn of(call: &'a Call) -> Result<Self> {
-        let client = client(call);
-        let mut loaded = directory(client).await?;
-        loaded
-            .retain(|it| it.loaded && call.wallet.as_ref().is_none_or(|alias| *alias == it.alias));
-        match (loaded.pop(), loaded.is_empty()) {
-            (Some(TestWallet { alias, name, .. }), true) => Ok(Self { client, alias, name }),
-            (Some(_), false) => Err(WALLET_NOT_SPECIFIED.error(
-                "Wallet file not specified (must request wallet RPC through /wallet/<filename> uri-path).",
-            )),
-            (None, _) if call.wallet.is_some() => Err(not_loaded()),
-            (None, _) => Err(WALLET_NOT_FOUND.error(
-                "No wallet is loaded. Load a wallet using loadwallet or create a new one with createwallet. \
-                 (Note: A default wallet is no longer automatically created)",
-            )),
-        }
-    }
-}
 
 fn client(call: &Call) -> &WalletClient {
     let client = call.context.wallet.as_ref();
@@ -145,13 +171,13 @@ fn not_loaded() -> RpcError {
     WALLET_NOT_FOUND.error("Requested wallet does not exist or is not loaded")
 }
 
-/// Refuses an option that is set and whose effect Synod's wallet cannot give.
-fn refuse_if(is_set: bool, option: &str) -> Result<()> {
-    if is_set {
-        let message = format!("Synod's wallet does not support {option}");
-        return Err(Code::INVALID_PARAMETER.error(message));
-    }
-    Ok(())
+fn invalid(message: impl Into<String>) -> RpcError {
+    Code::INVALID_PARAMETER.error(message)
+}
+
+/// Converts a block hash or a transaction id to its type in rust-bitcoin.
+fn typed_hash<T: Hash<Bytes = [u8; 32]>>(hash: HashHex) -> T {
+    T::from_byte_array(hash.to_internal())
 }
 
 fn refuse_avoid_reuse(call: &Call) -> Result<()> {
@@ -161,15 +187,11 @@ fn refuse_avoid_reuse(call: &Call) -> Result<()> {
     Ok(())
 }
 
-/// Gives a refusal of the wallet service a code; other failures keep theirs.
-fn refusal(code: Code, error: ClientError) -> RpcError {
+/// Gives a refusal of the wallet service the code -4; other failures keep theirs.
+fn refusal(error: ClientError) -> RpcError {
     match error {
         ClientError::Problem(problem) if matches!(problem.status, 404 | 409 | 422) => {
-            code.error(match problem.code.as_str() {
-                "insufficient-funds" | "nothing-to-spend" => "Insufficient funds".to_owned(),
-                "dust" => "Transaction amount too small".to_owned(),
-                _ => problem.detail,
-            })
+            WALLET_ERROR.error(problem.detail)
         }
         error => error.into(),
     }

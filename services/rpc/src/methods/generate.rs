@@ -147,6 +147,8 @@ pub(super) async fn setmocktime(call: Call) -> Result<Value> {
         )
     };
     let time = u32::try_from(time).map_err(|_| Code::INVALID_PARAMETER.error(message()))?;
+    // Earlier transactions get the earlier time.
+    crate::wallet::update_wallets(&call.context).await;
     let unix = (time > 0).then_some(time);
     match &call.context.control {
         Some(control) => drop(control.set_time(SetNetworkTime { unix }).await?),

@@ -81,7 +81,7 @@ pub(super) async fn gettxspendingprevout(call: Call) -> Result<Value> {
 }
 
 /// Reads the members `txid` and `vout`.
-pub(super) fn outpoint(object: &Object<'_>) -> Result<(HashHex, u32)> {
+pub(crate) fn outpoint(object: &Object<'_>) -> Result<(HashHex, u32)> {
     let invalid = |reason| Code::INVALID_PARAMETER.error(format!("Invalid parameter, {reason}"));
     let (txid, vout) = (object.get("txid")?, object.get::<Json>("vout")?);
     match vout.kind() {

@@ -1,5 +1,7 @@
 //! The fee rate of a new transaction, from a call's options, the settings and the node's estimate.
 
+use super::invalid;
+use super::options::Options;
 use crate::call::Call;
 use crate::error::{Code, Result};
 use crate::json::Json;
@@ -20,13 +22,33 @@ pub(super) struct FeeRate {
     pub(super) reason: &'static str,
 }
 
-impl FeeRate {
-    pub(super) fn sat_vb(&self) -> f64 {
-        self.sat_kvb as f64 / 1000.0
-    }
-}
-
 impl FeeOptions {
+    /// Reads the members of `options`, among which `feeRate` is in BTC/kvB.
+    pub(super) fn from_options(options: &Options<'_>) -> Result<Self> {
+        let mut rate = Self::read(|name| options.0.get(name))?;
+        if let Some(btc_kvb) = options.get::<synod_api::AmountSat>("feeRate")?
+            && rate.sat_kvb.replace(btc_kvb.to_sat()).is_some()
+        {
+            return Err(invalid(
+                "Cannot specify both fee_rate (sat/vB) and feeRate (BTC/kvB)",
+            ));
+        }
+        Ok(rate)
+    }
+
+    /// Reads what `send` and `sendall` take either as parameters or as options.
+    pub(super) fn from_either<'a>(call: &'a Call, options: &Options<'a>) -> Result<Self> {
+        Self::read(
+            |name| match (call.get::<Json>(name)?, options.get::<Json>(name)?) {
+                (parameter, None) => Ok(parameter),
+                (parameter, Some(option)) if parameter.kind() == "null" => Ok(option),
+                _ => Err(invalid(format!(
+                    "Pass the {name} either as an argument, or in the options object, but not both"
+                ))),
+            },
+        )
+    }
+
     /// Reads `fee_rate` in sat/vB, `conf_target` and `estimate_mode`, which `get` finds by name. The node has one estimate
     /// for all modes.
     pub(super) fn read<'a>(get: impl Fn(&'static str) -> Result<Json<'a>>) -> Result<Self> {

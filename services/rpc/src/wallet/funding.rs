@@ -1,258 +1,231 @@
-//! Paying, funding raw transactions and bumping fees.
+//! `fundrawtransaction` and `walletcreatefundedpsbt`, and the options that they share with `send`.
 
-use bitcoin::absolute::LockTime;
-use bitcoin::consensus::serialize;
-use bitcoin::transaction::Version;
-use bitcoin::{Amount, Transaction, TxOut};
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcoin::{OutPoint, ScriptBuf, Transaction};
 use serde_json::{Value, json};
-use synod_api::AmountSat;
-use synod_api::wallet::raw::{FundTransaction, SendTransaction};
-use synod_api::wallet::{FeeBumpKind, MendPayment};
 
-use super::addresses::check_type;
-use super::fees::{FeeOptions, FeeRate};
-use super::history::Known;
-use super::{INSUFFICIENT_FUNDS, WALLET_ERROR, Wallet, refusal, refuse_avoid_reuse, refuse_if};
-use crate::amount::{btc, signed_btc};
+use super::builder::{Funded, Funding, MAX_STANDARD_WEIGHT};
+use super::coins::total;
+use super::fees::FeeOptions;
+use super::keychains::Satisfaction;
+use super::options::{self, Options, address_script, outpoint};
+use super::selection::{EMPTY_INPUT_WEIGHT, Input};
+use super::{AddressType, WALLET_ERROR, Wallet, invalid, object};
+use crate::amount::signed_btc;
 use crate::call::Call;
+use crate::descriptor::Descriptor;
 use crate::error::{Code, Result};
-use crate::json::{Json, Object, parse_address, parse_hex};
-use crate::render::decode_transaction;
+use crate::json::{Object, parse_hex};
+use crate::methods::unsigned_transaction;
+use crate::psbt;
+use crate::render::{decode_transaction, encode_transaction, multisig};
+use crate::signing::find_coin;
 
-/// The options of `fundrawtransaction`. `includeWatching` has no effect, since no wallet has watch-only coins.
-pub(super) const FUND_OPTIONS: &[&str] = &[
-    "add_inputs",
-    "include_unsafe",
-    "minconf",
-    "changeAddress",
-    "changePosition",
-    "change_type",
-    "includeWatching",
-    "lockUnspents",
-    "fee_rate",
-    "feeRate",
-    "subtractFeeFromOutputs",
-    "replaceable",
-    "conf_target",
-    "estimate_mode",
-];
-/// The options of `bumpfee`.
-pub(super) const BUMP_OPTIONS: &[&str] =
-    &["conf_target", "fee_rate", "replaceable", "estimate_mode"];
-/// What a bump without a rate adds, in satoshis per 1000 virtual bytes (Core 28: `WALLET_INCREMENTAL_RELAY_FEE`, and 1).
-const BUMP_SAT_KVB: u64 = 5001;
+/// The most keys, scripts and descriptors in `solving_data`.
+const MAX_SOLVING_DATA: usize = 1000;
 
-pub(super) async fn sendtoaddress(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
-    refuse_avoid_reuse(&call)?;
-    refuse_if(
-        !call.get_or("comment_to", String::new())?.is_empty(),
-        "comment_to",
+pub(super) async fn fundrawtransaction(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let is_witness = call.get("iswitness")?;
+    let transaction = parse_hex(&call.get::<String>("hexstring")?)
+        .and_then(|bytes| decode_transaction(&bytes, is_witness))
+        .ok_or_else(|| Code::DESERIALIZATION.error("TX decode failed"))?;
+    let options = Options::read(call, options::FUND)?;
+    let rate = FeeOptions::from_options(&options)?;
+    let funded = fund(call, wallet, transaction, &options, rate, None).await?;
+    let hex = const_hex::encode(encode_transaction(&funded.transaction));
+    Ok(object([summary(&funded), json!({"hex": hex})]))
+}
+
+pub(super) async fn walletcreatefundedpsbt(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let options = Options::read(call, options::FUND)?;
+    let has_origins = call.get_or("bip32derivs", true)?;
+    let transaction = unsigned_transaction(
+        call.get("inputs")?,
+        call.get("outputs")?,
+        call.get_or("locktime", 0)?,
+        Some(options.is_replaceable(call)?),
     )?;
-    let output = output(&call.get::<String>("address")?, call.get("amount")?)?;
-    let payers = Vec::from_iter(call.get_or("subtractfeefromamount", false)?.then_some(0));
-    send(&call, &wallet, vec![output], payers).await
-}
-
-pub(super) async fn sendmany(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
-    if !call.get_or("dummy", String::new())?.is_empty() {
-        return Err(Code::INVALID_PARAMETER.error("Dummy value must be set to \"\""));
-    }
-    let subtracted: Vec<String> = call.get_or("subtractfeefrom", Vec::new())?;
-    let (mut outputs, mut payers) = (Vec::new(), Vec::new());
-    let mut scripts = std::collections::BTreeSet::new();
-    for (index, (address, amount)) in (0..).zip(call.get::<Object>("amounts")?.members()) {
-        let output = output(address, amount.get()?)?;
-        if !scripts.insert(output.script_pubkey.clone()) {
-            let message = format!("Invalid parameter, duplicated address: {address}");
-            return Err(Code::INVALID_PARAMETER.error(message));
-        }
-        outputs.push(output);
-        payers.extend(subtracted.iter().any(|it| it == address).then_some(index));
-    }
-    send(&call, &wallet, outputs, payers).await
-}
-
-fn output(address: &str, amount: AmountSat) -> Result<TxOut> {
-    let invalid =
-        || Code::INVALID_ADDRESS_OR_KEY.error(format!("Invalid Bitcoin address: {address}"));
-    Ok(TxOut {
-        value: Amount::from_sat(amount.to_sat()),
-        script_pubkey: parse_address(address).ok_or_else(invalid)?.script_pubkey(),
-    })
-}
-
-/// Pays outputs, of which `payers` bear the fee. Core reports every failure to build a payment as -6.
-async fn send(
-    call: &Call,
-    wallet: &Wallet<'_>,
-    output: Vec<TxOut>,
-    payers: Vec<u32>,
-) -> Result<Value> {
-    let rate = FeeOptions::read(|name| call.get(name))?;
-    let rate = rate.choose(call, INSUFFICIENT_FUNDS).await?;
-    let transaction = Transaction {
-        version: Version::TWO,
-        lock_time: LockTime::ZERO,
-        input: Vec::new(),
-        output,
-    };
-    let body = SendTransaction {
-        fund: FundTransaction {
-            fee_from_outputs: payers,
-            ..funding(call, &transaction, &rate, call.get("replaceable")?)?
-        },
-        label: call.get("comment")?,
-    };
-    let is_verbose = call.get_or("verbose", false)?;
-    let paid = wallet.client.send_transaction(&wallet.name, &body).await;
-    let txid = paid.map_err(|it| refusal(INSUFFICIENT_FUNDS, it))?.txid;
-    Ok(if is_verbose {
-        json!({"txid": txid, "fee_reason": rate.reason})
-    } else {
-        json!(txid)
-    })
-}
-
-/// Returns the default funding of a transaction.
-fn funding(
-    call: &Call,
-    transaction: &Transaction,
-    rate: &FeeRate,
-    replaceable: Option<bool>,
-) -> Result<FundTransaction> {
-    let settings = &call.context.wallet_settings;
-    let max_fee = AmountSat::new(settings.max_fee_sat);
-    Ok(FundTransaction {
-        raw: serialize(transaction).into(),
-        fee_rate_sat_vb: rate.sat_vb(),
-        max_fee_sat: max_fee.map_err(|_| WALLET_ERROR.error("-maxtxfee is out of range"))?,
-        fee_from_outputs: Vec::new(),
-        add_inputs: true,
-        replaceable: replaceable.unwrap_or(settings.is_replaceable),
-        unconfirmed: false,
-        min_confirmations: 0,
-        change_script: None,
-        change_position: None,
-    })
-}
-
-/// Reads the parameter `options`, and refuses the members that are not supported.
-fn options<'a>(call: &'a Call, supported: &[&str]) -> Result<Object<'a>> {
-    let options: Object = call.get_or("options", Object::default())?;
-    for (name, value) in options.members() {
-        refuse_if(
-            !supported.contains(&name) && value.kind() != "null",
-            &format!("the option {name}"),
-        )?;
-    }
-    Ok(options)
-}
-
-pub(super) async fn fundrawtransaction(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
-    let (bytes, is_witness) = (
-        parse_hex(&call.get::<String>("hexstring")?),
-        call.get("iswitness")?,
+    let (rate, inputs) = (
+        FeeOptions::from_options(&options)?,
+        call.get_or("inputs", Vec::new())?,
     );
-    let transaction = bytes.and_then(|it| decode_transaction(&it, is_witness));
-    let transaction = transaction.ok_or_else(|| Code::DESERIALIZATION.error("TX decode failed"))?;
-    let options = options(&call, FUND_OPTIONS)?;
-    let flag = |name| options.get::<Option<bool>>(name);
-    refuse_if(flag("lockUnspents")? == Some(true), "lockUnspents")?;
-    check_type(&wallet, options.get("change_type")?).await?;
-    let mut rate = FeeOptions::read(|name| options.get::<Json>(name))?;
-    if let Some(btc_kvb) = options.get::<Option<AmountSat>>("feeRate")?
-        && rate.sat_kvb.replace(btc_kvb.to_sat()).is_some()
-    {
-        let message = "Cannot specify both fee_rate (sat/vB) and feeRate (BTC/kvB)";
-        return Err(Code::INVALID_PARAMETER.error(message));
+    let funded = fund(call, wallet, transaction, &options, rate, Some(inputs)).await?;
+    let mut unsigned = psbt::from_transaction(funded.transaction.clone());
+    wallet.ledger.update_psbt(&mut unsigned);
+    if !has_origins {
+        super::signing::remove_origins(&mut unsigned);
     }
-    let change = options.get::<Option<String>>("changeAddress")?.map(|text| {
-        let message = "Change address must be a valid bitcoin address";
-        parse_address(&text).ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error(message))
-    });
-    let rate = rate.choose(&call, WALLET_ERROR).await?;
-    let body = FundTransaction {
-        fee_from_outputs: options
-            .get::<Option<_>>("subtractFeeFromOutputs")?
-            .unwrap_or_default(),
-        add_inputs: flag("add_inputs")?.unwrap_or(true),
-        unconfirmed: flag("include_unsafe")?.unwrap_or(false),
-        min_confirmations: options.get::<Option<_>>("minconf")?.unwrap_or(0),
-        change_script: change
-            .transpose()?
-            .map(|it| it.script_pubkey().into_bytes().into()),
-        change_position: options.get("changePosition")?,
-        ..funding(&call, &transaction, &rate, flag("replaceable")?)?
-    };
-    let count = u32::try_from(transaction.output.len()).unwrap_or(u32::MAX);
-    if body.change_position.is_some_and(|it| it > count)
-        || body.fee_from_outputs.iter().any(|it| *it >= count)
-    {
-        let message = "changePosition or subtractFeeFromOutputs is out of bounds";
-        return Err(Code::INVALID_PARAMETER.error(message));
-    }
-    let funded = wallet.client.fund_transaction(&wallet.name, &body).await;
-    let funded = funded.map_err(|it| refusal(WALLET_ERROR, it))?;
-    Ok(json!({
-        "hex": funded.raw,
-        "fee": btc(funded.fee_sat.to_sat()),
-        "changepos": funded.change_position.map_or(-1, i64::from),
-    }))
+    Ok(object([
+        summary(&funded),
+        json!({"psbt": psbt::encode(&unsigned)}),
+    ]))
 }
 
-pub(super) async fn bumpfee(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
-    let options = options(&call, BUMP_OPTIONS)?;
-    refuse_if(
-        options.get::<Option<bool>>("replaceable")? == Some(false),
-        "replaceable=false in bumpfee",
-    )?;
-    let known = Known::find(&wallet, call.get("txid")?).await?;
-    let (txid, old_fee) = (known.body.txid, known.fee_sat().unwrap_or(0));
-    if known.body.confirmations != 0 {
-        return Err(WALLET_ERROR
-            .error("Transaction has been mined, or is conflicted with a mined transaction"));
-    }
-    if let Some(later) = known.body.replaced_by {
-        let message = format!(
-            "Cannot bump transaction {txid} which was already bumped by transaction {later}"
-        );
-        return Err(WALLET_ERROR.error(message));
-    }
-    let wanted = FeeOptions::read(|name| options.get::<Json>(name))?;
-    let mut rate = wanted.choose(&call, WALLET_ERROR).await?;
-    let vsize = known.transaction.vsize() as u64;
-    if wanted.sat_kvb.is_none() {
-        let old_rate = u64::try_from(old_fee).unwrap_or(0) * 1000 / vsize;
-        rate.sat_kvb = rate.sat_kvb.max(old_rate + BUMP_SAT_KVB);
-    }
-    if rate.sat_kvb.saturating_mul(vsize) / 1000 > call.context.wallet_settings.max_fee_sat {
-        return Err(WALLET_ERROR
-            .error("Specified or calculated fee is too high (cannot be higher than -maxtxfee)"));
-    }
-    let how = MendPayment {
-        fee_rate_sat_vb: Some(rate.sat_vb()),
-        ..MendPayment::default()
+fn summary(funded: &Funded) -> Value {
+    json!({"fee": signed_btc(funded.fee_sat), "changepos": funded.change_position.map_or(json!(-1), Value::from)})
+}
+
+/// Funds a transaction as its options say. `listed` are its inputs, if the method takes them as a list: they then carry
+/// their weights, and by default none is added to them.
+pub(super) async fn fund(
+    call: &Call,
+    wallet: &mut Wallet,
+    transaction: Transaction,
+    options: &Options<'_>,
+    rate: FeeOptions,
+    listed: Option<Vec<Object<'_>>>,
+) -> Result<Funded> {
+    let locks = options.get_or("lock_unspents|lockUnspents", false)?;
+    let mut funding = read_funding(call, options, transaction.output.len())?;
+    funding.sat_kvb = rate.choose(call, WALLET_ERROR).await?.sat_kvb;
+    funding.adds_inputs =
+        options.get_or("add_inputs", listed.as_ref().is_none_or(Vec::is_empty))?;
+    let weights = match (listed, options.get::<Vec<Object>>("input_weights")?) {
+        (Some(_), Some(_)) => {
+            return Err(invalid(
+                "Input weights should be specified in inputs rather than in options.",
+            ));
+        }
+        (listed, given) => read_weights(&listed.or(given).unwrap_or_default())?,
     };
-    let bumped = wallet
-        .client
-        .mend(&wallet.name, (txid, FeeBumpKind::Bump), &how);
-    let bumped = bumped.await.map_err(|error| match error.code() {
-        Some("later-payments") => {
-            Code::INVALID_PARAMETER.error("Transaction has descendants in the wallet")
+    let solutions =
+        read_solving_data(&Options(options.get_or("solving_data", Object::default())?))?;
+    for input in &transaction.input {
+        let outpoint = input.previous_output;
+        let output = match wallet.ledger.output(outpoint) {
+            Some(output) => output.clone(),
+            None => find_coin(&wallet.node, outpoint)
+                .await?
+                .ok_or_else(|| WALLET_ERROR.error("Unable to find UTXO for external input"))?,
+        };
+        if let Some(&satisfaction) = weights
+            .get(&outpoint)
+            .or(solutions.get(&output.script_pubkey))
+        {
+            funding.described.insert(
+                outpoint,
+                Input {
+                    outpoint,
+                    value_sat: total([&output]),
+                    satisfaction,
+                },
+            );
         }
-        Some("fee-too-low") => {
-            Code::INVALID_PARAMETER.error(format!("Insufficient total fee: {error}"))
+    }
+    let funded = wallet.fund(transaction, &funding)?;
+    if locks {
+        wallet.lock_inputs(&funded.transaction).await?;
+    }
+    Ok(funded)
+}
+
+fn read_funding(call: &Call, options: &Options<'_>, outputs: usize) -> Result<Funding> {
+    if outputs == 0 {
+        return Err(invalid("TX must have at least one output"));
+    }
+    let mut funding = Funding::new(&call.context.wallet_settings, 0);
+    let change_type = options.get::<AddressType>("change_type")?;
+    if let Some(address) = options.get::<String>("change_address|changeAddress")? {
+        if change_type.is_some() {
+            return Err(invalid(
+                "Cannot specify both change address and address type options",
+            ));
         }
-        _ => refusal(WALLET_ERROR, error),
-    })?;
-    Ok(json!({
-        "txid": bumped.txid,
-        "origfee": signed_btc(old_fee),
-        "fee": btc(bumped.fee_sat.to_sat()),
-        "errors": [],
-    }))
+        let message = "Change address must be a valid bitcoin address";
+        funding.change_script =
+            Some(address_script(&address).map_err(|error| error.code.error(message))?);
+    }
+    if let Some(position) = options.get::<i64>("change_position|changePosition")? {
+        let position = usize::try_from(position)
+            .ok()
+            .filter(|position| *position <= outputs);
+        funding.change_position =
+            Some(position.ok_or_else(|| invalid("changePosition out of bounds"))?);
+    }
+    if let Some(weight) = options.get::<u32>("max_tx_weight")? {
+        funding.max_weight = MAX_STANDARD_WEIGHT.min(weight.into());
+    }
+    let payers = options.get_or(
+        "subtract_fee_from_outputs|subtractFeeFromOutputs",
+        Vec::new(),
+    )?;
+    Ok(Funding {
+        change_type: change_type.or(funding.change_type),
+        fee_payers: read_payers(payers, outputs)?,
+        is_replaceable: options.is_replaceable(call)?,
+        includes_unsafe: options.get_or("include_unsafe", false)?,
+        confirmations: options.confirmations()?,
+        ..funding
+    })
+}
+
+fn read_payers(positions: Vec<i64>, outputs: usize) -> Result<BTreeSet<usize>> {
+    let mut payers = BTreeSet::new();
+    for position in positions {
+        let reason = match usize::try_from(position) {
+            Err(_) => "negative position",
+            Ok(index) if index >= outputs => "position too large",
+            Ok(index) if payers.insert(index) => continue,
+            Ok(_) => "duplicated position",
+        };
+        return Err(invalid(format!("Invalid parameter, {reason}: {position}")));
+    }
+    Ok(payers)
+}
+
+fn read_weights(inputs: &[Object<'_>]) -> Result<BTreeMap<OutPoint, Satisfaction>> {
+    let mut weights = BTreeMap::new();
+    for input in inputs {
+        let Some(weight) = input.get::<Option<i64>>("weight")? else {
+            continue;
+        };
+        // A given weight includes the byte that counts the items of the witness.
+        let (least, weight) = (EMPTY_INPUT_WEIGHT + 1, u64::try_from(weight).unwrap_or(0));
+        if !(least..=MAX_STANDARD_WEIGHT).contains(&weight) {
+            return Err(invalid(format!(
+                "Invalid parameter, weight cannot be less than {least} or greater than {MAX_STANDARD_WEIGHT}"
+            )));
+        }
+        weights.insert(
+            outpoint(input)?,
+            Satisfaction {
+                weight: weight - least,
+                is_segwit: true,
+            },
+        );
+    }
+    Ok(weights)
+}
+
+/// Returns the scripts that `solving_data` describes. Of its `scripts` only multisig adds to what `pubkeys` tell.
+fn read_solving_data(data: &Options<'_>) -> Result<BTreeMap<ScriptBuf, Satisfaction>> {
+    let mut texts: Vec<String> = data.get_or("descriptors", Vec::new())?;
+    let keys: Vec<String> = data.get_or("pubkeys", Vec::new())?;
+    let scripts: Vec<ScriptBuf> = data.get_or("scripts", Vec::new())?;
+    if texts.len() + keys.len() + scripts.len() > MAX_SOLVING_DATA {
+        return Err(invalid(format!(
+            "solving_data has more than {MAX_SOLVING_DATA} items"
+        )));
+    }
+    texts.extend(keys.iter().map(|key| format!("combo({key})")));
+    for (_, inner) in scripts.iter().filter_map(|script| multisig(script)) {
+        let wrapped = [
+            format!("sh({inner})"),
+            format!("wsh({inner})"),
+            format!("sh(wsh({inner}))"),
+        ];
+        texts.extend(
+            wrapped
+                .into_iter()
+                .filter(|text| Descriptor::parse(text).is_ok()),
+        );
+    }
+    let mut solutions = BTreeMap::new();
+    for text in texts {
+        for derived in Descriptor::parse(&text)?.derive(0)? {
+            solutions.extend(Satisfaction::estimate(&derived).map(|size| (derived.script, size)));
+        }
+    }
+    Ok(solutions)
 }

@@ -1,217 +1,226 @@
 //! A wallet's transactions, with one entry for each output that it sent or received.
 
-use bitcoin::Transaction;
+use bitcoin::Block;
 use serde_json::{Value, json};
-use synod_api::wallet::raw::WalletTransaction;
-use synod_api::{HashHex, NodeClient};
+use synod_api::HashHex;
 
-use super::addresses::{Keychains, address_of, label_of};
+use super::addresses::{check_label, encode_address};
 use super::balances::last_processed_block;
-use super::{MAX_PAGES, PAGE, Wallet, object};
-use crate::amount::{btc, signed_btc};
+use super::coins::total;
+use super::entry::Entry;
+use super::ledger::{Ledger, Record};
+use super::scan::active_hash;
+use super::{Wallet, invalid, object, typed_hash};
+use crate::amount::signed_btc;
 use crate::call::Call;
 use crate::error::{Code, Found as _, Result};
-use crate::render::{self, decode};
+use crate::render::{self, decode, encode_transaction};
 
-/// A transaction of the wallet.
-pub(super) struct Known {
-    pub(super) body: WalletTransaction,
-    pub(super) transaction: Transaction,
+/// Which outputs are listed.
+#[derive(Default)]
+struct Filter {
+    /// Only those that were received under this label.
+    label: Option<String>,
+    includes_change: bool,
 }
 
-impl Known {
-    pub(super) async fn find(wallet: &Wallet<'_>, txid: HashHex) -> Result<Self> {
-        let body = wallet
-            .client
-            .transaction(&wallet.name, txid)
-            .await
-            .found()?;
-        let unknown = || Code::INVALID_ADDRESS_OR_KEY.error("Invalid or non-wallet transaction id");
-        Self::new(body.ok_or_else(unknown)?)
-    }
-
-    fn new(body: WalletTransaction) -> Result<Self> {
-        let transaction = decode(body.raw.as_bytes())?;
-        Ok(Self { body, transaction })
-    }
-
-    /// Returns what the wallet's inputs exceed the outputs by, as Core does; `None` if it has no inputs.
-    pub(super) fn fee_sat(&self) -> Option<i64> {
-        let paid: u64 = self
-            .transaction
-            .output
-            .iter()
-            .map(|it| it.value.to_sat())
-            .sum();
-        let sent = self.body.sent_sat.to_sat();
-        (sent > 0).then(|| sent.cast_signed() - paid.cast_signed())
-    }
-
-    /// Lists the sent outputs and then the received ones. Change is neither.
-    fn details(&self, keychains: &Keychains) -> Vec<Value> {
-        let (mut sent, mut received) = (Vec::new(), Vec::new());
-        let (body, fee) = (&self.body, self.fee_sat());
-        for (vout, (output, known)) in self
-            .transaction
-            .output
-            .iter()
-            .zip(&body.outputs)
-            .enumerate()
+/// Lists the sent outputs and then the received ones.
+fn details(wallet: &Wallet, record: &Record, filter: &Filter) -> Vec<Value> {
+    let (mut sent, mut received) = (Vec::new(), Vec::new());
+    let (ledger, fee) = (&wallet.ledger, wallet.ledger.fee(&record.transaction));
+    for (vout, output) in record.transaction.output.iter().enumerate() {
+        let (script, value) = (&output.script_pubkey, total([output]));
+        if fee.is_some() && !filter.includes_change && wallet.is_change(script) {
+            continue;
+        }
+        let label = wallet.label(script);
+        let common = json!({
+            "address": encode_address(script),
+            "label": label,
+            "vout": vout,
+            "abandoned": record.is_abandoned && record.conflict.is_none(),
+        });
+        if let Some(fee) = fee.filter(|_| filter.label.is_none()) {
+            let own =
+                json!({"category": "send", "amount": signed_btc(-value), "fee": signed_btc(-fee)});
+            sent.push(object([common.clone(), own]));
+        }
+        if ledger.keychains.contains(script)
+            && filter
+                .label
+                .as_deref()
+                .is_none_or(|wanted| wanted == label.unwrap_or_default())
         {
-            let label = known.key.map_or(known.label.clone(), |key| {
-                label_of(key, known.label.clone())
-            });
-            if fee.is_some() && known.key.is_some() && label.is_none() {
-                continue;
-            }
-            let common = json!({
-                "address": address_of(&output.script_pubkey),
-                "label": label,
-                "vout": vout,
-                // The wallet has released the inputs of such a transaction.
-                "abandoned": !body.active && body.conflicts.is_empty(),
-            });
-            let value = output.value.to_sat();
-            sent.extend(fee.map(|fee| {
-                let amount = signed_btc(-value.cast_signed());
-                object([
-                    common.clone(),
-                    json!({"category": "send", "amount": amount, "fee": signed_btc(-fee)}),
-                ])
-            }));
-            received.extend(known.key.map(|key| {
-                let parents = [keychains.parent(key)];
-                object([common, json!({"category": self.category(), "amount": btc(value), "parent_descs": parents})])
-            }));
-        }
-        sent.extend(received);
-        sent
-    }
-
-    fn category(&self) -> &'static str {
-        match self.transaction.is_coinbase() {
-            false => "receive",
-            true if self.body.confirmations < 1 => "orphan",
-            true if self.body.immature => "immature",
-            true => "generate",
+            let parents = ledger.keychains.parent_texts(script);
+            let own = json!({"category": category(ledger, record), "amount": signed_btc(value), "parent_descs": parents});
+            received.push(object([common, own]));
         }
     }
+    sent.extend(received);
+    sent
+}
 
-    /// Returns the fields that all entries of the transaction share.
-    async fn summary(&self, node: &NodeClient) -> Result<Value> {
-        let body = &self.body;
-        let is_confirmed = body.confirmations > 0;
-        let block = if is_confirmed {
-            node.transaction(body.txid)
-                .await
-                .found()?
-                .and_then(|it| it.block)
-        } else {
-            None
-        };
-        let block = block.map(|it| {
-            json!({"blockhash": it.hash, "blockheight": it.height, "blockindex": it.position, "blocktime": it.time})
-        });
-        let rest = json!({
-            "confirmations": body.confirmations,
-            "generated": self.transaction.is_coinbase().then_some(true),
-            "trusted": (!is_confirmed).then_some(body.trusted),
-            "txid": body.txid,
-            "wtxid": self.transaction.compute_wtxid().to_string(),
-            "walletconflicts": body.conflicts,
-            "mempoolconflicts": body.mempool_conflicts,
-            "replaces_txid": body.replaces,
-            "replaced_by_txid": body.replaced_by,
-            "time": body.time,
-            "timereceived": body.time,
-            "bip125-replaceable": self.replaceable(node).await?,
-            "comment": body.label,
-        });
-        Ok(object([block.unwrap_or_default(), rest]))
-    }
-
-    /// Returns whether the transaction or an unconfirmed ancestor signals replaceability (BIP125).
-    async fn replaceable(&self, node: &NodeClient) -> Result<&'static str> {
-        if self.body.confirmations > 0 {
-            return Ok("no");
-        }
-        if self.transaction.is_explicitly_rbf() {
-            return Ok("yes");
-        }
-        let found = node.look_up_entries(&[self.body.txid]).await?.entries.pop();
-        Ok(found.map_or(
-            "unknown",
-            |it| if it.signals_replacement { "yes" } else { "no" },
-        ))
+fn category(ledger: &Ledger, record: &Record) -> &'static str {
+    match record.transaction.is_coinbase() {
+        false => "receive",
+        true if record.confirmed.is_none() => "orphan",
+        true if ledger.is_immature(record) => "immature",
+        true => "generate",
     }
 }
 
-pub(super) async fn gettransaction(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
-    let known = Known::find(&wallet, call.get("txid")?).await?;
-    let state = wallet.client.outputs(&wallet.name, 1, None).await?.state;
-    let outputs = known.transaction.output.iter().zip(&known.body.outputs);
-    let credited = outputs.filter(|(_, it)| it.key.is_some() && !known.body.immature);
-    let credit: u64 = credited.map(|(output, _)| output.value.to_sat()).sum();
-    let net = credit.cast_signed() - known.body.sent_sat.to_sat().cast_signed();
-    let fee = known.fee_sat();
-    let is_verbose = call.get_or("verbose", false)?;
-    let own = json!({
-        "amount": signed_btc(net + fee.unwrap_or(0)),
-        "fee": fee.map(|it| signed_btc(-it)),
-        "details": known.details(&Keychains::of(&wallet).await?),
-        "hex": known.body.raw,
-        "decoded": is_verbose.then(|| render::transaction(&known.transaction, &[])),
-        "lastprocessedblock": last_processed_block(&state),
-    });
-    Ok(object([known.summary(&call.context.node).await?, own]))
-}
-
-pub(super) async fn listtransactions(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
-    let label = call.get::<Option<String>>("label")?.filter(|it| it != "*");
-    if label.as_deref() == Some("") {
-        let message = "Label argument must be a valid label name or \"*\".";
-        return Err(Code::INVALID_PARAMETER.error(message));
-    }
-    let number = |name, default: i64, negative| {
-        usize::try_from(call.get_or(name, default)?)
-            .map_err(|_| Code::INVALID_PARAMETER.error(negative))
+/// Returns the fields that all entries of a transaction share.
+fn summary(wallet: &Wallet, record: &Record) -> Value {
+    let (ledger, transaction) = (&wallet.ledger, &record.transaction);
+    let state = match record.confirmed {
+        Some((block, position)) => {
+            json!({"blockhash": block.hash, "blockheight": block.height, "blockindex": position, "blocktime": block.time})
+        }
+        None => json!({"trusted": ledger.is_trusted(record)}),
     };
-    let count = number("count", 10, "Negative count")?;
-    let mut skip = number("skip", 0, "Negative from")?;
-    // Without a label nearly every transaction has an entry.
-    let wanted = u32::try_from(count.saturating_add(skip))
-        .ok()
-        .filter(|_| label.is_none());
-    let limit = wanted.unwrap_or(PAGE).clamp(1, PAGE);
-    let keychains = Keychains::of(&wallet).await?;
-    let (mut entries, mut cursor) = (Vec::new(), None);
-    for _ in 0..MAX_PAGES {
-        let page = wallet
-            .client
-            .transactions(&wallet.name, limit, cursor.as_deref());
-        let page = page.await?;
-        for body in page.items {
-            let known = Known::new(body)?;
-            let mut details = known.details(&keychains);
-            details.retain(|it| {
-                label
-                    .as_ref()
-                    .is_none_or(|label| it["category"] != "send" && it["label"] == *label)
-            });
-            skip -= details.drain(..skip.min(details.len())).count();
-            details.truncate(count - entries.len());
-            if !details.is_empty() {
-                let summary = known.summary(&call.context.node).await?;
-                entries.extend(details.into_iter().map(|it| object([it, summary.clone()])));
+    let replaceable = match ledger.mempool.get(&record.txid) {
+        _ if record.confirmed.is_some() => "no",
+        _ if transaction.is_explicitly_rbf() => "yes",
+        Some(found) if found.signals_replacement => "yes",
+        Some(_) => "no",
+        None => "unknown",
+    };
+    let rest = json!({
+        "confirmations": ledger.confirmations(record),
+        "generated": transaction.is_coinbase().then_some(true),
+        "txid": record.txid,
+        "wtxid": transaction.compute_wtxid(),
+        "walletconflicts": ledger.direct_conflicts(transaction),
+        "mempoolconflicts": ledger.mempool_conflicts.get(&record.txid).cloned().unwrap_or_default(),
+        "replaces_txid": record.note.replaces,
+        "replaced_by_txid": record.replaced_by,
+        "time": record.time,
+        "timereceived": record.received,
+        "bip125-replaceable": replaceable,
+        "comment": wallet.shared.labels.get(&record.txid.to_string()).or(record.note.comment.as_ref()),
+        "to": record.note.to,
+    });
+    object([state, rest])
+}
+
+fn entries(wallet: &Wallet, record: &Record, filter: &Filter) -> Vec<Value> {
+    let summary = summary(wallet, record);
+    details(wallet, record, filter)
+        .into_iter()
+        .map(|detail| object([detail, summary.clone()]))
+        .collect()
+}
+
+pub(super) async fn gettransaction(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let ledger = &wallet.ledger;
+    let record = ledger.find(typed_hash(call.get("txid")?))?;
+    let (transaction, is_verbose) = (&record.transaction, call.get_or("verbose", false)?);
+    let credited = transaction.output.iter().filter(|output| {
+        ledger.keychains.contains(&output.script_pubkey) && !ledger.is_immature(record)
+    });
+    let fee = ledger.fee(transaction);
+    let own = json!({
+        "amount": signed_btc(total(credited) - fee.map_or(0, |_| total(&transaction.output))),
+        "fee": fee.map(|fee| signed_btc(-fee)),
+        "details": details(wallet, record, &Filter::default()),
+        "hex": const_hex::encode(encode_transaction(transaction)),
+        "decoded": is_verbose.then(|| render::transaction(transaction, &[])),
+        "lastprocessedblock": last_processed_block(ledger),
+    });
+    Ok(object([summary(wallet, record), own]))
+}
+
+pub(super) async fn listtransactions(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let label = call
+        .get::<Option<String>>("label")?
+        .filter(|label| label != "*");
+    if label.as_deref() == Some("") {
+        return Err(invalid(
+            "Label argument must be a valid label name or \"*\".",
+        ));
+    }
+    let count =
+        usize::try_from(call.get_or("count", 10_i64)?).map_err(|_| invalid("Negative count"))?;
+    let skip =
+        usize::try_from(call.get_or("skip", 0_i64)?).map_err(|_| invalid("Negative from"))?;
+    let filter = Filter {
+        label,
+        includes_change: false,
+    };
+    let newest = wallet
+        .ledger
+        .records
+        .iter()
+        .rev()
+        .flat_map(|record| entries(wallet, record, &filter));
+    let mut listed: Vec<Value> = newest.skip(skip).take(count).collect();
+    listed.reverse();
+    Ok(listed.into())
+}
+
+pub(super) async fn listsinceblock(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let (ledger, target) = (&wallet.ledger, call.get_or("target_confirmations", 1_i64)?);
+    if target < 1 {
+        return Err(invalid("Invalid parameter"));
+    }
+    let filter = Filter {
+        label: check_label(call.get("label")?)?,
+        includes_change: call.get_or("include_change", false)?,
+    };
+    let (fork, removed) = if call.get_or("blockhash", String::new())?.is_empty() {
+        (0, Vec::new())
+    } else {
+        find_fork(wallet, call.get("blockhash")?, &filter).await?
+    };
+    let last = match u32::try_from(i64::from(ledger.height) + 1 - target).unwrap_or(0) {
+        height if height == ledger.height => ledger.tip,
+        height => active_hash(&wallet.node, height).await?,
+    };
+    let depth = i64::from(ledger.height.saturating_sub(fork));
+    let records = ledger
+        .records
+        .iter()
+        .filter(|record| ledger.confirmations(record).abs() <= depth);
+    Ok(object([json!({
+        "transactions": records.flat_map(|record| entries(wallet, record, &filter)).collect::<Value>(),
+        "removed": call.get_or("include_removed", true)?.then_some(removed),
+        "lastblock": last,
+    })]))
+}
+
+/// Returns the height at which a block's branch joins the active chain, and the wallet's entries in the blocks above that.
+async fn find_fork(wallet: &Wallet, hash: HashHex, filter: &Filter) -> Result<(u32, Vec<Value>)> {
+    let unknown = || Code::INVALID_ADDRESS_OR_KEY.error("Block not found");
+    let mut header = wallet
+        .node
+        .block(hash)
+        .await
+        .found()?
+        .ok_or_else(unknown)?
+        .header;
+    let mut removed = Vec::new();
+    while header.confirmations == 0 {
+        for transaction in decode::<Block>(&wallet.node.block_raw(header.hash).await?)?.txdata {
+            if let Some(record) = wallet.ledger.get(transaction.compute_txid()) {
+                removed.extend(entries(wallet, record, filter));
             }
         }
-        cursor = page.next_cursor;
-        if cursor.is_none() || entries.len() == count {
-            break;
-        }
+        header = wallet.node.block(header.previous_block_hash).await?.header;
     }
-    entries.reverse();
-    Ok(entries.into())
+    Ok((header.height, removed))
+}
+
+pub(super) async fn abandontransaction(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let ledger = &mut wallet.ledger;
+    let record = ledger.find(typed_hash(call.get("txid")?))?;
+    if ledger.confirmations(record) != 0 || ledger.mempool.contains_key(&record.txid) {
+        return Err(Code::INVALID_ADDRESS_OR_KEY.error("Transaction not eligible for abandonment"));
+    }
+    for txid in ledger.with_descendants([record.txid]) {
+        ledger.record(Entry::Abandoned {
+            txid,
+            abandoned: true,
+        })?;
+    }
+    Ok(Value::Null)
 }

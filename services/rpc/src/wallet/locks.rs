@@ -1,72 +1,75 @@
-//! Locked coins, which are the wallet service's frozen ones.
+//! Locked coins. Those of the account are the wallet service's frozen ones.
 
+use bitcoin::{OutPoint, Transaction};
 use serde_json::{Value, json};
-use synod_api::HashHex;
-use synod_api::wallet::raw::WalletOutput;
 
-use super::balances::Outputs;
-use super::{WALLET_ERROR, Wallet, refusal};
+use super::entry::Entry;
+use super::options::outpoint;
+use super::{Wallet, invalid, refusal};
 use crate::call::Call;
-use crate::error::{Code, Found as _, Result, RpcError};
+use crate::error::Result;
 use crate::json::Object;
 
-/// The most coins that the wallet service takes in one request.
-const COINS_PER_REQUEST: usize = 1000;
+impl Wallet {
+    /// Locks or unlocks those of the outputs that the wallet could select.
+    async fn set_locked(&mut self, mut coins: Vec<OutPoint>, locked: bool) -> Result<()> {
+        coins
+            .retain(|coin| self.ledger.own_output(*coin).is_some() && !self.ledger.is_spent(*coin));
+        let (shared, others): (Vec<_>, Vec<_>) = coins
+            .into_iter()
+            .partition(|coin| self.is_account_coin(*coin));
+        self.set_frozen(&shared, locked).await.map_err(refusal)?;
+        others
+            .into_iter()
+            .try_for_each(|coin| self.ledger.record(Entry::Lock { coin, locked }))
+    }
 
-fn invalid(reason: &str) -> RpcError {
-    Code::INVALID_PARAMETER.error(format!("Invalid parameter, {reason}"))
+    pub(super) async fn lock_inputs(&mut self, transaction: &Transaction) -> Result<()> {
+        let coins = transaction
+            .input
+            .iter()
+            .map(|input| input.previous_output)
+            .collect();
+        self.set_locked(coins, true).await
+    }
 }
 
-fn outpoint(coin: &WalletOutput) -> String {
-    format!("{}:{}", coin.txid, coin.vout)
-}
-
-pub(super) async fn lockunspent(call: Call) -> Result<Value> {
-    let wallet = Wallet::of(&call).await?;
+pub(super) async fn lockunspent(call: &Call, wallet: &mut Wallet) -> Result<Value> {
     let unlocks: bool = call.get("unlock")?;
     let is_persistent = call.get_or("persistent", false)?;
-    let named: Option<Vec<Object>> = call.get("transactions")?;
-    let coins = Outputs::of(&wallet).await?.items;
-    let mut chosen = Vec::new();
-    if named.is_none() && unlocks {
-        chosen.extend(coins.iter().filter(|it| it.locked).map(outpoint));
+    let (ledger, locked) = (&wallet.ledger, wallet.locked_coins());
+    let coins: Vec<OutPoint> = match call.get::<Option<Vec<Object>>>("transactions")? {
+        Some(named) => named.iter().map(outpoint).collect::<Result<_>>()?,
+        None => locked
+            .iter()
+            .copied()
+            .filter(|coin| unlocks && ledger.output(*coin).is_some())
+            .collect(),
+    };
+    for coin in &coins {
+        let reason = if ledger.get(coin.txid).is_none() {
+            "unknown transaction"
+        } else if ledger.output(*coin).is_none() {
+            "vout index out of bounds"
+        } else if ledger.is_spent(*coin) {
+            "expected unspent output"
+        } else if unlocks && !locked.contains(coin) && ledger.own_output(*coin).is_some() {
+            "expected locked output"
+        } else if !unlocks && locked.contains(coin) && !is_persistent {
+            "output already locked"
+        } else {
+            continue;
+        };
+        return Err(invalid(format!("Invalid parameter, {reason}")));
     }
-    for item in named.unwrap_or_default() {
-        let (txid, vout): (HashHex, u32) = (item.get("txid")?, item.get("vout")?);
-        match coins.iter().find(|it| (it.txid, it.vout) == (txid, vout)) {
-            None => check_foreign(&wallet, txid, vout).await?,
-            Some(coin) if unlocks && !coin.locked => return Err(invalid("expected locked output")),
-            Some(coin) if !unlocks && coin.locked && !is_persistent => {
-                return Err(invalid("output already locked"));
-            }
-            Some(coin) => chosen.push(outpoint(coin)),
-        }
-    }
-    for some in chosen.chunks(COINS_PER_REQUEST) {
-        let frozen = wallet.client.set_frozen(&wallet.name, some, !unlocks).await;
-        frozen.map_err(|error| refusal(WALLET_ERROR, error))?;
-    }
+    wallet.set_locked(coins, !unlocks).await?;
     Ok(true.into())
 }
 
-/// Core also accepts an output that one of the wallet's transactions pays to someone else. It needs no lock.
-async fn check_foreign(wallet: &Wallet<'_>, txid: HashHex, vout: u32) -> Result<()> {
-    let found = wallet
-        .client
-        .transaction(&wallet.name, txid)
-        .await
-        .found()?;
-    let transaction = found.ok_or_else(|| invalid("unknown transaction"))?;
-    match transaction.outputs.get(vout as usize) {
-        None => Err(invalid("vout index out of bounds")),
-        Some(output) if output.key.is_some() => Err(invalid("expected unspent output")),
-        Some(_) => Ok(()),
-    }
-}
-
-pub(super) async fn listlockunspent(call: Call) -> Result<Value> {
-    let coins = Outputs::of(&Wallet::of(&call).await?).await?.items;
-    let locked = coins.iter().filter(|it| it.locked);
-    let listed = locked.map(|it| json!({"txid": it.txid, "vout": it.vout}));
-    Ok(listed.collect())
+pub(super) async fn listlockunspent(_: &Call, wallet: &mut Wallet) -> Result<Value> {
+    Ok(wallet
+        .locked_coins()
+        .iter()
+        .map(|coin| json!({"txid": coin.txid, "vout": coin.vout}))
+        .collect())
 }

@@ -1,52 +1,82 @@
 //! Creating, loading, unloading and listing wallets.
 
 use serde_json::{Value, json};
+use synod_api::wallet::journal::BLANK;
 use synod_api::wallet::raw::SelectTestWallet;
 
+use super::entry::Flags;
 use super::{
-    WALLET_ALREADY_LOADED, WALLET_ERROR, WALLET_NOT_FOUND, client, directory, not_loaded, refusal,
-    refuse_if,
+    WALLET_ALREADY_LOADED, WALLET_ERROR, WALLET_NOT_FOUND, Wallet, client, directory, invalid,
+    not_loaded, refusal, update_wallets,
 };
 use crate::call::Call;
 use crate::error::{Code, Result};
 
 pub(super) async fn createwallet(call: Call) -> Result<Value> {
-    for option in [
-        "disable_private_keys",
-        "blank",
-        "avoid_reuse",
-        "external_signer",
-    ] {
-        refuse_if(call.get_or(option, false)?, option)?;
-    }
-    refuse_if(!call.get_or("descriptors", true)?, "descriptors=false")?;
-    let passphrase: String = call.get_or("passphrase", String::new())?;
-    refuse_if(!passphrase.is_empty(), "a passphrase")?;
-    let wallet = SelectTestWallet {
-        kind: Some(call.context.wallet_settings.address_type.kind().to_owned()),
+    let flags = read_flags(&call)?;
+    let kind = if flags.has_account {
+        call.context.wallet_settings.address_type.kind()
+    } else {
+        BLANK
+    };
+    let request = SelectTestWallet {
+        kind: Some(kind.to_owned()),
         ..select(&call, call.get("wallet_name")?, true)?
     };
-    match client(&call).create_test_wallet(&wallet).await {
-        Ok(created) => Ok(json!({"name": created.alias})),
-        Err(error) if error.code() == Some("wallet-exists") => Err(WALLET_ERROR.error(format!(
+    let mut open = call.context.open_wallets.lock().await;
+    open.catch_up(&call.context.node).await?;
+    let created = client(&call).create_test_wallet(&request).await.map_err(|error| match error.code() {
+        Some("wallet-exists") => WALLET_ERROR.error(format!(
             "Wallet file verification failed. Failed to create database path '{}'. Database already exists.",
-            wallet.alias
-        ))),
-        Err(error) => Err(refusal(WALLET_ERROR, error)),
+            request.alias
+        )),
+        _ => refusal(error),
+    })?;
+    let mut wallet = Wallet::new(&call.context.node, client(&call), &created);
+    wallet.create(flags).await?;
+    open.by_name.insert(created.name, wallet);
+    Ok(json!({"name": created.alias}))
+}
+
+fn read_flags(call: &Call) -> Result<Flags> {
+    for (is_set, option) in [
+        (call.get_or("avoid_reuse", false)?, "avoid_reuse"),
+        (call.get_or("external_signer", false)?, "external_signer"),
+        (!call.get_or("descriptors", true)?, "descriptors=false"),
+        (
+            !call.get_or("passphrase", String::new())?.is_empty(),
+            "a passphrase",
+        ),
+    ] {
+        if is_set {
+            return Err(invalid(format!("Synod's wallet does not support {option}")));
+        }
     }
+    let (watch_only, blank) = (
+        call.get_or("disable_private_keys", false)?,
+        call.get_or("blank", false)?,
+    );
+    Ok(Flags {
+        watch_only,
+        blank,
+        has_account: !watch_only && !blank,
+    })
 }
 
 pub(super) async fn loadwallet(call: Call) -> Result<Value> {
     let wallet = select(&call, call.get("filename")?, true)?;
+    let mut open = call.context.open_wallets.lock().await;
     let loaded = client(&call).set_test_wallet_loaded(&wallet, true).await;
     let alias = wallet.alias;
-    loaded.map_err(|error| match error.code() {
+    let listed = loaded.map_err(|error| match error.code() {
         Some("wallet-loaded") => WALLET_ALREADY_LOADED.error(format!("Wallet \"{alias}\" is already loaded.")),
         Some("wallet-not-found") => WALLET_NOT_FOUND.error(format!(
             "Wallet file verification failed. Failed to load database path '{alias}'. Path does not exist."
         )),
-        _ => refusal(WALLET_ERROR, error),
+        _ => refusal(error),
     })?;
+    open.open(&call.context.node, client(&call), &listed)
+        .await?;
     Ok(json!({"name": alias}))
 }
 
@@ -63,11 +93,14 @@ pub(super) async fn unloadwallet(call: Call) -> Result<Value> {
         _ => call.get("wallet_name")?,
     };
     let wallet = select(&call, alias, false)?;
+    update_wallets(&call.context).await;
+    let mut open = call.context.open_wallets.lock().await;
     let unloaded = client(&call).set_test_wallet_loaded(&wallet, false).await;
-    unloaded.map_err(|error| match error.code() {
+    let listed = unloaded.map_err(|error| match error.code() {
         Some("wallet-not-loaded" | "wallet-not-found") => not_loaded(),
-        _ => refusal(WALLET_ERROR, error),
+        _ => refusal(error),
     })?;
+    open.by_name.remove(&listed.name);
     Ok(json!({}))
 }
 

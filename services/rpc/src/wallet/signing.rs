@@ -1,124 +1,181 @@
-//! `signrawtransactionwithwallet`.
+//! Updating and signing PSBTs, and signing raw transactions and messages.
 
-use bitcoin::consensus::serialize;
-use bitcoin::hashes::Hash as _;
-use bitcoin::{Amount, OutPoint, ScriptBuf, Transaction, TxIn, TxOut, Txid};
+use std::collections::BTreeSet;
+
+use bitcoin::bip32::ChildNumber;
+use bitcoin::{PrivateKey, Psbt, Transaction};
 use serde_json::{Value, json};
-use synod_api::wallet::raw::SignTransaction;
-use synod_api::{AmountSat, HashHex, NodeClient};
 
-use super::{WALLET_ERROR, Wallet, object, refusal};
-use crate::call::Call;
-use crate::error::{Code, Found as _, Result};
-use crate::json::Object;
-use crate::render::{decode, hash_hex};
+use super::ledger::Ledger;
+use super::{WALLET_ERROR, Wallet, object};
+use crate::call::{Call, blocking};
+use crate::error::{Code, Result};
+use crate::json::parse_address;
+use crate::methods::sign_message;
+use crate::psbt;
+use crate::render::encode_transaction;
+use crate::signing::{RawSigning, sighash_type};
 
-pub(super) async fn signrawtransactionwithwallet(call: Call) -> Result<Value> {
-    let (wallet, node) = (Wallet::of(&call).await?, &call.context.node);
-    let transaction: Transaction = call.get("hexstring")?;
-    let sighash_type = sighash_type(call.get("sighashtype")?)?;
-    let given: Vec<Object> = call.get_or("prevtxs", Vec::new())?;
-    let given = given
-        .iter()
-        .map(previous_output)
-        .collect::<Result<Vec<_>>>()?;
-    let mut prevouts = Vec::new();
-    for input in &transaction.input {
-        let given = given.iter().find(|(it, _)| *it == input.previous_output);
-        prevouts.push(match given.and_then(|(_, output)| output.clone()) {
-            Some(output) => Some(output),
-            None => look_up(node, input.previous_output).await?,
-        });
-    }
-    let body = SignTransaction {
-        raw: serialize(&transaction).into(),
-        prevouts: prevouts
-            .iter()
-            .map(|it| Some(serialize(it.as_ref()?).into()))
-            .collect(),
-        sighash_type,
-    };
-    let signed = wallet.client.sign_transaction(&wallet.name, &body).await;
-    let signed = signed.map_err(|it| refusal(WALLET_ERROR, it))?;
-    let transaction: Transaction = decode(signed.raw.as_bytes())?;
-    let mut others: Vec<_> = (0..).zip(transaction.input.iter().zip(&prevouts)).collect();
-    others.retain(|(index, _)| !signed.signed_inputs.contains(index));
-    // Only the node runs the scripts of the other inputs.
-    let test = if others.is_empty() {
-        None
-    } else {
-        Some(node.test_transaction(signed.raw.0.clone()).await?)
-    };
-    let error = |(_, (input, prevout)): (u32, (&TxIn, &Option<TxOut>))| {
-        let test = test.as_ref().filter(|it| !it.allowed)?;
-        let reason = match prevout {
-            None => "Input not found or already spent",
-            Some(_) if input.script_sig.is_empty() && input.witness.is_empty() => {
-                "Unable to sign input, missing key"
+/// The most derivation indexes of one PSBT at which keys for the scripts of other wallets are tried.
+const MAX_COSIGNING_INDEXES: usize = 2000;
+
+impl Ledger {
+    /// Adds what the wallet knows about the inputs and outputs, and returns the keys of its inputs.
+    pub(super) fn update_psbt(&self, target: &mut Psbt) -> Vec<PrivateKey> {
+        let mut keys = Vec::new();
+        for index in 0..target.inputs.len() {
+            if psbt::is_final(&target.inputs[index]) {
+                continue;
             }
-            Some(_) => test.script_error.as_deref()?,
-        };
-        Some(failure(input, reason))
-    };
-    let errors: Vec<Value> = others.into_iter().filter_map(error).collect();
-    Ok(object([json!({
-        "hex": signed.raw,
-        "complete": errors.is_empty(),
-        "errors": (!errors.is_empty()).then_some(errors),
-    })]))
-}
+            let outpoint = target.unsigned_tx.input[index].previous_output;
+            let spent = self.output(outpoint).or(psbt::prevout(target, index));
+            if let Some(derived) =
+                spent.and_then(|output| self.keychains.solve(&output.script_pubkey))
+            {
+                derived.update_input(&mut target.inputs[index]);
+                keys.extend(derived.keys);
+            }
+            if let Some(previous) = self.get(outpoint.txid) {
+                psbt::set_previous(target, index, previous.transaction.clone());
+            }
+        }
+        for (output, paid) in target.outputs.iter_mut().zip(&target.unsigned_tx.output) {
+            if let Some(derived) = self.keychains.solve(&paid.script_pubkey) {
+                derived.update_output(output);
+            }
+        }
+        keys
+    }
 
-fn failure(input: &TxIn, reason: &str) -> Value {
-    json!({
-        "txid": input.previous_output.txid.to_string(),
-        "vout": input.previous_output.vout,
-        "witness": input.witness.iter().map(const_hex::encode).collect::<Value>(),
-        "scriptSig": input.script_sig.to_hex_string(),
-        "sequence": input.sequence.0,
-        "error": reason,
-    })
-}
+    /// Returns the wallet's keys at the indexes that the inputs name, so that it signs for a multisig wallet that has its keys.
+    fn cosigning_keys(&self, target: &Psbt) -> Vec<PrivateKey> {
+        let mut indexes = BTreeSet::from([0]);
+        for input in &target.inputs {
+            let taproot = input.tap_key_origins.values().map(|(_, origin)| origin);
+            for (_, path) in input.bip32_derivation.values().chain(taproot) {
+                if let Some(ChildNumber::Normal { index } | ChildNumber::Hardened { index }) =
+                    path.into_iter().next_back()
+                {
+                    indexes.insert(*index);
+                }
+            }
+        }
+        let mut keys = Vec::new();
+        let descriptors = self
+            .keychains
+            .all
+            .iter()
+            .map(|keychain| &keychain.descriptor);
+        for descriptor in descriptors.filter(|descriptor| descriptor.has_private_keys()) {
+            let count = if descriptor.is_ranged() {
+                MAX_COSIGNING_INDEXES
+            } else {
+                1
+            };
+            let scripts = indexes
+                .iter()
+                .take(count)
+                .filter_map(|index| descriptor.derive(*index).ok()?.pop());
+            keys.extend(scripts.flat_map(|derived| derived.keys));
+        }
+        keys
+    }
 
-fn sighash_type(name: Option<String>) -> Result<Option<u8>> {
-    let Some(name) = name.filter(|it| it != "DEFAULT") else {
-        return Ok(None);
-    };
-    let (base, flag) = name
-        .strip_suffix("|ANYONECANPAY")
-        .map_or((name.as_str(), 0), |it| (it, 0x80));
-    match base {
-        "ALL" => Ok(Some(1 | flag)),
-        "NONE" => Ok(Some(2 | flag)),
-        "SINGLE" => Ok(Some(3 | flag)),
-        _ => {
-            Err(Code::INVALID_PARAMETER
-                .error(format!("'{name}' is not a valid sighash parameter.")))
+    /// Signs and finalizes what it can, and returns whether that is all.
+    pub(super) fn sign(&self, transaction: Transaction) -> Result<(Psbt, bool)> {
+        let mut signed = psbt::from_transaction(transaction);
+        let keys = self.update_psbt(&mut signed);
+        psbt::sign(&mut signed, &keys, None)?;
+        let is_complete = psbt::finalize(&mut signed);
+        Ok((signed, is_complete))
+    }
+
+    pub(super) fn sign_fully(&self, transaction: Transaction) -> Result<Transaction> {
+        match self.sign(transaction)? {
+            (signed, true) => Ok(signed.extract_tx_unchecked_fee_rate()),
+            _ => Err(WALLET_ERROR.error("Signing transaction failed")),
         }
     }
 }
 
-/// Reads an element of `prevtxs`; the output is `None` where a signature would need the missing amount.
-fn previous_output(given: &Object<'_>) -> Result<(OutPoint, Option<TxOut>)> {
-    let txid = Txid::from_byte_array(given.get::<HashHex>("txid")?.to_internal());
-    let script_pubkey = ScriptBuf::from_hex(&given.get::<String>("scriptPubKey")?);
-    let script_pubkey = script_pubkey
-        .map_err(|_| Code::INVALID_PARAMETER.error("scriptPubKey must be hexadecimal string"))?;
-    let amount = given.get::<Option<AmountSat>>("amount")?;
-    let value = amount.map(|it| Amount::from_sat(it.to_sat()));
-    let value = value.or(script_pubkey.is_p2pkh().then_some(Amount::ZERO));
-    let output = value.map(|value| TxOut {
-        value,
-        script_pubkey,
-    });
-    Ok((OutPoint::new(txid, given.get("vout")?), output))
+pub(super) fn remove_origins(target: &mut Psbt) {
+    for input in &mut target.inputs {
+        input.bip32_derivation.clear();
+        input.tap_key_origins.clear();
+    }
+    for output in &mut target.outputs {
+        output.bip32_derivation.clear();
+        output.tap_key_origins.clear();
+    }
 }
 
-/// Finds an output of a transaction in the chain or the mempool.
-async fn look_up(node: &NodeClient, outpoint: OutPoint) -> Result<Option<TxOut>> {
-    let txid = hash_hex(outpoint.txid);
-    let Some(raw) = node.transaction_raw(txid).await.found()? else {
-        return Ok(None);
-    };
-    let outputs = decode::<Transaction>(&raw)?.output;
-    Ok(outputs.into_iter().nth(outpoint.vout as usize))
+/// Leaves only the key origins that a PSBT came with.
+fn restore_origins(target: &mut Psbt, original: Psbt) {
+    remove_origins(target);
+    for (input, old) in target
+        .inputs
+        .iter_mut()
+        .zip(original.inputs)
+        .filter(|(input, _)| !psbt::is_final(input))
+    {
+        (input.bip32_derivation, input.tap_key_origins) =
+            (old.bip32_derivation, old.tap_key_origins);
+    }
+    for (output, old) in target.outputs.iter_mut().zip(original.outputs) {
+        (output.bip32_derivation, output.tap_key_origins) =
+            (old.bip32_derivation, old.tap_key_origins);
+    }
+}
+
+pub(super) async fn walletprocesspsbt(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let mut target: Psbt = call.get("psbt")?;
+    let sighash = sighash_type(call.get("sighashtype")?)?;
+    let (signs, finalizes) = (call.get_or("sign", true)?, call.get_or("finalize", true)?);
+    let original = (!call.get_or("bip32derivs", true)?).then(|| target.clone());
+    let mut keys = wallet.ledger.update_psbt(&mut target);
+    keys.extend(wallet.ledger.cosigning_keys(&target));
+    blocking(move || {
+        if signs {
+            psbt::sign(&mut target, &keys, sighash)?;
+        }
+        let is_complete =
+            (finalizes || target.inputs.iter().all(psbt::is_final)) && psbt::finalize(&mut target);
+        if let Some(original) = original {
+            restore_origins(&mut target, original);
+        }
+        let encoded = psbt::encode(&target);
+        let hex = is_complete.then(|| {
+            const_hex::encode(encode_transaction(&target.extract_tx_unchecked_fee_rate()))
+        });
+        Ok(object([
+            json!({"psbt": encoded, "complete": is_complete, "hex": hex}),
+        ]))
+    })
+    .await
+}
+
+pub(super) async fn signrawtransactionwithwallet(
+    call: &Call,
+    wallet: &mut Wallet,
+) -> Result<Value> {
+    let mut signing = RawSigning::read(call).await?;
+    let keys = wallet.ledger.update_psbt(&mut signing.psbt);
+    blocking(move || signing.sign(&keys)).await
+}
+
+pub(super) async fn signmessage(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let message: String = call.get("message")?;
+    let script = parse_address(&call.get::<String>("address")?)
+        .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Invalid address"))?
+        .script_pubkey();
+    if !script.is_p2pkh() {
+        return Err(Code::TYPE.error("Address does not refer to key"));
+    }
+    let key = wallet
+        .ledger
+        .keychains
+        .solve(&script)
+        .and_then(|mut derived| derived.keys.pop())
+        .ok_or_else(|| WALLET_ERROR.error("Private key not available"))?;
+    Ok(sign_message(&key, &message).into())
 }

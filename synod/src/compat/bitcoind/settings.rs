@@ -131,12 +131,7 @@ fn policy(options: &Options) -> Result<Policy> {
 pub(super) fn wallet(options: &Options) -> Result<WalletSettings> {
     let mut wallet = WalletSettings::default();
     set(&mut wallet.address_type, options.parsed("addresstype")?);
-    ensure!(
-        options
-            .parsed("changetype")?
-            .is_none_or(|it| wallet.address_type == it),
-        "-changetype must equal -addresstype: a wallet of Synod has one address type"
-    );
+    wallet.change_type = options.parsed("changetype")?;
     set(&mut wallet.pay_fee_sat_kvb, satoshis(options, "paytxfee")?);
     set(
         &mut wallet.fallback_fee_sat_kvb,

@@ -277,7 +277,11 @@ async fn wrong_calls_have_cores_codes(bob: &Rpc) {
     let pay = |name: &str, value: Value| json!({"address": ELSEWHERE, "amount": 0.1, name: value});
     let calls = [
         ("createwallet", json!([""]), -4),
-        ("createwallet", json!(["watch", true]), -8),
+        (
+            "createwallet",
+            json!({"wallet_name": "old", "descriptors": false}),
+            -8,
+        ),
         (
             "createwallet",
             json!({"wallet_name": "locked", "passphrase": "x"}),
@@ -286,7 +290,7 @@ async fn wrong_calls_have_cores_codes(bob: &Rpc) {
         ("loadwallet", json!([""]), -35),
         ("loadwallet", json!(["../none"]), -18),
         ("getnewaddress", json!(["", "p2wsh"]), -5),
-        ("getnewaddress", json!(["", "legacy"]), -12),
+        ("getnewaddress", json!(["*", "legacy"]), -11),
         ("gettransaction", json!(["11".repeat(32)]), -5),
         (
             "sendtoaddress",

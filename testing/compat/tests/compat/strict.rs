@@ -7,7 +7,7 @@ use bitcoin::consensus::encode::serialize_hex;
 use bitcoind::{BitcoinD, Conf};
 use corepc_types::v28::*;
 use serde::de::DeserializeOwned;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// Methods that Bitcoin Core does not have.
 const OWN_METHODS: [&str; 1] = ["getsynodinfo"];
@@ -81,6 +81,7 @@ fn every_method_returns_the_fields_of_bitcoin_core_28() {
     keys_and_scripts(c);
     psbt_roles(c, &address);
     mining(c, &address);
+    descriptor_wallet(c, &address);
     wallet(c, &address, &txid);
     let help = control(c);
 
@@ -304,6 +305,33 @@ fn mining(c: &mut Checker, address: &Value) {
     let result = typed!(c, String, "submitblock", [serialize_hex(&block)]);
     assert_eq!(result, "duplicate");
     typed!(c, (), "setmocktime", [0]);
+}
+
+fn descriptor_wallet(c: &mut Checker, address: &Value) {
+    let outputs = json!([{ address.as_str().expect("text"): 0.5 }]);
+    model!(c, GetRawChangeAddress, "getrawchangeaddress", []);
+    model!(c, GetReceivedByAddress, "getreceivedbyaddress", [address]);
+    let legacy = model!(c, GetNewAddress, "getnewaddress", ["", "legacy"]);
+    model!(c, SignMessage, "signmessage", [legacy, "hello"]);
+    let listed = typed!(c, ListDescriptors, "listdescriptors", [true]);
+    typed!(
+        c,
+        ImportDescriptors,
+        "importdescriptors",
+        [[listed["descriptors"][0]]]
+    );
+    let funded = model!(
+        c,
+        WalletCreateFundedPsbt,
+        "walletcreatefundedpsbt",
+        [[], outputs]
+    );
+    model!(c, WalletProcessPsbt, "walletprocesspsbt", [funded["psbt"]]);
+    model!(c, SendAll, "sendall", [[address], null, null, null, { "psbt": true }]);
+    let waiting = model!(c, Send, "send", [outputs, null, null, null, { "locktime": 9999 }]);
+    model!(c, PsbtBumpFee, "psbtbumpfee", [waiting["txid"]]);
+    typed!(c, (), "abandontransaction", [waiting["txid"]]);
+    model!(c, ListSinceBlock, "listsinceblock", []);
 }
 
 fn wallet(c: &mut Checker, address: &Value, txid: &Value) {

@@ -1,0 +1,202 @@
+//! A wallet's descriptors, and the scripts that it watches.
+
+use std::collections::HashMap;
+
+use bitcoin::{Script, ScriptBuf};
+use miniscript::descriptor::DescriptorType;
+
+use super::entry::Import;
+use super::{AddressType, WALLET_ERROR};
+use crate::descriptor::{Derived, Descriptor};
+use crate::error::Result;
+
+/// The first index that a wildcard cannot have.
+pub(super) const INDEX_END: u32 = 1 << 31;
+
+pub(super) struct Keychain {
+    pub(super) descriptor: Descriptor,
+    /// The normalized public form, which identifies it.
+    pub(super) public: String,
+    pub(super) address_type: Option<AddressType>,
+    pub(super) role: Import,
+    /// The weight that signatures add to an input, for each script of an index.
+    satisfactions: Vec<Option<Satisfaction>>,
+}
+
+/// What signing adds to an input.
+#[derive(Clone, Copy)]
+pub(super) struct Satisfaction {
+    pub(super) weight: u64,
+    pub(super) is_segwit: bool,
+}
+
+impl Satisfaction {
+    pub(super) fn estimate(derived: &Derived) -> Option<Self> {
+        let Some(solution) = &derived.solution else {
+            // `rawtr`: a length byte and a Schnorr signature with its hash type.
+            return (!derived.keys.is_empty()).then_some(Self {
+                weight: 66,
+                is_segwit: true,
+            });
+        };
+        // Our own signatures have a low R, and so one byte less than the estimate.
+        let saved = match solution.desc_type() {
+            _ if derived.keys.is_empty() => 0,
+            DescriptorType::Wpkh | DescriptorType::ShWpkh => 1,
+            DescriptorType::Pkh => 4,
+            _ => 0,
+        };
+        Some(Self {
+            weight: solution.max_weight_to_satisfy().ok()?.to_wu() - saved,
+            is_segwit: solution.desc_type().segwit_version().is_some(),
+        })
+    }
+}
+
+/// Where a script comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Origin {
+    pub(super) keychain: usize,
+    pub(super) index: u32,
+    /// Its position among the scripts of `combo`.
+    variant: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Keychains {
+    pub(super) all: Vec<Keychain>,
+    scripts: HashMap<ScriptBuf, Vec<Origin>>,
+}
+
+/// Returns the type of the addresses of a descriptor, from its scripts at one index.
+pub(super) fn address_type(scripts: &[Derived]) -> Option<AddressType> {
+    let [derived] = scripts else { return None };
+    let is_segwit = Satisfaction::estimate(derived).is_some_and(|size| size.is_segwit);
+    match AddressType::guess(&derived.script) {
+        Some(AddressType::P2shSegwit) if !is_segwit => Some(AddressType::Legacy),
+        guessed => guessed,
+    }
+}
+
+impl Keychains {
+    /// Adds or updates a descriptor. An active one replaces the active one of its kind.
+    pub(super) fn insert(&mut self, role: Import) -> Result<()> {
+        let descriptor = Descriptor::parse(&role.text)?;
+        let first = descriptor.derive(role.range.start)?;
+        let (range, next) = (role.range.clone(), role.next);
+        let new = Keychain {
+            public: descriptor.to_normalized(),
+            address_type: address_type(&first),
+            satisfactions: first.iter().map(Satisfaction::estimate).collect(),
+            descriptor,
+            role,
+        };
+        if new.role.active
+            && let Some(old) = new
+                .address_type
+                .and_then(|kind| self.active(kind, new.role.internal))
+        {
+            self.all[old].role.active = false;
+        }
+        let number = self
+            .all
+            .iter()
+            .position(|old| old.public == new.public)
+            .unwrap_or(self.all.len());
+        match self.all.get_mut(number) {
+            Some(old) => *old = new,
+            None => self.all.push(new),
+        }
+        self.watch(number, range)?;
+        self.advance(number, next)
+    }
+
+    /// Raises the next index of a descriptor, and watches the scripts that come into its lookahead.
+    pub(super) fn advance(&mut self, number: usize, next: u32) -> Result<()> {
+        let role = &mut self
+            .all
+            .get_mut(number)
+            .ok_or_else(|| WALLET_ERROR.error("Unknown descriptor"))?
+            .role;
+        role.next = role.next.max(next);
+        let added = role.range.end..role.next.saturating_add(role.lookahead).min(INDEX_END);
+        role.range.end = role.range.end.max(added.end);
+        self.watch(number, added)
+    }
+
+    fn watch(&mut self, keychain: usize, indexes: std::ops::Range<u32>) -> Result<()> {
+        for index in indexes {
+            for (variant, derived) in self.all[keychain]
+                .descriptor
+                .derive(index)?
+                .into_iter()
+                .enumerate()
+            {
+                let origin = Origin {
+                    keychain,
+                    index,
+                    variant,
+                };
+                let origins = self.scripts.entry(derived.script).or_default();
+                if !origins.contains(&origin) {
+                    origins.push(origin);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn active(&self, kind: AddressType, internal: bool) -> Option<usize> {
+        self.all.iter().position(|keychain| {
+            keychain.role.active
+                && keychain.role.internal == internal
+                && keychain.address_type == Some(kind)
+        })
+    }
+
+    pub(super) fn origins(&self, script: &Script) -> &[Origin] {
+        self.scripts
+            .get(script)
+            .map(Vec::as_slice)
+            .unwrap_or_default()
+    }
+
+    pub(super) fn contains(&self, script: &Script) -> bool {
+        self.scripts.contains_key(script)
+    }
+
+    /// Returns the descriptors that have a script.
+    pub(super) fn parents(&self, script: &Script) -> impl Iterator<Item = &Keychain> {
+        self.origins(script)
+            .iter()
+            .map(|origin| &self.all[origin.keychain])
+    }
+
+    pub(super) fn parent_texts(&self, script: &Script) -> Vec<&str> {
+        self.parents(script)
+            .map(|parent| parent.public.as_str())
+            .collect()
+    }
+
+    pub(super) fn satisfaction(&self, script: &Script) -> Option<Satisfaction> {
+        self.origins(script)
+            .iter()
+            .find_map(|origin| self.all[origin.keychain].satisfactions[origin.variant])
+    }
+
+    /// Returns how a script is spent, with the keys of all descriptors that have it; `None` unless it is solvable.
+    pub(super) fn solve(&self, script: &Script) -> Option<Derived> {
+        let solutions = self.origins(script).iter().filter_map(|origin| {
+            let descriptor = &self.all[origin.keychain].descriptor;
+            let scripts = descriptor
+                .derive(origin.index)
+                .ok()
+                .filter(|_| descriptor.is_solvable())?;
+            scripts.into_iter().nth(origin.variant)
+        });
+        solutions.reduce(|mut first, other| {
+            first.keys.extend(other.keys);
+            first
+        })
+    }
+}
