@@ -1,4 +1,4 @@
-//! The wallet's methods. A wallet is a set of descriptors that follows the node, and the wallet service stores it (ADR 26).
+//! The wallet's methods. A wallet is a set of descriptors that follows the node, and the wallet service stores it (ADR 24).
 //!
 //! `ledger` is the state, which `follower` and `scan` update and `storage` saves. `session` hands it to one call at a time.
 
@@ -15,6 +15,7 @@ mod follower;
 mod funding;
 mod history;
 mod keychains;
+mod labels;
 mod ledger;
 mod locks;
 mod manage;
@@ -42,9 +43,10 @@ use crate::table::{Method, Param, method};
 use addresses::{getaddressinfo, getnewaddress, getrawchangeaddress};
 use balances::{getbalance, getbalances, getreceivedbyaddress, getwalletinfo, listunspent};
 use bump::{bumpfee, psbtbumpfee};
-use descriptors::{importdescriptors, listdescriptors};
+use descriptors::{importdescriptors, listdescriptors, rescanblockchain};
 use funding::{fundrawtransaction, walletcreatefundedpsbt};
 use history::{abandontransaction, gettransaction, listsinceblock, listtransactions};
+use labels::{getaddressesbylabel, listlabels, setlabel};
 use locks::{listlockunspent, lockunspent};
 use manage::{createwallet, listwalletdir, listwallets, loadwallet, unloadwallet};
 use payments::{send, sendmany, sendtoaddress};
@@ -93,6 +95,7 @@ pub(crate) const METHODS: &[Method] = &[
         "Creates and loads a wallet with new, unencrypted keys, or a blank or watch-only one."),
     on_wallet!(fundrawtransaction, [Param::text("hexstring"), Param::options(options::FUND), json("iswitness")],
         "Adds inputs and change to a transaction."),
+    on_wallet!(getaddressesbylabel, [Param::text("label")], "Returns the addresses with a label."),
     on_wallet!(getaddressinfo, [Param::text("address")], "Describes an address, and its key if it is the wallet's."),
     on_wallet!(getbalance, [text("dummy"), json("minconf"), json("include_watchonly"), json("avoid_reuse")],
         "Returns the trusted balance."),
@@ -106,6 +109,7 @@ pub(crate) const METHODS: &[Method] = &[
     on_wallet!(getwalletinfo, [], "Describes the wallet."),
     on_wallet!(importdescriptors, [Param::json("requests")], "Adds descriptors, and scans the chain from their timestamps."),
     on_wallet!(listdescriptors, [json("private")], "Lists the wallet's descriptors."),
+    on_wallet!(listlabels, [text("purpose")], "Lists the labels of addresses."),
     on_wallet!(listlockunspent, [], "Lists the outputs that are locked."),
     on_wallet!(listsinceblock, [text("blockhash"), json("target_confirmations"), json("include_watchonly"), json("include_removed"),
         json("include_change"), text("label")],
@@ -120,6 +124,7 @@ pub(crate) const METHODS: &[Method] = &[
     on_wallet!(lockunspent, [Param::json("unlock"), json("transactions"), json("persistent")],
         "Excludes outputs from coin selection, or includes them again."),
     on_wallet!(psbtbumpfee, [Param::text("txid"), Param::options(options::BUMP)], "Returns the replacement of bumpfee as an unsigned PSBT."),
+    on_wallet!(rescanblockchain, [json("start_height"), json("stop_height")], "Scans blocks for the wallet's transactions."),
     on_wallet!(send, [Param::json("outputs"), json("conf_target"), text("estimate_mode"), json("fee_rate"), Param::options(options::FUND)],
         "Pays outputs, or returns a PSBT if the wallet cannot sign alone."),
     on_wallet!(sendall, [Param::json("recipients"), json("conf_target"), text("estimate_mode"), json("fee_rate"), Param::options(options::SEND_ALL)],
@@ -131,6 +136,7 @@ pub(crate) const METHODS: &[Method] = &[
         json("subtractfeefromamount"), json("replaceable"), json("conf_target"), text("estimate_mode"), json("avoid_reuse"),
         json("fee_rate"), json("verbose")],
         "Pays an address."),
+    on_wallet!(setlabel, [Param::text("address"), Param::text("label")], "Sets the label of an address."),
     on_wallet!(signmessage, [Param::text("address"), Param::text("message")], "Signs a message with the key of a legacy address."),
     on_wallet!(signrawtransactionwithwallet, [Param::text("hexstring"), json("prevtxs"), text("sighashtype")],
         "Signs the wallet's inputs of a transaction."),

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::account::{CHANGE, RECEIVING};
 use super::entry::Entry;
 use super::keychains::INDEX_END;
+use super::labels::check_label;
 use super::{AddressType, WALLET_ERROR, Wallet, object, refusal};
 use crate::call::Call;
 use crate::descriptor::Derived;
@@ -14,7 +15,6 @@ use crate::error::{Code, Result};
 use crate::json::parse_address;
 use crate::render::{multisig, script_pubkey};
 
-const INVALID_LABEL: Code = Code(-11);
 /// Core's code for a wallet that has no keys of an address type.
 const KEYPOOL_RAN_OUT: Code = Code(-12);
 
@@ -71,13 +71,6 @@ impl Wallet {
             .mark_issued(number, self.ledger.keychains.all[number].role.next + 1)?;
         Ok(script)
     }
-}
-
-pub(super) fn check_label(label: Option<String>) -> Result<Option<String>> {
-    if label.as_deref() == Some("*") {
-        return Err(INVALID_LABEL.error("Invalid label name"));
-    }
-    Ok(label)
 }
 
 pub(super) fn encode_address(script: &Script) -> Option<String> {

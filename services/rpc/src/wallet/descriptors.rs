@@ -1,10 +1,11 @@
-//! `importdescriptors` and `listdescriptors`.
+//! `importdescriptors`, `rescanblockchain` and `listdescriptors`.
 
 use serde_json::{Value, json};
 
-use super::addresses::{check_label, encode_address};
+use super::addresses::encode_address;
 use super::entry::{Entry, Import};
 use super::keychains::{Keychain, address_type};
+use super::labels::check_label;
 use super::ledger::Ledger;
 use super::options::Options;
 use super::storage::UNKNOWN_TIME;
@@ -196,6 +197,25 @@ fn merge(ledger: &Ledger, descriptor: &Descriptor, role: &mut Import) -> Result<
         )));
     }
     Ok(())
+}
+
+pub(super) async fn rescanblockchain(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let tip = wallet.ledger.height;
+    let read = |name: &'static str, default: u32| -> Result<u32> {
+        u32::try_from(call.get_or(name, i64::from(default))?)
+            .ok()
+            .filter(|height| *height <= tip)
+            .ok_or_else(|| invalid(format!("Invalid {name}")))
+    };
+    let (start, stop) = (read("start_height", 0)?, read("stop_height", tip)?);
+    if stop < start {
+        return Err(invalid("stop_height must be greater than start_height"));
+    }
+    wallet
+        .ledger
+        .rescan_heights(&wallet.node, start.max(1), stop)
+        .await?;
+    Ok(json!({"start_height": start, "stop_height": stop}))
 }
 
 pub(super) async fn listdescriptors(call: &Call, wallet: &mut Wallet) -> Result<Value> {

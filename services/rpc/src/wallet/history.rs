@@ -4,10 +4,11 @@ use bitcoin::Block;
 use serde_json::{Value, json};
 use synod_api::HashHex;
 
-use super::addresses::{check_label, encode_address};
+use super::addresses::encode_address;
 use super::balances::last_processed_block;
 use super::coins::total;
 use super::entry::Entry;
+use super::labels::check_label;
 use super::ledger::{Ledger, Record};
 use super::scan::active_hash;
 use super::{Wallet, invalid, object, typed_hash};

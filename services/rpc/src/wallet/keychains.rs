@@ -165,6 +165,18 @@ impl Keychains {
         self.scripts.contains_key(script)
     }
 
+    /// Returns the scripts that are not merely in a lookahead.
+    pub(super) fn issued(&self) -> impl Iterator<Item = &ScriptBuf> {
+        let is_issued = move |origin: &Origin| {
+            let role = &self.all[origin.keychain].role;
+            origin.index < role.next || role.lookahead == 0
+        };
+        self.scripts
+            .iter()
+            .filter(move |(_, origins)| origins.iter().any(is_issued))
+            .map(|(script, _)| script)
+    }
+
     /// Returns the descriptors that have a script.
     pub(super) fn parents(&self, script: &Script) -> impl Iterator<Item = &Keychain> {
         self.origins(script)

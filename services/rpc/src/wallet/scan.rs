@@ -116,7 +116,7 @@ impl Ledger {
 
     /// Scans the processed blocks since a Unix time again, and the mempool.
     pub(super) async fn rescan(&mut self, node: &NodeClient, since: u64) -> Result<()> {
-        let (now, mut height) = (now(node).await, 1);
+        let mut height = 1;
         while height <= self.height {
             let headers = node.headers(height, MAX_HEADERS).await?.items;
             let older = headers
@@ -125,10 +125,21 @@ impl Ledger {
             let Some(last) = older.last() else { break };
             height = last.height + 1;
         }
-        while height <= self.height
+        self.rescan_heights(node, height, self.height).await
+    }
+
+    /// Scans the processed blocks from `height` to `last` again, and the mempool.
+    pub(super) async fn rescan_heights(
+        &mut self,
+        node: &NodeClient,
+        mut height: u32,
+        last: u32,
+    ) -> Result<()> {
+        let now = now(node).await;
+        while height <= last
             && let blocks @ [_, ..] = fetch_blocks(node, height).await?.as_slice()
         {
-            for block in blocks.iter().take((self.height + 1 - height) as usize) {
+            for block in blocks.iter().take((last + 1 - height) as usize) {
                 self.scan_block(block, height, now)?;
                 height += 1;
             }

@@ -7,7 +7,7 @@ use bitcoin::consensus::encode::serialize_hex;
 use bitcoind::{BitcoinD, Conf};
 use corepc_types::v28::*;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::{json, Value};
 
 /// Methods that Bitcoin Core does not have.
 const OWN_METHODS: [&str; 1] = ["getsynodinfo"];
@@ -312,6 +312,10 @@ fn descriptor_wallet(c: &mut Checker, address: &Value) {
     model!(c, GetRawChangeAddress, "getrawchangeaddress", []);
     model!(c, GetReceivedByAddress, "getreceivedbyaddress", [address]);
     let legacy = model!(c, GetNewAddress, "getnewaddress", ["", "legacy"]);
+    typed!(c, (), "setlabel", [legacy, "old"]);
+    typed!(c, ListLabels, "listlabels", []);
+    model!(c, GetAddressesByLabel, "getaddressesbylabel", ["old"]);
+    typed!(c, RescanBlockchain, "rescanblockchain", []);
     model!(c, SignMessage, "signmessage", [legacy, "hello"]);
     let listed = typed!(c, ListDescriptors, "listdescriptors", [true]);
     typed!(
