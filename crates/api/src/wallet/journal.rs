@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use crate::HexBytes;
+
 /// The `type` of a test wallet that is created without keys.
 pub const BLANK: &str = "blank";
 
@@ -65,4 +67,15 @@ pub struct SharedWalletState {
     pub labels: BTreeMap<String, String>,
     /// The account's coins that are frozen or held by a payment, as `TXID:VOUT`.
     pub locked: Vec<String>,
+}
+
+/// Broadcasts a signed transaction between the account's own payments: `PUT /v1/test-wallets/{name}/transactions/{txid}`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct BroadcastTransaction {
+    /// The transaction.
+    pub raw: HexBytes,
+    /// The inputs that must be unspent coins of the account, counted from 0.
+    pub unspent_inputs: Vec<u32>,
 }

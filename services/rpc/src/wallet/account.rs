@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bitcoin::{OutPoint, Script, Transaction};
+use bitcoin::{OutPoint, Script, Transaction, Txid};
 use synod_api::ClientError;
 use synod_api::node::OutputStatus;
 use synod_api::wallet::MAX_NAMED_COINS;
@@ -12,7 +12,7 @@ use super::addresses::encode_address;
 use super::entry::{Entry, Note};
 use super::{MAX_PAGES, PAGE, WALLET_ERROR, Wallet, too_many, typed_hash};
 use crate::error::{Found as _, Result, RpcError};
-use crate::render::{decode, hash_hex};
+use crate::render::{decode, encode_transaction, hash_hex};
 
 /// The numbers of the account's descriptors.
 pub(super) const RECEIVING: usize = 0;
@@ -158,21 +158,44 @@ impl Wallet {
         Ok(())
     }
 
-    /// Freezes the account's coins among the inputs, so that no payment over REST selects them, and returns them.
-    pub(super) async fn reserve_inputs(&self, transaction: &Transaction) -> Result<Vec<OutPoint>> {
-        let mut coins: Vec<OutPoint> = transaction
-            .input
-            .iter()
-            .map(|input| input.previous_output)
-            .collect();
-        let locked = self.locked_coins();
-        coins.retain(|coin| self.is_account_coin(*coin) && !locked.contains(coin));
-        let Err(error) = self.set_frozen(&coins, true).await else {
-            return Ok(coins);
-        };
-        self.release(&coins).await;
-        if error.code() != Some("coin-unknown") {
-            return Err(error.into());
+    /// Keeps the account from broadcasting a transaction again.
+    pub(super) async fn abandon_in_account(&self, txid: Txid) -> Result<()> {
+        let txid = hash_hex(txid);
+        // The lookup syncs the account, which then knows that the mempool has lost the transaction.
+        if self.ledger.flags.has_account
+            && self
+                .client
+                .transaction(&self.name, txid)
+                .await
+                .found()?
+                .is_some()
+        {
+            self.client.drop_payment(&self.name, txid).await.found()?;
+        }
+        Ok(())
+    }
+
+    /// Broadcasts a transaction with coins of the account through the wallet service, which orders it among the payments over
+    /// REST. Returns false if the caller is to submit it to the node, which also tells why it is rejected.
+    pub(super) async fn broadcast_by_account(&self, transaction: &Transaction) -> Result<bool> {
+        let (indexes, coins): (Vec<u32>, Vec<OutPoint>) = (0_u32..)
+            .zip(transaction.input.iter().map(|input| input.previous_output))
+            .filter(|(_, coin)| self.is_account_coin(*coin))
+            .unzip();
+        if coins.is_empty() {
+            return Ok(false);
+        }
+        let (txid, raw) = (
+            hash_hex(transaction.compute_txid()),
+            encode_transaction(transaction),
+        );
+        match self
+            .client
+            .broadcast_from_test_wallet(&self.name, txid, raw, indexes)
+            .await
+        {
+            Err(error) if error.code() == Some("coin-unknown") => {}
+            outcome => return Ok(outcome.is_ok()),
         }
         for coin in coins {
             let output = self
@@ -184,14 +207,6 @@ impl Wallet {
                 return Err(coins_taken());
             }
         }
-        Ok(Vec::new())
-    }
-
-    pub(super) async fn release(&self, coins: &[OutPoint]) {
-        if let Err(error) = self.set_frozen(coins, false).await
-            && error.code() != Some("coin-unknown")
-        {
-            tracing::warn!(%error, wallet = self.name, "the inputs of a payment may stay locked");
-        }
+        Ok(false)
     }
 }

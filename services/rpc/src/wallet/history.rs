@@ -212,12 +212,14 @@ async fn find_fork(wallet: &Wallet, hash: HashHex, filter: &Filter) -> Result<(u
 }
 
 pub(super) async fn abandontransaction(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let txid = typed_hash(call.get("txid")?);
+    wallet.abandon_in_account(txid).await?;
     let ledger = &mut wallet.ledger;
-    let record = ledger.find(typed_hash(call.get("txid")?))?;
-    if ledger.confirmations(record) != 0 || ledger.mempool.contains_key(&record.txid) {
+    ledger.refresh_mempool(&wallet.node).await?;
+    if ledger.confirmations(ledger.find(txid)?) != 0 || ledger.mempool.contains_key(&txid) {
         return Err(Code::INVALID_ADDRESS_OR_KEY.error("Transaction not eligible for abandonment"));
     }
-    for txid in ledger.with_descendants([record.txid]) {
+    for txid in ledger.with_descendants([txid]) {
         ledger.record(Entry::Abandoned {
             txid,
             abandoned: true,

@@ -153,27 +153,8 @@ impl Wallet {
         transaction: &Transaction,
         note: Note,
     ) -> Result<Txid> {
-        let reserved = self.reserve_inputs(transaction).await?;
-        let outcome = self
-            .node
-            .submit_transaction_unless_orphan(encode_transaction(transaction))
-            .await;
-        self.release(&reserved).await;
-        match outcome {
-            Err(error) if error.code() == Some("non-final") => {}
-            Err(ClientError::Problem(problem)) if problem.status == 422 => {
-                let code = if problem.code == "too-long-mempool-chain" {
-                    INSUFFICIENT_FUNDS
-                } else {
-                    WALLET_ERROR
-                };
-                return Err(code.error(format!(
-                    "The transaction was rejected: {}, {}",
-                    problem.code, problem.detail
-                )));
-            }
-            Err(error) => return Err(error.into()),
-            Ok(_) => {}
+        if !self.broadcast_by_account(transaction).await? {
+            self.submit(transaction).await?;
         }
         let (txid, now) = (transaction.compute_txid(), now(&self.node).await);
         self.ledger.scan_unconfirmed(transaction, now)?;
@@ -194,5 +175,32 @@ impl Wallet {
             self.ledger.record(Entry::Note { txid, note })?;
         }
         Ok(txid)
+    }
+
+    /// Correctness: the error is never -28, after which a client would repeat the payment.
+    async fn submit(&self, transaction: &Transaction) -> Result<()> {
+        match self
+            .node
+            .submit_transaction_unless_orphan(encode_transaction(transaction))
+            .await
+        {
+            Ok(_) => Ok(()),
+            Err(error) if error.code() == Some("non-final") => Ok(()),
+            Err(ClientError::Problem(problem)) if problem.status == 422 => {
+                let code = if problem.code == "too-long-mempool-chain" {
+                    INSUFFICIENT_FUNDS
+                } else {
+                    WALLET_ERROR
+                };
+                Err(code.error(format!(
+                    "The transaction was rejected: {}, {}",
+                    problem.code, problem.detail
+                )))
+            }
+            Err(error) => Err(WALLET_ERROR.error(format!(
+                "Transaction {} may or may not have been sent: {error}",
+                transaction.compute_txid()
+            ))),
+        }
     }
 }

@@ -30,6 +30,7 @@ const MAX_APPEND_BYTES: usize = 9 << 20;
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     let transactions = OpenApiRouter::new()
         .routes(routes!(transactions::list, funding::send))
+        .routes(routes!(journal::broadcast))
         .routes(routes!(funding::fund))
         .routes(routes!(funding::sign));
     let journals = OpenApiRouter::new().routes(routes!(journal::read, journal::append));

@@ -114,8 +114,6 @@ impl HotWallet {
         if coins.len() > MAX_NAMED_COINS {
             return Err(BuildError::NamedCoins.into());
         }
-        // Correctness: a payment in progress may have selected these coins.
-        let _turn = self.turn().await?;
         let mut locked = self.lock().await?;
         let known: BTreeSet<OutPoint> = self.store.frozen().await?.into_iter().collect();
         let wallet = &locked.state.wallet;

@@ -5,16 +5,17 @@ use std::cmp::Reverse;
 use serde_json::json;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
-    bitcoin::{Transaction, TxIn, Txid, absolute::LockTime},
+    bitcoin::{OutPoint, Transaction, TxIn, Txid, absolute::LockTime},
     keystore::Revealed,
     psbt::Overrides,
-    wallet::{Funded, RawFunding, RawTransaction, Wallet},
+    wallet::{BuildError, Funded, RawFunding, RawTransaction, Wallet},
 };
 
 use super::{
     HotError, HotWallet, Order,
     amend::{bumped_by, replaced_by},
 };
+use crate::explorer::Explorer;
 
 /// The most addresses of a keychain that one call reveals.
 const MAX_REVEALED: u32 = 1000;
@@ -70,6 +71,28 @@ impl HotWallet {
             }
         }
         Ok(locked.state.wallet.revealed())
+    }
+
+    /// Broadcasts a transaction that was built elsewhere, unless another payment has spent one of `coins`.
+    pub async fn broadcast_raw(
+        &self,
+        explorer: &Explorer,
+        transaction: &Transaction,
+        coins: &[OutPoint],
+    ) -> Result<(), HotError> {
+        let _turn = self.turn().await?;
+        let spent = self
+            .read(|wallet| coins.iter().copied().find(|coin| !wallet.has_coin(*coin)))
+            .await?;
+        if let Some(coin) = spent {
+            return Err(BuildError::UnknownCoin(coin).into());
+        }
+        explorer
+            .broadcast(transaction)
+            .await
+            .map_err(HotError::Explorer)?;
+        self.record_broadcast(transaction).await;
+        Ok(())
     }
 
     /// Funds a raw transaction and reserves its change address, but not its coins.

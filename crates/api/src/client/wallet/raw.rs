@@ -6,7 +6,8 @@ use super::WalletClient;
 use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::journal::{
-    AppendJournal, IssuedAddresses, JournalPart, SharedWalletState, TestWalletKeys,
+    AppendJournal, BroadcastTransaction, IssuedAddresses, JournalPart, SharedWalletState,
+    TestWalletKeys,
 };
 use crate::wallet::raw::{
     FundTransaction, FundedTransaction, SelectTestWallet, SendTransaction, SignTransaction,
@@ -85,6 +86,29 @@ impl WalletClient {
             .http
             .post(&path, &IssuedAddresses { receiving, change });
         self.http.json(request).await
+    }
+
+    /// Broadcasts a signed transaction by `PUT /v1/test-wallets/{name}/transactions/{txid}`.
+    pub async fn broadcast_from_test_wallet(
+        &self,
+        name: &str,
+        txid: HashHex,
+        raw: Vec<u8>,
+        unspent_inputs: Vec<u32>,
+    ) -> Result<(), ClientError> {
+        let path = [
+            "v1",
+            "test-wallets",
+            name,
+            "transactions",
+            &txid.to_string(),
+        ];
+        let body = BroadcastTransaction {
+            raw: raw.into(),
+            unspent_inputs,
+        };
+        let request = self.http.request(reqwest::Method::PUT, &path, &[]);
+        self.http.empty(request.json(&body)).await
     }
 
     /// Reads `GET /v1/wallets/{name}/addresses/{address}`.

@@ -169,7 +169,7 @@ pub(super) async fn sign(
     }))
 }
 
-fn decode<T: Decodable>(raw: &HexBytes) -> Result<T, ApiError> {
+pub(super) fn decode<T: Decodable>(raw: &HexBytes) -> Result<T, ApiError> {
     deserialize(raw.as_bytes()).map_err(|error| {
         let detail = format!("A transaction or output cannot be decoded: {error}.");
         ApiError::unprocessable("tx-malformed", detail)

@@ -1,14 +1,22 @@
 //! `/v1/test-wallets/{name}`: what the JSON-RPC service needs to run a wallet.
 
-use axum::extract::State;
+use axum::{extract::State, http::StatusCode};
 use serde::Deserialize;
+use synod_api::HashHex;
 use synod_api::wallet::journal::{
-    AppendJournal, IssuedAddresses, JournalPart, SharedWalletState, TestWalletKeys,
+    AppendJournal, BroadcastTransaction, IssuedAddresses, JournalPart, SharedWalletState,
+    TestWalletKeys,
 };
 use synod_service::{ApiError, Json, Path, Query};
-use synod_wallet_core::{keystore::Revealed, wallet::Wallet};
+use synod_wallet_core::{bitcoin::Transaction, keystore::Revealed, wallet::Wallet};
+use synod_wallet_hot::responses::txid_hex;
 
-use crate::{AppState, error::of_hot, problems::WalletProblem};
+use super::{funding::decode, synced};
+use crate::{
+    AppState,
+    error::of_hot,
+    problems::{PaymentProblem, WalletProblem},
+};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -124,4 +132,45 @@ pub(super) async fn sync(
         shared.locked = locked.iter().map(ToString::to_string).collect();
     }
     Ok(Json(shared))
+}
+
+/// Broadcast a signed transaction of a test wallet
+///
+/// No other payment of the account is built meanwhile. Fails with `coin-unknown` if one of `unspent_inputs` is spent.
+#[utoipa::path(
+    put,
+    path = "/v1/test-wallets/{name}/transactions/{txid}",
+    operation_id = "broadcastTestWalletTransaction",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("txid" = HashHex, Path, description = "The transaction's id."),
+    ),
+    request_body = BroadcastTransaction,
+    responses((status = 204, description = "The network has accepted it."), WalletProblem, PaymentProblem),
+)]
+pub(super) async fn broadcast(
+    State(state): State<AppState>,
+    Path((name, txid)): Path<(String, HashHex)>,
+    Json(body): Json<BroadcastTransaction>,
+) -> Result<StatusCode, ApiError> {
+    let account = synced(&state, &name).await?;
+    account.test_keys()?;
+    let transaction: Transaction = decode(&body.raw)?;
+    let coins: Option<Vec<_>> = body
+        .unspent_inputs
+        .iter()
+        .map(|index| Some(transaction.input.get(*index as usize)?.previous_output))
+        .collect();
+    let Some(coins) = coins.filter(|_| txid_hex(transaction.compute_txid()) == txid) else {
+        let detail = "The transaction has another id, or fewer inputs.";
+        return Err(ApiError::unprocessable("tx-malformed", detail));
+    };
+    account
+        .hot()
+        .broadcast_raw(state.wallets.explorer(), &transaction, &coins)
+        .await
+        .map_err(of_hot)?;
+    Ok(StatusCode::NO_CONTENT)
 }
