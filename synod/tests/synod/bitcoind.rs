@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use synod_harness::{Process, until_some};
 use tempfile::TempDir;
 
-use crate::support::typed::ask;
+use crate::support::cli::ask;
 
 /// An address of no wallet here (BIP173's example, for regtest).
 const ELSEWHERE: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";

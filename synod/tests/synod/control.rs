@@ -7,9 +7,7 @@ use serde_json::Value;
 use synod_api::node::BlockTransactions;
 
 use crate::support::Network;
-use crate::support::typed::{
-    FAILED, NOT_RUNNING, REFUSED, TIMEOUT, ask, command, refused, type_in,
-};
+use crate::support::cli::{FAILED, NOT_RUNNING, REFUSED, TIMEOUT, ask, command, refused, type_in};
 
 const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 /// Blocks come only when a test asks for them.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use synod_service::Token;
 
 use crate::support::Network;
-use crate::support::typed::ask;
+use crate::support::cli::ask;
 
 const FRONT_END: &str = "http://localhost:5173";
 const ADDRESS: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";

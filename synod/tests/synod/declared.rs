@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use synod_api::wallet::{CreatePayment, Recipient};
 
-use crate::support::typed::{REFUSED, USAGE, ask, refused, type_in};
+use crate::support::cli::{REFUSED, USAGE, ask, refused, type_in};
 use crate::support::{Network, TIMEOUT, amount};
 
 const SOMEBODY: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
@@ -109,7 +109,7 @@ fn what_cannot_be_brought_up_is_told_also_as_json_from_the_background() {
         ("--preset regtest --wallet faucet=1btc", "network's own"),
         (
             "--preset regtest --wallet rich=9000btc",
-            "faucet cannot pay",
+            "faucet cannot fund",
         ),
         ("--preset regtest --config fault.toml", "no node node-9"),
     ] {

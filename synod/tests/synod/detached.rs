@@ -7,7 +7,7 @@ use std::process::Stdio;
 use synod_api::endpoints::EndpointsFile;
 use synod_api::{ControlClient, NodeClient};
 
-use crate::support::typed::{NOT_RUNNING, REFUSED, StopAtEnd, ask, command, refused, type_in};
+use crate::support::cli::{NOT_RUNNING, REFUSED, StopAtEnd, ask, command, refused, type_in};
 
 const UP: &str = "up --detach --ci --ports auto --nodes 1 --block-time 86400s --preset regtest";
 
@@ -127,7 +127,7 @@ async fn the_time_is_set_for_blocks_and_outlives_a_restart() {
 }
 
 #[test]
-fn what_a_start_fails_with_is_said_by_the_command_that_was_typed() {
+fn the_foreground_command_reports_a_failed_background_start() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let data = here.join(".synod");

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use crate::support::Network;
-use crate::support::typed::{REFUSED, ask, refused, type_in};
+use crate::support::cli::{REFUSED, ask, refused, type_in};
 
 /// What a command that does not answer ends with.
 const UNREACHABLE: i32 = 7;

@@ -8,7 +8,7 @@ use synod_api::miner::MiningPolicy;
 use synod_api::{MinerClient, NodeClient};
 
 use crate::support::Network;
-use crate::support::typed::{FAILED, NOT_RUNNING, StopAtEnd, ask, refused, type_in};
+use crate::support::cli::{FAILED, NOT_RUNNING, StopAtEnd, ask, refused, type_in};
 
 /// The folder with the files of an ephemeral network, wherever it is.
 fn storage(data: &Path) -> std::path::PathBuf {

@@ -8,7 +8,7 @@ use synod_api::endpoints::EndpointsFile;
 
 use crate::documents::{Operation, operations};
 use crate::support::TIMEOUT;
-use crate::support::typed::{StopAtEnd, ask};
+use crate::support::cli::{StopAtEnd, ask};
 
 /// Routes that no fixed request can satisfy: they need something signed, or a block, payment, key or peer of the
 /// caller's own network. One that ends in a slash stands for all routes below it.

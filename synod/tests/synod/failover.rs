@@ -7,7 +7,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use synod_api::NodeClient;
 
-use crate::support::typed::{FAILED, REFUSED, ask, refused, type_in};
+use crate::support::cli::{FAILED, REFUSED, ask, refused, type_in};
 use crate::support::{Network, TIMEOUT, amount};
 
 const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use serde_json::Value;
 use synod_api::wallet::{CreatePayment, Recipient};
 
-use crate::support::typed::{FAILED, ask, command, refused, type_in};
+use crate::support::cli::{FAILED, ask, command, refused, type_in};
 use crate::support::{Network, amount};
 
 const SOMEBODY: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";

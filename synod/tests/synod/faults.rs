@@ -7,7 +7,7 @@ use serde_json::Value;
 use synod_api::NodeClient;
 
 use crate::support::Network;
-use crate::support::typed::{REFUSED, ask, refused, type_in};
+use crate::support::cli::{REFUSED, ask, refused, type_in};
 
 const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 

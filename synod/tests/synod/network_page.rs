@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
 use crate::support::TIMEOUT;
-use crate::support::typed::{StopAtEnd, type_in};
+use crate::support::cli::{StopAtEnd, type_in};
 
 /// A browser at a network.
 struct Browser {

@@ -7,7 +7,7 @@ use synod_api::WalletClient;
 use synod_api::miner::MiningPolicy;
 
 use crate::support::Network;
-use crate::support::typed::{StopAtEnd, ask, refused};
+use crate::support::cli::{StopAtEnd, ask, refused};
 
 const UP: &str = "up --detach --ports auto";
 

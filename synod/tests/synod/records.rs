@@ -16,7 +16,7 @@ use synod_api::wallet::{FeeBumpKind, MendPayment};
 use synod_api::{ClientError, HashHex};
 
 use crate::support::Network;
-use crate::support::typed::{REFUSED, StopAtEnd, TIMEOUT, ask, type_in};
+use crate::support::cli::{REFUSED, StopAtEnd, TIMEOUT, ask, type_in};
 
 const STORE: &str = "registry";
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::support::typed::{ask, refused, type_in};
+use crate::support::cli::{ask, refused, type_in};
 
 const REFUSED: i32 = 5;
 const USAGE: i32 = 2;

@@ -9,7 +9,7 @@ use synod_node::NodeConfig;
 use synod_service::Shutdown;
 use tokio::net::TcpListener;
 
-use crate::support::typed::{REFUSED, ask, refused};
+use crate::support::cli::{REFUSED, ask, refused};
 use crate::support::{Network, TIMEOUT};
 
 const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";

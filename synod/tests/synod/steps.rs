@@ -7,7 +7,7 @@ use serde_json::json;
 use synod_api::control::{ReplaceBlocks, RunScenario, StopNetwork};
 
 use crate::support::Network;
-use crate::support::typed::{NOT_RUNNING, REFUSED, StopAtEnd, USAGE, ask, refused, type_in};
+use crate::support::cli::{NOT_RUNNING, REFUSED, StopAtEnd, USAGE, ask, refused, type_in};
 
 const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 const THIEF: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";

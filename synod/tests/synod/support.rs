@@ -1,6 +1,6 @@
 //! A network of its own for a test, as `synod up` brings it up.
 
-pub(crate) mod typed;
+pub(crate) mod cli;
 
 use std::path::Path;
 use std::process::Command;

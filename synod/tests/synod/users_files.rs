@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use crate::support::typed::{StopAtEnd, ask, refused};
+use crate::support::cli::{StopAtEnd, ask, refused};
 
 const UP: &str = "up --detach --test --no-ephemeral --nodes 1 --data .";
 

@@ -8,7 +8,7 @@ use synod_harness::until;
 
 use super::{Folder, Rpc, get};
 use crate::support::Network;
-use crate::support::typed::ask;
+use crate::support::cli::ask;
 
 fn interfaces(folder: &Folder) -> (CompatEndpoints, Rpc) {
     let text = std::fs::read_to_string(folder.file("endpoints.json")).expect("a file");

@@ -7,7 +7,7 @@ use serde_json::json;
 use synod_harness::until;
 
 use super::{ELSEWHERE, Folder};
-use crate::support::typed::{ask, refused};
+use crate::support::cli::{ask, refused};
 
 fn printed(output: &Output) -> String {
     assert!(output.status.success(), "{output:?}");

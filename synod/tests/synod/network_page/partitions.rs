@@ -1,7 +1,7 @@
 //! The sides of a partition, the timeline and the things to try, under every engine.
 
 use super::{Browser, text_of};
-use crate::support::typed::{StopAtEnd, ask, refused};
+use crate::support::cli::{StopAtEnd, ask, refused};
 
 impl Browser {
     async fn get(&self, path: &str) -> String {

@@ -3,7 +3,7 @@
 use synod_harness::{Process, until};
 
 use super::*;
-use crate::support::typed::command;
+use crate::support::cli::command;
 
 #[tokio::test]
 async fn a_watch_continues_after_a_list_and_across_a_restart() {

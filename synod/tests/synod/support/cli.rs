@@ -1,4 +1,4 @@
-//! Commands of `synod` as they are typed in a folder.
+//! Runs `synod` commands in a working directory.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
