@@ -41,7 +41,7 @@ trap end EXIT
 server initdb --username synod --auth trust --no-sync
 # The server offers TLS with a self-signed certificate, whose path is in SYNOD_POSTGRES_CERTIFICATE.
 (cd "$folder/data" && "${as[@]}" openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=synod \
-    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE -keyout server.key -out server.crt 2>>"$folder/log")
+    -addext subjectAltName=IP:127.0.0.1,DNS:db.invalid -keyout server.key -out server.crt 2>>"$folder/log")
 port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
 options="-c listen_addresses=127.0.0.1 -c port=$port -c unix_socket_directories=$folder -c fsync=off -c max_connections=400 -c ssl=on"
 server pg_ctl --wait --options "$options" start

@@ -10,7 +10,7 @@ use crate::http::state::Explorer;
 
 const POLL: Duration = Duration::from_secs(1);
 /// The time after which a server that does not respond counts as down.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Keeps the names and the readiness check up to date until shutdown.
 pub(crate) async fn watch(explorer: Explorer, check: Check) {

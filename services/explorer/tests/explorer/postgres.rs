@@ -7,6 +7,7 @@ use synod_explorer_index::store::{IndexLocation, Store};
 use tempfile::TempDir;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
+use tokio_util::sync::CancellationToken;
 use url::Url;
 
 use crate::support::{Chain, FakeNode, database_for, p2wpkh, start_with};
@@ -45,14 +46,25 @@ fn reserve(port: u16) -> (TcpSocket, u16) {
 
 /// Forwards a reserved port to the server until the task is aborted.
 fn relay(port: u16, url: &Url) -> JoinHandle<()> {
+    freezing_relay(port, url, CancellationToken::new())
+}
+
+/// Once frozen, it accepts connections and keeps them open without ever responding.
+fn freezing_relay(port: u16, url: &Url, freeze: CancellationToken) -> JoinHandle<()> {
     let listener = reserve(port).0.listen(64).expect("listening");
     let server = host_and_port(url);
     tokio::spawn(async move {
         let mut connections = JoinSet::new();
         while let Ok((mut client, _)) = listener.accept().await {
             let mut server = TcpStream::connect(server.clone()).await.expect("connected");
+            let freeze = freeze.clone();
             connections.spawn(async move {
-                tokio::io::copy_bidirectional(&mut client, &mut server).await
+                let copy = tokio::io::copy_bidirectional(&mut client, &mut server);
+                if freeze.run_until_cancelled(copy).await.is_none() {
+                    // Another host would not have the locks of this session.
+                    drop(server);
+                    std::future::pending::<()>().await;
+                }
             });
         }
     })
@@ -85,8 +97,8 @@ async fn keywords_and_lists_of_hosts_connect() {
 }
 
 #[tokio::test]
-async fn tls_verifies_the_certificate_when_asked_to() {
-    let Some((url, _data)) = database().await else {
+async fn tls_verifies_the_certificate_as_libpq_does() {
+    let Some((url, data)) = database().await else {
         return;
     };
     let Ok(certificate) = std::env::var("SYNOD_POSTGRES_CERTIFICATE") else {
@@ -99,6 +111,33 @@ async fn tls_verifies_the_certificate_when_asked_to() {
     assert!(error.contains("certificate"), "{error}");
     let trusted = format!("{verified}&sslrootcert={certificate}");
     assert_eq!(read(&trusted).await, Ok(()));
+
+    let other = rcgen::generate_simple_self_signed(["db.invalid".to_owned()]).expect("a root");
+    let wrong = format!("{}/wrong.pem", data.path().display());
+    std::fs::write(&wrong, other.cert.pem()).expect("written");
+    let ((address, port), missing) = (host_and_port(&url), format!("{wrong}.missing"));
+    let (user, name) = (url.username(), &url.path()[1..]);
+    for (host, mode, root, connects) in [
+        ("db.invalid", "verify-full", &certificate, true),
+        ("other.invalid", "verify-full", &certificate, false),
+        ("other.invalid", "verify-ca", &certificate, true),
+        ("other.invalid", "require", &certificate, true),
+        ("db.invalid", "verify-ca", &wrong, false),
+        ("db.invalid", "require", &wrong, false),
+        ("db.invalid", "prefer", &wrong, true),
+        ("db.invalid", "verify-ca", &missing, false),
+        ("db.invalid", "require", &missing, true),
+    ] {
+        let tls = format!("host={host} sslmode={mode} sslrootcert={root}");
+        match read(&format!(
+            "hostaddr={address} port={port} user={user} dbname={name} {tls}"
+        ))
+        .await
+        {
+            Ok(()) => assert!(connects, "{tls}"),
+            Err(error) => assert!(!connects && error.contains("certificate"), "{tls}: {error}"),
+        }
+    }
 }
 
 #[tokio::test]
@@ -150,6 +189,36 @@ async fn reads_fail_during_an_outage_and_indexing_resumes_after_it() {
     chain.mine_many(2, &p2wpkh(1));
     node.set_chain(chain.clone());
     explorer.wait_tip(&chain.tip().hash().to_string()).await;
+    explorer.wait_ready().await;
+    explorer.stop().await.expect("a clean stop");
+    forwarding.abort();
+}
+
+#[tokio::test]
+async fn the_writer_moves_to_the_second_host_when_the_first_freezes() {
+    let Some((url, data)) = database().await else {
+        return;
+    };
+    let ((_socket, first), freeze) = (reserve(0), CancellationToken::new());
+    let forwarding = freezing_relay(first, &url, freeze.clone());
+    let mut chain = Chain::genesis();
+    let node = FakeNode::serve(chain.clone()).await;
+    let mut config = ExplorerConfig::new(node.url(), data.path());
+    let (user, path, (host, port)) = (url.username(), url.path(), host_and_port(&url));
+    config.database = Some(format!(
+        "postgres://{user}@127.0.0.1:{first},{host}:{port}{path}?connect_timeout=5"
+    ));
+    let explorer = start_with(config).await;
+    explorer.wait_ready().await;
+
+    freeze.cancel();
+    chain.mine_many(2, &p2wpkh(1));
+    node.set_chain(chain);
+    explorer
+        .wait_until("the new blocks are served", |explorer| async {
+            explorer.refusal("/api/block-height/2").await.0 == 200
+        })
+        .await;
     explorer.wait_ready().await;
     explorer.stop().await.expect("a clean stop");
     forwarding.abort();

@@ -4,18 +4,31 @@
 //! a user without a host, so they are split here into one plain URL for each host. sqlx adds what the `PG*` variables
 //! and `~/.pgpass` say.
 
+use std::net::IpAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 use sqlx::ConnectOptions as _;
-use sqlx::postgres::PgConnectOptions;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use url::Url;
 
 use super::StoreError;
+use super::open::STATEMENTS;
 
 /// Parameters that sqlx interprets.
-const FORWARDED: &str =
-    "user password dbname options application_name sslmode sslrootcert sslcert sslkey";
+const FORWARDED: &str = "user password dbname options application_name sslmode";
+/// Parameters that are interpreted here, with the variables that stand in for them.
+const VARIABLES: [(&str, &str); 6] = [
+    ("host", "PGHOST"),
+    ("hostaddr", "PGHOSTADDR"),
+    ("sslmode", "PGSSLMODE"),
+    ("sslrootcert", "PGSSLROOTCERT"),
+    ("sslcert", "PGSSLCERT"),
+    ("sslkey", "PGSSLKEY"),
+];
+/// The value of `sslrootcert` that selects the operating system's roots.
+pub(super) const SYSTEM_ROOTS: &str = "system";
 /// Parameters that are accepted and have no effect.
 const IGNORED: &str = "keepalives keepalives_idle keepalives_interval keepalives_retries keepalives_count \
     tcp_user_timeout target_session_attrs load_balance_hosts sslnegotiation channel_binding";
@@ -26,9 +39,64 @@ type Parameters = Vec<(String, String)>;
 /// A parsed connection string. It has no `Debug`, since it may hold a password.
 pub(super) struct ConnectionString {
     /// At least one, in the order in which they are tried.
-    pub(super) hosts: Vec<PgConnectOptions>,
+    pub(super) hosts: Vec<Host>,
     /// For each host.
     pub(super) connect_timeout: Duration,
+}
+
+/// One server of a connection string.
+pub(super) struct Host {
+    /// Their host names the server for its certificate and in `~/.pgpass`.
+    pub(super) options: PgConnectOptions,
+    /// `hostaddr`, which is dialed instead of that name.
+    pub(super) address: Option<IpAddr>,
+    pub(super) tls: TlsFiles,
+}
+
+/// `sslrootcert`, `sslcert` and `sslkey`.
+#[derive(Clone, Default)]
+pub(super) struct TlsFiles {
+    pub(super) root: Option<String>,
+    pub(super) certificate: Option<String>,
+    pub(super) key: Option<String>,
+}
+
+impl Host {
+    fn new(
+        url: &Url,
+        name: &str,
+        address: &str,
+        port: &str,
+        tls: &TlsFiles,
+    ) -> Result<Self, String> {
+        let is_unnamed = !address.is_empty() && (name.is_empty() || name.starts_with('/'));
+        let options = options(url.clone(), if is_unnamed { address } else { name }, port)?;
+        let checks_name = matches!(options.get_ssl_mode(), PgSslMode::VerifyFull);
+        if is_unnamed && checks_name {
+            return Err("sslmode=verify-full needs a host name beside hostaddr".into());
+        }
+        if tls.root.as_deref() == Some(SYSTEM_ROOTS) && !checks_name {
+            return Err("sslrootcert=system needs sslmode=verify-full".into());
+        }
+        let address = (!address.is_empty())
+            .then(|| address.parse::<IpAddr>())
+            .transpose()
+            .map_err(|_| "hostaddr is not an IP address; give a name as host")?;
+        Ok(Self {
+            options,
+            address,
+            tls: tls.clone(),
+        })
+    }
+
+    /// The directory of the server's Unix socket; `None` for TCP.
+    pub(super) fn socket_directory(&self) -> Option<&Path> {
+        let host = Path::new(self.options.get_host());
+        match self.options.get_socket() {
+            Some(directory) => Some(directory.as_path()),
+            None => host.is_absolute().then_some(host),
+        }
+    }
 }
 
 impl std::str::FromStr for ConnectionString {
@@ -43,7 +111,7 @@ impl std::str::FromStr for ConnectionString {
         let malformed = "expected postgres://user@host/name or host=HOST user=USER dbname=NAME";
         let parameters = parameters.ok_or_else(|| malformed.to_owned());
         parameters
-            .and_then(|it| Self::of(&it))
+            .and_then(|given| Self::of(&with_defaults(given)))
             .map_err(StoreError::ConnectionString)
     }
 }
@@ -52,13 +120,17 @@ impl ConnectionString {
     fn of(parameters: &Parameters) -> Result<Self, String> {
         let mut url = Url::parse("postgres://").expect("a constant URL");
         let (mut hosts, mut addresses, mut ports) = (Vec::new(), Vec::new(), Vec::new());
+        let mut tls = TlsFiles::default();
         let mut connect_timeout = DEFAULT_CONNECT_TIMEOUT;
-        for (key, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+        for (key, value) in parameters {
             let is_among = |keys: &str| keys.split_whitespace().any(|it| it == key);
             match key.as_str() {
                 "host" => hosts.extend(value.split(',')),
                 "hostaddr" => addresses.extend(value.split(',')),
                 "port" => ports.extend(value.split(',')),
+                "sslrootcert" => tls.root = Some(value.clone()),
+                "sslcert" => tls.certificate = Some(value.clone()),
+                "sslkey" => tls.key = Some(value.clone()),
                 "connect_timeout" => match value.parse::<i64>() {
                     Ok(seconds @ 1..) => {
                         connect_timeout = Duration::from_secs(seconds.unsigned_abs());
@@ -74,23 +146,57 @@ impl ConnectionString {
                 _ => return Err(format!("unknown parameter {key:?}")),
             }
         }
-        if !addresses.is_empty() {
-            hosts = addresses;
-        } else if hosts.is_empty() {
-            hosts.push("");
-        }
-        if ports.len() <= 1 {
-            ports = vec![ports.pop().unwrap_or_default(); hosts.len()];
-        } else if ports.len() != hosts.len() {
-            return Err(format!("{} ports for {} hosts", ports.len(), hosts.len()));
-        }
-        let hosts = hosts.into_iter().zip(ports);
-        let hosts = hosts.map(|(host, port)| options(url.clone(), host, port));
+        let hosts = align(hosts, addresses, ports)?
+            .into_iter()
+            .map(|[name, address, port]| Host::new(&url, name, address, port, &tls));
         Ok(Self {
             hosts: hosts.collect::<Result<_, _>>()?,
             connect_timeout,
         })
     }
+}
+
+/// Drops empty parameters, and adds those that the environment or another parameter implies.
+fn with_defaults(mut parameters: Parameters) -> Parameters {
+    let lacks = |parameters: &Parameters, key: &str| parameters.iter().all(|(name, _)| name != key);
+    parameters.retain(|(_, value)| !value.is_empty());
+    for (key, variable) in VARIABLES {
+        let value = std::env::var(variable).unwrap_or_default();
+        if !value.is_empty() && lacks(&parameters, key) {
+            parameters.push((key.to_owned(), value));
+        }
+    }
+    let system = ("sslrootcert".to_owned(), SYSTEM_ROOTS.to_owned());
+    if parameters.contains(&system) && lacks(&parameters, "sslmode") {
+        parameters.push(("sslmode".to_owned(), "verify-full".to_owned()));
+    }
+    parameters
+}
+
+/// Returns the name, address and port of each server; what is not given is empty.
+fn align<'a>(
+    mut names: Vec<&'a str>,
+    mut addresses: Vec<&'a str>,
+    mut ports: Vec<&'a str>,
+) -> Result<Vec<[&'a str; 3]>, String> {
+    if names.is_empty() {
+        names = vec![""; addresses.len().max(1)];
+    }
+    let count = names.len();
+    if addresses.is_empty() {
+        addresses = vec![""; count];
+    }
+    if ports.len() <= 1 {
+        ports = vec![ports.pop().unwrap_or_default(); count];
+    }
+    for (what, given) in [("addresses", addresses.len()), ("ports", ports.len())] {
+        if given != count {
+            return Err(format!("{given} {what} for {count} hosts"));
+        }
+    }
+    Ok((0..count)
+        .map(|i| [names[i], addresses[i], ports[i]])
+        .collect())
 }
 
 fn options(mut url: Url, host: &str, port: &str) -> Result<PgConnectOptions, String> {
@@ -101,7 +207,9 @@ fn options(mut url: Url, host: &str, port: &str) -> Result<PgConnectOptions, Str
     url.query_pairs_mut()
         .extend_pairs(given.filter(|(_, value)| !value.is_empty()));
     let options = PgConnectOptions::from_url(&url).map_err(|error| error.to_string())?;
-    let options = options.disable_statement_logging();
+    let options = options
+        .statement_cache_capacity(STATEMENTS)
+        .disable_statement_logging();
     Ok(match options.get_application_name() {
         Some(_) => options,
         None => options.application_name("synod-explorer"),
@@ -170,7 +278,7 @@ mod tests {
 
     fn servers(text: &str) -> String {
         let parsed: ConnectionString = text.parse().expect(text);
-        let describe = super::super::postgres::describe;
+        let describe = |host: &Host| super::super::postgres::describe(&host.options);
         let servers: Vec<String> = parsed.hosts.iter().map(describe).collect();
         servers.join("; ")
     }
@@ -182,7 +290,7 @@ mod tests {
             "postgresql://ann@db/shop?port=1&connect_timeout=5&keepalives=0",
             "postgres://ann:p#s/w?rd@db:1/shop",
             "postgres://ann@/shop?host=db&port=1",
-            "postgres://%61nn@other:1?dbname=shop&hostaddr=db",
+            "postgres://%61nn@db:1?dbname=shop&hostaddr=127.0.0.1",
             "host=db port=1 user=ann dbname=shop",
             r" host = db  port='1' password='it\'s a secret' user=a\nn dbname=shop ",
         ] {
@@ -209,6 +317,13 @@ mod tests {
             ("postgres://a:hunter2/d", "the port is not a number"),
             ("postgres://a:hunter2@db/d?sslmode=on", "ssl_mode"),
             ("host=x,y,z port=1,2", "2 ports for 3 hosts"),
+            ("host=x,y hostaddr=::1", "1 addresses for 2 hosts"),
+            ("hostaddr=db", "not an IP address"),
+            ("hostaddr=::1 sslmode=verify-full", "needs a host name"),
+            (
+                "sslrootcert=system sslmode=require",
+                "needs sslmode=verify-full",
+            ),
             ("channel_binding=require", "not supported"),
         ] {
             let error = text.parse::<ConnectionString>().err().expect(text);

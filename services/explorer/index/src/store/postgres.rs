@@ -3,19 +3,24 @@
 //! Readers use a connection pool; the writer has its own connection. Every write transaction holds an advisory lock,
 //! so explorers write one at a time.
 
+mod hosts;
+mod relay;
+mod tls;
+
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use sqlx::pool::PoolConnection;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions, Postgres};
-use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use tokio::sync::Mutex;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
 
+use self::hosts::Hosts;
 use super::StoreError;
-use super::connection_string::ConnectionString;
-use super::open::{ACQUIRE_TIMEOUT, READERS, STATEMENTS};
+use super::open::{ACQUIRE_TIMEOUT, READERS};
 
 const BEGIN_READ: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 /// The key of the lock is "synod" in ASCII.
@@ -27,7 +32,7 @@ const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET
     SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 3";
 /// A plan that was cached while a table was small would scan it for every row of a bulk statement.
 const WRITER_SETTINGS: &str = "SET plan_cache_mode = force_custom_plan";
-/// How often the server is probed while readers wait for a connection.
+/// How often the server is pinged, and probed while readers wait for a connection.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 static SCHEMA: &[&str] = &[
@@ -39,7 +44,9 @@ static SCHEMA: &[&str] = &[
 
 /// A database server and the readers' connections to it.
 pub(super) struct Server {
-    address: ConnectionString,
+    hosts: Arc<Hosts>,
+    /// Aborts [`Hosts::watch`] when dropped.
+    _watchdog: JoinSet<()>,
     pub(super) pool: PgPool,
     /// When the last probe began, unless it failed.
     probed_at: Mutex<Option<Instant>>,
@@ -47,7 +54,7 @@ pub(super) struct Server {
 
 impl std::fmt::Debug for Server {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&describe(&self.pool.connect_options()))
+        f.write_str(&self.hosts.current().name)
     }
 }
 
@@ -66,7 +73,7 @@ impl Server {
     /// # Errors
     /// The connection string is invalid, or the server is unreachable or refuses.
     pub(super) async fn open(address: &str) -> Result<(Arc<Self>, Session), StoreError> {
-        let address: ConnectionString = address.parse()?;
+        let hosts = Arc::new(Hosts::new(address.parse()?)?);
         let pool = PgPoolOptions::new()
             .max_connections(READERS)
             .acquire_timeout(ACQUIRE_TIMEOUT)
@@ -78,35 +85,24 @@ impl Server {
                 let rollback = connection.execute("ROLLBACK");
                 Box::pin(async move { rollback.await.map(|_| true) })
             })
-            .connect_lazy_with(address.hosts[0].clone());
+            .connect_lazy_with(hosts.current().options.clone());
+        // The watchdog starts on the chosen host, so that its attempts cannot interrupt this one.
+        let connection = hosts.connect(&pool).await?;
+        let mut watchdog = JoinSet::new();
+        watchdog.spawn(Arc::clone(&hosts).watch(pool.clone()));
         let server = Arc::new(Self {
-            address,
+            hosts,
+            _watchdog: watchdog,
             pool,
             probed_at: Mutex::default(),
         });
-        let mut session = Session::open(server.clone()).await?;
+        let mut session = Session::open(server.clone(), connection).await?;
         migrate(&mut session.connection).await?;
         Ok((server, session))
     }
 
-    /// Connects to the first host that accepts writes, and points the pool at it.
     async fn connect(&self) -> Result<PgConnection, StoreError> {
-        let mut failures = Vec::new();
-        for options in &self.address.hosts {
-            let options = options.clone().statement_cache_capacity(STATEMENTS);
-            let connected = timeout(self.address.connect_timeout, connect_primary(&options));
-            let cause = match connected.await {
-                Ok(Ok(Some(connection))) => {
-                    self.pool.set_connect_options(options);
-                    return Ok(connection);
-                }
-                Ok(Ok(None)) => "the server is read-only".to_owned(),
-                Ok(Err(error)) => super::cause(&error),
-                Err(_) => "timed out".to_owned(),
-            };
-            failures.push(format!("{}: {cause}", describe(&options)));
-        }
-        Err(StoreError::Connect(failures.join("; ")))
+        self.hosts.connect(&self.pool).await
     }
 
     /// Begins a read transaction.
@@ -150,14 +146,6 @@ impl Server {
     }
 }
 
-/// Connects; `None` for a standby.
-async fn connect_primary(options: &PgConnectOptions) -> Result<Option<PgConnection>, sqlx::Error> {
-    let mut connection = options.connect().await?;
-    let mode = sqlx::query_scalar("SELECT current_setting('transaction_read_only') = 'off'");
-    let is_writable: bool = mode.fetch_one(&mut connection).await?;
-    Ok(is_writable.then_some(connection))
-}
-
 /// Applies the migrations that the database lacks, all in one transaction.
 async fn migrate(connection: &mut PgConnection) -> Result<(), StoreError> {
     connection.execute(BEGIN_WRITE).await?;
@@ -187,8 +175,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    async fn open(server: Arc<Server>) -> Result<Self, StoreError> {
-        let mut connection = server.connect().await?;
+    async fn open(server: Arc<Server>, mut connection: PgConnection) -> Result<Self, StoreError> {
         connection.execute(SETTINGS).await?;
         connection.execute(WRITER_SETTINGS).await?;
         Ok(Self {
@@ -204,7 +191,8 @@ impl Session {
     /// The server is unreachable.
     pub(super) async fn reconnect(&mut self) -> Result<(), StoreError> {
         if self.connection.ping().await.is_err() {
-            *self = Self::open(self.server.clone()).await?;
+            let connection = self.server.connect().await?;
+            *self = Self::open(self.server.clone(), connection).await?;
         }
         Ok(())
     }
