@@ -54,6 +54,17 @@ def test_a_grant_in_a_payment_is_shown_and_must_be_accepted(network, person):
         assert signed["data"]["is_complete"] and "cargo" in signed["warnings"][0]
 
 
+def test_the_wallet_service_refuses_to_sign_a_grant(network, person):
+    secret = {"passphrase": "correct horse battery staple"}
+    call(network, "wallets", {"name": "shop"} | secret)
+    call(network, "wallets/shop/unlock", secret, 200)
+    address = call(network, "wallets/shop/addresses", {})["address"]
+    person.run("synod", "faucet", address, "0.1btc", "--wait", "--data", str(network.folder / "data"))
+    draft = call(network, "wallets/shop/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 1_000_000}]})
+    assert call(network, "wallets/shop/psbts/sign", {"psbt": with_grant(draft["psbt"])}, 422)["code"] == "record-operation"
+    assert call(network, "wallets/shop/psbts/sign", {"psbt": draft["psbt"]}, 200)["is_complete"]
+
+
 def test_a_digest_is_stamped_once_per_key_and_its_receipt_verifies_as_a_file(network, person):
     digests = [hashlib.sha256(b"%d" % number).hexdigest() for number in range(1001)]
     for invalid in ([], digests, ["abc"]):
@@ -84,9 +95,10 @@ def test_the_original_spec_verifies_records_across_membership_changes(network, p
     def put(key, **options):
         call(network, "wallets/port/stores/cargo/records", {"put": [{"key": key, "value": "1"}], "wait": "final", **options})
 
-    def check(key, code=0):
+    def check(key, *options, code=0):
         owner = person.json("record", "get", "cargo", key, "--proof", "proof.json", "--force")["writer"]
-        return person.run("synod-node", "check-record", "--network", str(data / "network.toml"), "--owner", owner, "proof.json", code=code)
+        spec = str(data / "network.toml")
+        return person.run("synod-node", "check-record", "--network", spec, "--owner", owner, *options, "proof.json", code=code)
 
     call(network, "wallets/port/stores", {"store": "cargo", "wait": "final"})
     put("before")
@@ -98,4 +110,5 @@ def test_the_original_spec_verifies_records_across_membership_changes(network, p
         assert "took effect" in check("after")
     assert "took effect" in check("before")
     put("swap", conditions=[{"key": "swap", "version": None}])
-    assert check("swap", code=3).startswith("inclusion only")
+    assert check("swap").startswith("inclusion only")
+    check("swap", "--require-effect", code=3)

@@ -112,15 +112,15 @@ pub(super) enum Command {
     },
     /// Check the proof of a record, as the explorer returns it with `proof=true`, without any node.
     ///
-    /// The exit code is 0 for an unconditional write in a final block, 1 if the proof is invalid, and 3 if it shows only inclusion in
-    /// a block: for a conditional write, and under pow, pos and dpos.
+    /// The exit code is 0 if the write is in a final block, 1 if the proof is invalid, and 3 under pow, pos and dpos, where
+    /// finality cannot be verified offline. A write in a final block may have had no effect: see --require-effect.
     CheckRecord {
         #[command(flatten)]
         node: NodeArgs,
         /// The address that you know to own the store.
         #[arg(long, value_name = "ADDRESS")]
         owner: String,
-        /// Exit with 3 unless the write provably took effect; any writer but the owner may have been removed before it.
+        /// Exit with 3 unless the write provably took effect: it is the owner's and has no conditions.
         #[arg(long)]
         require_effect: bool,
         /// The response in a file; - is standard input.

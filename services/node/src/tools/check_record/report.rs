@@ -18,6 +18,16 @@ pub enum Effect {
     Unknown,
 }
 
+impl Effect {
+    fn new(write: &Included, is_owner: bool) -> Self {
+        match (write.payload.conditions(), is_owner) {
+            ([], true) => Self::Proven,
+            ([], false) => Self::UnlessRemoved,
+            _ => Self::Unknown,
+        }
+    }
+}
+
 /// The result of verifying a valid proof.
 #[derive(Debug)]
 pub struct Report {
@@ -38,11 +48,7 @@ impl Report {
         grant: &Included,
     ) -> Self {
         let is_owner = write.author == grant.author;
-        let effect = match (write.payload.conditions(), is_owner) {
-            ([], true) => Effect::Proven,
-            ([], false) => Effect::UnlessRemoved,
-            _ => Effect::Unknown,
-        };
+        let effect = Effect::new(write, is_owner);
         let is_final = spec.consensus.engine.kind().has_members;
         let mut text = format!(
             "{}\n\
@@ -65,6 +71,10 @@ impl Report {
             text +=
                 "\nnot shown: that the write's conditions held; if they did not, it had no effect";
         }
+        if is_final && effect != Effect::Proven {
+            text += "\nan explorer that you trust has the outcome: GET /v1/writes/";
+            text += &record.version.to_string();
+        }
         Self {
             text,
             is_final,
@@ -72,12 +82,10 @@ impl Report {
         }
     }
 
-    /// Returns whether the proof shows too little for exit code 0.
+    /// Returns whether the proof shows too little for exit code 0, which by default means inclusion in a final block.
     #[must_use]
     pub fn is_inclusion_only(&self, require_effect: bool) -> bool {
-        !self.is_final
-            || self.effect == Effect::Unknown
-            || (require_effect && self.effect != Effect::Proven)
+        !self.is_final || (require_effect && self.effect != Effect::Proven)
     }
 }
 

@@ -175,7 +175,7 @@ fn a_valid_proof_says_what_it_does_not_show() {
     let block = [[7; 32], grant.leaf(), write.leaf()];
     let proofs = [&write, &grant].map(|it| it.among(&block, 9, QUORUM));
     let (code, text) = check(&write.response(OWNER, &proofs[0], &proofs[1]));
-    assert!(code == 3 && text.contains("conditions held"), "{text}");
+    assert!(code == 0 && text.contains("conditions held"), "{text}");
     assert!(
         !text.contains("verified") && !text.contains("was set"),
         "{text}"
@@ -185,8 +185,16 @@ fn a_valid_proof_says_what_it_does_not_show() {
 #[test]
 fn only_an_unconditional_write_by_the_owner_is_reported_as_effective() {
     let grant = Authored::grant("registry", &[WRITER]).at(8, QUORUM);
-    for (author, expected) in [(OWNER, (0, true)), (WRITER, (3, false))] {
-        let write = Authored::write(author, Vec::new());
+    let absent = Condition {
+        key: "acme".into(),
+        version: None,
+    };
+    for (author, conditions, expected) in [
+        (OWNER, vec![], (0, true)),
+        (OWNER, vec![absent], (3, false)),
+        (WRITER, vec![], (3, false)),
+    ] {
+        let write = Authored::write(author, conditions);
         let response = write.response(author, &write.at(9, QUORUM), &grant);
         let (code, text) = check_under(&spec(), &["--owner", OWNER, "--require-effect"], &response);
         assert_eq!((code, text.contains("took effect")), expected, "{text}");

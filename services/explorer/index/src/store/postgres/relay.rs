@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Result, bail};
 use rustls::pki_types::ServerName;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tempfile::TempDir;
@@ -162,13 +162,12 @@ async fn connect(host: &Host) -> Result<Box<dyn Stream>> {
     }
     let connector = TlsConnector::from(Arc::new(tls::config(mode, &host.tls)?));
     let name = ServerName::try_from(host.options.get_host().to_owned())?;
-    match connector.connect(name, stream).await {
-        Err(error) if matches!(mode, PgSslMode::Prefer) => {
-            tracing::warn!(%error, "TLS to PostgreSQL failed; sslmode=prefer continues without it");
-            Ok(Box::new(dial(host).await?))
-        }
-        secured => Ok(Box::new(secured.context("TLS handshake failed")?)),
-    }
+    // Security: libpq's `prefer` continues in plain text here, but rustls rejects certificates that OpenSSL accepts.
+    let secured = connector
+        .connect(name, stream)
+        .await
+        .map_err(tls::explain)?;
+    Ok(Box::new(secured))
 }
 
 async fn dial(host: &Host) -> io::Result<TcpStream> {

@@ -1,9 +1,9 @@
 //! TLS to PostgreSQL, with libpq's rules for `sslmode` and `sslrootcert`.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{self, WebPkiSupportedAlgorithms};
@@ -36,24 +36,50 @@ pub(super) fn config(mode: PgSslMode, files: &TlsFiles) -> Result<ClientConfig> 
     match (&files.certificate, &files.key) {
         (None, None) => Ok(builder.with_no_client_auth()),
         (Some(certificate), Some(key)) => {
-            let key = PrivateKeyDer::from_pem_file(key)
-                .with_context(|| format!("cannot read sslkey {key}"))?;
-            Ok(builder.with_client_auth_cert(certificates(Path::new(certificate))?, key)?)
+            let key = PrivateKeyDer::from_pem_slice(&read_pem(key)?)
+                .ok()
+                .context("sslkey has no unencrypted PEM key")?;
+            builder
+                .with_client_auth_cert(certificates(certificate)?, key)
+                .map_err(explain)
         }
         _ => bail!("sslcert and sslkey must be given together"),
     }
 }
 
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>> {
-    let found: Vec<_> = CertificateDer::pem_file_iter(path)
-        .and_then(Iterator::collect)
-        .with_context(|| format!("cannot read the certificate file {}", path.display()))?;
-    ensure!(
-        !found.is_empty(),
-        "{} has no PEM certificate",
-        path.display()
-    );
-    Ok(found)
+/// Describes an error of rustls.
+pub(super) fn explain(error: impl std::fmt::Display) -> anyhow::Error {
+    // `openssl x509 -req` issues these before OpenSSL 3.2, and rustls has no variant for them.
+    if error.to_string().contains("UnsupportedCertVersion") {
+        anyhow!("X.509 version 1 is not supported; reissue the certificate with a subjectAltName")
+    } else {
+        anyhow!("TLS failed: {error}")
+    }
+}
+
+/// Returns whether a setting holds PEM text instead of a path. Errors must not quote it.
+fn is_inline(setting: &str) -> bool {
+    setting.contains("-----BEGIN")
+}
+
+fn read_pem(setting: &str) -> Result<Vec<u8>> {
+    if is_inline(setting) {
+        return Ok(setting.trim().into());
+    }
+    std::fs::read(setting).with_context(|| format!("cannot read the certificate or key {setting}"))
+}
+
+fn certificates(setting: &str) -> Result<Vec<CertificateDer<'static>>> {
+    let name = if is_inline(setting) {
+        "the given text"
+    } else {
+        setting
+    };
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read_pem(setting)?).collect();
+    found
+        .ok()
+        .filter(|found| !found.is_empty())
+        .with_context(|| format!("{name} has no valid PEM certificate"))
 }
 
 #[derive(Debug)]
@@ -66,11 +92,14 @@ struct Roots {
 /// Returns the only trusted roots; `None` if the server's certificate is not verified.
 fn roots(mode: PgSslMode, given: Option<&str>) -> Result<Option<Roots>> {
     let must_verify = matches!(mode, PgSslMode::VerifyCa | PgSslMode::VerifyFull);
-    let default = || Some(std::env::home_dir()?.join(".postgresql/root.crt"));
+    let default = std::env::home_dir().map(|home| home.join(".postgresql/root.crt"));
+    let exists = |root: &str| is_inline(root) || Path::new(root).exists();
     let mut store = RootCertStore::empty();
-    let certificates = match given.map(PathBuf::from).or_else(default) {
-        _ if given == Some(SYSTEM_ROOTS) => rustls_native_certs::load_native_certs().certs,
-        Some(path) if path.exists() || (must_verify && given.is_some()) => certificates(&path)?,
+    let certificates = match given.or(default.as_deref().and_then(Path::to_str)) {
+        // With a wrong root libpq connects too, but in plain text.
+        _ if matches!(mode, PgSslMode::Prefer) => return Ok(None),
+        Some(SYSTEM_ROOTS) => rustls_native_certs::load_native_certs().certs,
+        Some(root) if exists(root) || (must_verify && given.is_some()) => certificates(root)?,
         _ if must_verify => {
             store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
             Vec::new()
@@ -166,5 +195,38 @@ mod tests {
             let trusted = roots(mode, file.path().to_str()).unwrap().unwrap();
             assert_eq!(trusted.store.len(), 1);
         }
+    }
+
+    #[test]
+    fn inline_pem_is_accepted_and_never_quoted() {
+        let issued = rcgen::generate_simple_self_signed(["db".to_owned()]).unwrap();
+        let (certificate, key) = (issued.cert.pem(), issued.signing_key.serialize_pem());
+        assert!(
+            roots(PgSslMode::Require, Some(&certificate))
+                .unwrap()
+                .is_some()
+        );
+        let configure = |client: &str, key: &str| {
+            let files = TlsFiles {
+                root: Some(certificate.clone()),
+                certificate: Some(client.to_owned()),
+                key: Some(key.to_owned()),
+            };
+            config(PgSslMode::VerifyFull, &files).map_err(|error| format!("{error:#}"))
+        };
+        assert!(
+            configure(&certificate, &key)
+                .unwrap()
+                .client_auth_cert_resolver
+                .has_certs()
+        );
+        assert_eq!(
+            configure(&key, &key).unwrap_err(),
+            "the given text has no valid PEM certificate"
+        );
+        assert_eq!(
+            configure(&certificate, &key.replace('\n', " ")).unwrap_err(),
+            "sslkey has no unencrypted PEM key"
+        );
     }
 }
