@@ -14,6 +14,7 @@ mod openapi;
 mod pages;
 mod postgres;
 mod proxy;
+mod readiness;
 mod records;
 mod reorganizations;
 mod sealed;

@@ -273,3 +273,23 @@ async fn charts_show_a_short_mempool_history_and_spans_of_minutes() {
     assert_eq!(rows.len(), 1 + 16);
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn a_long_mempool_history_keeps_the_peak_of_one_minute() {
+    let node = FakeNode::serve(Chain::genesis()).await;
+    let data = tempfile::tempdir().expect("a folder");
+    let explorer = start_in(&node, data.path()).await;
+    let hour = synod_explorer_index::clock::system_time() / 3600 * 3600;
+    let insert = |empty: &str| {
+        let row = |minute: i64| {
+            let count = if minute == 777 { 5250 } else { 3 };
+            format!("({}, {count}, 0, 0, 0, {empty})", hour - 60 * minute)
+        };
+        let rows: Vec<String> = (60..2000).map(row).collect();
+        format!("INSERT INTO mempool_history VALUES {}", rows.join(", "))
+    };
+    execute(data.path(), [&insert("x''"), &insert("''")]).await;
+    let (_, html) = page(&explorer, "/charts").await;
+    assert!(html.contains("<span>5250</span>"), "{html}");
+    explorer.stop().await.expect("a clean stop");
+}

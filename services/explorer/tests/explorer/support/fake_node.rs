@@ -38,6 +38,7 @@ struct Inner {
     /// Fee rates in sat/vB for the first blocks; the last one is the minimum.
     fee_rates: Vec<f64>,
     warnings: Vec<String>,
+    is_pruned: bool,
 }
 
 /// The answers of a node whose blocks are sealed.
@@ -57,6 +58,8 @@ pub(crate) struct FakeNode {
     sender: broadcast::Sender<(u64, Value)>,
     /// Whether the node answers nobody.
     is_away: watch::Sender<bool>,
+    /// Requests for a single block hang while a test holds this.
+    pub(crate) block_gate: Arc<tokio::sync::Mutex<()>>,
     address: std::net::SocketAddr,
 }
 
@@ -77,12 +80,14 @@ impl FakeNode {
             members: None,
             fee_rates: vec![1.0],
             warnings: Vec::new(),
+            is_pruned: false,
         };
         let inner = Arc::new(Mutex::new(inner));
         let node = Self {
             inner,
             sender: broadcast::Sender::new(4096),
             is_away: watch::Sender::new(false),
+            block_gate: Arc::default(),
             address,
         };
         let router = node.router();
@@ -135,6 +140,10 @@ impl FakeNode {
 
     pub(crate) fn set_range_blocks(&self, blocks: Option<usize>) {
         self.lock().range_blocks = blocks;
+    }
+
+    pub(crate) fn set_pruned(&self, is_pruned: bool) {
+        self.lock().is_pruned = is_pruned;
     }
 
     pub(crate) fn set_chain_id(&self, id: &str) {
@@ -397,6 +406,10 @@ async fn block_range(
 }
 
 async fn block_raw(State(node): State<FakeNode>, Path(hash): Path<String>) -> Response {
+    drop(node.block_gate.lock().await);
+    if node.lock().is_pruned {
+        return problem(410, "block-pruned");
+    }
     let Ok(hash) = hash.parse::<BlockHash>() else {
         return problem(400, "bad-request");
     };
