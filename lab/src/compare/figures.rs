@@ -153,6 +153,16 @@ pub(super) fn notes() -> Vec<String> {
              what a block adds to them, without relayed payments. Growth is a least-squares fit over networks of \
              {a}, {b}, {c} and {d} nodes. Signatures per payment include heartbeats."
         ),
+        "Textbook Tendermint sends (n - 1)(2n + 1) messages for a bft block, 90 for seven members: the proposal and \
+         two rounds of votes. The rest lets members that missed votes catch up. With seven, two members broadcast the \
+         certificate (12), each sends it in response to the two precommits that arrive after its quorum (14), and \
+         each announces the block to its peers (42), which makes 158."
+            .to_owned(),
+        "Raft and Paxos need no signatures in theory, but here members sign every message. Their messages have one \
+         recipient each, and most are heartbeats, which this light load spreads over few payments. Under bft there \
+         are no heartbeats, and a vote is signed for all recipients at once, so it makes fewer signatures for more \
+         messages."
+            .to_owned(),
         "The limit of payments per second is block size times block rate. Members make a block as soon as a payment \
          waits, and the rule for block times allows six a second. Processors and disks may set a lower limit."
             .to_owned(),

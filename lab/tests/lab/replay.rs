@@ -51,6 +51,19 @@ fn assert_order(events: &[Value], names: &[&str]) {
     );
 }
 
+/// The breakdown in the notes of `synod compare`.
+#[test]
+fn a_block_of_seven_bft_members_takes_158_messages() {
+    // The regular payments are over by then.
+    let events = trace(
+        "bft nodes=7 profile=lan: 50s pay 0; 51s heal",
+        &["--from", "50s", "--until", "50500ms"],
+    );
+    let counts = ["proposal", "prevote", "precommit", "certificate", "block"]
+        .map(|name| events.iter().filter(|event| event["name"] == name).count());
+    assert_eq!(counts, [6, 42, 42, 12 + 14, 42]);
+}
+
 #[test]
 fn competing_paxos_proposers_have_distinct_ballots() {
     let events = trace("paxos nodes=5: 10s kill leader", &["--from", "10s"]);
