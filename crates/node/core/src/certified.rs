@@ -42,41 +42,36 @@ pub enum NotCertified {
 pub enum TrustedMembers<'a> {
     /// Those of exactly these keys.
     Named(&'a [SealKey]),
-    /// Those of the spec's members, as changed at these heights, oldest first.
+    /// Those of the spec's members, as changed at these heights, oldest first. After a recovery, only those that it names.
     ///
     /// Security: the list may be cut short, so a former quorum is trusted as much as the current one.
     FromSpec(&'a [(Height, ApprovedChange)]),
 }
 
-/// Applies the changes between the spec's last recovery and a height, verifying the approvals of each.
+/// Applies the changes below a height, verifying the approvals of each.
 fn members_at(
     spec: &ChainSpec,
     settings: &Settings,
     changes: &[(Height, ApprovedChange)],
     height: Height,
 ) -> Result<MemberSet, NotCertified> {
-    let recovered = spec
+    let mut members = settings.named_members(height).clone();
+    // Security: the spec does not state how many changes precede a recovery, and approvals have no height. One from before
+    // the recovery could be replayed to readmit a member that it has removed.
+    if spec
         .recoveries
         .iter()
-        .map(|recovery| recovery.height)
-        .rfind(|at| *at < height);
-    let mut members = settings.named_members(height).clone();
-    // The spec does not state how many changes precede a recovery.
-    let mut next_number = recovered.is_none().then_some(0);
-    for (at, approved) in changes
-        .iter()
-        .filter(|(at, _)| recovered < Some(*at) && *at < height)
+        .any(|recovery| recovery.height < height)
     {
-        let number = approved.change.number;
-        if next_number.is_some_and(|next| next != number)
-            || !members.approves(approved, &settings.chain_id)
-        {
+        return Ok(members);
+    }
+    for (number, (at, approved)) in (0_u32..).zip(changes.iter().filter(|(at, _)| *at < height)) {
+        if approved.change.number != number || !members.approves(approved, &settings.chain_id) {
             return Err(NotCertified::Change(*at));
         }
         members = members
             .after(&approved.change)
             .ok_or(NotCertified::Change(*at))?;
-        next_number = Some(number.saturating_add(1));
     }
     Ok(members)
 }

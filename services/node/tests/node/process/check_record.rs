@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use synod_api::{HashHex, HexBytes};
-use synod_chainspec::{ChainSpec, genesis_block};
+use synod_chainspec::{ChainSpec, Recovery, genesis_block};
 use synod_primitives::{
     Amount, Header, Height, MerkleRoot, OutPoint, Script, Transaction, TxIn, TxOut, Txid, Witness,
     merkle,
@@ -237,6 +237,35 @@ fn membership_changes_in_a_proof_need_a_quorum_of_the_previous_members() {
     ] {
         response["member_changes"] = changes;
         assert_rejected(&response, reason);
+    }
+}
+
+#[test]
+fn a_replayed_change_does_not_readmit_a_member_that_a_recovery_has_removed() {
+    // Member 5 joins at height 7, and the recovery restores the first four.
+    let mut recovered = spec();
+    recovered.recoveries.push(Recovery {
+        height: Height(10),
+        hash: genesis_block().header().block_hash(),
+        members: (1..=4).map(|seed| member_key(seed).0).collect(),
+        excluded: Vec::new(),
+        renew_keys: false,
+        justified_epoch: None,
+    });
+    let (write, grant, _) = valid(QUORUM);
+    for (height, signers, changed_at, expected) in [
+        (9, [2, 3, 5], 7, 0),
+        (12, [1, 2, 3], 7, 0),
+        (12, [2, 3, 5], 7, 1),
+        (12, [2, 3, 5], 11, 1),
+    ] {
+        let mut response =
+            write.response(WRITER, &write.at(height, &signers), &grant.at(6, QUORUM));
+        response["height"] = json!(height);
+        response["member_changes"] = json!([replacement(0, QUORUM, &spec())]);
+        response["member_changes"][0]["height"] = json!(changed_at);
+        let (code, text) = check_under(&recovered, &["--owner", OWNER], &response);
+        assert_eq!(code, expected, "{text}");
     }
 }
 
