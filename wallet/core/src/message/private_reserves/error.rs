@@ -26,9 +26,9 @@ pub enum PrivateProofError {
     /// No candidate belongs to the wallet.
     #[error("the wallet has no confirmed, unspent coin of at least this amount")]
     NoCoin,
-    /// The chain has fewer candidates than requested.
+    /// The set has fewer keys than requested.
     #[error(
-        "only {found} taproot keys have a coin of at least this amount, but the anonymity set needs {wanted}"
+        "the anonymity set for this amount has only {found} taproot keys, but {wanted} are required"
     )]
     TooFewKeys {
         /// The distinct, valid keys among the candidates.
