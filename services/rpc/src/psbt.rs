@@ -10,7 +10,7 @@ use bitcoin::base64::prelude::{BASE64_STANDARD, Engine as _};
 use bitcoin::psbt::Input;
 use bitcoin::{Amount, Psbt, Script, ScriptBuf, Transaction, TxOut};
 
-pub(crate) use self::sign::sign;
+pub(crate) use self::sign::{sign, sign_trusted};
 pub(crate) use self::spend::{Kind, MissingScript, Spend, decode_miniscript, pushes, satisfy};
 use crate::error::{Code, Result};
 use crate::json::{FromJson, Json};
@@ -25,12 +25,17 @@ impl FromJson<'_> for Psbt {
             .decode(json.get::<String>()?)
             .map_err(|_| invalid("invalid base64"))?;
         let mut rest = bytes.as_slice();
-        let psbt = Self::deserialize_from_reader(&mut rest)
+        let mut psbt = Self::deserialize_from_reader(&mut rest)
             .map_err(|error| invalid(&error.to_string()))?;
         if !rest.is_empty() {
             return Err(invalid("extra data after PSBT"));
         }
-        for (input, unsigned) in psbt.inputs.iter().zip(&psbt.unsigned_tx.input) {
+        for (input, unsigned) in psbt.inputs.iter_mut().zip(&psbt.unsigned_tx.input) {
+            // Core reads an empty final script as none.
+            input.final_script_sig.take_if(|script| script.is_empty());
+            input
+                .final_script_witness
+                .take_if(|witness| witness.is_empty());
             let txid = input
                 .non_witness_utxo
                 .as_ref()

@@ -1,24 +1,22 @@
 //! Signs raw transactions by way of a PSBT, and verifies the scripts of inputs.
 
+mod prevtxs;
+
 use std::collections::BTreeMap;
 
-use bitcoin::hashes::Hash as _;
-use bitcoin::psbt::Input;
 use bitcoin::sighash::SighashCache;
-use bitcoin::{
-    Amount, OutPoint, PrivateKey, Psbt, ScriptBuf, Transaction, TxIn, TxOut, Txid, ecdsa,
-};
+use bitcoin::{Amount, OutPoint, PrivateKey, Psbt, ScriptBuf, Transaction, TxIn, TxOut, ecdsa};
 use serde_json::{Value, json};
+use synod_api::NodeClient;
 use synod_api::node::OutputStatus;
-use synod_api::{AmountSat, HashHex, NodeClient};
 use synod_script::{
     Flags, Immediate, MAX_KEYS_PER_MULTISIG, ScriptError, SpendContext, verify_input,
 };
 
+use self::prevtxs::{add_script, apply_prevtx, apply_scripts, read_prevtxs};
 use crate::call::Call;
 use crate::descriptor::SECP;
 use crate::error::{Code, Found as _, Result};
-use crate::json::Object;
 use crate::psbt::{self, Spend, pushes};
 use crate::render::{decode_output, encode_transaction, hash_hex, multisig, without_nulls};
 
@@ -98,11 +96,7 @@ impl RawSigning {
     pub(crate) async fn read(call: &Call) -> Result<Self> {
         let transaction: Transaction = call.get("hexstring")?;
         let sighash_type = sighash_type(call.get("sighashtype")?)?;
-        let mut given = BTreeMap::new();
-        for object in call.get_or("prevtxs", Vec::<Object>::new())? {
-            let txid = Txid::from_byte_array(object.get::<HashHex>("txid")?.to_internal());
-            given.insert(OutPoint::new(txid, object.get("vout")?), object);
-        }
+        let given = read_prevtxs(call)?;
         let mut psbt = psbt::from_transaction(transaction.clone());
         for (input, raw) in psbt.inputs.iter_mut().zip(&transaction.input) {
             input.witness_utxo = find_coin(&call.context.node, raw.previous_output).await?;
@@ -117,11 +111,22 @@ impl RawSigning {
         })
     }
 
+    /// Adds the redeem and witness scripts of `prevtxs`. A wallet ignores them, as in Core.
+    pub(crate) fn add_given_scripts(&mut self, call: &Call) -> Result<()> {
+        let given = read_prevtxs(call)?;
+        for (input, raw) in self.psbt.inputs.iter_mut().zip(&self.transaction.input) {
+            if let Some(object) = given.get(&raw.previous_output) {
+                apply_scripts(input, object)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Signs the inputs that are not valid yet, and returns `hex`, `complete` and `errors`.
     pub(crate) fn sign(mut self, keys: &[PrivateKey]) -> Result<Value> {
         self.recover_scripts(keys);
         self.recover_signatures();
-        psbt::sign(&mut self.psbt, keys, self.sighash_type)?;
+        psbt::sign_trusted(&mut self.psbt, keys, self.sighash_type)?;
         let (psbt, prevouts) = (&self.psbt, psbt::prevouts(&self.psbt));
         let errors = verify(&self.transaction, &prevouts);
         for (index, input) in self.transaction.input.iter_mut().enumerate() {
@@ -210,57 +215,6 @@ pub(crate) async fn find_coin(node: &NodeClient, outpoint: OutPoint) -> Result<O
     Ok(output
         .filter(|output| output.status != OutputStatus::Spent)
         .and_then(decode_output))
-}
-
-/// Adds an element of `prevtxs` to its input.
-fn apply_prevtx(input: &mut Input, given: &Object<'_>) -> Result<()> {
-    let (script_pubkey, known) = (
-        given.get::<ScriptBuf>("scriptPubKey")?,
-        input.witness_utxo.take(),
-    );
-    if known
-        .as_ref()
-        .is_some_and(|known| known.script_pubkey != script_pubkey)
-    {
-        return Err(Code::DESERIALIZATION.error("Previous output scriptPubKey mismatch"));
-    }
-    let value = match given.get::<Option<AmountSat>>("amount")? {
-        Some(amount) => Amount::from_sat(amount.to_sat()),
-        None => known.map_or(UNKNOWN_AMOUNT, |known| known.value),
-    };
-    let is_script_hash = script_pubkey.is_p2sh() || script_pubkey.is_p2wsh();
-    input.witness_utxo = Some(TxOut {
-        value,
-        script_pubkey,
-    });
-    let script = given
-        .get::<Option<ScriptBuf>>("witnessScript")?
-        .or(given.get("redeemScript")?);
-    if is_script_hash && script.is_some_and(|script| !add_script(input, script)) {
-        return Err(
-            Code::INVALID_PARAMETER.error("redeemScript/witnessScript does not match scriptPubKey")
-        );
-    }
-    Ok(())
-}
-
-/// Adds a script in the role in which the prevout commits to it; returns false if there is none.
-fn add_script(input: &mut Input, script: ScriptBuf) -> bool {
-    let program = script.to_p2wsh();
-    match input
-        .witness_utxo
-        .as_ref()
-        .map(|prevout| &prevout.script_pubkey)
-    {
-        Some(locking) if *locking == script.to_p2sh() => input.redeem_script = Some(script),
-        Some(locking) if *locking == program => input.witness_script = Some(script),
-        Some(locking) if *locking == program.to_p2sh() => {
-            input.redeem_script = Some(program);
-            input.witness_script = Some(script);
-        }
-        _ => return false,
-    }
-    true
 }
 
 fn failure(input: &TxIn, reason: &str) -> Value {

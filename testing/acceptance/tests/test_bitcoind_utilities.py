@@ -11,6 +11,8 @@ from embit import bip32, ec, hashes
 from embit.descriptor import Descriptor
 from embit.networks import NETWORKS
 from embit.psbt import PSBT
+from embit.script import Script
+from embit.transaction import TransactionOutput
 from verystable.core.crypto.muhash import MuHash3072
 from verystable.core.descriptors import descsum_create as checked
 from verystable.core.messages import CBlock, CMerkleBlock, COutPoint, from_hex, hash256, tx_from_hex
@@ -143,6 +145,40 @@ def test_prevtxs_describe_coins_that_the_node_lacks(node):
     assert node.signrawtransactionwithkey(unsigned, WIFS, [coin | {"amount": 1}])["complete"]
     with refused(-3, "Missing amount"):
         node.signrawtransactionwithkey(unsigned, WIFS, [coin])
+
+
+def test_only_signing_with_keys_checks_the_scripts_of_prevtxs(node):
+    coin = deposit(node, node.getnewaddress("", "p2sh-segwit"))
+    unsigned = node.createrawtransaction([coin], {SOMEBODY: 0.999})
+    for scripts, text in [
+        ({"redeemScript": ""}, "does not match scriptPubKey"),
+        ({"redeemScript": "51", "witnessScript": "52"}, "does not correspond"),
+        ({}, "Missing redeemScript"),
+    ]:
+        assert node.signrawtransactionwithwallet(unsigned, [coin | scripts])["complete"]
+        with refused(-8, text):
+            node.signrawtransactionwithkey(unsigned, WIFS, [coin | scripts])
+    with refused(-22, "cannot be negative"):
+        node.signrawtransactionwithkey(unsigned, WIFS, [coin | {"vout": -1}])
+
+
+def claim_coin(node, address_type):
+    """Returns a PSBT whose input has only a `witness_utxo`, which pays the wallet."""
+    psbt = PSBT.from_string(node.createpsbt([{"txid": UNKNOWN, "vout": 0}], {SOMEBODY: 0.999}))
+    psbt.inputs[0].witness_utxo = TransactionOutput(10**8, Script.from_address(node.getnewaddress("", address_type)))
+    return psbt
+
+
+def test_a_legacy_input_is_not_signed_without_its_previous_transaction(node):
+    assert node.walletprocesspsbt(str(claim_coin(node, "p2sh-segwit")))["complete"]
+    processed = node.walletprocesspsbt(str(claim_coin(node, "legacy")))["psbt"]
+    assert not node.decodepsbt(processed)["inputs"][0].keys() & {"partial_signatures", "final_scriptSig"}
+
+
+def test_an_input_with_empty_final_scripts_is_signed(node):
+    psbt = claim_coin(node, "bech32")
+    psbt.inputs[0].unknown = {b"\x07": b"", b"\x08": b"\0"}  # BIP174's final scriptSig and witness
+    assert node.walletprocesspsbt(str(psbt))["complete"]
 
 
 def test_a_psbt_passes_through_every_role_with_external_signers(node):

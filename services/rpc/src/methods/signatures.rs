@@ -14,7 +14,8 @@ use crate::json::parse_address;
 use crate::signing::RawSigning;
 
 pub(super) async fn signrawtransactionwithkey(call: Call) -> Result<Value> {
-    let signing = RawSigning::read(&call).await?;
+    let mut signing = RawSigning::read(&call).await?;
+    signing.add_given_scripts(&call)?;
     blocking(move || signing.sign(&call.get::<Vec<PrivateKey>>("privkeys")?)).await
 }
 

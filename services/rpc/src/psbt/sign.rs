@@ -21,6 +21,27 @@ const SIGHASH_SINGLE: u8 = 3;
 /// Adds the signatures of these keys to the inputs that are not final. The hash type defaults to `ALL`, or
 /// under taproot to `DEFAULT`.
 pub(crate) fn sign(psbt: &mut Psbt, keys: &[PrivateKey], sighash_type: Option<u8>) -> Result<()> {
+    // Security: a legacy signature does not cover the amount, so a false `witness_utxo` could hide the fee.
+    sign_where(psbt, keys, sighash_type, |input, spend| {
+        spend.kind != Kind::Legacy || input.non_witness_utxo.is_some()
+    })
+}
+
+/// Like [`sign`], for prevouts that come from the node or from the holder of the keys.
+pub(crate) fn sign_trusted(
+    psbt: &mut Psbt,
+    keys: &[PrivateKey],
+    sighash_type: Option<u8>,
+) -> Result<()> {
+    sign_where(psbt, keys, sighash_type, |_, _| true)
+}
+
+fn sign_where(
+    psbt: &mut Psbt,
+    keys: &[PrivateKey],
+    sighash_type: Option<u8>,
+    may_sign: fn(&Input, &Spend) -> bool,
+) -> Result<()> {
     let prevouts = prevouts(psbt);
     let mut signer = Signer {
         keys: by_pushed_form(keys),
@@ -30,7 +51,8 @@ pub(crate) fn sign(psbt: &mut Psbt, keys: &[PrivateKey], sighash_type: Option<u8
     for (index, (input, prevout)) in psbt.inputs.iter_mut().zip(&prevouts).enumerate() {
         let spend = prevout
             .as_ref()
-            .and_then(|prevout| Spend::resolve(input, prevout).ok());
+            .and_then(|prevout| Spend::resolve(input, prevout).ok())
+            .filter(|spend| may_sign(input, spend));
         let Some(spend) = spend.filter(|_| !is_final(input) && !keys.is_empty()) else {
             continue;
         };
