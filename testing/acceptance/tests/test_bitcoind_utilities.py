@@ -187,7 +187,7 @@ def test_a_psbt_passes_through_every_role_with_external_signers(node):
     assert node.analyzepsbt(empty) == {"inputs": [{"has_utxo": False, "is_final": False, "next": "updater"}], "next": "updater"}
     script_hash = Descriptor.from_string(text).script_pubkey().data[2:-1].hex()
     assert node.analyzepsbt(node.utxoupdatepsbt(empty))["inputs"][0]["missing"] == {"redeemscript": script_hash}
-    updated = node.utxoupdatepsbt(empty, [text])
+    updated = node.utxoupdatepsbt(empty, [text, f"addr({address(node, text)})"])
     origin = {"pubkey": ROOT.child(5).sec().hex(), "master_fingerprint": ROOT.my_fingerprint.hex(), "path": "m/5"}
     assert origin in node.decodepsbt(updated)["inputs"][0]["bip32_derivs"]
 

@@ -40,7 +40,10 @@ impl FromJson<'_> for ScanObject {
 }
 
 /// Visits the scripts of descriptors in order.
-fn visit_scripts(objects: Vec<ScanObject>, mut visit: impl FnMut(Derived)) -> Result<()> {
+pub(super) fn visit_scripts(
+    objects: Vec<ScanObject>,
+    mut visit: impl FnMut(Derived),
+) -> Result<()> {
     let (mut scripts, mut keys) = (0, 0);
     for ScanObject(text, range) in objects {
         let descriptor = Descriptor::parse(&text)?;
@@ -59,15 +62,12 @@ fn visit_scripts(objects: Vec<ScanObject>, mut visit: impl FnMut(Derived)) -> Re
     Ok(())
 }
 
-/// Derives the scripts of descriptors, and keeps something of each.
-pub(super) async fn expand<T: Send + 'static>(
-    objects: Vec<ScanObject>,
-    keep: fn(Derived) -> T,
-) -> Result<BTreeMap<ScriptBuf, T>> {
+/// Derives the scripts of descriptors, each with a descriptor of its own.
+pub(super) async fn expand(objects: Vec<ScanObject>) -> Result<BTreeMap<ScriptBuf, String>> {
     blocking(move || {
         let mut scripts = BTreeMap::new();
         visit_scripts(objects, |derived| {
-            scripts.insert(derived.script.clone(), keep(derived));
+            scripts.insert(derived.script.clone(), derived.text());
         })?;
         Ok(scripts)
     })

@@ -99,7 +99,7 @@ pub(super) async fn scantxoutset(call: Call) -> Result<Value> {
     }
     let missing = || Code::MISC.error("scanobjects argument is required for the start action");
     let objects = call.get::<Option<_>>("scanobjects")?.ok_or_else(missing)?;
-    let descriptors = expand(objects, |derived| derived.text()).await?;
+    let descriptors = expand(objects).await?;
     let scripts = descriptors.keys().map(|it| HexBytes(it.to_bytes()));
     let request = ScanCoins {
         scripts: scripts.collect(),

@@ -5,15 +5,13 @@ use std::hash::{BuildHasher, RandomState};
 
 use bitcoin::absolute::LockTime;
 use bitcoin::transaction::Version;
-use bitcoin::{Psbt, ScriptBuf, Transaction};
+use bitcoin::{Psbt, Transaction};
 use serde_json::{Value, json};
-use synod_api::NodeClient;
 
 use super::create_transaction::requested_transaction;
-use super::descriptors::expand;
+use super::descriptors::{ScanObject, visit_scripts};
 use super::transactions::transaction_parameter;
 use crate::call::{Call, blocking};
-use crate::descriptor::Derived;
 use crate::error::{Code, Found, Result};
 use crate::psbt;
 use crate::render::{self, hash_hex};
@@ -121,42 +119,45 @@ pub(super) async fn finalizepsbt(call: Call) -> Result<Value> {
 
 pub(super) async fn utxoupdatepsbt(call: Call) -> Result<Value> {
     let mut psbt: Psbt = call.get("psbt")?;
-    let known = expand(
-        call.get_or("descriptors", Vec::new())?,
-        std::convert::identity,
-    )
-    .await?;
-    for index in 0..psbt.inputs.len() {
-        update_input(&call.context.node, &mut psbt, index, &known).await?;
+    let descriptors = call.get_or("descriptors", Vec::new())?;
+    for (input, unsigned) in psbt.inputs.iter_mut().zip(&psbt.unsigned_tx.input) {
+        let txid = hash_hex(unsigned.previous_output.txid);
+        if input.non_witness_utxo.is_none()
+            && let Some(raw) = call.context.node.transaction_raw(txid).await.found()?
+        {
+            input.non_witness_utxo = Some(render::decode(&raw)?);
+        }
+    }
+    blocking(move || {
+        apply_descriptors(&mut psbt, descriptors)?;
+        Ok(psbt::encode(&psbt).into())
+    })
+    .await
+}
+
+fn apply_descriptors(psbt: &mut Psbt, descriptors: Vec<ScanObject>) -> Result<()> {
+    let prevouts = psbt::prevouts(psbt);
+    let outputs = prevouts.iter().flatten().chain(&psbt.unsigned_tx.output);
+    let wanted: BTreeSet<_> = outputs.map(|output| output.script_pubkey.clone()).collect();
+    let mut known = BTreeMap::new();
+    visit_scripts(descriptors, |derived| {
+        if derived.solution.is_some() && wanted.contains(&derived.script) {
+            known.insert(derived.script.clone(), derived);
+        }
+    })?;
+    for (index, prevout) in prevouts.into_iter().enumerate() {
+        if let Some(derived) = prevout.and_then(|prevout| known.get(&prevout.script_pubkey)) {
+            derived.update_input(&mut psbt.inputs[index]);
+        }
+        // Only the descriptor shows that a P2SH output is segwit.
+        if let Some(previous) = psbt.inputs[index].non_witness_utxo.take() {
+            psbt::set_previous(psbt, index, previous);
+        }
     }
     for (output, unsigned) in psbt.outputs.iter_mut().zip(&psbt.unsigned_tx.output) {
         if let Some(derived) = known.get(&unsigned.script_pubkey) {
             derived.update_output(output);
         }
-    }
-    Ok(psbt::encode(&psbt).into())
-}
-
-async fn update_input(
-    node: &NodeClient,
-    psbt: &mut Psbt,
-    index: usize,
-    known: &BTreeMap<ScriptBuf, Derived>,
-) -> Result<()> {
-    let txid = hash_hex(psbt.unsigned_tx.input[index].previous_output.txid);
-    if psbt.inputs[index].non_witness_utxo.is_none()
-        && let Some(raw) = node.transaction_raw(txid).await.found()?
-    {
-        psbt.inputs[index].non_witness_utxo = Some(render::decode(&raw)?);
-    }
-    if let Some(derived) =
-        psbt::prevout(psbt, index).and_then(|prevout| known.get(&prevout.script_pubkey))
-    {
-        derived.update_input(&mut psbt.inputs[index]);
-    }
-    // Only the descriptor shows that a P2SH output is segwit.
-    if let Some(previous) = psbt.inputs[index].non_witness_utxo.take() {
-        psbt::set_previous(psbt, index, previous);
     }
     Ok(())
 }
