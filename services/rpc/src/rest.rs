@@ -1,4 +1,6 @@
-//! Bitcoin Core's `/rest` routes: public chain data without a login, answered by the JSON-RPC methods.
+//! Bitcoin Core's `/rest` routes: public chain data without a login, served by the JSON-RPC methods.
+//!
+//! Security: a route may only read what the node serves without its token.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -124,10 +126,13 @@ impl Request<'_> {
             }
             ["chaininfo"] => self.call("getblockchaininfo", json!([])).await,
             ["deploymentinfo"] => self.call("getdeploymentinfo", json!([])).await,
-            ["deploymentinfo", hash] => {
-                self.call("getdeploymentinfo", json!([parse_hash(hash)?]))
-                    .await
-            }
+            ["deploymentinfo", hash] => self
+                .call("getdeploymentinfo", json!([parse_hash(hash)?]))
+                .await
+                .map_err(|error| match error.code {
+                    Code::INVALID_ADDRESS_OR_KEY => Code::INVALID_PARAMETER.error(error.message),
+                    _ => error,
+                }),
             ["mempool", "info"] => self.call("getmempoolinfo", json!([])).await,
             ["mempool", "contents"] => {
                 let flags = [
@@ -174,6 +179,7 @@ impl Request<'_> {
             .await
             .map_err(|error| match error.code {
                 Code::INVALID_ADDRESS_OR_KEY => not_found(&format!("{hash} not found")),
+                _ if error.message.starts_with("Block not available") => not_found(&error.message),
                 _ => error,
             })
     }

@@ -18,7 +18,7 @@ from verystable.core.descriptors import descsum_create as checked
 from verystable.core.messages import CBlock, CMerkleBlock, COutPoint, from_hex, hash256, tx_from_hex
 
 from drop_in import RpcError, bitcoind
-from network import SOMEBODY
+from network import SOMEBODY, Process, free_port, get, program, wait_for
 
 REGTEST = NETWORKS["regtest"]
 TPRV = "tprv8ZgxMBicQKsPd7Uf69XL1XwhmjHopUGep8GuEiJDZmbQz6o58LninorQAfcKZWARbtRtfnLcJ5MQ2AtHcQJCCRUcMRvmDUjyEmNUWwx8UbK"
@@ -185,7 +185,7 @@ def test_a_psbt_passes_through_every_role_with_external_signers(node):
     text = f"sh(wsh(multi(2,{TPUB}/5,{A})))"
     empty = node.createpsbt([deposit(node, address(node, text))], {SOMEBODY: 0.999})
     assert node.analyzepsbt(empty) == {"inputs": [{"has_utxo": False, "is_final": False, "next": "updater"}], "next": "updater"}
-    script_hash = Descriptor.from_string(text).script_pubkey().data[2:-1].hex()
+    script_hash = Descriptor.from_string(text).derive(0).script_pubkey().data[2:-1].hex()
     assert node.analyzepsbt(node.utxoupdatepsbt(empty))["inputs"][0]["missing"] == {"redeemscript": script_hash}
     updated = node.utxoupdatepsbt(empty, [text, f"addr({address(node, text)})"])
     origin = {"pubkey": ROOT.child(5).sec().hex(), "master_fingerprint": ROOT.my_fingerprint.hex(), "path": "m/5"}
@@ -337,7 +337,22 @@ def test_rest_serves_each_format(node):
     assert node.rest(f"getutxos/checkmempool/{UNKNOWN}-0/{txid}-0.bin").body == tip + bytes([1, 0b10, 1]) + coin
     assert node.rest(f"tx/{UNKNOWN}.json").text == f"{UNKNOWN} not found\r\n"
     statuses = {"tx/abc.json": 400, f"headers/2000/{first}.hex": 200, f"headers/2001/{first}.hex": 400, "chaininfo.bin": 404}
+    statuses |= {f"deploymentinfo/{UNKNOWN}.json": 400, "blockhashbyheight/9999.json": 404, "getutxos/checkmempool.json": 400}
     assert {resource: node.rest(resource).status for resource in statuses} == statuses
+
+
+def test_rest_needs_nothing_that_the_nodes_token_protects(node, tmp_path):
+    block, txid = node.getbestblockhash(), node.sendtoaddress(SOMEBODY, 1)
+    resources = [f"block/{block}", f"headers/{block}", "blockhashbyheight/1", f"tx/{txid}", f"getutxos/checkmempool/{txid}-0"]
+    resources += ["chaininfo", "deploymentinfo", "mempool/info", "mempool/contents"]
+    listen = f"127.0.0.1:{free_port()}"
+    command = [program("synod-rpc"), "--rest", "--data", tmp_path / "rpc", "--listen", listen, "--node", node.getsynodinfo()["node"]]
+    without_token = Process(command, tmp_path / "rpc.log")
+    try:
+        wait_for("the service", lambda: get(f"http://{listen}/health/ready").status == 200)
+        assert [resource for resource in resources if get(f"http://{listen}/rest/{resource}.json").status != 200] == []
+    finally:
+        without_token.kill()
 
 
 def test_rest_is_off_by_default(tmp_path):

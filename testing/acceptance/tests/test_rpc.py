@@ -174,6 +174,7 @@ def test_a_network_mines_and_sets_its_clock_under_every_engine(engine, tmp_path)
         rpc = proxy(**network.endpoints["rpc"])
         txid = network.faucet(SOMEBODY, 9000)
         assert rpc.getrawtransaction(txid, 1)["txid"] == txid
+        assert get(f"{network.endpoints['rpc']['url']}/rest/tx/{txid}.json").json["txid"] == txid
         with subscribe(network.endpoints["zmq"]["hashblock"], "hashblock", lambda: rpc.generatetoaddress(1, SOMEBODY)) as subscriber:
             hashes = rpc.generatetoaddress(2, SOMEBODY)
             assert get(f"{network.api}/blocks/tip/hash").text == rpc.getbestblockhash() == hashes[1]
