@@ -179,3 +179,28 @@ async fn dial(host: &Host) -> io::Result<TcpStream> {
     stream.set_nodelay(true)?;
     Ok(stream)
 }
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use crate::store::connection_string::ConnectionString;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn only_this_process_gets_a_response() {
+        let empty = tempfile::tempdir().unwrap();
+        let address = format!("host='{}' port=1", empty.path().display());
+        let mut address: ConnectionString = address.parse().unwrap();
+        let relay = Relay::start(address.hosts.remove(0), address.connect_timeout).unwrap();
+        let path = socket_path(relay.options.get_socket().unwrap(), 1);
+        let mut own = UnixStream::connect(&path).await.unwrap();
+        assert_eq!(own.read_u8().await.unwrap(), b'E');
+
+        let script = "import socket, sys; s = socket.socket(socket.AF_UNIX); \
+                      s.connect(chr(0) + sys.argv[1]); print(len(s.recv(1)))";
+        let name = path.to_str().unwrap().trim_start_matches('\0');
+        let other = std::process::Command::new("python3")
+            .args(["-c", script, name])
+            .output();
+        assert_eq!(other.expect("python3").stdout, b"0\n");
+    }
+}
