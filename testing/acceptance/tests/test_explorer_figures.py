@@ -70,8 +70,9 @@ def site(tmp_path_factory):
         for seconds in (3600, *(5, 8) * 30)[:-1]:
             control.advance_time(seconds)
             control.mine()
-        for wallet, rate in zip(wallets, (1.4, 3, 22, 26), strict=True):
-            wallet.pay(SOMEBODY, 10_000, fee_rate=rate)
+        for wallet, rate in zip(wallets, (1.4, 3, 22, 2), strict=True):
+            txid = wallet.pay(SOMEBODY, 10_000, fee_rate=rate)
+        wallets[-1].bump(txid, fee_rate=26)
         pending = {path: get(network.pages + path) for path in ("/mempool", "/mempool/block/0", "/api/v1/fees/mempool-blocks")}
         control.advance_time(8)
         control.mine(to=SOMEBODY)
@@ -110,6 +111,13 @@ def test_transaction_pages(site):
         page = site.get(f"/tx/{tx.txid}").text
         for name, value in {"Size": tx.size, "Virtual size": tx.vsize, "Weight": tx.weight, "Fee rate": tx.rate}.items():
             assert_shown(fact(page, name), value)
+
+
+def test_fee_and_rate_of_a_replacement(site):
+    tx = site.tip.payments[0]
+    rows = re.findall(r'<td class="num s4">(.*?)<td class="num s2">', site.get(f"/tx/{tx.txid}").text)
+    assert len(rows) == 2
+    assert_shown(rows[1], tx.fee, tx.rate)
 
 
 def test_mempool_and_projected_block(site):

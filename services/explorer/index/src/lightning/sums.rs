@@ -77,12 +77,15 @@ impl Network {
     }
 }
 
-/// Returns the mean, rounded down, and the middle value; 0 for no values.
+/// Returns the mean and the median, rounded down; 0 for no values.
 pub fn mean_and_median(values: impl Iterator<Item = i64>) -> (i64, i64) {
     let mut values: Vec<i64> = values.collect();
     values.sort_unstable();
     let sum = values.iter().copied().fold(0, i64::saturating_add);
     let count = i64::try_from(values.len().max(1)).unwrap_or(i64::MAX);
-    let median = values.get(values.len() / 2).copied();
+    let median = values
+        .len()
+        .checked_sub(1)
+        .map(|last| values[last / 2].midpoint(values[values.len() / 2]));
     (sum / count, median.unwrap_or(0))
 }

@@ -84,6 +84,8 @@ async fn the_network_is_summed_now_and_by_day() {
     assert_eq!(pick(&sums["previous"], counts), json!([0, 0, 0, 0, 0]));
     let means = pick(&sums["latest"], "avg_capacity avg_fee_rate med_fee_rate");
     assert_eq!(means, json!([400_000, 30, 20]));
+    // The two channels hold 300,000 and 500,000 sat.
+    assert_eq!(sums["latest"]["med_capacity"], 400_000);
     let days = ask(&explorer, "statistics/1w").await;
     assert_eq!(column(&days, "added"), json!([DAYS[1], DAYS[0]]));
     assert_eq!(column(&days, "total_capacity"), json!([800_000, 1_100_000]));
