@@ -173,6 +173,8 @@ export class Network {
   setLink(name: string, link: { delayMs?: number; dropPercent?: number }): Promise<NetworkNode[]>;
   /** Cuts the network into sides, each a list of names; nodes that are not named are one more. */
   part(...sides: string[][]): Promise<NetworkNode[]>;
+  /** Makes the explorer, and so wallets and later steps, use this node. */
+  follow(node: string): Promise<void>;
   /** Lets all nodes reach each other again, without delays and losses. */
   heal(): Promise<NetworkNode[]>;
   /** All snapshots, the oldest first. */

@@ -241,6 +241,14 @@ export class Network {
     return (await this.#control.request('PUT', 'partition', { sides })).nodes;
   }
 
+  /**
+   * Makes the explorer, and so wallets and later steps, use this node.
+   * @param {string} node
+   */
+  async follow(node) {
+    await this.#control.request('PUT', 'explorer/node', { node });
+  }
+
   /** Lets all nodes reach each other again, without delays and losses. */
   async heal() {
     return (await this.#control.request('DELETE', 'partition')).nodes;

@@ -28,6 +28,7 @@ test('a payment lives through a reorganisation, a partition and a revert', async
   assert.equal((await network.wait()).hash, longer.at(-1));
 
   assert.equal((await network.setLink('node-2', { delayMs: 50 }))[1].delay_ms, 50);
+  await assert.rejects(network.follow('node-9'), { code: 'unknown-node' });
   assert.equal((await network.setNode('node-2', 'stopped'))[1].state, 'stopped');
   await network.mine();
   await network.setNode('node-2', 'running');

@@ -238,6 +238,10 @@ class Network:
         body = {"delay_ms": delay_ms, "drop_percent": drop_percent}
         return _nodes(self._control.request("PUT", f"nodes/{name}/link", body))
 
+    def follow(self, node: str) -> None:
+        """Makes the explorer, and so wallets and later steps, use this node."""
+        self._control.request("PUT", "explorer/node", {"node": node})
+
     def heal(self) -> List[NetworkNode]:
         """Lets all nodes reach each other again, without delays and losses."""
         return _nodes(self._control.request("DELETE", "partition"))

@@ -1,5 +1,6 @@
 //! The explorer's client of its node, in ledger types.
 
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -123,6 +124,13 @@ impl Node {
     /// Reports each switch to another node.
     pub(crate) fn switches(&self) -> watch::Receiver<NodeClient> {
         self.client.clone()
+    }
+
+    /// Identifies the current node, since each node numbers its own events.
+    pub(crate) fn id(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        self.client.borrow().root().hash(&mut hasher);
+        hasher.finish()
     }
 
     /// Where the node is, for messages.

@@ -20,9 +20,9 @@ pub(super) const QUEUE: usize = 1024;
 /// What happened at the node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum NodeUpdate {
-    /// Events are read from now on; what happened before may have been missed. The id is that of
+    /// Events are read from now on; what happened before may have been missed. `newest` is the id of
     /// the newest event, from nodes that report it.
-    Connected(Option<u64>),
+    Connected { node_id: u64, newest: Option<u64> },
     /// No events come at the moment.
     Lost,
     /// An event, with its id.
@@ -60,6 +60,7 @@ pub(super) async fn read_events(node: Node, updates: mpsc::Sender<NodeUpdate>, s
 
 /// Reads events until shutdown; connects again when the stream breaks.
 async fn read_from(node: &Node, updates: &mpsc::Sender<NodeUpdate>, shutdown: &Shutdown) {
+    let node_id = node.id();
     let mut backoff = Backoff::new(FIRST_WAIT, LONGEST_WAIT);
     loop {
         // A new connection may be to a node that was started again; nothing is resumed.
@@ -75,7 +76,11 @@ async fn read_from(node: &Node, updates: &mpsc::Sender<NodeUpdate>, shutdown: &S
         let error = match connected {
             Ok(newest) => {
                 backoff.reset();
-                if updates.send(NodeUpdate::Connected(newest)).await.is_err() {
+                if updates
+                    .send(NodeUpdate::Connected { node_id, newest })
+                    .await
+                    .is_err()
+                {
                     return;
                 }
                 match pass_on(&mut stream, updates, shutdown).await {

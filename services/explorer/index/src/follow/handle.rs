@@ -61,6 +61,8 @@ pub struct Progress {
     pub(super) is_far_behind: bool,
     /// The last event of the node whose effect readers see, with all before it.
     pub(super) event_id: u64,
+    /// The node that sent that event.
+    pub(super) node_id: u64,
 }
 
 impl Progress {
@@ -193,7 +195,10 @@ impl FollowerHandle {
             return;
         };
         if let Some(id) = newest {
-            let seen = progress.wait_for(|it| it.event_id >= id || !it.can_be_awaited());
+            let seen = progress.wait_for(|progress| {
+                let is_same_node = progress.node_id == self.shared.query.node.id();
+                (is_same_node && progress.event_id >= id) || !progress.can_be_awaited()
+            });
             if timeout(self.catch_up_timeout, seen).await.is_err() {
                 tracing::debug!("stopped waiting for the index");
             }

@@ -60,8 +60,9 @@ pub struct Follower {
     mempool_updates: MempoolUpdates,
     /// They wait for the event of a replacement, so that no view lacks both transactions.
     awaits_replacement: bool,
-    /// The last event that was processed.
+    /// The last event that was processed, and the node that sent it.
     event_id: u64,
+    node_id: u64,
 }
 
 impl Follower {
@@ -92,6 +93,7 @@ impl Follower {
             mempool_updates: MempoolUpdates::default(),
             awaits_replacement: false,
             event_id: 0,
+            node_id: 0,
         };
         (follower, handle)
     }
@@ -212,7 +214,7 @@ impl Follower {
         let height = self.indexer.tip().map_or(0, |tip| tip.height);
         let (event_id, is_at_tip) = (self.event_id, self.is_at_tip);
         self.change_progress(|progress| {
-            progress.event_id = event_id;
+            (progress.node_id, progress.event_id) = (self.node_id, event_id);
             progress.is_index_failing = false;
             progress.fault = None;
             progress.lag = progress.lag.filter(|lag| height < lag.node);
@@ -460,7 +462,8 @@ impl Follower {
     /// Applies an event.
     fn handle_update(&mut self, updates: NodeUpdate) {
         let (event_id, change) = match updates {
-            NodeUpdate::Connected(newest) => {
+            NodeUpdate::Connected { node_id, newest } => {
+                self.node_id = node_id;
                 self.change_progress(|progress| progress.reports_newest_event = newest.is_some());
                 (newest.unwrap_or(0), Change::Unknown)
             }
