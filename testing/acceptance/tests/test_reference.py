@@ -55,6 +55,18 @@ def test_every_link_leads_somewhere():
             assert target.exists() and (not anchor or anchor in anchors(target)), f"{page.name}: {path}#{anchor}"
 
 
+def test_every_guarantee_names_tests_that_exist():
+    folders = ["crates", "lab", "services/explorer", "services/node", "services/validator", "synod", "testing/differential", "wallet"]
+    sources = [file for folder in folders for file in (ROOT / folder).rglob("*.rs")]
+    sources += (ROOT / "testing/acceptance/tests").glob("test_*.py")
+    defined = {name for file in sources for name in re.findall(r"(?:fn|def) (\w+)\(", file.read_text())}
+    _, *rows = re.findall(r"^\| .* \|(.*)\|$", (DOCS / "guarantees.md").read_text(), re.M)
+    assert rows
+    for row in rows:
+        named = set(re.findall(r"`(\w+)`", row))
+        assert named and not named - defined, row
+
+
 def test_the_chinese_readme_has_the_commands_of_the_english_one():
     english, chinese = ({it.text for it in documented.typed(page)} for page in ["README.md", "README.zh.md"])
     assert chinese == english
