@@ -3,6 +3,7 @@
 //! `ledger` is the state, which `follower` and `scan` update and `storage` saves. `session` hands it to one call at a time.
 
 mod account;
+mod account_history;
 mod addresses;
 mod balances;
 mod builder;

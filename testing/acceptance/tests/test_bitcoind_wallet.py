@@ -55,10 +55,10 @@ def refused(pattern):
     return pytest.raises(RpcError, match=f"^{pattern}")
 
 
-def wallet_service(node, method, path, body=None):
+def wallet_service(node, method, path, body=None, token=None):
     url = (node.folder / "regtest/debug.log").read_text().rsplit("Wallet service on ")[-1].split()[0]
-    [token] = node.folder.rglob("wallet.token")
-    return request(method, f"{url}/v1/{path}", body, bearer(token.read_text().strip()))
+    [file] = node.folder.rglob("wallet.token")
+    return request(method, f"{url}/v1/{path}", body, bearer(token or file.read_text().strip()))
 
 
 def cli(node, wallet, *arguments):
@@ -232,9 +232,25 @@ def test_rest_and_json_rpc_share_an_account_without_replacing_payments(node):
     assert wallet_service(node, "GET", f"{path}/balance").json["total_sat"] == sat(wallet.getbalance())
 
 
+def test_payments_and_fee_bumps_of_either_interface_show_in_the_other(node):
+    wallet = funded(node, 1)
+    path = f"wallets/{wallet.getwalletinfo()['walletname']}"
+    first = wallet.sendtoaddress(SOMEBODY, 0.1, "March")
+    second = wallet.bumpfee(first)["txid"]
+    listed = wallet_service(node, "GET", f"{path}/payments?direction=outgoing").json["items"]
+    shown = [(item["txid"], item["payment"], item["payment_id"], item["state"], item["label"]) for item in listed]
+    assert shown == [(second, 2, first, "pending", "March"), (first, 1, first, "replaced", "March")]
+    assert wallet_service(node, "GET", f"{path}/transactions/{second}").json["replaces"] == first
+    third = wallet_service(node, "POST", f"{path}/payments/{second}/bump", {"fee_rate_sat_vb": 30}).json["txid"]
+    assert (wallet.gettransaction(second)["replaced_by_txid"], wallet.gettransaction(third)["replaces_txid"]) == (third, second)
+
+
 def test_only_test_wallets_give_out_keys_and_a_stale_append_is_refused(node):
     assert wallet_service(node, "POST", "wallets", {"name": "savings", "passphrase": "correct horse battery"}).status == 201
     assert wallet_service(node, "GET", "test-wallets/savings/keys").json["code"] == "not-a-test-wallet"
+    token = wallet_service(node, "POST", "wallets/miner/tokens", {"scope": "spend"}).json["token"]
+    paths = ["wallets/miner/balance", "test-wallets/miner/keys", "test-wallets/miner/journal"]
+    assert [wallet_service(node, "GET", path, token=token).status for path in paths] == [200, 403, 403]
     assert wallet_service(node, "POST", "test-wallets/miner/journal", {"position": 0, "entries": [{}]}).json["code"] == "journal-changed"
 
 

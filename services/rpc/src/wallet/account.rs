@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use bitcoin::{OutPoint, Script, Transaction, Txid};
 use synod_api::ClientError;
 use synod_api::node::OutputStatus;
-use synod_api::wallet::MAX_NAMED_COINS;
-use synod_api::wallet::raw::WalletTransaction;
+use synod_api::wallet::{MAX_NAMED_COINS, SetLabel};
 
 use super::addresses::encode_address;
 use super::entry::{Entry, Note};
-use super::{MAX_PAGES, PAGE, WALLET_ERROR, Wallet, too_many, typed_hash};
+use super::payments::maybe_sent;
+use super::{WALLET_ERROR, Wallet, typed_hash};
 use crate::error::{Found as _, Result, RpcError};
-use crate::render::{decode, encode_transaction, hash_hex};
+use crate::render::{encode_transaction, hash_hex};
 
 /// The numbers of the account's descriptors.
 pub(super) const RECEIVING: usize = 0;
@@ -45,58 +45,34 @@ impl Wallet {
             self.ledger.mark_issued(RECEIVING, issued.receiving)?;
             self.ledger.mark_issued(CHANGE, issued.change)?;
             if has_missed {
-                self.ledger.rescan(&self.node, 0).await?;
+                let lowest = self.node.chain().await?.prune_height.unwrap_or(1);
+                let tip = self.ledger.height;
+                self.ledger.rescan_heights(&self.node, lowest, tip).await?;
             }
         }
         Ok(self.shared.journal_end == self.journal_end)
     }
 
-    /// Copies what the chain cannot tell: the order and times of transactions, replaced ones, and fee bumps.
-    pub(super) async fn import_account_history(&mut self) -> Result<()> {
-        if !self.ledger.flags.has_account {
-            return Ok(());
-        }
-        let mut notes = Vec::new();
-        for known in self.account_history().await?.into_iter().rev() {
-            let (txid, time) = (typed_hash(known.txid), known.time);
-            self.ledger.record(Entry::Transaction {
-                raw: decode(known.raw.as_bytes())?,
-                time,
-                received: time,
-            })?;
-            if !known.active && known.conflicts.is_empty() {
-                self.ledger.record(Entry::Abandoned {
-                    txid,
-                    abandoned: true,
-                })?;
-            }
-            if let Some(original) = known.replaces {
+    /// Notes which of the new transactions are fee bumps made over REST. After a failure the next load asks again.
+    pub(super) async fn note_account_bumps(&mut self) -> Result<()> {
+        let count = self.ledger.records.len();
+        for position in std::mem::replace(&mut self.checked_for_bumps, count)..count {
+            let record = &self.ledger.records[position];
+            let txid = record.txid;
+            if record.note.replaces.is_none()
+                && self.spends_from_account(&record.transaction)
+                && !self.ledger.direct_conflicts(&record.transaction).is_empty()
+                && let Ok(known) = self.client.transaction(&self.name, hash_hex(txid)).await
+                && let Some(original) = known.replaces
+            {
                 let note = Note {
                     replaces: Some(typed_hash(original)),
-                    ..Note::default()
+                    ..record.note.clone()
                 };
-                notes.push(Entry::Note { txid, note });
+                self.ledger.record(Entry::Note { txid, note })?;
             }
         }
-        notes
-            .into_iter()
-            .try_for_each(|note| self.ledger.record(note))
-    }
-
-    async fn account_history(&self) -> Result<Vec<WalletTransaction>> {
-        let (mut history, mut cursor) = (Vec::new(), None);
-        for _ in 0..MAX_PAGES {
-            let page = self
-                .client
-                .transactions(&self.name, PAGE, cursor.as_deref())
-                .await?;
-            history.extend(page.items);
-            cursor = page.next_cursor;
-            if cursor.is_none() {
-                return Ok(history);
-            }
-        }
-        Err(too_many("transactions"))
+        Ok(())
     }
 
     /// Returns the label of a script. In Core every receiving address has one, and change is what has none.
@@ -132,8 +108,14 @@ impl Wallet {
             .collect()
     }
 
-    /// Returns whether the account could spend an output.
-    pub(super) fn is_account_coin(&self, coin: OutPoint) -> bool {
+    fn spends_from_account(&self, transaction: &Transaction) -> bool {
+        transaction
+            .input
+            .iter()
+            .any(|input| self.is_account_output(input.previous_output))
+    }
+
+    pub(super) fn is_account_output(&self, coin: OutPoint) -> bool {
         let origins = self
             .ledger
             .output(coin)
@@ -143,7 +125,6 @@ impl Wallet {
                 .unwrap_or_default()
                 .iter()
                 .any(|origin| origin.keychain <= CHANGE)
-            && !self.ledger.is_spent(coin)
     }
 
     pub(super) async fn set_frozen(
@@ -175,16 +156,29 @@ impl Wallet {
         Ok(())
     }
 
-    /// Broadcasts a transaction with coins of the account through the wallet service, which orders it among the payments over
+    /// Shows a comment as the label of the account's payment; an empty one removes it.
+    pub(super) async fn label_payment(&self, transaction: &Transaction, comment: &str) {
+        let label = SetLabel {
+            reference: transaction.compute_txid().to_string(),
+            label: comment.to_owned(),
+        };
+        if self.spends_from_account(transaction)
+            && let Err(error) = self.client.set_label(&self.name, &label).await
+        {
+            tracing::debug!(%error, "a comment is not shown over REST");
+        }
+    }
+
+    /// Makes a transaction with coins of the account one of its payments, which the wallet service orders among those over
     /// REST. Returns false if the caller is to submit it to the node, which also tells why it is rejected.
     pub(super) async fn broadcast_by_account(&self, transaction: &Transaction) -> Result<bool> {
-        let (indexes, coins): (Vec<u32>, Vec<OutPoint>) = (0_u32..)
-            .zip(transaction.input.iter().map(|input| input.previous_output))
-            .filter(|(_, coin)| self.is_account_coin(*coin))
-            .unzip();
-        if coins.is_empty() {
+        if !self.spends_from_account(transaction) {
             return Ok(false);
         }
+        let (indexes, coins): (Vec<u32>, Vec<OutPoint>) = (0_u32..)
+            .zip(transaction.input.iter().map(|input| input.previous_output))
+            .filter(|(_, coin)| self.is_account_output(*coin) && !self.ledger.is_spent(*coin))
+            .unzip();
         let (txid, raw) = (
             hash_hex(transaction.compute_txid()),
             encode_transaction(transaction),
@@ -195,7 +189,9 @@ impl Wallet {
             .await
         {
             Err(error) if error.code() == Some("coin-unknown") => {}
-            outcome => return Ok(outcome.is_ok()),
+            Err(error) if error.code() == Some("tx-rejected") => return Ok(false),
+            Err(error) => return Err(maybe_sent(transaction, &error)),
+            Ok(()) => return Ok(true),
         }
         for coin in coins {
             let output = self

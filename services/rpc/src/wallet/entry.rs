@@ -43,7 +43,8 @@ pub(super) enum Entry {
     Confirmed {
         txid: Txid,
         block: BlockId,
-        position: usize,
+        /// Unknown if the block was pruned before the wallet saw it.
+        position: Option<usize>,
     },
     /// A block spends an input of the transaction, or of an ancestor.
     Conflicted {

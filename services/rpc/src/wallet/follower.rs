@@ -10,9 +10,9 @@ use synod_api::node::{EventKind, Topic};
 use synod_api::{NodeClient, WalletClient};
 
 use super::scan::{fetch_transaction, now};
-use super::{Wallet, directory};
+use super::{WALLET_ERROR, Wallet, directory};
 use crate::context::Context;
-use crate::error::{Found as _, Result};
+use crate::error::Result;
 use crate::render::decode;
 
 /// The time between two updates while no call causes one. The node keeps replaced transactions only briefly.
@@ -40,12 +40,8 @@ impl OpenWallets {
                 break;
             }
             let Some(events) = self.apply_events(node, newest).await? else {
-                for wallet in self.by_name.values_mut() {
-                    wallet.ledger.reconcile(node).await?;
-                    wallet.ledger.resubmit(node).await;
-                }
-                let topics = [Topic::Blocks, Topic::Transactions, Topic::Finality];
-                self.events = Some(node.events(&topics, Some(newest)).resuming());
+                self.resync().await?;
+                self.events = Some(node.events(&Topic::ALL, Some(newest)).resuming());
                 continue;
             };
             let mut is_complete = true;
@@ -55,6 +51,21 @@ impl OpenWallets {
             self.events = Some(events);
             if is_complete {
                 break;
+            }
+        }
+        Ok(())
+    }
+
+    /// A wallet that needs pruned blocks is closed, so that only its own calls keep failing.
+    async fn resync(&mut self) -> Result<()> {
+        for name in self.by_name.keys().cloned().collect::<Vec<_>>() {
+            if let Some(wallet) = self.by_name.get_mut(&name)
+                && let Err(error) = wallet.resync().await
+            {
+                if error.code == WALLET_ERROR {
+                    self.by_name.remove(&name);
+                }
+                return Err(error);
             }
         }
         Ok(())
@@ -93,7 +104,7 @@ impl OpenWallets {
             }
             EventKind::BlockConnected { hash, height, .. }
             | EventKind::BlockDisconnected { hash, height } => {
-                let Some(raw) = node.block_raw(*hash).await.found()? else {
+                let Ok(raw) = node.block_raw(*hash).await else {
                     return Ok(false);
                 };
                 let block: Block = decode(&raw)?;

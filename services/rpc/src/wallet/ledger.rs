@@ -19,7 +19,7 @@ pub(super) struct Record {
     pub(super) time: u64,
     pub(super) received: u64,
     /// Its block, and its position there.
-    pub(super) confirmed: Option<(BlockId, usize)>,
+    pub(super) confirmed: Option<(BlockId, Option<usize>)>,
     /// The lowest block that conflicts with it.
     pub(super) conflict: Option<BlockId>,
     pub(super) is_abandoned: bool,
@@ -184,25 +184,32 @@ impl Ledger {
             time: scanned.header.time,
         };
         for (position, transaction) in scanned.txdata.iter().enumerate() {
-            for txid in self.with_descendants(self.direct_conflicts(transaction)) {
-                if self
-                    .get(txid)
-                    .and_then(|record| record.conflict)
-                    .is_none_or(|known| known.height > height)
-                {
-                    self.record(Entry::Conflicted { txid, block })?;
-                }
+            self.scan_confirmed(transaction, block, Some(position), now)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn scan_confirmed(
+        &mut self,
+        transaction: &Transaction,
+        block: BlockId,
+        position: Option<usize>,
+        now: u64,
+    ) -> Result<()> {
+        for txid in self.with_descendants(self.direct_conflicts(transaction)) {
+            let known = self.get(txid).and_then(|record| record.conflict);
+            if known.is_none_or(|known| known.height > block.height) {
+                self.record(Entry::Conflicted { txid, block })?;
             }
-            if let Some(txid) =
-                self.add_if_relevant(transaction, now.min(block.time.into()), now)?
-                && self.get(txid).and_then(|record| record.confirmed) != Some((block, position))
-            {
-                self.record(Entry::Confirmed {
-                    txid,
-                    block,
-                    position,
-                })?;
-            }
+        }
+        if let Some(txid) = self.add_if_relevant(transaction, now.min(block.time.into()), now)?
+            && self.get(txid).and_then(|record| record.confirmed) != Some((block, position))
+        {
+            self.record(Entry::Confirmed {
+                txid,
+                block,
+                position,
+            })?;
         }
         Ok(())
     }

@@ -17,7 +17,7 @@ impl Wallet {
             .retain(|coin| self.ledger.own_output(*coin).is_some() && !self.ledger.is_spent(*coin));
         let (shared, others): (Vec<_>, Vec<_>) = coins
             .into_iter()
-            .partition(|coin| self.is_account_coin(*coin));
+            .partition(|coin| self.is_account_output(*coin));
         self.set_frozen(&shared, locked).await.map_err(refusal)?;
         others
             .into_iter()

@@ -75,8 +75,14 @@ pub(super) async fn loadwallet(call: Call) -> Result<Value> {
         )),
         _ => refusal(error),
     })?;
-    open.open(&call.context.node, client(&call), &listed)
-        .await?;
+    if let Err(error) = open.open(&call.context.node, client(&call), &listed).await {
+        let wallet = SelectTestWallet {
+            load_on_startup: wallet.load_on_startup.map(|_| false),
+            ..select(&call, alias, false)?
+        };
+        client(&call).set_test_wallet_loaded(&wallet, false).await?;
+        return Err(error);
+    }
     Ok(json!({"name": alias}))
 }
 

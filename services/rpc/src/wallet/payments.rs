@@ -6,7 +6,6 @@ use bitcoin::absolute::LockTime;
 use bitcoin::transaction::Version;
 use bitcoin::{Amount, Transaction, TxOut, Txid};
 use serde_json::{Value, json};
-use synod_api::wallet::SetLabel;
 use synod_api::{AmountSat, ClientError};
 
 use super::builder::Funding;
@@ -17,7 +16,7 @@ use super::options::{self, Options, address_script};
 use super::scan::now;
 use super::{INSUFFICIENT_FUNDS, WALLET_ERROR, Wallet, invalid, object, refuse_avoid_reuse};
 use crate::call::Call;
-use crate::error::Result;
+use crate::error::{Result, RpcError};
 use crate::json::Object;
 use crate::methods::unsigned_transaction;
 use crate::psbt;
@@ -153,32 +152,27 @@ impl Wallet {
         transaction: &Transaction,
         note: Note,
     ) -> Result<Txid> {
-        if !self.broadcast_by_account(transaction).await? {
-            self.submit(transaction).await?;
+        // The payment's first event carries its label.
+        if let Some(comment) = &note.comment {
+            self.label_payment(transaction, comment).await;
         }
+        let submitted = self.submit(transaction).await;
+        if submitted.is_err() && note.comment.is_some() {
+            self.label_payment(transaction, "").await;
+        }
+        submitted?;
         let (txid, now) = (transaction.compute_txid(), now(&self.node).await);
         self.ledger.scan_unconfirmed(transaction, now)?;
-        if let Some(label) = note
-            .comment
-            .clone()
-            .filter(|_| self.ledger.flags.has_account)
-        {
-            let label = SetLabel {
-                reference: txid.to_string(),
-                label,
-            };
-            if let Err(error) = self.client.set_label(&self.name, &label).await {
-                tracing::debug!(%error, "a comment is not shown over REST");
-            }
-        }
         if note != Note::default() {
             self.ledger.record(Entry::Note { txid, note })?;
         }
         Ok(txid)
     }
 
-    /// Correctness: the error is never -28, after which a client would repeat the payment.
     async fn submit(&self, transaction: &Transaction) -> Result<()> {
+        if self.broadcast_by_account(transaction).await? {
+            return Ok(());
+        }
         match self
             .node
             .submit_transaction_unless_orphan(encode_transaction(transaction))
@@ -197,10 +191,15 @@ impl Wallet {
                     problem.code, problem.detail
                 )))
             }
-            Err(error) => Err(WALLET_ERROR.error(format!(
-                "Transaction {} may or may not have been sent: {error}",
-                transaction.compute_txid()
-            ))),
+            Err(error) => Err(maybe_sent(transaction, &error)),
         }
     }
+}
+
+/// Correctness: the code is never -28, after which a client would repeat the payment.
+pub(super) fn maybe_sent(transaction: &Transaction, error: &ClientError) -> RpcError {
+    let txid = transaction.compute_txid();
+    WALLET_ERROR.error(format!(
+        "Transaction {txid} may or may not have been sent: {error}"
+    ))
 }

@@ -80,8 +80,7 @@ impl Ledger {
     pub(super) async fn reconcile(&mut self, node: &NodeClient) -> Result<()> {
         let now = now(node).await;
         'scan: for _ in 0..MAX_SCANS {
-            let (hash, height) = self.last_active_block(node).await?;
-            self.rewind(hash, height)?;
+            self.leave_stale_branch(node).await?;
             while let blocks @ [_, ..] = fetch_blocks(node, self.height + 1).await?.as_slice() {
                 for block in blocks {
                     if !self.connect(block, now)? {
@@ -92,6 +91,21 @@ impl Ledger {
             return self.scan_mempool(node, now).await;
         }
         Err(WALLET_ERROR.error("The chain was reorganized during each scan; try again"))
+    }
+
+    /// Rewinds to the active chain: to the fork if the node has the wallet's branch.
+    pub(super) async fn leave_stale_branch(&mut self, node: &NodeClient) -> Result<()> {
+        let mut next = self.tip;
+        while let Some(hash) = next
+            && let Ok(block) = node.block(hash_hex(hash)).await
+        {
+            if block.header.confirmations > 0 {
+                return self.rewind(hash, block.header.height);
+            }
+            next = Some(typed_hash(block.header.previous_block_hash));
+        }
+        let (hash, height) = self.last_active_block(node).await?;
+        self.rewind(hash, height)
     }
 
     /// Finds the highest block that the wallet knows and the active chain has.

@@ -16,8 +16,8 @@ use crate::error::Result;
 const LOOKAHEAD: u32 = 100;
 /// The bytes of entries after which an append ends.
 const APPEND_BYTES: usize = 1 << 20;
-/// The blocks after which the tip is saved although nothing else has changed.
-const MAX_UNSAVED_BLOCKS: u32 = 1000;
+/// The blocks after which the tip is saved although nothing else has changed. A pruned node keeps twice as many.
+const MAX_UNSAVED_BLOCKS: u32 = 144;
 const DEFAULT_MATURITY: u32 = 100;
 /// Core's timestamp for keys of unknown age.
 pub(super) const UNKNOWN_TIME: u64 = 1;
@@ -34,6 +34,8 @@ pub(super) struct Wallet {
     /// The state of its account at the start of the call.
     pub(super) shared: SharedWalletState,
     pub(super) journal_end: u64,
+    /// The number of transactions that were checked for being fee bumps of the account.
+    pub(super) checked_for_bumps: usize,
     saved_height: u32,
 }
 
@@ -47,6 +49,7 @@ impl Wallet {
             ledger: Ledger::default(),
             shared: SharedWalletState::default(),
             journal_end: 0,
+            checked_for_bumps: 0,
             saved_height: 0,
         }
     }
@@ -81,9 +84,16 @@ impl Wallet {
             .await?
             .coinbase_maturity
             .unwrap_or(DEFAULT_MATURITY);
+        self.resync().await?;
+        self.save().await
+    }
+
+    /// Catches up without the node's events, and submits the pending transactions that it lacks.
+    pub(super) async fn resync(&mut self) -> Result<()> {
+        self.skip_pruned_blocks().await?;
         self.ledger.reconcile(&self.node).await?;
         self.ledger.resubmit(&self.node).await;
-        self.save().await
+        Ok(())
     }
 
     /// Adds the receiving and change descriptors of all address types, those of the account first.

@@ -12,7 +12,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    HotError, HotWallet, Order,
+    HotError, HotWallet, Intent, Order, Paid,
     amend::{bumped_by, replaced_by},
 };
 use crate::explorer::Explorer;
@@ -73,26 +73,38 @@ impl HotWallet {
         Ok(locked.state.wallet.revealed())
     }
 
-    /// Broadcasts a transaction that was built elsewhere, unless another payment has spent one of `coins`.
-    pub async fn broadcast_raw(
+    /// Stores and sends a payment that was signed elsewhere, unless another one has spent one of `coins`.
+    pub async fn pay_raw(
         &self,
         explorer: &Explorer,
-        transaction: &Transaction,
+        transaction: Transaction,
         coins: &[OutPoint],
-    ) -> Result<(), HotError> {
-        let _turn = self.turn().await?;
-        let spent = self
-            .read(|wallet| coins.iter().copied().find(|coin| !wallet.has_coin(*coin)))
-            .await?;
-        if let Some(coin) = spent {
-            return Err(BuildError::UnknownCoin(coin).into());
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Paid, HotError> {
+        let mut deadline = std::pin::pin!(deadline);
+        let turn = tokio::select! {
+            turn = self.begin_spend(Some(explorer)) => turn?,
+            () = &mut deadline => return Err(HotError::Busy),
+        };
+        let txid = transaction.compute_txid();
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        if let Some(coin) = coins.iter().find(|coin| !wallet.has_coin(**coin)) {
+            return Err(BuildError::UnknownCoin(*coin).into());
         }
-        explorer
-            .broadcast(transaction)
-            .await
-            .map_err(HotError::Explorer)?;
-        self.record_broadcast(transaction).await;
-        Ok(())
+        let bumped = wallet.conflicts(&transaction).into_iter().find(|other| {
+            wallet.is_unconfirmed(*other)
+                && wallet
+                    .transaction(*other)
+                    .is_some_and(|original| is_bump(wallet, &original, &transaction))
+        });
+        let request = bumped.map_or(json!({"raw": txid}), |original| json!({"bump": original}));
+        let intent = Intent {
+            request: request.to_string(),
+            ..Intent::default()
+        };
+        let paid = self.store_signed(locked, intent, None, transaction).await?;
+        self.deliver_new(turn, Some(explorer), paid, deadline).await
     }
 
     /// Funds a raw transaction and reserves its change address, but not its coins.
@@ -143,4 +155,15 @@ impl HotWallet {
             bumps.iter().max_by_key(|row| row.id).map(|row| row.txid),
         ])
     }
+}
+
+/// Returns whether a replacement pays the same recipients. Their amounts may differ only if it has no change.
+fn is_bump(wallet: &Wallet, original: &Transaction, replacement: &Transaction) -> bool {
+    let (_, before) = wallet.recipients(original, None);
+    let (_, after) = wallet.recipients(replacement, None);
+    let has_change = after.len() < replacement.output.len();
+    before.len() == after.len()
+        && before.iter().zip(&after).all(|((_, old), (_, new))| {
+            old.script_pubkey == new.script_pubkey && (old.value == new.value || !has_change)
+        })
 }

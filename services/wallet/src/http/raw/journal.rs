@@ -14,6 +14,7 @@ use synod_wallet_hot::responses::txid_hex;
 use super::{funding::decode, synced};
 use crate::{
     AppState,
+    bodies::broadcast_deadline,
     error::of_hot,
     problems::{PaymentProblem, WalletProblem},
 };
@@ -136,7 +137,7 @@ pub(super) async fn sync(
 
 /// Broadcast a signed transaction of a test wallet
 ///
-/// No other payment of the account is built meanwhile. Fails with `coin-unknown` if one of `unspent_inputs` is spent.
+/// It becomes one of the account's payments. Fails with `coin-unknown` if one of `unspent_inputs` is spent.
 #[utoipa::path(
     put,
     path = "/v1/test-wallets/{name}/transactions/{txid}",
@@ -148,13 +149,14 @@ pub(super) async fn sync(
         ("txid" = HashHex, Path, description = "The transaction's id."),
     ),
     request_body = BroadcastTransaction,
-    responses((status = 204, description = "The network has accepted it."), WalletProblem, PaymentProblem),
+    responses((status = 204, description = "The payment is stored. If the network does not have it yet, the service retries."), WalletProblem, PaymentProblem),
 )]
 pub(super) async fn broadcast(
     State(state): State<AppState>,
     Path((name, txid)): Path<(String, HashHex)>,
     Json(body): Json<BroadcastTransaction>,
 ) -> Result<StatusCode, ApiError> {
+    let deadline = broadcast_deadline(&state);
     let account = synced(&state, &name).await?;
     account.test_keys()?;
     let transaction: Transaction = decode(&body.raw)?;
@@ -167,10 +169,11 @@ pub(super) async fn broadcast(
         let detail = "The transaction has another id, or fewer inputs.";
         return Err(ApiError::unprocessable("tx-malformed", detail));
     };
-    account
+    let paid = account
         .hot()
-        .broadcast_raw(state.wallets.explorer(), &transaction, &coins)
+        .pay_raw(state.wallets.explorer(), transaction, &coins, deadline)
         .await
         .map_err(of_hot)?;
+    account.announce_payment(paid).await;
     Ok(StatusCode::NO_CONTENT)
 }
