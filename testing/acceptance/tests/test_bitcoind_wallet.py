@@ -132,6 +132,23 @@ def test_a_bump_without_change_adds_a_coin_or_takes_from_a_named_output(node):
     assert [sat(output["value"]) for output in node.getrawtransaction(second, 1)["vout"]] == [sat(1) - 20 * 110]
 
 
+def test_a_bump_takes_new_outputs_until_the_payment_is_mined(node):
+    wallet = funded(node, 1)
+    txid = wallet.bumpfee(wallet.sendtoaddress(SOMEBODY, 0.1), fee_rate=20, outputs={wallet.getrawchangeaddress(): 0.25})["txid"]
+    assert [sat(output["value"]) for output in node.getrawtransaction(txid, 1)["vout"]] == [sat(0.25) - 20 * 141, sat(0.75)]
+    mine(node)
+    with refused("-1 .*is already spent"):
+        wallet.bumpfee(txid)
+
+
+def test_only_unsigned_transactions_are_funded_below_the_minimum_rate(node):
+    wallet, outputs = node.wallet("miner"), {SOMEBODY: 0.1}
+    assert wallet.fundrawtransaction(node.createrawtransaction([], outputs), feeRate=0)["fee"] == 0
+    assert sat(wallet.walletcreatefundedpsbt([], outputs, fee_rate=0.5)["fee"]) == 71
+    with refused("-4 .*lower than the minimum"):
+        wallet.send(outputs, fee_rate=0.5)
+
+
 def test_a_payment_pays_for_a_cheaper_parent(node):
     wallet = funded(node, 1)
     fees = [wallet.gettransaction(wallet.sendtoaddress(SOMEBODY, 0.1, fee_rate=rate))["fee"] for rate in (2, 10, 5)]
@@ -283,6 +300,27 @@ def test_a_wallet_survives_a_kill_a_torn_write_and_deep_reorganizations(tmp_path
         assert node.getbalances()["mine"] == {"trusted": 50, "untrusted_pending": 0, "immature": 5000}
         node.loadwallet("watching")
         assert not node.wallet("watching").getwalletinfo()["private_keys_enabled"]
+
+
+def test_a_wallet_without_a_journal_keeps_its_history_labels_and_locks(node):
+    """Release 0.3 stored only the account."""
+
+    def state():
+        listed = {item["txid"]: item | {"time": 0, "timereceived": 0} for item in wallet.listtransactions()}
+        return listed, wallet.listlockunspent(), wallet.listunspent(0), wallet.getbalances()
+
+    wallet = node.new_wallet("released")
+    node.wallet("miner").sendtoaddress(wallet.getnewaddress("rent"), 1)
+    mine(node)
+    wallet.bumpfee(wallet.sendtoaddress(SOMEBODY, 0.1, "March"))
+    mine(node)
+    wallet.sendtoaddress(SOMEBODY, 0.2)
+    wallet.lockunspent(False, coins(wallet))
+    before = state()
+    node.unloadwallet("released")
+    next(node.folder.rglob("released.test.log")).unlink()
+    node.loadwallet("released")
+    assert state() == before
 
 
 def test_the_multisig_workflow_by_bitcoin_cli(node):

@@ -95,10 +95,7 @@ impl Wallet {
     async fn confirmed_in_account(&self) -> Result<BTreeMap<u32, Vec<Txid>>> {
         let (mut confirmed, mut cursor) = (BTreeMap::<u32, Vec<Txid>>::new(), None);
         for _ in 0..MAX_PAGES {
-            let page = self
-                .client
-                .history(&self.name, PAGE, cursor.as_deref())
-                .await?;
+            let page = self.client.history(&self.name, cursor.as_deref()).await?;
             for entry in page.items {
                 if let Some(height) = entry.height {
                     confirmed

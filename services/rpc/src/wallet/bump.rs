@@ -2,6 +2,7 @@
 
 use bitcoin::{Sequence, Transaction, TxOut};
 use serde_json::{Value, json};
+use synod_api::NodeClient;
 
 use super::builder::Funding;
 use super::coins::total;
@@ -13,10 +14,11 @@ use super::selection::{amount, fee_at, signed_weight};
 use super::{WALLET_ERROR, Wallet, invalid, object, typed_hash};
 use crate::amount::signed_btc;
 use crate::call::Call;
-use crate::error::Result;
+use crate::error::{Code, Result};
 use crate::json::Json;
 use crate::methods::unsigned_transaction;
 use crate::psbt;
+use crate::signing::find_coin;
 
 /// The least that a bump without a rate adds, in satoshis per 1000 virtual bytes (Core 28: `WALLET_INCREMENTAL_RELAY_FEE`).
 const BUMP_SAT_KVB: u64 = 5000;
@@ -48,6 +50,7 @@ async fn build_replacement(call: &Call, wallet: &mut Wallet) -> Result<(Transact
     let options = Options::read(call, options::BUMP)?;
     let (wanted, outputs) = (FeeOptions::from_options(&options)?, read_outputs(&options)?);
     let original = wallet.ledger.find(typed_hash(call.get("txid")?))?;
+    check_unspent(&wallet.node, &original.transaction).await?;
     check_replaceable(&wallet.ledger, original)?;
     let mut transaction = original.transaction.clone();
     let (old_fee, old_vsize) = (
@@ -120,6 +123,16 @@ fn read_outputs(options: &Options<'_>) -> Result<Option<Vec<TxOut>>> {
     Ok(Some(outputs))
 }
 
+async fn check_unspent(node: &NodeClient, transaction: &Transaction) -> Result<()> {
+    for input in &transaction.input {
+        let coin = input.previous_output;
+        if find_coin(node, coin).await?.is_none() {
+            return Err(Code::MISC.error(format!("{coin} is already spent")));
+        }
+    }
+    Ok(())
+}
+
 fn check_replaceable(ledger: &Ledger, record: &Record) -> Result<()> {
     let txid = record.txid;
     let family = ledger.with_descendants([txid]);
@@ -173,7 +186,9 @@ fn take_change(
             return Err(invalid("Change position is out of range"));
         }
         Some(_) if outputs.len() == 1 => {
-            outputs[0].value = amount(total(outputs.iter()) + fee);
+            if options.get::<Json>("outputs")?.is_none() {
+                outputs[0].value = amount(total(outputs.iter()) + fee);
+            }
             funding.fee_payers.insert(0);
         }
         Some(index) => {

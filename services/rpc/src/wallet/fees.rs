@@ -14,6 +14,8 @@ pub(super) struct FeeOptions {
     /// An explicit rate, in satoshis per 1000 virtual bytes.
     pub(super) sat_kvb: Option<u64>,
     target: Option<u32>,
+    /// Whether an explicit rate may be below the minimum, as for the parent of a package.
+    allows_any_rate: bool,
 }
 
 /// A fee rate and where it comes from.
@@ -79,7 +81,16 @@ impl FeeOptions {
             return invalid("Invalid conf_target, must be between 1 and 1008");
         }
         let target = target.and_then(|it| it.try_into().ok());
-        Ok(Self { sat_kvb, target })
+        Ok(Self {
+            sat_kvb,
+            target,
+            allows_any_rate: false,
+        })
+    }
+
+    pub(super) fn allowing_any_rate(mut self) -> Self {
+        self.allows_any_rate = true;
+        self
     }
 
     /// Chooses the rate. An explicit one below the minimum fails with `code`.
@@ -89,7 +100,11 @@ impl FeeOptions {
             call.context.node.fees().await?,
         );
         let per_kvb = |sat_vb: f64| u64::try_from((sat_vb * 1000.0).round() as i64).unwrap_or(0);
-        let least = settings.min_fee_sat_kvb.max(per_kvb(fees.minimum_sat_vb));
+        let least = if self.allows_any_rate && self.sat_kvb.is_some() {
+            0
+        } else {
+            settings.min_fee_sat_kvb.max(per_kvb(fees.minimum_sat_vb))
+        };
         let target = self.target.unwrap_or(settings.confirm_target);
         let estimate = fees.estimates.range(..=target).next_back();
         let estimate = estimate.map_or(0, |(_, rate)| per_kvb(*rate));

@@ -31,7 +31,7 @@ pub(super) async fn fundrawtransaction(call: &Call, wallet: &mut Wallet) -> Resu
         .and_then(|bytes| decode_transaction(&bytes, is_witness))
         .ok_or_else(|| Code::DESERIALIZATION.error("TX decode failed"))?;
     let options = Options::read(call, options::FUND)?;
-    let rate = FeeOptions::from_options(&options)?;
+    let rate = FeeOptions::from_options(&options)?.allowing_any_rate();
     let funded = fund(call, wallet, transaction, &options, rate, None).await?;
     let hex = const_hex::encode(encode_transaction(&funded.transaction));
     Ok(object([summary(&funded), json!({"hex": hex})]))
@@ -47,7 +47,7 @@ pub(super) async fn walletcreatefundedpsbt(call: &Call, wallet: &mut Wallet) -> 
         Some(options.is_replaceable(call)?),
     )?;
     let (rate, inputs) = (
-        FeeOptions::from_options(&options)?,
+        FeeOptions::from_options(&options)?.allowing_any_rate(),
         call.get_or("inputs", Vec::new())?,
     );
     let funded = fund(call, wallet, transaction, &options, rate, Some(inputs)).await?;
