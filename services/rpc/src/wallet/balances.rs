@@ -1,9 +1,9 @@
 //! Balances and unspent outputs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bitcoin::ScriptBuf;
 use bitcoin::psbt::Output;
+use bitcoin::{Script, ScriptBuf};
 use serde_json::{Value, json};
 use synod_api::AmountSat;
 
@@ -154,10 +154,14 @@ pub(super) async fn listunspent(call: &Call, wallet: &mut Wallet) -> Result<Valu
             && amounts.contains(&coin.output.value.to_sat())
             && (scripts.is_empty() || scripts.contains(&coin.output.script_pubkey))
     });
-    let (mut listed, mut sum) = (Vec::new(), 0);
+    let (mut listed, mut sum, mut described) = (Vec::new(), 0, BTreeMap::new());
     for coin in coins {
         sum += coin.output.value.to_sat();
-        listed.push(describe(wallet, &coin));
+        let script = &coin.output.script_pubkey;
+        let shared = described
+            .entry(script)
+            .or_insert_with(|| describe_script(wallet, script));
+        listed.push(object([shared.clone(), describe_coin(wallet, &coin)]));
         if sum >= enough || listed.len() == most as usize {
             break;
         }
@@ -165,35 +169,41 @@ pub(super) async fn listunspent(call: &Call, wallet: &mut Wallet) -> Result<Valu
     Ok(listed.into())
 }
 
-fn describe(wallet: &Wallet, coin: &Coin<'_>) -> Value {
-    let (keychains, script) = (&wallet.ledger.keychains, &coin.output.script_pubkey);
+/// Returns the fields that the coins of a script share. This derives its keys.
+fn describe_script(wallet: &Wallet, script: &Script) -> Value {
+    let keychains = &wallet.ledger.keychains;
     let (derived, mut known) = (keychains.solve(script), Output::default());
     if let Some(derived) = &derived {
         derived.update_output(&mut known);
     }
-    let entry = wallet
-        .ledger
-        .mempool
-        .get(&coin.outpoint.txid)
-        .map(|found| &found.entry);
-    object([json!({
-        "txid": coin.outpoint.txid,
-        "vout": coin.outpoint.vout,
+    json!({
         "address": encode_address(script),
         "label": wallet.label(script),
         "redeemScript": known.redeem_script,
         "witnessScript": known.witness_script,
         "scriptPubKey": script,
-        "amount": btc(coin.output.value.to_sat()),
-        "confirmations": coin.confirmations,
-        "ancestorcount": entry.map(|entry| entry.ancestor_count),
-        "ancestorsize": entry.map(|entry| entry.ancestor_vsize),
-        "ancestorfees": entry.map(|entry| entry.ancestor_fee_sat.to_sat()),
         // Core says so of every coin of a descriptor wallet, even without its keys.
         "spendable": true,
         "solvable": derived.is_some(),
         "desc": derived.as_ref().map(Derived::text),
         "parent_descs": keychains.parent_texts(script),
+    })
+}
+
+fn describe_coin(wallet: &Wallet, coin: &Coin<'_>) -> Value {
+    let entry = wallet
+        .ledger
+        .mempool
+        .get(&coin.outpoint.txid)
+        .map(|found| &found.entry);
+    json!({
+        "txid": coin.outpoint.txid,
+        "vout": coin.outpoint.vout,
+        "amount": btc(coin.output.value.to_sat()),
+        "confirmations": coin.confirmations,
+        "ancestorcount": entry.map(|entry| entry.ancestor_count),
+        "ancestorsize": entry.map(|entry| entry.ancestor_vsize),
+        "ancestorfees": entry.map(|entry| entry.ancestor_fee_sat.to_sat()),
         "safe": coin.is_trusted,
-    })])
+    })
 }
