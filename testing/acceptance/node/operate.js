@@ -1,5 +1,5 @@
 // A user stops the Raft leader on the Network page, sees the election, pays, and sees the payment become final.
-// Then the user opens the details of a node, and tries two suggestions of the home page.
+// Then the user opens the details of a node, and tries a suggestion of that page and one of the home page.
 //
 // Arguments: the paths of synod and Chromium. Fails with an exception.
 import assert from 'node:assert/strict';
@@ -18,7 +18,6 @@ async function explore(page) {
   await page.keyboard.press('Escape');
   await details.waitFor({ state: 'hidden' });
 
-  await page.locator('.brand').click();
   await page.getByRole('button', { name: 'Make a payment' }).click();
   await page.waitForURL('**/tx/*');
   await page.locator('.brand').click();

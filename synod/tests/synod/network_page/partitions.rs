@@ -29,6 +29,17 @@ impl Browser {
         }
     }
 
+    async fn assert_double_spend_is_refused_before_paying(&self) {
+        let before = self.get("/api/mempool/txids").await;
+        let height = self.tip_height().await;
+        let (status, problem) = self
+            .post("actions", &self.token, "action=try-double-spend")
+            .await;
+        assert_eq!(status, 409, "{problem}");
+        assert_eq!(self.get("/api/mempool/txids").await, before);
+        assert_eq!(self.tip_height().await, height);
+    }
+
     async fn tip_height(&self) -> u32 {
         self.get("/api/blocks/tip/height")
             .await
@@ -68,6 +79,7 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
             .await;
         assert!(!html.contains("In sync") && !html.contains(", halted"));
         assert_eq!(html.contains("<strong>Election"), engine != "bft");
+        browser.assert_double_spend_is_refused_before_paying().await;
 
         // Commands move with the explorer.
         assert_eq!(refused(here, "mine").1, "no-quorum");
@@ -80,7 +92,7 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
                 &[
                     "view of node-2. Finalizing",
                     "is final on node-",
-                    "View changed",
+                    "Explorer moved",
                 ],
             )
             .await;
@@ -122,6 +134,7 @@ async fn only_a_side_with_more_than_two_thirds_of_the_validators_finalizes() {
         browser
             .assert_page("/network", &[&majority, &minority])
             .await;
+        browser.assert_double_spend_is_refused_before_paying().await;
         ask(here, "mine 24");
         browser.shows("is final on node-").await;
 

@@ -1,15 +1,15 @@
-//! The three things to try on the home page. Each prepares what it needs, and returns the page that shows its result,
+//! The three things to try on the home and Network pages. Each prepares what it needs, and returns the page that shows its result,
 //! relative to `/network/actions`.
 
 use axum::http::StatusCode;
+use synod_api::ControlClient;
 use synod_api::control::{DoubleSpend, MineNetworkBlocks, Partition};
-use synod_api::{ControlClient, HashHex};
 use synod_service::ApiError;
 
 use super::wallet_actions;
 use crate::console::Console;
 use crate::http::state::Explorer;
-use crate::monitor::Event;
+use crate::monitor::{Event, NodeSample};
 
 const NETWORK_PAGE: &str = "../network";
 
@@ -56,7 +56,8 @@ pub(super) async fn double_spend(
     console: &Console,
 ) -> Result<String, ApiError> {
     let control = &console.operator.control;
-    let payment: HashHex = wallet_actions::alice_pays_bob(explorer, console).await?;
+    check_double_spend(explorer).await?;
+    let payment = wallet_actions::alice_pays_bob(explorer, console).await?;
     mine(control, 1, None).await?;
     // The timeline reports a reorganization only if it has seen the old tip.
     explorer.sample_network().await;
@@ -76,6 +77,25 @@ pub(super) async fn double_spend(
     explorer.sample_network().await;
     explorer.monitor.record(explorer.clock.now(), event);
     Ok(NETWORK_PAGE.to_owned())
+}
+
+/// Refuses before Alice pays if a fault would stop the experiment halfway.
+async fn check_double_spend(explorer: &Explorer) -> Result<(), ApiError> {
+    let (Some(sample), Some(network)) =
+        (explorer.sample_network().await, explorer.follower.network())
+    else {
+        return Ok(());
+    };
+    let is_whole = !sample.is_partitioned() && sample.nodes.iter().all(NodeSample::is_running);
+    let (code, cause) = if sample.side(sample.followed).progress.is_stalled() {
+        ("no-blocks", "The explorer's node gets no new blocks")
+    } else if network.has_validators() && !is_whole {
+        ("parted", "Replacing a sealed block requires all nodes")
+    } else {
+        return Ok(());
+    };
+    let detail = format!("{cause}. Heal the network and start what is stopped, then try again.");
+    Err(ApiError::new(StatusCode::CONFLICT, code, detail))
 }
 
 async fn mine(control: &ControlClient, blocks: u32, node: Option<&str>) -> Result<(), ApiError> {

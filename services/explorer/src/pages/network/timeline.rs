@@ -49,7 +49,7 @@ fn wording(
         Event::Service(_, NodeState::Stopped) => ("stale", n.node_stopped, "{nodes}"),
         Event::Service(_, NodeState::Paused) => ("pending", n.node_paused, "{nodes}"),
         Event::Service(_, NodeState::Running) => ("ok", n.started, "{nodes}"),
-        Event::Followed(_) => ("quiet", n.view_changed, n.view_text),
+        Event::Followed(_) => ("quiet", n.explorer_moved, n.view_text),
         Event::Progress(_, progress) => {
             let label = ProgressLabel::new(*progress, t);
             (label.class, label.state, n.progress_text)

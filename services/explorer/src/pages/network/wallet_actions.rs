@@ -43,13 +43,15 @@ pub(super) async fn alice_pays_bob(
     console: &Console,
 ) -> Result<HashHex, ApiError> {
     let wallets = &console.wallets;
-    let [(alice, _), (bob, _), ..] = ACCOUNTS;
-    create(
-        explorer,
-        wallets,
-        console.operator.wallet_passphrase.reveal(),
-    )
-    .await?;
+    let [(alice, name), (bob, _), ..] = ACCOUNTS;
+    if explorer.names.wallet(name).is_none() {
+        create(
+            explorer,
+            wallets,
+            console.operator.wallet_passphrase.reveal(),
+        )
+        .await?;
+    }
     let balance = wallets.balance(alice).await?;
     if balance.spendable_sat.to_sat() + balance.untrusted_pending_sat.to_sat() < 2 * EXAMPLE_SAT {
         fund(explorer, &wallets.wallet(alice).await?.first_address).await?;

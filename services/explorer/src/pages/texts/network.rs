@@ -82,7 +82,7 @@ catalogue! {
     healed: "Healed", "已恢复";
     healed_text: "The nodes reconnect and exchange the blocks that they missed.", "节点重新连接，并交换各自缺少的区块。";
     started: "Started", "已启动";
-    view_changed: "View changed", "视图已切换";
+    explorer_moved: "Explorer moved", "数据来源已切换";
     view_text: "The explorer now follows {nodes}.", "区块浏览器现在跟随 {nodes}。";
     progress_text: "{nodes}: {cause}.", "{nodes}：{cause}。";
     election: "Election", "选举";
