@@ -13,8 +13,13 @@ use crate::transactions::{copy_of, verify_all};
 pub(crate) enum Cause {
     /// The engine prefers another block.
     ForkChoice,
-    /// An operator invalidated a block. Only the transactions of this many blocks below the old tip return.
-    Invalidation { refill_blocks: usize },
+    /// An operator invalidated a block.
+    Invalidation {
+        /// The disconnected blocks that are now invalid. Those below them have only lost to another branch.
+        invalid_blocks: usize,
+        /// How many of the invalid blocks, from the old tip down, return their transactions.
+        refill_blocks: usize,
+    },
 }
 
 impl Cause {
@@ -22,7 +27,10 @@ impl Cause {
     fn refills(self, depth: usize) -> bool {
         match self {
             Self::ForkChoice => true,
-            Self::Invalidation { refill_blocks } => depth < refill_blocks,
+            Self::Invalidation {
+                invalid_blocks,
+                refill_blocks,
+            } => depth < refill_blocks || depth >= invalid_blocks,
         }
     }
 }

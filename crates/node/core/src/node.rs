@@ -180,7 +180,7 @@ impl Node {
         self.invalidate_and_refill(hash, usize::MAX, now)
     }
 
-    /// Like [`Node::invalidate`], but only the transactions of the highest `refill_blocks` blocks return to the mempool.
+    /// Like [`Node::invalidate`], but of the invalid blocks only the highest `refill_blocks` refill the mempool.
     ///
     /// # Errors
     /// As [`Node::invalidate`].
@@ -191,7 +191,12 @@ impl Node {
         now: u64,
     ) -> Result<(), NodeError> {
         let change = self.chain.invalidate(hash)?;
-        Ok(self.follow_change(&change, Cause::Invalidation { refill_blocks }, now)?)
+        let depth = change.disconnected.iter().position(|block| *block == hash);
+        let cause = Cause::Invalidation {
+            invalid_blocks: depth.map_or(0, |depth| depth + 1),
+            refill_blocks,
+        };
+        Ok(self.follow_change(&change, cause, now)?)
     }
 
     /// Forgets that a block was found invalid.

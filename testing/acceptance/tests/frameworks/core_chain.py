@@ -16,6 +16,7 @@ class ChainTest(BitcoinTestFramework):
         wallet = MiniWallet(node)
         self.chain_limits_do_not_span_invalidated_blocks(node, wallet)
         self.only_ten_blocks_return_to_the_mempool(node, wallet)
+        self.valid_blocks_return_from_any_depth(node, wallet)
         self.options_apply_or_are_logged(node)
 
     def chain_limits_do_not_span_invalidated_blocks(self, node, wallet):
@@ -42,6 +43,17 @@ class ChainTest(BitcoinTestFramework):
         wallet.send_self_transfer(from_node=node, utxo_to_spend=too_deep["new_utxo"])
         node.invalidateblock(block)
         assert_equal(node.getrawmempool(), [returning["txid"]])
+
+    def valid_blocks_return_from_any_depth(self, node, wallet):
+        self.generate(wallet, 1)
+        other = self.generate(node, 12)
+        node.invalidateblock(other[0])
+        txid = wallet.send_self_transfer(from_node=node)["txid"]
+        active = self.generate(node, 13)
+        node.reconsiderblock(other[0])
+        # Two blocks become invalid, and the eleven below them lose to the other branch.
+        node.invalidateblock(active[-2])
+        assert_equal((node.getbestblockhash(), node.getrawmempool()), (other[-1], [txid]))
 
     def options_apply_or_are_logged(self, node):
         notes = ["-peerblockfilters has no effect", "-port connects only instances of Synod", "legacy wallets are not implemented"]

@@ -19,7 +19,7 @@ use crate::state::AppState;
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct InvalidateQuery {
-    /// The number of blocks, from the tip down, whose transactions return to the mempool; by default all.
+    /// The number of invalidated blocks, from the tip down, whose transactions return to the mempool; by default all.
     refill_blocks: Option<usize>,
 }
 
