@@ -15,6 +15,10 @@ impl<N: NodeBackend> Inbound<N> {
     /// Opens the announcement stream of a peer; returns `None` when it has one already.
     pub fn open_stream(&self, id: PeerId) -> Option<PeerHandle> {
         let handle = self.context.registry.open_stream(id)?;
+        if self.context.has_manual_peers {
+            // No second connection brings the peer a block that was mined since its handshake.
+            self.context.relay.announce_tip(id);
+        }
         self.context.relay.start_mempool_announcements();
         Some(handle)
     }

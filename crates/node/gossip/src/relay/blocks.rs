@@ -176,6 +176,14 @@ impl<N: NodeBackend> Relay<N> {
         self.announced().skipped = peers;
     }
 
+    /// Like [`Relay::announce_last_block`], unless that block is no longer the tip, as after its invalidation.
+    pub(crate) fn announce_tip(&self, to: PeerId) {
+        let last = self.announced().last.as_ref().map(|block| block.hash);
+        if last == Some(self.node.tip().hash) {
+            self.announce_last_block(to);
+        }
+    }
+
     /// Announces the last block to one peer, unless it has it.
     pub fn announce_last_block(&self, to: PeerId) {
         if let Some(block) = &self.announced().last {
