@@ -116,6 +116,8 @@ def test_the_bitcoind_directory_has_its_chain_mempool_and_wallet(stored):
     programs = stored.folder / "bin"
     stored.person.run("synod", "compat", "link", programs)
     options = ["-regtest", f"-datadir={stored.folder / 'core'}", f"-rpcport={free_port()}"]
+    token = stored.folder / "core/regtest/synod/node/token"
+    secret = token.read_text()
     daemon = Process([programs / "bitcoind", *options, "-listen=0", "-wallet=w"], stored.folder / "bitcoind.log")
     try:
         methods = ["getbestblockhash", "getrawmempool", "getbalance"]
@@ -123,3 +125,4 @@ def test_the_bitcoind_directory_has_its_chain_mempool_and_wallet(stored):
         assert printed.splitlines() == stored.bitcoind
     finally:
         assert daemon.stop() == 0
+    assert token.read_text() == secret

@@ -15,6 +15,8 @@ pub(super) struct Layout {
     /// Holds the directories of the node and the explorer.
     pub(super) chain: DataDir,
     wallets: PathBuf,
+    /// Whether everything is in `synod`, where the node's token stays valid across restarts.
+    is_single: bool,
 }
 
 impl Layout {
@@ -22,7 +24,8 @@ impl Layout {
         let (single, chain) = (regtest.join("synod"), regtest.join("chainstate/synod"));
         // Core's own directory stays as it is: a new `wallets` would hide those that Core keeps at the top level.
         let belongs_to_core = regtest.join("blocks").exists();
-        let (chain, wallets) = if !chain.exists() && (single.exists() || belongs_to_core) {
+        let is_single = !chain.exists() && (single.exists() || belongs_to_core);
+        let (chain, wallets) = if is_single {
             (single.clone(), single)
         } else {
             create_private(&regtest.join("wallets"))?;
@@ -31,6 +34,7 @@ impl Layout {
         let layout = Self {
             chain: DataDir::open(&chain)?,
             wallets,
+            is_single,
         };
         layout.remove_identity();
         Ok(layout)
@@ -44,9 +48,10 @@ impl Layout {
 
     /// Removes what copies of the chain must not share. Each start creates these files again.
     pub(super) fn remove_identity(&self) {
-        for file in ["node/peers.json", "node/token"] {
-            // It is missing after a clean shutdown.
-            let _ = fs::remove_file(self.chain.join(file));
+        // Both are missing after a clean shutdown.
+        let _ = fs::remove_file(self.chain.join("node/peers.json"));
+        if !self.is_single {
+            let _ = fs::remove_file(self.chain.join("node/token"));
         }
     }
 }
