@@ -132,6 +132,8 @@ async fn pass_messages(
 
 #[cfg(test)]
 mod tests {
+    use synod_harness::Random;
+
     use super::*;
 
     #[tokio::test]
@@ -163,6 +165,40 @@ mod tests {
         assert_eq!(passed[64..], [0, 1, 1]);
         assert_eq!(pongs.len(), count);
         assert_eq!(pongs.recv().await.expect("a pong"), b"\x04\x07\x04PONGid");
+    }
+
+    #[tokio::test]
+    async fn arbitrary_bytes_yield_only_whole_pongs() {
+        // The starts of frames and commands, which random bytes alone would rarely form.
+        const PARTS: [&[u8]; 5] = [
+            b"\x04\x05\x04PING",
+            b"\x04\x09\x04PING",
+            b"\x04\xff\x04PING",
+            &[0; 2],
+            &[0xff; 9],
+        ];
+        const MAX_PARTS: usize = 100;
+        let (mut random, mut count) = (Random::new(1), 0);
+        for _ in 0..2000 {
+            let mut sent = vec![0xff_u8; 64];
+            for _ in 0..random.index(MAX_PARTS) {
+                match PARTS.get(random.index(2 * PARTS.len())) {
+                    Some(part) => sent.extend_from_slice(part),
+                    None => sent.push(u8::try_from(random.below(256)).expect("a byte")),
+                }
+            }
+            sent.truncate(random.index(sent.len() + 1));
+            StreamPosition::start().advance(&sent);
+            let (sender, mut pongs) = mpsc::channel(MAX_PARTS);
+            let ended = pass_subscriptions(&sent[..], tokio::io::sink(), sender).await;
+            ended.expect_err("closed or refused");
+            while let Some(pong) = pongs.recv().await {
+                assert_eq!(usize::from(pong[1]), pong.len() - 2, "{sent:?}");
+                assert!(pong[2..].starts_with(b"\x04PONG"), "{sent:?}");
+                count += 1;
+            }
+        }
+        assert!(count > 0);
     }
 
     #[tokio::test]
