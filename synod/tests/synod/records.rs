@@ -377,6 +377,8 @@ fn the_command_line_keeps_a_files_text_and_an_undecided_write_is_made_once() {
         here,
         &wallet(&format!("-w ann record writers s --add {bob}")),
     );
+    let no_change = format!("-w ann record writers s --if-version {}", "0".repeat(64));
+    assert_eq!(type_in(here, &wallet(&no_change)).status.code(), Some(2));
     let early = type_in(here, &wallet("-w bob record put s k v --timeout 1s"));
     let message = String::from_utf8_lossy(&early.stderr);
     assert_eq!(early.status.code(), Some(REFUSED), "{message}");

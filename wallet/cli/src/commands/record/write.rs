@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use futures_util::FutureExt as _;
 use synod_api::{
     HashHex,
@@ -58,6 +58,7 @@ pub(crate) struct CreateArgs {
 
 /// Options of `record writers`.
 #[derive(Debug, Clone, Args)]
+#[command(group(ArgGroup::new("edit").args(["add", "remove"]).multiple(true)))]
 pub(crate) struct WritersArgs {
     /// The store
     store: String,
@@ -67,8 +68,8 @@ pub(crate) struct WritersArgs {
     /// Stop an address from writing; can be repeated
     #[arg(long, value_name = "ADDRESS")]
     remove: Vec<String>,
-    /// Change the writers only if the store has this version, which --json shows
-    #[arg(long, value_name = "VERSION")]
+    /// Change the writers only if the store has this version, as in the JSON output
+    #[arg(long, value_name = "VERSION", requires = "edit")]
     if_version: Option<HashHex>,
     /// Do not wait for the pending writes of removed writers; they may then be ignored
     #[arg(long, requires = "remove")]
