@@ -286,15 +286,17 @@ export class Wallet extends WebhookService {
   }
 
   /**
-   * Replaces the writers of a store that it owns; with `ifVersion`, only if the store still has that version.
+   * Replaces the writers of a store that it owns; with `ifVersion`, only if the store still has that version. It first waits for
+   * the pending writes of removed writers, unless `force` is set.
    * @param {string} store
    * @param {string[]} writers
-   * @param {WriteOptions & { ifVersion?: string }} [options]
+   * @param {WriteOptions & { ifVersion?: string, force?: boolean }} [options]
    * @returns {Promise<schemas.RecordWrite>}
    */
   async setWriters(store, writers, options = {}) {
-    const { ifVersion, wait, idempotencyKey } = checkOptions(options, 'ifVersion', 'wait', 'idempotencyKey');
-    return this.call('POST', `/stores/${encodeURIComponent(store)}/writers`, { writers, wait, if_version: ifVersion }, idempotencyKey);
+    const { ifVersion, force, wait, idempotencyKey } = checkOptions(options, 'ifVersion', 'force', 'wait', 'idempotencyKey');
+    const body = { writers, wait, if_version: ifVersion, force };
+    return this.call('POST', `/stores/${encodeURIComponent(store)}/writers`, body, idempotencyKey);
   }
 
   /**

@@ -178,11 +178,18 @@ class Wallet(WebhookService):
         """Creates a store of records that it owns."""
         return cast("RecordWrite", self.call("POST", "/stores", {"store": store, "writers": list(writers), "wait": wait}))
 
-    def set_writers(self, store: str, writers: Sequence[str], *, wait: str | None = None, if_version: str | None = None) -> RecordWrite:
-        """Replaces the writers of a store that it owns; with `if_version`, only if the store still has that version."""
+    def set_writers(
+        self, store: str, writers: Sequence[str], *, wait: str | None = None, if_version: str | None = None, force: bool = False
+    ) -> RecordWrite:
+        """Replaces the writers of a store that it owns; with `if_version`, only if the store still has that version.
+
+        It first waits for the pending writes of removed writers, unless `force` is set.
+        """
         body: dict[str, object] = {"writers": list(writers), "wait": wait}
         if if_version is not None:
             body["if_version"] = if_version
+        if force:
+            body["force"] = True
         return cast("RecordWrite", self.call("POST", f"/stores/{segment(store)}/writers", body))
 
     def write_records(

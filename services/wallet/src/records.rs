@@ -118,7 +118,9 @@ pub(crate) fn refusal(failure: Failure) -> ApiError {
         "not-a-writer" => RecordProblem::NotAWriter.error(detail),
         "not-owner" => RecordProblem::NotOwner.error(detail),
         "writers-pending" => RecordProblem::WritersPending.error(detail),
-        "earlier-write-pending" => RecordProblem::EarlierWritePending.error(detail),
+        "earlier-write-pending" => RecordProblem::EarlierWritePending.error(detail).with_hint(
+            "Try again after the next block. The owner can remove a writer without waiting, with `force`.",
+        ),
         "no-finality" => RecordProblem::NoFinality.error(detail),
         code @ ("request-id-taken" | "payment-failed") => ApiError::conflict(code, detail),
         UNDECIDED => RecordProblem::Undecided.error(detail).with_hint(

@@ -5,9 +5,11 @@ import pathlib
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 from synod_client import ControlError, Network
+from synod_client.service import Service
 
 from network import PATIENCE_S, ROOT, SOMEBODY
 
@@ -126,6 +128,29 @@ def test_records_are_written_read_and_watched(synod_network):
     network.mine()
     assert explorer.store("registry")["writers"] == []
     assert [record["key"] for record in explorer.watch_records("registry", after=position)["changes"]] == ["a&b"]
+
+
+@pytest.mark.synod("--wallet", "alice=1btc", "--wallet", "bob=1btc")
+def test_a_writer_whose_records_stay_pending_is_removed_and_blocks_nobody(synod_network):
+    network, explorer = synod_network, synod_network.explorer
+    alice, bob = network.wallet("alice"), network.wallet("bob")
+    alice.create_store("registry", [bob.writer()])
+    network.mine()
+    keys = [chr(0x100 + number) for number in range(1000)]
+    for _ in range(20):
+        bob.write_records("registry", dict.fromkeys(keys))
+    assert explorer.call("GET", "/v1/stores/registry?pending=true")["has_more_pending"]
+
+    with ThreadPoolExecutor() as pool:
+        put = pool.submit(alice.write_records, "registry", {keys[0]: "kept"})
+        assert not wait([put], timeout=0.5).done
+        removal = alice.set_writers("registry", [], if_version=explorer.store("registry")["version"], force=True)
+        assert explorer.store("registry")["writers"] == []
+        node, raw = network.endpoints["nodes"][0], explorer.call("GET", f"/api/tx/{removal['version']}/hex")
+        Service(node["url"], node["token"]).call("POST", "/dev/v1/blocks", {"payout_script": "51", "transactions": [raw]})
+        put.result()
+    network.mine()
+    assert explorer.record("registry", keys[0], consistency="confirmed")["value"] == "kept"
 
 
 @pytest.mark.synod("--wallet", "shop=1btc")

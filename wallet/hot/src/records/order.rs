@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use synod_api::{
     HashHex,
-    records::{PendingBatch, RecordState, StoreDetails},
+    records::{PendingBatch, RecordState, StoreDetails, WriteOutcome},
 };
 use synod_records::Payload;
 use synod_wallet_offline::exit::{Exit, Failure};
@@ -50,13 +50,10 @@ impl Writing<'_> {
         // reported to hold before its block must not depend on the order in that block.
         let is_provisional =
             self.wait == RecordState::Pending && !self.payload.conditions().is_empty();
-        let skips_batches = self.edit.force || (has_waited && !is_provisional);
-        // The writes that the explorer leaves out may include the last change of writers.
-        let batches = if details.has_more_pending && (!skips_batches || self.edit.is_conditional())
-        {
-            details.pending.iter().map(|batch| batch.version).collect()
-        } else if skips_batches {
+        let batches = if self.edit.force || (has_waited && !is_provisional) {
             Vec::new()
+        } else if details.has_more_pending {
+            details.pending.iter().map(|batch| batch.version).collect()
         } else {
             conflicting(&self.payload, &author, &details.pending)
         };
@@ -88,7 +85,7 @@ impl Writing<'_> {
         Ok(earlier.is_complete)
     }
 
-    /// Waits until a write has left the mempool; returns whether it is in a block.
+    /// Waits until a write has left the mempool or its writer is removed; returns whether it is in a block.
     async fn confirmation(&self, version: HashHex) -> Result<bool, Failure> {
         let wait_ms = self.explorer.long_poll_ms().min(MAX_POLL_MS);
         loop {
@@ -97,7 +94,11 @@ impl Writing<'_> {
                     .record_write(version, RecordState::Confirmed, wait_ms)
                     .await,
             )? {
-                Some(write) if write.state == RecordState::Pending => {}
+                Some(write) if write.state == RecordState::Pending => {
+                    if write.outcome == WriteOutcome::Unauthorized {
+                        return Ok(false);
+                    }
+                }
                 write => return Ok(write.is_some()),
             }
         }

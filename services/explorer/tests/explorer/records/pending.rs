@@ -137,5 +137,7 @@ async fn only_writers_use_up_the_limit_of_pending_operations() {
     let store = read(&explorer, "?pending=true").await;
     assert_eq!(store["pending"].as_array().map(Vec::len), Some(20));
     assert_eq!(store["has_more_pending"], true);
+    broadcast(&explorer, &ledger.write(OWNER, &set_writers(&[]))).await;
+    assert_eq!(read(&explorer, "").await["writers"], serde_json::json!([]));
     explorer.stop().await.expect("a clean stop");
 }

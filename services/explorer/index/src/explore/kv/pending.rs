@@ -12,7 +12,7 @@ use crate::snapshot::Snapshot;
 use crate::store::{Grant, StoreError};
 
 /// The most writes, conditions and changes, together, that are applied to one store. Later ones appear once earlier ones
-/// are confirmed.
+/// are confirmed. The owner's grants are exempt, so that a writer cannot hide its removal.
 const MAX_OPERATIONS: usize = 20_000;
 
 /// A pending version: a write, and the position of the change in it.
@@ -136,13 +136,13 @@ fn candidates(pool: &PoolView, name: &str, grant: Option<&Grant>) -> (Vec<Txid>,
     let writes_of = |author: &[u8]| pool.writes.by(name, author).take(MAX_OPERATIONS);
     let grants = writes_of(&access.owner).filter_map(|(_, it)| it.grant());
     let mut authors: BTreeSet<Vec<u8>> = grants.flat_map(|it| it.writers).collect();
-    authors.extend(access.writers.into_iter().chain([access.owner]));
+    authors.extend(access.writers.into_iter().chain([access.owner.clone()]));
     let mut writes: Vec<_> = authors.iter().flat_map(|it| writes_of(it)).collect();
     writes.sort_unstable_by_key(|(arrival, _)| **arrival);
     let mut operations = 0;
-    let fitting = writes.into_iter().take_while(|(_, write)| {
+    let fitting = writes.into_iter().filter(|(_, write)| {
         operations += 1 + write.payload.conditions().len() + write.changes().len();
-        operations <= MAX_OPERATIONS
+        operations <= MAX_OPERATIONS || (write.author == access.owner && write.changes().is_empty())
     });
     let txids = fitting.map(|(_, write)| write.txid).collect();
     (txids, operations > MAX_OPERATIONS)
