@@ -67,10 +67,13 @@ def site(tmp_path_factory):
     try:
         control = network.control
         wallets = [control.create_wallet(name, 10**8) for name in "abcd"]
-        for seconds in (3600, *(5, 8) * 30)[:-1]:
+        # Half of the last 60 intervals are short, so their median lies between two different values.
+        control.advance_time(3600)
+        control.mine(31)
+        for seconds in ((5, 8) * 15)[:-1]:
             control.advance_time(seconds)
             control.mine()
-        for wallet, rate in zip(wallets, (1.4, 3, 22, 2), strict=True):
+        for wallet, rate in zip(wallets, (1.4, 3.5, 22, 2), strict=True):
             txid = wallet.pay(SOMEBODY, 10_000, fee_rate=rate)
         wallets[-1].bump(txid, fee_rate=26)
         pending = {path: get(network.pages + path) for path in ("/mempool", "/mempool/block/0", "/api/v1/fees/mempool-blocks")}
@@ -100,10 +103,10 @@ def test_block_page(site):
 
 
 def test_block_tile_has_the_color_of_the_median_fee_rate(site):
-    tile = re.search(rf'href="/block/{site.tip.hash}">(.*?)</a>', site.get("/blocks").text, re.S)[1]
+    color, tile = re.search(rf'"tile (\w+)" href="/block/{site.tip.hash}">(.*?)</a>', site.get("/blocks").text, re.S).groups()
     assert 12 <= site.tip.median < 30
-    assert "wash l3" in tile
-    assert_shown(re.sub("<time.*", "", tile), site.tip.height, 5, site.tip.size)
+    assert color == "l3"
+    assert_shown(re.sub('<time.*|<span class="proposer".*', "", tile), site.tip.height, 5, site.tip.size)
 
 
 def test_transaction_pages(site):

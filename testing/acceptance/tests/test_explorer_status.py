@@ -17,7 +17,7 @@ def network(tmp_path_factory):
 
 def test_ages_follow_the_clock_of_the_network(network):
     control = network.control
-    for unix in (control.time()["unix"] + 3600, int(time.time()) + 30 * 86400):
+    for unix in (control.time().unix + 3600, int(time.time()) + 30 * 86400):
         control.set_time(unix)
         paths = [f"/block/{control.mine()[0]}", f"/tx/{control.faucet(SOMEBODY, 10_000)}"]
         for expected in ("just now", "3 h ago"):

@@ -30,7 +30,7 @@ def assert_pages_follow(network, paths, steps):
 def network(tmp_path, request):
     # A stopped clock keeps ages comparable.
     network = Network(tmp_path, "--test", "--engine", request.param)
-    network.control.set_time(network.control.time()["unix"] + 60)
+    network.control.set_time(network.control.time().unix + 60)
     yield network
     assert network.stop() == 0
 
@@ -42,7 +42,7 @@ def test_pages_follow_a_replacement_a_reorganization_the_clock_and_a_revert(netw
     control.save_snapshot("before")
     alice.create_store("shop")
     control.mine()
-    write = alice.write_records("shop", {"tea": "5"})["txid"]
+    write = alice.write_records("shop", {"tea": "5"})["version"]
     paid = control.faucet(ITS_ADDRESS, 50_000)
     (block,) = control.mine()
     height = int(get(f"{network.api}/blocks/tip/height").text)
