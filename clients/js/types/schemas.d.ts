@@ -834,7 +834,7 @@ export interface components {
              */
             reverted_to?: number | null;
         };
-        /** @description Shows that a version was written, and that the store's owner had named its writer. */
+        /** @description Shows that a write is in a block, and that the store's owner had named its writer. */
         RecordProof: {
             /** @description The owner's transaction that had last set the writers before it, or created the store. */
             grant: components["schemas"]["InclusionProof"];

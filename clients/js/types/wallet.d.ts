@@ -195,13 +195,17 @@ export class Wallet extends WebhookService {
      */
     createStore(store: string, writers?: string[], options?: WriteOptions): Promise<schemas.RecordWrite>;
     /**
-     * Replaces the writers of a store that it owns.
+     * Replaces the writers of a store that it owns; with `ifVersion`, only if the store still has that version. It first waits for
+     * the pending writes of removed writers, unless `force` is set.
      * @param {string} store
      * @param {string[]} writers
-     * @param {WriteOptions} [options]
+     * @param {WriteOptions & { ifVersion?: string, force?: boolean }} [options]
      * @returns {Promise<schemas.RecordWrite>}
      */
-    setWriters(store: string, writers: string[], options?: WriteOptions): Promise<schemas.RecordWrite>;
+    setWriters(store: string, writers: string[], options?: WriteOptions & {
+        ifVersion?: string;
+        force?: boolean;
+    }): Promise<schemas.RecordWrite>;
     /**
      * Sets keys atomically, and deletes those whose value is null. `expect` has the versions that keys must have, or null for absent
      * ones. The default of `wait` is `pending`, and with `expect` `confirmed`.

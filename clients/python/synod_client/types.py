@@ -109,7 +109,7 @@ class LiveEventMempool(TypedDict):
 
 
 class LiveEventHealth(TypedDict):
-    """The health of consensus or of the connection to the node, which pages show, has changed."""
+    """The health of consensus or of the connection to the node, finality or the network's clock has changed."""
 
     type: Literal['health']
 
@@ -500,7 +500,7 @@ class PayoutQueue(TypedDict):
 
 
 class RecordProof(TypedDict):
-    """Shows that a version was written, and that the store's owner had named its writer."""
+    """Shows that a write is in a block, and that the store's owner had named its writer."""
 
     grant: InclusionProof
     write: InclusionProof
