@@ -86,12 +86,12 @@ impl Wallet {
         coins
     }
 
-    /// Returns the unspent outputs that are frozen or held by a payment.
+    /// Returns the unspent outputs that are frozen or held by a payment. The change of a payment that is being sent is neither.
     pub fn locked_coins(&self) -> Vec<OutPoint> {
         self.view()
             .coins
             .values()
-            .filter(|coin| self.is_held(coin) || self.is_frozen(coin))
+            .filter(|coin| self.held.contains(&coin.outpoint) || self.is_frozen(coin))
             .map(|coin| coin.outpoint)
             .collect()
     }
