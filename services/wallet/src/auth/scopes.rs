@@ -76,7 +76,7 @@ pub(crate) fn document<S: Clone + Send + Sync + 'static>(
     mut routes: OpenApiRouter<S>,
 ) -> OpenApiRouter<S> {
     let paths = routes.get_openapi_mut().paths.paths.iter_mut();
-    for (path, item) in paths.filter(|(path, _)| path.starts_with(WALLET)) {
+    for (path, item) in paths.filter(|(path, _)| path.contains("/{name}")) {
         for (method, operation) in [
             ("GET", &mut item.get),
             ("POST", &mut item.post),
