@@ -23,8 +23,10 @@ use crate::json::{Json, parse_address, parse_hex};
 pub(crate) static SECP: LazyLock<Secp256k1<All>> = LazyLock::new(Secp256k1::new);
 
 const MAX_DESCRIPTOR_BYTES: usize = 200_000;
-/// The deepest nesting of a descriptor or a script; the miniscript crate recurses over it.
-pub(crate) const MAX_NESTING: usize = 64;
+/// The miniscript crate recurses over up to 402 levels, with 12 KiB for each in a debug build.
+const LARGE_STACK_BYTES: usize = 32 * 1024 * 1024;
+/// The most brackets of a descriptor that is processed on the caller's stack.
+const MAX_SHALLOW_BRACKETS: usize = 16;
 /// The most indexes of a range, as in Core.
 const MAX_RANGE: i64 = 1_000_000;
 /// Any longer argument is a key or a hash.
@@ -127,7 +129,7 @@ impl Descriptor {
                     parts: split_at_keys(body)?,
                     fixed: None,
                 };
-                descriptor.check_structure()?;
+                with_stack(body, || descriptor.check_structure())?;
                 return Ok(descriptor);
             }
         };
@@ -231,7 +233,7 @@ impl Descriptor {
                     .map(|body| Derived::solve(body, &keys))
                     .collect();
             }
-            _ => return Ok(vec![Derived::solve(&body, &keys)?]),
+            _ => return Ok(vec![with_stack(&body, || Derived::solve(&body, &keys))?]),
         };
         Ok(vec![Derived {
             script,
@@ -265,6 +267,21 @@ impl Descriptor {
     }
 }
 
+/// Runs work that recurses over a descriptor, on a large stack if it may be deep. Wrappers (`:`) nest too.
+fn with_stack<T: Send>(body: &str, work: impl FnOnce() -> T + Send) -> T {
+    if !body.contains(':') && body.matches(['(', '{']).count() <= MAX_SHALLOW_BRACKETS {
+        return work();
+    }
+    std::thread::scope(|scope| {
+        std::thread::Builder::new()
+            .stack_size(LARGE_STACK_BYTES)
+            .spawn_scoped(scope, work)
+            .expect("the system can start a thread")
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
 /// Splits `function(arguments)`; both are empty for any other text.
 fn outer_call(body: &str) -> (&str, &str) {
     body.strip_suffix(')')
@@ -276,19 +293,9 @@ fn split_at_keys(body: &str) -> Result<Vec<Part>> {
     const DELIMITERS: [char; 5] = ['(', ')', '{', '}', ','];
     let is_taproot = matches!(outer_call(body).0, "tr" | "rawtr");
     let (mut parts, mut text) = (Vec::<Part>::new(), String::new());
-    let mut depths = Vec::<usize>::new();
     for token in body.split_inclusive(DELIMITERS) {
         let word = token.trim_end_matches(DELIMITERS);
         let is_opening = token.ends_with(['(', '{']);
-        if is_opening {
-            // Each letter before a colon is a wrapper.
-            depths.push(1 + word.find(':').unwrap_or(0));
-        } else if !token.ends_with(',') {
-            depths.pop();
-        }
-        if depths.iter().sum::<usize>() > MAX_NESTING {
-            return Err(invalid(format!("nested deeper than {MAX_NESTING} levels")));
-        }
         let is_hash = text.ends_with("256(") || text.ends_with("160(");
         if is_opening || is_hash || word.len() <= MAX_NUMBER_BYTES {
             text += token;
@@ -333,18 +340,20 @@ impl Derived {
         if let Some(solution) = &self.solution
             && !crate::psbt::is_final(input)
         {
-            input
-                .update_with_descriptor_unchecked(solution)
-                .expect("its keys are already derived");
+            with_stack(&self.body, || {
+                input.update_with_descriptor_unchecked(solution)
+            })
+            .expect("its keys are already derived");
         }
     }
 
     /// Adds the scripts and key origins to an output that pays this script.
     pub(crate) fn update_output(&self, output: &mut psbt::Output) {
         if let Some(solution) = &self.solution {
-            output
-                .update_with_descriptor_unchecked(solution)
-                .expect("its keys are already derived");
+            with_stack(&self.body, || {
+                output.update_with_descriptor_unchecked(solution)
+            })
+            .expect("its keys are already derived");
         }
     }
 }

@@ -108,11 +108,23 @@ def test_invalid_descriptors_and_ranges_are_refused(node):
         ([checked(f"wpkh({A})"), 1], -8, "should not be specified"),
         ([checked(f"pk({A})")], -5, "does not have a corresponding address"),
         ([checked(f"wpkh({TPUB}{'/0' * 256})")], -5, "depth"),
-        ([checked(f"wsh({'n' * 63}:pk({A}))")], -5, "nested deeper"),
+        ([checked(f"tr({A},{'n' * 500}:pk({B}))")], -5, "depth"),
+        ([checked(f"wsh({'or_i(0,' * 500}pk({B}){')' * 500})")], -5, "depth"),
+        ([checked(f"tr({A}," + f"{{pk({B})," * 129 + f"pk({C})" + "}" * 129 + ")")], -5, "depth"),
     ]:
         with refused(code, text):
             node.deriveaddresses(*arguments)
-    assert node.getdescriptorinfo(f"wsh({'n' * 62}:pk({A}))")["issolvable"]
+
+
+def test_deeply_nested_descriptors_have_scripts(node):
+    def leaves(tree):
+        text = f"tr({A},{tree})"
+        psbt = node.utxoupdatepsbt(node.createpsbt([], {address(node, text): 1}), [text])
+        return node.decodepsbt(psbt)["outputs"][0]["taproot_tree"]
+
+    assert max(leaf["depth"] for leaf in leaves(f"{{pk({B})," * 128 + f"pk({C})" + "}" * 128)) == 128
+    [leaf] = leaves("and_v(v:older(1)," * 390 + f"pk({B})" + ")" * 390)
+    assert leaf["script"] == "51b269" * 390 + f"20{B[2:]}ac"
 
 
 @pytest.mark.parametrize(("address_type", "wrapper"), [("legacy", "sh({})"), ("p2sh-segwit", "sh(wsh({}))"), ("bech32", "wsh({})")])

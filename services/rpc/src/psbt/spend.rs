@@ -14,8 +14,10 @@ use miniscript::{
 };
 
 use super::{is_final, prevout};
-use crate::descriptor::MAX_NESTING;
 use crate::render::multisig;
+
+/// The deepest script that is satisfied; the miniscript crate recurses over it.
+const MAX_NESTING: usize = 64;
 
 /// The `scriptSig` and the witness of an input.
 pub(crate) type Unlocking = (ScriptBuf, Witness);
