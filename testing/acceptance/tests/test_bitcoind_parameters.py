@@ -1,10 +1,11 @@
 """No parameter of any method that `help` lists causes a panic or a response that is not JSON-RPC.
 
 Calls start from valid arguments, so that they get past the first check, and have one of them mutated.
-`SYNOD_RPC_CALLS` is the number of calls for each parameter, and `SYNOD_RPC_SEED` varies them."""
+`SYNOD_RPC_CALLS` is the least number of calls for each parameter, and `SYNOD_RPC_SEED` varies them."""
 
 import base64
 import contextlib
+import math
 import os
 import random
 import re
@@ -16,7 +17,7 @@ from verystable.core.descriptors import descsum_create
 from drop_in import bitcoind
 from network import SOMEBODY, free_port
 
-CALLS = int(os.environ.get("SYNOD_RPC_CALLS", "12"))
+CALLS = int(os.environ.get("SYNOD_RPC_CALLS", "6"))
 SEED = os.environ.get("SYNOD_RPC_SEED", "1")
 INTERNAL_ERROR = -32603
 ROOT = bip32.HDKey.from_seed(bytes(32), version=NETWORKS["regtest"]["xprv"])
@@ -33,12 +34,13 @@ DESCRIPTORS = [
     f"addr({SOMEBODY})",
     "raw(51)",
 ]
-# These leave the wallet without coins, or the chain without blocks.
-LAST = ["lockunspent", "sendall", "setmocktime", "invalidateblock", "reconsiderblock", "unloadwallet", "stop"]
+# These spend the coins, confirm the transaction or remove the blocks that the valid arguments name.
+LAST = ["submitpackage", "sendrawtransaction", "generateblock", "generatetoaddress", "generatetodescriptor"]
+LAST += ["lockunspent", "sendall", "setmocktime", "invalidateblock", "reconsiderblock", "unloadwallet", "stop"]
 
 
 def valid_arguments(wallet):
-    """Returns values by the name of the parameter."""
+    """Returns values by `PARAMETER` or `METHOD.PARAMETER`."""
     addresses = [wallet.getnewaddress("", kind) for kind in ("legacy", "p2sh-segwit", "bech32", "bech32m")]
     mined = wallet.sendmany("", dict.fromkeys(addresses, 1))
     [block] = wallet.generatetoaddress(1, SOMEBODY)
@@ -48,6 +50,7 @@ def valid_arguments(wallet):
     raw = wallet.createrawtransaction(points, {SOMEBODY: 3.999})
     signed, empty = wallet.signrawtransactionwithwallet(raw)["hex"], wallet.converttopsbt(raw)
     psbts = [empty] + [wallet.walletprocesspsbt(empty, sign, finalize=final)["psbt"] for sign in (False, True) for final in (False, True)]
+    pending = wallet.sendtoaddress(SOMEBODY, 1)
     descriptors = [descsum_create(text) for text in DESCRIPTORS]
     options = {
         "fee_rate": 30,
@@ -73,7 +76,13 @@ def valid_arguments(wallet):
         "address_type": ["legacy", "bech32"],
         "action": ["start"],
         "amount": [0.1],
-        "amounts outputs": [{SOMEBODY: 0.1}, [{SOMEBODY: 0.1}, {"data": "00"}], points],
+        "amounts": [{SOMEBODY: 0.1}],
+        "outputs": [{SOMEBODY: 0.1}, [{SOMEBODY: 0.1}, {"data": "00"}]],
+        "gettxspendingprevout.outputs": [points],
+        "generateblock.transactions": [[], [signed]],
+        "deriveaddresses.descriptor": descriptors[1:2],
+        "estimate_mode": ["unset"],
+        "stats": [["txs"]],
         "blockhash hash_or_height": [block],
         "command": ["remove"],
         "descriptor": descriptors,
@@ -96,9 +105,13 @@ def valid_arguments(wallet):
         "sighashtype": ["ALL", "SINGLE|ANYONECANPAY"],
         "signature": [wallet.signmessagewithprivkey(WIF, "other")],
         "template_request": [{"rules": ["segwit"]}],
-        "txid": [mined, wallet.sendtoaddress(SOMEBODY, 1)],
+        "txid": [mined, pending],
+        "psbtbumpfee.txid": [pending],
+        "bumpfee.txid": [wallet.sendtoaddress(SOMEBODY, 1)],
+        "verifymessage.address signmessage.address": addresses[:1],
         "txids": [[mined]],
-        "txs": [psbts[1:4], [empty, wallet.createpsbt([], {SOMEBODY: 1})]],
+        "combinepsbt.txs": [psbts[1:4]],
+        "joinpsbts.txs": [[empty, wallet.createpsbt([], {SOMEBODY: 1})]],
         "unlock": [True, False],
         "dummy": [None],
     }
@@ -138,19 +151,23 @@ def calls(method, usage, valid):
     rng = random.Random(f"{SEED} {method}")
     names, required = re.findall(r"\w+", usage), re.findall(r"\w+", usage.split("(")[0])
     yield [None] * (len(names) + 1)
-    for mutated in names * CALLS:
-        params = {name: rng.choice(valid.get(name, [1])) for name in [*required, mutated]}
-        params[mutated] = value = mutate(rng, params[mutated])
+    choices = {name: valid.get(f"{method}.{name}", valid.get(name, [1])) for name in names}
+    starts = [(name, value) for name in names for value in choices[name] * math.ceil(CALLS / len(choices[name]))]
+    for mutated, start in starts:
+        value = mutate(rng, start)
+        params = {name: rng.choice(choices[name]) for name in required} | {mutated: value}
         # Valid requests that would end the test: to stop, or to mine for days.
         is_count = type(value) is int and 0 <= value < 2**32
         if method == "stop" and (is_count or value is None):
             continue
         if not (method.startswith("generateto") and mutated == names[0] and is_count and value > 1):
             yield params
+    if method != "stop":
+        yield {name: choices[name][-1] for name in required}
 
 
 def test_every_call_gets_a_json_rpc_response(tmp_path):
-    with bitcoind(tmp_path, "-keypool=10") as node:
+    with bitcoind(tmp_path) as node:
         wallet = node.new_wallet("main")
         node.generatetoaddress(110, wallet.getnewaddress())
         valid, failures, succeeded = valid_arguments(wallet), [], set()
@@ -164,5 +181,5 @@ def test_every_call_gets_a_json_rpc_response(tmp_path):
                 elif body.keys() != {"jsonrpc", "id", "error"} or body["error"]["code"] == INTERNAL_ERROR:
                     failures.append(f"{method} {params!a:.2000}: {response.text}")
         assert not failures, "\n".join(failures)
-        assert len(succeeded) > len(usages) / 3, "too few calls get past the checks of their parameters"
+        assert len(succeeded) > len(usages) * 3 / 4, "too few calls get past the checks of their parameters"
         assert not re.findall(".*(?:panicked|internal error).*", (tmp_path / "regtest/debug.log").read_text())
