@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use synod_api::HashHex;
+use synod_miner::kernel::{Job, Kernel, Target};
 use synod_primitives::{
     Amount, Block, BlockHash, CompactTarget, Header, MerkleRoot, Script, Transaction, TxOut, Txid,
     sha256d,
@@ -30,15 +31,15 @@ pub(super) struct Draft {
 impl Draft {
     /// Searches the nonce with which the block follows `previous`; `None` if the target is invalid.
     pub(super) fn solve(&self, previous: BlockHash) -> Option<Block> {
-        let target = self.bits.to_target().ok()?;
+        let target = self.bits.to_target().ok()?.to_be_bytes();
         for extra in 0u32.. {
             let block = self.build(previous, extra);
             let mut header = *block.header();
-            for nonce in 0..=u32::MAX {
+            // Speed: this branch has to outrun the miner.
+            let job = Job::new(&header.encode(), Target::from_be_bytes(target));
+            if let Some(nonce) = Kernel::fastest().search(&job, 0, u32::MAX) {
                 header.nonce = nonce;
-                if target.is_met_by(header.block_hash()) {
-                    return Some(Block::new(header, block.transactions().to_vec()));
-                }
+                return Some(Block::new(header, block.transactions().to_vec()));
             }
         }
         None
