@@ -8,6 +8,7 @@ mod timeline;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::BoxFuture;
+use synod_api::node::MemberStatus;
 use tokio::time::Instant;
 
 pub(crate) use self::progress::{Progress, Quorum};
@@ -38,6 +39,14 @@ impl Monitor {
 
     pub(crate) fn latest(&self) -> Option<Arc<Sample>> {
         self.state().latest.clone()
+    }
+
+    /// Adds the known faults to the followed node's view of the members.
+    pub(crate) fn with_faults(&self, mut status: MemberStatus) -> MemberStatus {
+        if let Some(sample) = self.latest() {
+            sample.mark_unreachable(&mut status);
+        }
+        status
     }
 
     /// Returns the timeline, the newest entry first.

@@ -23,7 +23,10 @@ pub(super) async fn compare(before: &Sample, now: &Sample) -> Vec<Event> {
     let mut events = Vec::new();
     for (height, nodes) in by_height {
         events.push(Event::Reorganized {
-            nodes: now.names(&nodes),
+            nodes: nodes
+                .into_iter()
+                .map(|node| (node, now.name(node).to_owned()))
+                .collect(),
             height,
         });
     }

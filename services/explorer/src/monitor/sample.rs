@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use synod_api::control::{NetworkNode, NodeState};
 use synod_api::miner::MiningPolicy;
-use synod_api::node::{BlockRef, ChainStatus, MemberStatus};
+use synod_api::node::{BlockRef, ChainStatus, MemberRole, MemberStatus};
 use synod_api::validator::ValidatorPhase;
 use synod_api::{ClientError, HashHex, NodeClient};
 use tokio::time::timeout;
@@ -147,6 +147,17 @@ impl Sample {
         self.running(nodes)
             .into_iter()
             .max_by_key(|node| node.tip().map(|tip| tip.height))
+    }
+
+    /// Marks the members that are stopped or cut off from the explorer's node, which takes seconds to notice that.
+    pub(super) fn mark_unreachable(&self, status: &mut MemberStatus) {
+        let reachable = self.running(&self.side(self.followed).nodes);
+        for member in status.members.iter_mut().filter(|member| !member.is_self) {
+            let has_key = |node: &NodeSample| node.key == Some(member.key);
+            if self.nodes.iter().any(has_key) && !reachable.iter().copied().any(has_key) {
+                member.role = MemberRole::Silent;
+            }
+        }
     }
 
     /// Returns the latest term or ballot that has an elected leader, and that node's index.

@@ -1,6 +1,6 @@
 //! Faults and their consequences, derived from the differences between samples.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::mem::discriminant;
 
 use synod_api::HashHex;
@@ -29,7 +29,8 @@ pub(crate) enum Event {
     CompetingTips,
     /// Nodes have left a branch whose tip had this height.
     Reorganized {
-        nodes: String,
+        /// Their names by index.
+        nodes: BTreeMap<usize, String>,
         height: u32,
     },
     /// All running nodes have the same tip after a partition.
@@ -71,7 +72,18 @@ impl Timeline {
         self.entries.iter().cloned().collect()
     }
 
-    pub(super) fn push(&mut self, time: i64, event: Event) {
+    pub(super) fn push(&mut self, time: i64, mut event: Event) {
+        // Nodes may leave the same branch in consecutive samples.
+        if let Event::Reorganized { nodes, height } = &mut event
+            && let Some(Event::Reorganized {
+                nodes: earlier,
+                height: earlier_height,
+            }) = self.entries.front().map(|entry| &entry.event)
+            && height == earlier_height
+        {
+            nodes.extend(earlier.clone());
+            self.entries.pop_front();
+        }
         self.entries.push_front(Entry { time, event });
         self.entries.truncate(MAX_ENTRIES);
     }
@@ -198,6 +210,24 @@ fn progress_changes(before: &Sample, now: &Sample, is_rewired: bool) -> Vec<Even
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nodes_that_leave_one_branch_share_an_entry() {
+        let left = |nodes: &[usize], height| Event::Reorganized {
+            nodes: nodes.iter().map(|node| (*node, node.to_string())).collect(),
+            height,
+        };
+        let mut timeline = Timeline::default();
+        for event in [left(&[2], 7), left(&[0, 1], 7), left(&[0], 9)] {
+            timeline.push(0, event);
+        }
+        let events: Vec<_> = timeline
+            .entries()
+            .into_iter()
+            .map(|entry| entry.event)
+            .collect();
+        assert_eq!(events, [left(&[0], 9), left(&[0, 1, 2], 7)]);
+    }
 
     #[test]
     fn a_full_timeline_drops_its_oldest_entry() {

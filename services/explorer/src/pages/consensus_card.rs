@@ -44,7 +44,10 @@ impl ConsensusCard {
         } else if page.has_members {
             let seals = snapshot.seals(MAX_SQUARES).await?;
             let status = timeout(NODE_TIMEOUT, explorer.node.members()).await;
-            let status = status.ok().and_then(Result::ok);
+            let status = status
+                .ok()
+                .and_then(Result::ok)
+                .map(|status| explorer.monitor.with_faults(status));
             let round = latest_round(explorer, status.as_ref()).await;
             let step = status.map(|status| {
                 let proposers =

@@ -130,7 +130,12 @@ impl Summary {
             spacing: explorer
                 .retarget()
                 .map(|it| format!("{} {} s", t.target_spacing, it.spacing_s)),
-            final_height: explorer.follower.final_height().map(grouped),
+            // Finality may have advanced since the snapshot.
+            final_height: explorer
+                .follower
+                .final_height()
+                .min(last.map(|block| block.height))
+                .map(grouped),
             waiting: text::grouped(pool.len() as u64),
             waiting_size: size(pool),
             next_fee: super::mempool::next_fee(explorer).await,
@@ -289,6 +294,8 @@ struct Bars<'a> {
 
 fn bars(values: &[u64], title: &str) -> Html {
     const HEIGHT: u64 = 48;
+    /// Keeps the first few bars narrow.
+    const MIN_COLUMNS: usize = 24;
     let most = values.iter().copied().max().unwrap_or(0).max(1);
     let bar = |(i, value): (usize, &u64)| {
         let height = (value * HEIGHT / most).max(1);
@@ -296,7 +303,7 @@ fn bars(values: &[u64], title: &str) -> Html {
         Bar { x, y, height }
     };
     Html::of(&Bars {
-        width: values.len().max(1) * 6,
+        width: values.len().max(MIN_COLUMNS) * 6,
         height: HEIGHT,
         title,
         bars: values.iter().enumerate().map(bar).collect(),

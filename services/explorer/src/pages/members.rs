@@ -82,7 +82,7 @@ pub(super) async fn members(State(explorer): State<Explorer>, visit: Visit) -> R
 /// Queries the node; `None` unless the network is permissioned.
 async fn fetch_members(explorer: &Explorer) -> Result<Option<MemberStatus>, Refusal> {
     match explorer.node.members().await {
-        Ok(status) => Ok(Some(status)),
+        Ok(status) => Ok(Some(explorer.monitor.with_faults(status))),
         // A node responds with 409 under another engine, and 404 where it is too old.
         Err(error) if matches!(error.status(), Some(404 | 409)) => Ok(None),
         Err(error) => {

@@ -149,7 +149,7 @@ impl NodeCard {
     }
 }
 
-/// During a partition, having the explorer's tip says little about a node, so it gets the state of its side.
+/// During a partition or a halt, having the explorer's tip says little about a node, so it gets the state of its side.
 fn describe(seen: &SeenNode, standing: Standing, t: &Texts) -> (&'static str, String) {
     let Some(progress) = seen.progress else {
         return standing.describe(t.network_page.in_sync, t);

@@ -63,7 +63,13 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
         ask(here, "net partition node-1");
         let cause = format!("1 of {members} members reachable, {quorum} needed");
         browser
-            .assert_page("/network", &[&format!("node-1 Stalled {cause}")])
+            .assert_page(
+                "/network",
+                &[
+                    &format!("node-1 Stalled {cause}"),
+                    &format!("Reachable 1 / {members}"),
+                ],
+            )
             .await;
         browser
             .assert_page(
@@ -212,6 +218,9 @@ async fn the_timeline_follows_a_mined_fork_to_its_reorganization() {
     browser.act("action=stop-producer&producer=miner").await;
     browser
         .assert_page("/", &["PoW, halted: no running miner"])
+        .await;
+    browser
+        .assert_page("/network", &["Nodes", "node-1 Stalled Block"])
         .await;
     ask(here, "net drop node-2 100%");
     browser

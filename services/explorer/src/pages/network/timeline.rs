@@ -79,7 +79,11 @@ fn values(event: &Event, t: &Texts) -> Vec<(&'static str, Html)> {
             ("cause", ProgressLabel::new(*progress, t).cause),
         ],
         Event::Elected { node, term } => vec![named(node), number(*term)],
-        Event::Reorganized { nodes, height } | Event::Finalized { nodes, height } => {
+        Event::Reorganized { nodes, height } => {
+            let names: Vec<&str> = nodes.values().map(String::as_str).collect();
+            vec![named(&names.join(", ")), number(u64::from(*height))]
+        }
+        Event::Finalized { nodes, height } => {
             vec![named(nodes), number(u64::from(*height))]
         }
         Event::Converged(height) => vec![number(u64::from(*height))],

@@ -31,7 +31,7 @@ pub(super) struct SeenNode {
     pub(super) state: NodeState,
     pub(super) is_reachable: bool,
     pub(super) side: usize,
-    /// The state of its side, during a partition.
+    /// The state of its side, during a partition or a halt.
     pub(super) progress: Option<Progress>,
     /// Shown only under `synod up`.
     pub(super) url: Option<String>,
@@ -156,7 +156,8 @@ fn controlled_node(sample: &Sample, index: usize, t: &Texts) -> SeenNode {
         state: node.listed.state,
         is_reachable: node.chain.is_some(),
         side: sample.side_index(index),
-        progress: sample.is_partitioned().then(|| sample.side(index).progress),
+        progress: Some(sample.side(index).progress)
+            .filter(|progress| sample.is_partitioned() || progress.is_stalled()),
         delay_ms: node.listed.delay_ms,
         drop_percent: node.listed.drop_percent,
         height: node.tip().map(|tip| tip.height),

@@ -248,7 +248,7 @@ catalogue! {
     slots_missed: "Slots {first}–{last}: {missed} missed", "时隙 {first}–{last}：错过 {missed} 个";
     rotation_caption: "Proposers of the latest blocks. A number marks a later round.", "最近区块的提议者。数字表示首轮之后的轮次。";
     terms_caption: "Leaders of the latest blocks. A new leader starts a new row.", "最近区块的领导者。每位新领导者另起一行。";
-    mining_caption: "Leading zero bits in the hashes of the latest blocks. Each must reach the target.", "最近区块哈希的前导零位数，每个都必须达到目标值。";
+    mining_caption: "Leading zero bits of each block hash. The line is the target at that block.", "各区块哈希的前导零位数，横线为该区块当时的目标值。";
     latest_hash: "Latest hash", "最新哈希";
     other_proposers: "Others", "其他";
     names: "Names", "名称";

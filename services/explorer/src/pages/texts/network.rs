@@ -44,7 +44,7 @@ catalogue! {
     partitioned: "partitioned", "网络已分区";
     view_of: "{summary} · {node}", "{summary} · {node}";
     side_notice: "These pages show the view of {node}. {state}: {cause}.", "各页面显示的是 {node} 的视图。{state}：{cause}。";
-    other_side: "{before} {nodes}: {state}.", "{before}{nodes}：{state}。";
+    other_side: "{before} The side of {nodes} is {state}.", "{before}{nodes} 一侧：{state}。";
     pages_show: "The explorer shows the view of", "区块浏览器当前的数据来源：";
     follow: "Follow", "跟随";
     follow_text: "All pages, the wallets and the faucet then use this node.", "此后所有页面、钱包和水龙头都使用该节点。";
@@ -78,7 +78,7 @@ catalogue! {
     timeline: "Timeline", "时间线";
     newest_first: "Newest first", "最新在前";
     timeline_empty: "No faults yet. When a node stops or the network splits, this list explains what follows.", "尚无故障。节点停止或网络分区后，这里会说明随后发生的事情。";
-    partitioned_text: "No message passes between the sides: {nodes}", "各分区之间无法通信：{nodes}";
+    partitioned_text: "{nodes}. No message passes between these sides.", "{nodes}。各分区之间无法通信。";
     healed: "Healed", "已恢复";
     healed_text: "The nodes reconnect and exchange the blocks that they missed.", "节点重新连接，并交换各自缺少的区块。";
     started: "Started", "已启动";
