@@ -207,6 +207,7 @@ def test_a_zmq_subscriber_misses_no_block_across_snapshots(tmp_path):
         with subscribe(network.endpoints["zmq"]["hashblock"], "hashblock", mine) as subscriber:
             saved = mine()
             snapshot("save")
+            assert proxy(**network.endpoints["rpc"]).syncwithvalidationinterfacequeue() is None
             undone = mine()
             messages = [subscriber.recv_multipart() for _ in range(2)]
             snapshot("revert")

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use synod_api::node::{EventKind, Topic};
 
 use crate::call::Call;
+use crate::context::Context;
 use crate::error::{Code, Result};
 use crate::table::{self, Method};
 
@@ -60,13 +62,27 @@ pub(super) async fn stop(call: Call) -> Result<Value> {
 pub(super) async fn syncwithvalidationinterfacequeue(call: Call) -> Result<Value> {
     let newest = call.context.node.newest_event().await?.id;
     if !call.context.zmq.is_empty() {
-        let mut position = call.context.zmq_position.subscribe();
-        let published = position.wait_for(|id| *id >= newest);
-        if tokio::time::timeout(SYNC_TIMEOUT, published).await.is_err() {
-            return Err(Code::MISC.error("Timed out waiting for ZMQ notifications"));
-        }
+        tokio::time::timeout(SYNC_TIMEOUT, wait_for_zmq(&call.context, newest))
+            .await
+            .map_err(|_| Code::MISC.error("Timed out waiting for ZMQ notifications"))??;
     }
     Ok(Value::Null)
+}
+
+async fn wait_for_zmq(context: &Context, event_id: u64) -> Result<()> {
+    let mut position = context.zmq_position.subscribe();
+    let handled = *position.borrow();
+    if handled >= event_id {
+        return Ok(());
+    }
+    // The first id after a node's restart has no event, so the publisher never gets it. It follows a gap in the ids.
+    let mut events = context.node.events(&Topic::ALL, Some(event_id - 1));
+    let event = events.next().await?;
+    if !matches!(event.kind, EventKind::Resync { .. }) {
+        // The context holds the sender, so the channel stays open.
+        drop(position.wait_for(|id| *id >= event_id).await);
+    }
+    Ok(())
 }
 
 pub(super) async fn uptime(call: Call) -> Result<Value> {
