@@ -85,6 +85,15 @@ impl Consortium {
             .expect("a store");
     }
 
+    /// Creates a store for one key, whose history then has all changes of its writers.
+    async fn key_in_own_store(&self, name: String) -> Key {
+        self.create_store(&name).await;
+        Key {
+            store: name.clone(),
+            ..Key::new(name)
+        }
+    }
+
     async fn cut_off(&self, index: usize) {
         let sides = vec![vec![node_name(index)]];
         let control = self.network.control();
@@ -160,14 +169,13 @@ impl Consortium {
     async fn histories_under_faults_are_linearizable(&self, engine: &str, round: u64) {
         let keys = ["a", "b"].map(|name| Key::new(format!("{name}-{round}")));
         let random = RefCell::new(Random::new(round));
-        // It has its own store, because a history must have all changes of writers.
-        let mut guarded = Key::new(format!("guarded-{round}"));
-        guarded.store.clone_from(&guarded.name);
-        self.create_store(&guarded.store).await;
-        self.change_writers(&guarded, false, async {}).await;
+        // One for each fault, because the checker may try all orders of the writes without an outcome.
+        let added = self.key_in_own_store(format!("added-{round}")).await;
+        let removed = self.key_in_own_store(format!("removed-{round}")).await;
+        self.change_writers(&added, false, async {}).await;
 
         let leader = self.leader().await;
-        let partition = self.change_writers(&guarded, true, self.cut_off(leader));
+        let partition = self.change_writers(&added, true, self.cut_off(leader));
         self.load(&keys, &random, Box::pin(partition)).await;
         self.put((leader + 1) % SITES, &keys[0]).await;
         self.load(&keys, &random, self.heal()).await;
@@ -175,16 +183,14 @@ impl Consortium {
 
         let leader = self.leader().await;
         let kill = self.set_state(leader, NodeState::Stopped);
-        let kill = self.change_writers(&guarded, false, kill);
+        let kill = self.change_writers(&removed, false, kill);
         self.load(&keys, &random, Box::pin(kill)).await;
         self.put((leader + 1) % SITES, &keys[1]).await;
         let restart = self.set_state(leader, NodeState::Running);
         self.load(&keys, &random, restart).await;
-        until_some("the writers", || {
-            self.sites[leader].read_access(&guarded, &self.addresses)
-        })
-        .await;
-        for key in keys.iter().chain([&guarded]) {
+        for key in [&keys[0], &keys[1], &added, &removed] {
+            let site = &self.sites[leader];
+            until_some("the writers", || site.read_access(key, &self.addresses)).await;
             join_all((0..SITES).map(|index| self.read(index, key))).await;
             assert!(key.history.is_linearizable(), "{engine}: {key:?}");
             let (returned, in_flight) = key.history.counts();
