@@ -156,6 +156,10 @@ impl Sample {
             let has_key = |node: &NodeSample| node.key == Some(member.key);
             if self.nodes.iter().any(has_key) && !reachable.iter().copied().any(has_key) {
                 member.role = MemberRole::Silent;
+                // The turn of a BFT proposer comes even while it is down.
+                status
+                    .leader
+                    .take_if(|key| *key == member.key && !status.tolerates_lies);
             }
         }
     }

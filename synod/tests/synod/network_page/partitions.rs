@@ -85,10 +85,15 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
             .await;
         assert!(!html.contains("In sync") && !html.contains(", halted"));
         assert_eq!(html.contains("<strong>Election"), engine != "bft");
+        assert!(!text_of(&html).contains("node-1 Leader"));
         browser.assert_double_spend_is_refused_before_paying().await;
 
         // Commands move with the explorer.
-        assert_eq!(refused(here, "mine").1, "no-quorum");
+        assert!(
+            refused(here, "mine")
+                .1
+                .contains(&format!("{quorum} are needed"))
+        );
         browser.act("action=follow&node=node-2").await;
         ask(here, "mine 2");
         assert_eq!(browser.tip_height().await, height + 2);
@@ -109,8 +114,16 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
         browser
             .assert_page("/network", &[", halted", "Stopped node-3"])
             .await;
-        assert_eq!(refused(here, "node follow node-3").1, "no-node");
-        assert_eq!(refused(here, "node follow node-9").1, "unknown-node");
+        assert!(
+            refused(here, "node follow node-3")
+                .1
+                .contains("node-3 is not running")
+        );
+        assert!(
+            refused(here, "node follow node-9")
+                .1
+                .contains("no node node-9")
+        );
         ask(here, "net heal");
         browser
             .shows(&format!("agree on block {}", height + 2))

@@ -175,6 +175,9 @@ fn controlled_node(sample: &Sample, index: usize, t: &Texts) -> SeenNode {
             status.members.iter().find(|member| member.is_self),
             t,
         );
+        if seen.is_leader && sample.leader().is_some_and(|(_, leader)| leader != index) {
+            (seen.is_leader, seen.role) = (false, Some(t.network_page.former_leader));
+        }
     }
     seen
 }

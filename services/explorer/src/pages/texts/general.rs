@@ -57,7 +57,7 @@ catalogue! {
     node_unreachable: "The node is unreachable, so this page may be out of date.", "节点没有响应：此处显示的内容可能已过时。";
     only_genesis: "This chain has only its genesis block. New blocks appear here automatically.", "此链目前只有创世区块，新区块会自动出现在这里。";
     latest_transactions: "Latest transactions", "最新交易";
-    no_transactions: "No payments yet: blocks contain only their coinbase transaction.", "暂无支付：区块中只有 coinbase 交易。";
+    no_transactions: "No recent payments: the latest blocks contain only their coinbase transaction.", "近期没有支付：最新的区块中只有 coinbase 交易。";
     recent_reorgs: "Recent reorganizations", "最近的链重组";
     no_reorgs: "No reorganizations since this explorer started indexing.", "自本浏览器建立索引以来，主链没有切换过分支。";
     all: "All", "全部";

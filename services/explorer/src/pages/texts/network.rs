@@ -13,6 +13,7 @@ catalogue! {
     node_stopped: "Stopped", "已停止";
     node_paused: "Paused", "已暂停";
     observer: "Not a member", "非成员";
+    former_leader: "Former leader", "前任领导者";
     no_leader: "No leader", "暂无领导者";
     loss: "loss", "丢包";
     peers_only: "What this explorer's node knows of its peers. A network of synod up also has controls here.", "本浏览器的节点所知的对等节点。由 synod up 启动的网络还可在此操作。";
