@@ -54,7 +54,7 @@ async function confirmed(page) {
 }
 
 try {
-  const light = { colorScheme: 'light', viewport: { width: 1280, height: 860 } };
+  const light = { colorScheme: 'light', viewport: { width: 1280, height: 810 } };
   await picture('explorer.png', ['--engine', 'pos', '--slot-time', '3s'], light, async (page, pay) => {
     await page.getByRole('link', { name: 'Home' }).click();
     while (await page.locator('.slots .final').count() < 2) {
@@ -63,13 +63,18 @@ try {
     }
     await pay();
     await page.reload();
+    await page.getByRole('button', { name: 'Double-spend' }).waitFor();
   });
-  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 860 } };
+  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 815 } };
   await picture('network.png', ['--engine', 'raft', '--nodes', '5', '--block-time', '1s'], dark, async (page, pay) => {
     await pay();
     await confirmed(page);
+    // The leader ends up in the minority, and the explorer follows the majority.
     const first = await leader(page);
-    await press(page, `Stop ${first}`);
+    const [followed, ...others] = ['node-1', 'node-2', 'node-4', 'node-5'].filter(name => name !== first);
+    for (const name of [first, others.at(-1)]) await page.getByRole('checkbox', { name }).check();
+    await press(page, 'Split off');
+    if (followed !== 'node-1') await press(page, `Follow ${followed}`);
     await leader(page, first);
     await pay();
     await confirmed(page);
