@@ -85,7 +85,6 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
             .await;
         assert!(!html.contains("In sync") && !html.contains(", halted"));
         assert_eq!(html.contains("<strong>Election"), engine != "bft");
-        assert!(!text_of(&html).contains("node-1 Leader"));
         browser.assert_double_spend_is_refused_before_paying().await;
 
         // Commands move with the explorer.
@@ -107,6 +106,7 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
                 ],
             )
             .await;
+        assert!(!text_of(&browser.get("/network").await).contains("node-1 Leader"));
         ask(here, "node follow node-1");
         assert_eq!(browser.tip_height().await, height);
 

@@ -20,7 +20,7 @@ const RADIUS_PER_NODE: f64 = 27.0;
 /// Between the sides of a partition.
 const GAP: f64 = 40.0;
 /// The characters of a name or role that fit into a node.
-const MAX_LABEL: usize = 16;
+const MAX_LABEL: usize = 17;
 
 type Point = (f64, f64);
 
