@@ -79,6 +79,15 @@ impl<'a> Operation<'a> {
         self.resolve(&body["content"]["application/json"]["schema"])
     }
 
+    /// Returns a property of a schema or of the schemas that it extends; null if there is none.
+    fn property(&self, schema: &'a Value, name: &str) -> &'a Value {
+        let parts = schema["allOf"].as_array().into_iter().flatten();
+        parts
+            .map(|part| self.property(self.resolve(part), name))
+            .find(|property| !property.is_null())
+            .unwrap_or(&schema["properties"][name])
+    }
+
     fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }
@@ -86,11 +95,10 @@ impl<'a> Operation<'a> {
     fn is_paginated_if_list(&self) -> bool {
         let response = &self.spec["responses"]["200"];
         let schema = self.json_schema(response);
-        let fields = &schema["properties"];
         let is_array = schema["type"] == "array";
         let has_list = ["items", self.name()]
             .iter()
-            .any(|it| fields[it]["type"] == "array");
+            .any(|name| self.property(schema, name)["type"] == "array");
         let is_list = is_array || has_list || self.has_parameter("cursor");
         if self.method != "get" || !is_list || NOT_LISTS.contains(&self.name()) {
             return true;
@@ -98,7 +106,7 @@ impl<'a> Operation<'a> {
         let next = if is_array {
             &response["headers"]["Next-Cursor"]
         } else {
-            &fields["next_cursor"]
+            self.property(schema, "next_cursor")
         };
         self.has_parameter("limit") && self.has_parameter("cursor") && next.is_object()
     }
