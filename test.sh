@@ -65,7 +65,11 @@ case "$*" in
     source testing/compat/sources.sh
     # In one directory, the dependencies that they share are checked once.
     target=${CARGO_TARGET_DIR:-$PWD/target}/separate
-    for other in "${separate[@]}"; do
+    # No C code is run, so it needs no optimization.
+    export CFLAGS="${CFLAGS:-} -O0"
+    # The fuzzer's one source file is linted with the main workspace.
+    check "lock file of testing/fuzz" cargo tree --locked --depth 0 --manifest-path testing/fuzz/Cargo.toml
+    for other in services/lightning testing/compat; do
         # Cargo reads a workspace's own .cargo/config.toml only from inside it.
         pushd "$other" >/dev/null
         check "formatting of $other" cargo fmt --check

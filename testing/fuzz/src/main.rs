@@ -2,10 +2,11 @@
 //! builds it with coverage and starts it.
 
 #![no_main]
+// The main workspace lints this file as an example of `synod-fuzz-targets`, without libFuzzer.
+#![allow(unexpected_cfgs)]
 
 use std::sync::OnceLock;
 
-use libfuzzer_sys::fuzz_target;
 use synod_fuzz_targets::Target;
 
 static TARGET: OnceLock<Target> = OnceLock::new();
@@ -41,4 +42,10 @@ fn core_interpreter(bytes: &[u8]) {
     Tally::default().compare(&case, &[flags]);
 }
 
-fuzz_target!(|bytes: &[u8]| TARGET.get_or_init(target)(bytes));
+/// Runs the chosen target on one input.
+pub fn run_target(bytes: &[u8]) {
+    TARGET.get_or_init(target)(bytes);
+}
+
+#[cfg(fuzzing)]
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| run_target(bytes));
