@@ -333,7 +333,8 @@ def test_the_multisig_workflow_by_bitcoin_cli(node):
     cli(node, None, "-named", "createwallet", "wallet_name=shared", "disable_private_keys=true", "blank=true")
     for internal, three in keys.items():
         text = cli(node, None, "getdescriptorinfo", f"wsh(sortedmulti(2,{','.join(three)}))")["descriptor"]
-        assert cli(node, "shared", "importdescriptors", [{"desc": text, "active": True, "internal": internal, "timestamp": "now"}])[0]["success"]
+        request = {"desc": text, "active": True, "internal": internal, "timestamp": "now"}
+        assert cli(node, "shared", "importdescriptors", [request])[0]["success"]
     cli(node, "miner", "sendtoaddress", cli(node, "shared", "getnewaddress"), 3)
     mine(node)
     balance = sat(3)

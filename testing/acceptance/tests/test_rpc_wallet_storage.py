@@ -45,7 +45,8 @@ def test_a_wallet_loads_past_pruned_blocks_if_its_account_has_all_its_transactio
         stack.callback(node.kill)
         explorer = start("synod-explorer", "--node", node.url, "--esplora-listen", f"127.0.0.1:{free_port()}")
         service, token = start("synod-wallet", "serve", "--explorer", f"{explorer}/api"), tmp_path / "synod-wallet/wallet.token"
-        url = start("synod-rpc", "--node", node.url, "--node-token-file", tmp_path / "data/token", "--wallet", service, "--wallet-token-file", token)
+        node_options = ["--node", node.url, "--node-token-file", tmp_path / "data/token"]
+        url = start("synod-rpc", *node_options, "--wallet", service, "--wallet-token-file", token)
         rpc = Client(tmp_path, urlsplit(url).port, (tmp_path / "synod-rpc/.cookie").read_text())
         names = {"unloaded": "bech32", "taproot": "bech32m", "loaded": "bech32m"}
         addresses = {name: rpc.new_wallet(name).getnewaddress("", kind) for name, kind in names.items()}
