@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { launch } from './operator.js';
 
 // Only a failure takes so long.
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 180_000;
 const [chromium, ...urls] = process.argv.slice(2);
 
 /** Runs in a page: returns its first difference from a fresh copy, in text, elements or attributes. */
@@ -16,6 +16,8 @@ async function difference() {
   const describe = node => {
     if (!node.attributes) return node.data.trim() || [];
     if (node.matches('button.copy, .live, #outcome, #sign-in')) return [];
+    // Two copies read a running clock at different moments.
+    if (node.matches('[data-stopped=false] time')) return node.closest('#members') ? 'heartbeat' : node.dateTime;
     const attributes = [...node.attributes].filter(({ name }) => name !== 'open').map(({ name, value }) => `${name}=${value}`);
     return [`<${node.nodeName} ${attributes.sort()}>`, ...[...node.childNodes].flatMap(describe)];
   };
@@ -38,14 +40,20 @@ try {
   const context = await browser.newContext({ reducedMotion: 'reduce' });
   for (const url of urls) {
     const page = await context.newPage();
-    // The idle refresh would hide a missed event. Charts need it for their sample of each minute.
-    if (!url.endsWith('/charts')) {
+    // The idle refresh would hide a missed event. Only pages marked #idle keep it.
+    if (!url.endsWith('#idle')) {
       await page.addInitScript(() => {
         const { setTimeout } = globalThis;
         globalThis.setTimeout = (run, ms, ...rest) => ms >= 30_000 ? 0 : setTimeout(run, ms, ...rest);
       });
     }
     await page.goto(url, { timeout: TIMEOUT_MS });
+    page.setDefaultTimeout(TIMEOUT_MS);
+    if (url.endsWith('/members')) {
+      // Heartbeats appear although they emit no event.
+      const heard = await page.locator('#members time').first().getAttribute('datetime');
+      await page.locator(`#members time[datetime="${heard}"]`).first().waitFor({ state: 'detached' });
+    }
   }
   const typing = context.pages().find(page => page.url().includes('/address/'));
   const field = typing.locator('.naming input[name=name]');

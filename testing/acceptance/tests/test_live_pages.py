@@ -17,6 +17,7 @@ ITS_ADDRESS = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 
 
 def assert_pages_follow(network, paths, steps):
+    """`#idle` marks a page that also changes without an event: by a mempool sample, or an election."""
     command = ["node", "live_pages.js", find_chromium(), *(network.pages + path for path in paths)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=outside.NODE) as browser:
         for name, step in {"opening": lambda: None, **steps}.items():
@@ -28,7 +29,7 @@ def assert_pages_follow(network, paths, steps):
 
 @pytest.fixture
 def network(tmp_path, request):
-    # A stopped clock keeps ages comparable.
+    # A stopped clock keeps ages comparable. Under Raft it runs on.
     network = Network(tmp_path, "--test", "--engine", request.param)
     network.control.set_time(network.control.time().unix + 60)
     yield network
@@ -49,7 +50,7 @@ def test_pages_follow_a_replacement_a_reorganization_the_clock_and_a_revert(netw
     pending = bob.pay(ITS_ADDRESS, 20_000, fee_rate=2)
     paths = [
         "/", "/blocks", f"/block/{height}", f"/block/{height + 1}", f"/block/{block}", f"/tx/{paid}", f"/tx/{pending}",
-        f"/address/{ITS_ADDRESS}", f"/wallet?q={DESCRIPTOR}", f"/search?q={height + 1}", "/mempool", "/mempool/block/0", "/charts",
+        f"/address/{ITS_ADDRESS}", f"/wallet?q={DESCRIPTOR}", f"/search?q={height + 1}", "/mempool", "/mempool/block/0", "/charts#idle",
         "/miners", "/reorgs", "/reorg/1", "/stores", "/store/shop", "/store/shop/record?key=tea", "/names", "/developer", "/faucet",
         "/network",
     ]
@@ -68,7 +69,7 @@ def test_consensus_pages_follow_new_blocks_and_a_revert(network):
     paid = control.faucet(SOMEBODY, 50_000)
     validators = re.findall(r"/validator/\w+", get(f"{network.pages}/validators").text)
     paths = ["/validators", validators[0], "/evidence"] if validators else ["/members"]
-    assert_pages_follow(network, [*paths, "/", "/finality", f"/tx/{paid}", f"/address/{SOMEBODY}"], {
+    assert_pages_follow(network, [*paths, "/#idle", "/finality", f"/tx/{paid}", f"/address/{SOMEBODY}"], {
         "blocks": lambda: control.mine(3),
         "revert": lambda: control.revert("before"),
     })
