@@ -41,6 +41,14 @@ workspace_tests() {
     suite "documentation tests" cargo test "$@" --doc --no-fail-fast
 }
 
+# The acceptance tests end before the Rust tests, which alone leave the processors partly idle.
+acceptance_and_lints() {
+    suite "$1" testing/acceptance/run.sh tests -n 2 --durations=10
+    lints "${with_core[@]}"
+    # The steps have counted their own failures.
+    return 0
+}
+
 case "$*" in
 --quick)
     testing/install.sh --quick
@@ -52,14 +60,13 @@ case "$*" in
     testing/install.sh
     build "${with_core[@]}"
     # Both suites spend much of their time waiting for blocks, so they run side by side.
-    in_background suite "acceptance tests" testing/acceptance/run.sh tests -n 2 --durations=10
+    in_background acceptance_and_lints "acceptance tests"
     workspace_tests "${with_core[@]}"
     if missing=$(testing/acceptance/postgres.sh --check 2>&1) || [ -n "${CI:-}" ]; then
         suite "explorer on PostgreSQL" testing/acceptance/postgres.sh "${rust_tests[@]}" "${with_core[@]}" --test explorer
     else
         skip "explorer on PostgreSQL" "$missing"
     fi
-    lints "${with_core[@]}"
     ;;
 --lint-separate)
     source testing/compat/sources.sh
