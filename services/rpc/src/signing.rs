@@ -20,7 +20,7 @@ use crate::error::{Code, Found as _, Result};
 use crate::psbt::{self, Spend, pushes};
 use crate::render::{decode_output, encode_transaction, hash_hex, multisig, without_nulls};
 
-/// Stands for an amount that is not given. Only segwit signatures need it.
+/// The placeholder for an amount that is not given. Only segwit signatures need it.
 const UNKNOWN_AMOUNT: Amount = Amount::MAX_MONEY;
 
 /// Reads the name of a hash type; `None` is the default.

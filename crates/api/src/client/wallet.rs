@@ -172,11 +172,11 @@ impl WalletClient {
     pub async fn mend(
         &self,
         name: &str,
-        (txid, mending): (HashHex, FeeBumpKind),
+        (txid, kind): (HashHex, FeeBumpKind),
         how: &MendPayment,
     ) -> Result<PaymentBody, ClientError> {
-        let (txid, mending) = (txid.to_string(), mending.to_string());
-        let path = ["v1", "wallets", name, "payments", &txid, &mending];
+        let (txid, kind) = (txid.to_string(), kind.to_string());
+        let path = ["v1", "wallets", name, "payments", &txid, &kind];
         let request = self.http.post(&path, how);
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }
@@ -185,11 +185,11 @@ impl WalletClient {
     pub async fn mend_psbt(
         &self,
         name: &str,
-        (txid, mending): (HashHex, FeeBumpKind),
+        (txid, kind): (HashHex, FeeBumpKind),
         how: &MendPayment,
     ) -> Result<PsbtBody, ClientError> {
-        let (txid, mending) = (txid.to_string(), mending.to_string());
-        let path = ["v1", "wallets", name, "payments", &txid, &mending, "psbt"];
+        let (txid, kind) = (txid.to_string(), kind.to_string());
+        let path = ["v1", "wallets", name, "payments", &txid, &kind, "psbt"];
         self.http.json(self.http.post(&path, how)).await
     }
 

@@ -20,7 +20,7 @@ pub(crate) enum Event {
     /// A node, miner or validator was stopped, paused or started.
     Service(String, NodeState),
     Followed(String),
-    /// The progress of a side has changed; `None` stands for the whole network.
+    /// The progress of a side has changed; `None` means the whole network.
     Progress(Option<String>, Progress),
     Elected {
         node: String,

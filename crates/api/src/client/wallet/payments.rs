@@ -43,12 +43,12 @@ impl WalletClient {
     pub async fn mend_once(
         &self,
         name: &str,
-        (txid, mending): (HashHex, FeeBumpKind),
+        (txid, kind): (HashHex, FeeBumpKind),
         how: &MendPayment,
         idempotency_key: &str,
     ) -> Result<PaymentBody, ClientError> {
-        let (txid, mending) = (txid.to_string(), mending.to_string());
-        let path = ["v1", "wallets", name, "payments", &txid, &mending];
+        let (txid, kind) = (txid.to_string(), kind.to_string());
+        let path = ["v1", "wallets", name, "payments", &txid, &kind];
         let request = once(self.http.post(&path, how), Some(idempotency_key));
         self.http.json(request).await
     }

@@ -18,7 +18,7 @@ use super::open::STATEMENTS;
 
 /// Parameters that sqlx interprets.
 const FORWARDED: &str = "user password dbname options application_name sslmode";
-/// Parameters that are interpreted here, with the variables that stand in for them.
+/// Parameters that are interpreted here, with the variables that supply their defaults.
 const VARIABLES: [(&str, &str); 6] = [
     ("host", "PGHOST"),
     ("hostaddr", "PGHOSTADDR"),
