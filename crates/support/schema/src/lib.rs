@@ -6,7 +6,7 @@
 
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
-use sqlx::{SqlSafeStr as _, SqliteConnection};
+use sqlx::{Connection as _, SqlSafeStr as _, SqliteConnection};
 
 /// Makes every commit of a connection survive a power cut.
 ///
@@ -93,7 +93,20 @@ impl Schema {
     /// # Errors
     /// A newer program wrote it, or SQLite fails. What was stored is unchanged then.
     pub async fn update(&self, connection: &mut SqliteConnection) -> Result<(), SchemaError> {
-        self.check(applied(connection).await?)?;
+        let found = applied(connection).await?;
+        self.check(found)?;
+        if found > 0 {
+            return self.migrate(connection).await;
+        }
+        // Alone, each step commits twice. In a transaction the steps are savepoints, so one that
+        // fails is still undone, and a new database is synced once.
+        let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
+        let migrated = self.migrate(&mut transaction).await;
+        let committed = transaction.commit().await;
+        migrated.and(committed.map_err(SchemaError::from))
+    }
+
+    async fn migrate(&self, connection: &mut SqliteConnection) -> Result<(), SchemaError> {
         let steps = self.steps.iter().map(|&(version, name, sql)| {
             Migration::new(
                 version,
@@ -139,7 +152,10 @@ async fn applied(connection: &mut SqliteConnection) -> Result<i64, sqlx::Error> 
 
 #[cfg(test)]
 mod tests {
-    use sqlx::{ConnectOptions as _, Connection as _};
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use sqlx::ConnectOptions as _;
 
     use super::*;
 
@@ -165,6 +181,24 @@ mod tests {
             .execute(&mut db)
             .await
             .expect("there is a table b");
+    }
+
+    #[tokio::test]
+    async fn a_new_database_is_created_in_one_commit() {
+        let mut db = database().await;
+        let commits = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&commits);
+        db.lock_handle()
+            .await
+            .expect("locked")
+            .set_commit_hook(move || {
+                counter.fetch_add(1, Ordering::Relaxed);
+                true
+            });
+        let schema = Schema::new("test database", &[FIRST, SECOND]);
+        schema.update(&mut db).await.expect("updated");
+        assert_eq!(commits.load(Ordering::Relaxed), 1);
+        assert_eq!(applied(&mut db).await.expect("read"), 2);
     }
 
     #[tokio::test]
