@@ -109,7 +109,11 @@ impl Benchmark {
         };
         let mut tables: Vec<Table> = builds.iter().map(|_| Table::default()).collect();
         let mut order: Vec<usize> = (0..builds.len()).collect();
-        for _ in 0..workload.size.rounds {
+        let rounds = match self {
+            Self::WalletCost | Self::Wallets | Self::History => workload.size.long_rounds,
+            _ => workload.size.rounds,
+        };
+        for _ in 0..rounds {
             for &index in &order {
                 run(&builds[index], workload, &mut tables[index])
                     .with_context(|| format!("benchmark {self:?} failed"))?;
@@ -123,6 +127,8 @@ impl Benchmark {
 /// How much work the benchmarks do.
 pub(crate) struct Size {
     pub(crate) rounds: u16,
+    /// The rounds of benchmarks that take minutes to build their data.
+    pub(crate) long_rounds: u16,
     pub(crate) plan: Plan,
     /// How long a route is loaded.
     load_time: Duration,
@@ -148,23 +154,25 @@ impl Size {
     pub(crate) fn full() -> Self {
         Self {
             rounds: 3,
+            long_rounds: 1,
             plan: Plan::reference(Kind::P2wpkh),
             load_time: Duration::from_secs(1),
             repeats: 7,
             splits: (4, 2_500),
             networks: &[(1, 0), (3, 0), (10, 0), (3, 10_000)],
             record_keys: &[10_000, 100_000],
-            wallet_payments: vec![0, 4_500],
+            wallet_payments: vec![0, 50_000],
             timed_payments: 500,
             payouts: 10_000,
             wallets: 10_000,
-            final_blocks: vec![100_000],
+            final_blocks: vec![100_000, 1_000_000],
         }
     }
 
     pub(crate) fn quick() -> Self {
         Self {
             rounds: 1,
+            long_rounds: 1,
             plan: Plan {
                 kind: Kind::P2wpkh,
                 keys: 16,

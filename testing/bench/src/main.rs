@@ -70,17 +70,17 @@ struct Options {
     /// The program strace, to count the connections and fsyncs of a payment.
     #[arg(long, value_name = "FILE")]
     strace: Option<PathBuf>,
-    /// How often each benchmark runs [default: 3, with --quick 1].
+    /// How often each benchmark runs [default: 3; 1 for wallet-cost, wallets and history, and with --quick].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: Option<u16>,
     /// The number of full blocks in the chain [default: 60].
     // In a shorter chain, the held-back payments would depend on each other.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(16..=1_000))]
     full_blocks: Option<u32>,
-    /// The chain lengths for the benchmark `history`, separated by commas [default: 100000].
+    /// The chain lengths for the benchmark `history`, separated by commas [default: 100000,1000000].
     #[arg(long, value_name = "N", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(10..=10_000_000))]
     final_blocks: Option<Vec<u32>>,
-    /// The history lengths for the benchmark `wallet-cost`, separated by commas [default: 0,4500].
+    /// The history lengths for the benchmark `wallet-cost`, separated by commas [default: 0,50000].
     #[arg(long, value_name = "N", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(..=200_000))]
     wallet_payments: Option<Vec<u32>>,
     /// The number of payouts for the benchmark `wallet-rate` [default: 10000].
@@ -152,6 +152,7 @@ impl Options {
             Size::full()
         };
         size.rounds = self.rounds.unwrap_or(size.rounds);
+        size.long_rounds = self.rounds.unwrap_or(size.long_rounds);
         size.plan.payment_blocks = self.full_blocks.unwrap_or(size.plan.payment_blocks);
         size.final_blocks = self.final_blocks.unwrap_or(size.final_blocks);
         size.wallet_payments = self.wallet_payments.unwrap_or(size.wallet_payments);

@@ -27,7 +27,7 @@ pub(crate) fn introduction(programs: &[Programs], size: &Size) -> Result<String>
     Ok(format!(
         "{warning}Machine: {} (family {}, model {}), {} cores shared with the load generator, load average {} at the start.\n\
          Programs: {versions}. Chain: {} blocks with {} signed inputs; a full block has {} payments.\n\
-         Rounds: {}. Each figure is their median, with the range in parentheses.\n",
+         Rounds: {}. Each figure is their median, with the range in parentheses; a table without ranges is from one round.\n",
         cpu("model name"),
         cpu("cpu family"),
         cpu("model"),
