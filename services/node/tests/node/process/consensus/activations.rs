@@ -2,9 +2,10 @@
 //! from its block on and not one earlier.
 
 use synod_api::node::SubmitStatus::Active;
+use synod_fixtures::{BlockBuilder, NONCE};
 use synod_primitives::{Block, Script, Transaction, Witness};
 
-use super::blocks::{Draft, chain, extend, next, spend};
+use super::blocks::{chain, extend, next, spend};
 use crate::process::support::{Process, run_parallel};
 
 /// `<33 bytes> CHECKSIG NOT`: true for a signature that fails, unless its form is refused.
@@ -72,7 +73,7 @@ fn prepared() -> (Vec<Block>, Vec<[Transaction; 2]>) {
         let mut pay = || {
             let mut draft = next(&blocks, 1);
             draft.reward_script = (case.script)();
-            blocks.push(draft.build());
+            blocks.push(draft.mine());
             spend(&blocks[blocks.len() - 1].transactions()[0], 0, case.unlock)
         };
         coins.push([pay(), pay()]);
@@ -96,7 +97,7 @@ async fn every_deployment_holds_from_its_height_on() {
     node.post_all(&blocks[1..]).await;
     // Before any of them: no height in the coinbase, and the first script as it was.
     for (case, [early, late]) in CASES.iter().zip(coins) {
-        let block = without_height(next(&blocks, 1).with(early)).build();
+        let block = without_height(next(&blocks, 1).with(early)).mine();
         assert_eq!(
             node.post_block(&block).await,
             Ok(Active),
@@ -104,7 +105,7 @@ async fn every_deployment_holds_from_its_height_on() {
             case.error
         );
         blocks.push(block);
-        let block = next(&blocks, 1).with(late).build();
+        let block = next(&blocks, 1).with(late).mine();
         let problem = node
             .post_block(&block)
             .await
@@ -114,19 +115,19 @@ async fn every_deployment_holds_from_its_height_on() {
     }
     // Now segwit holds: a commitment is looked at.
     let mut wrong = next(&blocks, 1);
-    wrong.is_committed = true;
-    let wrong = with_other_nonce(&wrong.build());
+    wrong.coinbase_witness = vec![NONCE.to_vec()];
+    let wrong = with_other_nonce(&wrong.mine());
     assert_eq!(node.refused(&wrong).await.1, "bad-witness-merkle-match");
-    let block = without_height(next(&blocks, 1)).build();
+    let block = without_height(next(&blocks, 1)).mine();
     assert_eq!(node.post_block(&block).await, Ok(Active));
     blocks.push(block);
-    let block = without_height(next(&blocks, 1)).build();
+    let block = without_height(next(&blocks, 1)).mine();
     assert_eq!(node.refused(&block).await.1, "bad-cb-height");
-    assert_eq!(node.post_block(&next(&blocks, 1).build()).await, Ok(Active));
+    assert_eq!(node.post_block(&next(&blocks, 1).mine()).await, Ok(Active));
 }
 
 /// Takes the height out of the coinbase's script; the block's place keeps it unique.
-fn without_height(mut draft: Draft) -> Draft {
+fn without_height(mut draft: BlockBuilder) -> BlockBuilder {
     let height = draft.coinbase_script.clone();
     draft.coinbase_script = [&[0x51, 0x51][..], &height].concat();
     draft
@@ -157,16 +158,16 @@ async fn each_deployment_of_2012_to_2015_asks_for_its_version_from_its_height_on
     for (height, least) in [(1, 1), (2, 1), (3, 2), (4, 3), (5, 4), (6, 4)] {
         let mut draft = next(&blocks, 1);
         if least > 1 {
-            draft.header.version = least - 1;
-            let verdict = node.refused(&draft.build()).await;
+            draft.version = least - 1;
+            let verdict = node.refused(&draft.mine()).await;
             assert_eq!(
                 (verdict.0, verdict.1.as_str()),
                 (422, "bad-version"),
                 "{height}"
             );
         }
-        draft.header.version = least;
-        let block = draft.build();
+        draft.version = least;
+        let block = draft.mine();
         assert_eq!(node.post_block(&block).await, Ok(Active), "{height}");
         blocks.push(block);
     }

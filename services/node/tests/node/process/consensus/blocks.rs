@@ -1,73 +1,11 @@
 //! Blocks made by hand.
 
 use synod_chainspec::genesis_block;
-use synod_fixtures::{BlockBuilder, solve};
-use synod_ledger::{Rules, height_script};
-use synod_primitives::{
-    Block, CompactTarget, Header, Height, MerkleRoot, Script, Transaction, TxIn, Witness,
-};
+use synod_fixtures::BlockBuilder;
+use synod_ledger::Rules;
+use synod_primitives::{Block, Height, Script, Transaction, TxIn, Witness};
 
 pub(crate) use synod_fixtures::{free, output};
-
-/// A block in the making.
-#[derive(Clone)]
-pub(crate) struct Draft {
-    pub(crate) header: Header,
-    pub(crate) coinbase_script: Vec<u8>,
-    pub(crate) reward_sat: i64,
-    pub(crate) reward_script: Script,
-    /// Whether the coinbase commits to the witnesses.
-    pub(crate) is_committed: bool,
-    pub(crate) transactions: Vec<Transaction>,
-}
-
-impl Draft {
-    /// An empty, valid block on top of another; `branch` makes branches differ.
-    pub(crate) fn on(parent: &Block, height: u32, branch: u8) -> Self {
-        let header = Header {
-            version: 4,
-            previous_block_hash: parent.hash(),
-            merkle_root: MerkleRoot::ZERO,
-            time: parent.header().time + 600,
-            bits: CompactTarget(0x207f_ffff),
-            nonce: 0,
-        };
-        let mut coinbase_script = height_script(Height(height)).as_bytes().to_vec();
-        coinbase_script.extend([0, branch]);
-        Self {
-            header,
-            coinbase_script,
-            reward_sat: Rules::regtest().subsidy(Height(height)).sat(),
-            reward_script: free(),
-            is_committed: false,
-            transactions: Vec::new(),
-        }
-    }
-
-    pub(crate) fn with(mut self, transaction: Transaction) -> Self {
-        self.transactions.push(transaction);
-        self
-    }
-
-    pub(crate) fn build(&self) -> Block {
-        let mut builder = BlockBuilder {
-            reward_script: self.reward_script.clone(),
-            coinbase_script: self.coinbase_script.clone(),
-            transactions: self.transactions.clone(),
-            // Only the builder's transactions are used; the header is this draft's.
-            ..BlockBuilder::new(
-                self.header.previous_block_hash,
-                Height(1),
-                0,
-                self.reward_sat,
-            )
-        };
-        if !self.is_committed {
-            builder.coinbase_witness.clear();
-        }
-        solve(self.header, builder.build().transactions().to_vec())
-    }
-}
 
 /// Spends an output with this unlocking script, all of it to a free one.
 pub(crate) fn spend(transaction: &Transaction, vout: u32, script_sig: &[u8]) -> Transaction {
@@ -89,23 +27,20 @@ pub(crate) fn chain(length: u32, branch: u8) -> Vec<Block> {
 /// Puts empty blocks on top of a chain.
 pub(crate) fn extend(mut chain: Vec<Block>, more: u32, branch: u8) -> Vec<Block> {
     for _ in 0..more {
-        let height = height_after(&chain);
-        let block = Draft::on(&chain[chain.len() - 1], height, branch).build();
+        let block = next(&chain, branch).mine();
         chain.push(block);
     }
     chain
 }
 
-/// The height of the block after a chain that starts with the genesis block.
-pub(crate) fn height_after(chain: &[Block]) -> u32 {
-    u32::try_from(chain.len()).expect("a short chain")
-}
-
-/// A block to put on a chain that starts with the genesis block.
-pub(crate) fn next(chain: &[Block], branch: u8) -> Draft {
-    Draft::on(
-        chain.last().expect("the genesis block"),
-        height_after(chain),
-        branch,
-    )
+/// Starts an empty block without witness commitment on a chain that begins with the genesis block.
+/// `branch` makes branches differ.
+pub(crate) fn next(chain: &[Block], branch: u8) -> BlockBuilder {
+    let parent = chain.last().expect("the genesis block");
+    let height = Height(u32::try_from(chain.len()).expect("a short chain"));
+    let subsidy = Rules::regtest().subsidy(height).sat();
+    let mut builder = BlockBuilder::new(parent.hash(), height, parent.header().time + 600, subsidy);
+    builder.coinbase_script.push(branch);
+    builder.coinbase_witness.clear();
+    builder
 }

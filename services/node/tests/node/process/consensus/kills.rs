@@ -26,7 +26,7 @@ const KILLS: u32 = 8;
 pub(crate) fn extend_spending(mut chain: Vec<Block>, more: u32, branch: u8) -> Vec<Block> {
     for _ in 0..more {
         let mature = &chain[chain.len() - 100].transactions()[0];
-        let block = next(&chain, branch).with(spend(mature, 0, &[])).build();
+        let block = next(&chain, branch).with(spend(mature, 0, &[])).mine();
         chain.push(block);
     }
     chain

@@ -30,14 +30,14 @@ fn chain_with_a_large_block() -> Vec<Block> {
     let coinbase = &blocks[1].transactions()[0];
     let value = coinbase.outputs()[0].value.sat() / i64::from(PAYMENTS * INPUTS);
     let fan = spend_many([coinbase.outpoint(0)].into_iter(), PAYMENTS * INPUTS, value);
-    blocks.push(next(&blocks, 1).with(fan.clone()).build());
+    blocks.push(next(&blocks, 1).with(fan.clone()).mine());
     let mut draft = next(&blocks, 1);
     let each = value * i64::from(INPUTS) / i64::from(OUTPUTS);
     for payment in 0..PAYMENTS {
         let coins = (payment * INPUTS..(payment + 1) * INPUTS).map(|vout| fan.outpoint(vout));
         draft = draft.with(spend_many(coins, OUTPUTS, each));
     }
-    blocks.push(draft.build());
+    blocks.push(draft.mine());
     blocks
 }
 

@@ -4,6 +4,7 @@ use futures_util::future::join_all;
 use reqwest::StatusCode;
 use serde_json::Value;
 use synod_api::node::SubmitStatus::{Active, Duplicate, Orphan, Side};
+use synod_fixtures::NONCE;
 use synod_primitives::{Block, Transaction, Witness};
 
 use super::blocks::{chain, extend, next, spend};
@@ -56,14 +57,14 @@ async fn a_broken_rule_is_422_with_cores_code_and_is_known_the_second_time() {
     node.post_all(&main[1..]).await;
     let honest = next(&main, 1);
     let mut greedy = honest.clone();
-    greedy.reward_sat += 1;
-    let greedy = greedy.build();
+    greedy.reward += 1;
+    let greedy = greedy.mine();
     let code = || "bad-cb-amount".to_owned();
     assert_eq!(node.refused(&greedy).await, (422, code(), false));
     assert_eq!(node.refused(&greedy).await, (422, code(), true));
     let mut branch = main.clone();
     branch.push(greedy.clone());
-    let child = next(&branch, 1).build();
+    let child = next(&branch, 1).mine();
     let problem = node
         .post_block(&child)
         .await
@@ -80,7 +81,7 @@ async fn a_broken_rule_is_422_with_cores_code_and_is_known_the_second_time() {
     assert_eq!(node.refused(&greedy).await, (422, code(), true));
     let (status, code, _) = node.refused(&child).await;
     assert_eq!((status, code.as_str()), (422, "bad-prevblk"));
-    assert_eq!(node.post_block(&honest.build()).await, Ok(Active));
+    assert_eq!(node.post_block(&honest.mine()).await, Ok(Active));
 }
 
 #[tokio::test]
@@ -96,7 +97,7 @@ async fn an_ancestor_that_fails_when_the_branch_is_tried_is_named_by_at() {
     let mut input = honest.inputs()[0].clone();
     input.prevout.vout = 7;
     let thief = Transaction::new(1, vec![input], honest.outputs().to_vec(), 0);
-    branch.push(next(&branch, 2).with(thief).build());
+    branch.push(next(&branch, 2).with(thief).mine());
     assert_eq!(node.post_block(&branch[2]).await, Ok(Side));
     let top = extend(branch.clone(), 1, 2);
     let problem = node
@@ -122,7 +123,7 @@ async fn c04_cve_2012_2459_a_thousand_doubled_blocks_from_ten_peers_do_not_keep_
     node.post_all(&main[1..]).await;
     let first = spend(&main[1].transactions()[0], 0, &[]);
     let second = spend(&first, 0, &[]);
-    let honest = next(&main, 1).with(first).with(second.clone()).build();
+    let honest = next(&main, 1).with(first).with(second.clone()).mine();
     let mut transactions = honest.transactions().to_vec();
     transactions.push(second);
     let doubled = Block::new(*honest.header(), transactions);
@@ -145,8 +146,8 @@ async fn c05_a_block_with_other_witnesses_does_not_keep_the_honest_one_out() {
     let main = chain(1, 1);
     node.post_all(&main[1..]).await;
     let mut draft = next(&main, 1);
-    draft.is_committed = true;
-    let honest = draft.build();
+    draft.coinbase_witness = vec![NONCE.to_vec()];
+    let honest = draft.mine();
     let stripped = {
         let coinbase = &honest.transactions()[0];
         let mut input = coinbase.inputs()[0].clone();
@@ -172,8 +173,8 @@ async fn c12_a_block_from_the_future_is_never_remembered() {
     let main = chain(1, 1);
     node.post_all(&main[1..]).await;
     let mut draft = next(&main, 1);
-    draft.header.time = now + 7_201;
-    let early = draft.build();
+    draft.time = now + 7_201;
+    let early = draft.mine();
     for _ in 0..2 {
         let verdict = node.refused(&early).await;
         assert_eq!(verdict, (422, "time-too-new".to_owned(), false));

@@ -11,8 +11,8 @@ use crate::process::support::Process;
 fn extend_with(chain: &mut Vec<Block>, more: u32, version: u32) {
     for _ in 0..more {
         let mut draft = next(chain, 1);
-        draft.header.version = version.cast_signed();
-        chain.push(draft.build());
+        draft.version = version.cast_signed();
+        chain.push(draft.mine());
     }
 }
 
