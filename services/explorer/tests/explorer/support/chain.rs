@@ -1,9 +1,10 @@
 //! Mining a chain in regtest's form: real hashes, roots and witnesses commitments left out where
 //! nothing needs them.
 
+use synod_fixtures::{BlockBuilder, output, solve};
 use synod_primitives::{
-    Amount, Block, BlockHash, CompactTarget, Header, MerkleRoot, OutPoint, Script, Transaction,
-    TxIn, TxOut, Txid, Witness,
+    Block, BlockHash, CompactTarget, Header, Height, OutPoint, Script, Transaction, TxIn, Txid,
+    Witness,
 };
 use synod_seal::Seal;
 
@@ -40,10 +41,7 @@ pub(crate) fn pay(inputs: &[OutPoint], outputs: &[(Script, i64)]) -> Transaction
         .collect();
     let outputs = outputs
         .iter()
-        .map(|(script, sat)| TxOut {
-            value: Amount::from_sat(*sat),
-            script_pubkey: script.clone(),
-        })
+        .map(|(script, sat)| output(*sat, script.clone()))
         .collect();
     Transaction::new(2, inputs, outputs, 0)
 }
@@ -91,9 +89,8 @@ impl Chain {
         transactions: Vec<Transaction>,
         note: &[u8],
     ) -> BlockHash {
-        let height = self.height() + 1;
-        let outputs = vec![(script, SUBSIDY)];
-        self.mine_coinbase(coinbase(height, outputs, note), transactions)
+        let builder = self.next_block(script, note).with_all(transactions);
+        self.append(&builder)
     }
 
     /// Mines a block with a seal where sealed networks have it.
@@ -103,30 +100,34 @@ impl Chain {
         commitment.extend([0; 32]);
         commitment.extend([0x4c, u8::try_from(seal.len()).expect("a short seal")]);
         commitment.extend(seal);
-        let outputs = vec![(p2wpkh(1), SUBSIDY), (Script::new(commitment), 0)];
-        let height = self.height() + 1;
-        self.mine_coinbase(coinbase(height, outputs, b"sealed"), Vec::new())
+        let mut builder = self.next_block(p2wpkh(1), b"sealed");
+        builder.coinbase_outputs = vec![output(0, Script::new(commitment))];
+        self.append(&builder)
     }
 
-    fn mine_coinbase(&mut self, coinbase: Transaction, others: Vec<Transaction>) -> BlockHash {
-        let mut all = vec![coinbase];
-        all.extend(others);
-        let root =
-            synod_primitives::merkle::root(all.iter().map(|tx| tx.txid().to_bytes()).collect());
-        let parent = self.tip();
-        let mut header = Header {
+    fn next_block(&self, reward_script: Script, note: &[u8]) -> BlockBuilder {
+        let height = self.height() + 1;
+        let time = self.tip().header().time + self.spacing_s;
+        let mut coinbase_script = vec![4];
+        coinbase_script.extend_from_slice(&height.to_le_bytes());
+        coinbase_script.push(u8::try_from(note.len()).expect("a short note"));
+        coinbase_script.extend_from_slice(note);
+        BlockBuilder {
             version: 0x2000_0000,
-            previous_block_hash: parent.hash(),
-            merkle_root: MerkleRoot::from_bytes(root.hash),
-            time: parent.header().time + self.spacing_s,
-            bits: self.bits,
-            nonce: 0,
-        };
-        let target = header.bits.to_target().expect("regtest's target");
-        while !target.is_met_by(header.block_hash()) {
-            header.nonce += 1;
+            reward_script,
+            coinbase_script,
+            coinbase_witness: vec![vec![0; 32]],
+            ..BlockBuilder::new(self.tip().hash(), Height(height), time, SUBSIDY)
         }
-        let block = Block::new(header, all);
+    }
+
+    fn append(&mut self, builder: &BlockBuilder) -> BlockHash {
+        let unsolved = builder.build_without_commitment();
+        let header = Header {
+            bits: self.bits,
+            ..*unsolved.header()
+        };
+        let block = solve(header, unsolved.transactions().to_vec());
         let hash = block.hash();
         self.blocks.push(block);
         hash
@@ -153,23 +154,4 @@ impl Chain {
             .flat_map(Block::transactions)
             .find(|tx| tx.txid() == txid)
     }
-}
-
-fn coinbase(height: u32, outputs: Vec<(Script, i64)>, note: &[u8]) -> Transaction {
-    let mut script_sig = vec![4];
-    script_sig.extend_from_slice(&height.to_le_bytes());
-    script_sig.push(u8::try_from(note.len()).expect("a short note"));
-    script_sig.extend_from_slice(note);
-    let input = TxIn {
-        prevout: OutPoint::NULL,
-        script_sig: Script::new(script_sig),
-        sequence: u32::MAX,
-        witness: Witness::from_items(&[&[0u8; 32][..]]),
-    };
-    let output = |(script, sat)| TxOut {
-        value: Amount::from_sat(sat),
-        script_pubkey: script,
-    };
-    let outputs = outputs.into_iter().map(output).collect();
-    Transaction::new(2, vec![input], outputs, 0)
 }
