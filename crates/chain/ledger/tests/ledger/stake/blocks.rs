@@ -5,9 +5,7 @@ use synod_ledger::{
     BlockError, Lookup, Rules, StakeRules, StakeTag, chain_id_script, stake_change,
 };
 use synod_primitives::{Block, Header, Height, OutPoint, Script, Transaction, TxOut};
-use synod_seal::{
-    Mode, Seal, Sections, Slot, StakeChange, StakeKind, StakeProgram, StakeTable, UnsealedHeader,
-};
+use synod_seal::{Mode, Slot, StakeChange, StakeKind, StakeProgram, StakeTable};
 
 use crate::stake::kit::{
     BOND, Delegate, Owner, Spend, burn, output, payment, program, spec, stake,
@@ -96,20 +94,7 @@ impl Chain {
     fn seal(&self, draft: &Draft) -> Block {
         let delegate = Delegate::of_text("synod/sealed/validator/1");
         let template = self.template(draft);
-        let seal = Seal {
-            mode: draft.mode,
-            slot: draft.slot,
-            round: 0,
-            previously_sealed: Height(0),
-            prevoted: Height(0),
-            reveal: [0; 32],
-            key: delegate.key(),
-            signature: [0; 64],
-            sections: Sections::default(),
-        };
-        let unsealed = UnsealedHeader::of_block(&template, &seal).expect("a template");
-        let signature = delegate.sign(unsealed.digest(&self.stake().chain_id));
-        unsealed.seal_block(&template, signature).expect("a nonce")
+        delegate.seal(&template, draft.mode, draft.slot, &self.stake().chain_id)
     }
 
     fn template(&self, draft: &Draft) -> Block {

@@ -4,12 +4,12 @@ use synod_chainspec::ChainSpec;
 use synod_fixtures::Key;
 use synod_ledger::{Coin, Rules, StakeError, StakeRules, StakeTag, check_stake_inputs};
 use synod_primitives::{
-    BlockHash, Height, OutPoint, Script, Transaction, TxIn, TxOut, Txid, Witness, sha256,
+    Block, BlockHash, Height, OutPoint, Script, Transaction, TxIn, TxOut, Txid, Witness, sha256,
 };
 use synod_script::{SpendContext, segwit_v0_sighash, template};
 use synod_seal::{
-    Checkpoint, DelegateHash, Epoch, OwnerHash, SealKey, StakeKind, StakeProgram, Statement, Vote,
-    VoteLink,
+    Checkpoint, DelegateHash, Epoch, Mode, OwnerHash, Seal, SealKey, Sections, Slot, StakeKind,
+    StakeProgram, Statement, UnsealedHeader, Vote, VoteLink,
 };
 
 /// Coins of a bond that is large enough.
@@ -76,6 +76,29 @@ impl Delegate {
 
     pub(crate) fn sign(&self, digest: [u8; 32]) -> [u8; 64] {
         self.0.sign_schnorr(digest)
+    }
+
+    pub(crate) fn seal(
+        &self,
+        template: &Block,
+        mode: Mode,
+        slot: Slot,
+        chain_id: &[u8; 32],
+    ) -> Block {
+        let seal = Seal {
+            mode,
+            slot,
+            round: 0,
+            previously_sealed: Height(0),
+            prevoted: Height(0),
+            reveal: [0; 32],
+            key: self.key(),
+            signature: [0; 64],
+            sections: Sections::default(),
+        };
+        let unsealed = UnsealedHeader::of_block(template, &seal).expect("a template");
+        let signature = self.sign(unsealed.digest(chain_id));
+        unsealed.seal_block(template, signature).expect("a nonce")
     }
 
     pub(crate) fn vote(&self, chain_id: &[u8; 32], target: u8) -> Vote {

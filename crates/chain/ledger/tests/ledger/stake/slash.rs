@@ -1,19 +1,18 @@
 //! Slashing: what evidence proves, what a penalty is, and that nothing appears or is lost
 //! (attacks S12 and S13 of the catalogue).
 
-use synod_ledger::{REGISTRATION_INDEX, StakeError, check_stake_inputs, report_transaction};
-use synod_primitives::{
-    Amount, Block, BlockHash, CompactTarget, Header, Height, MerkleRoot, OutPoint, Script,
-    Transaction, TxIn, TxOut, Witness,
+use synod_fixtures::BlockBuilder;
+use synod_ledger::{
+    REGISTRATION_INDEX, StakeError, check_stake_inputs, report_transaction,
+    witness_commitment_script,
 };
+use synod_primitives::{Amount, BlockHash, Height, TxOut};
 use synod_seal::{
-    DelegateHash, Evidence, EvidenceError, Mode, Seal, SealError, SealedHeader, Sections, Slot,
-    StakeKind, StakeProgram, Statement, UnsealedHeader,
+    DelegateHash, Evidence, EvidenceError, Mode, SealError, SealedHeader, Slot, StakeKind,
+    StakeProgram, Statement,
 };
 
-use crate::stake::kit::{
-    BOND, Delegate, Owner, Spend, burn, coin, output, payment, program, rules, stake,
-};
+use crate::stake::kit::{BOND, Delegate, Owner, Spend, burn, coin, payment, program, rules, stake};
 
 fn bonded() -> StakeProgram {
     program(StakeKind::Bonded, &Owner::new(1), &Delegate::new(2))
@@ -199,38 +198,20 @@ fn forged_repeated_and_foreign_evidence_proves_nothing() {
 }
 
 fn sealed_block(delegate: &Delegate, slot: u64, salt: u8) -> SealedHeader {
-    let input = TxIn {
-        prevout: OutPoint::NULL,
-        script_sig: Script::new(vec![0x02, 200, 0, 1, salt]),
-        sequence: u32::MAX,
-        witness: Witness::EMPTY,
-    };
-    let commitment = [&[0x6a, 0x24, 0xaa, 0x21, 0xa9, 0xed][..], &[0; 32]].concat();
-    let outputs = vec![output(Script::new(commitment), 0)];
-    let coinbase = Transaction::new(2, vec![input], outputs, 0);
-    let header = Header {
+    let builder = BlockBuilder {
         version: 0x2000_0000,
-        previous_block_hash: BlockHash::from_bytes([3; 32]),
-        merkle_root: MerkleRoot::ZERO,
-        time: 1_800_000_000,
-        bits: CompactTarget(0x207f_ffff),
-        nonce: 0,
+        reward_script: witness_commitment_script(&[0; 32]),
+        coinbase_script: vec![0x02, 200, 0, 1, salt],
+        coinbase_witness: Vec::new(),
+        ..BlockBuilder::new(
+            BlockHash::from_bytes([3; 32]),
+            Height(200),
+            1_800_000_000,
+            0,
+        )
     };
-    let template = Block::new(header, vec![coinbase]);
-    let seal = Seal {
-        mode: Mode::Pos,
-        slot: Slot(slot),
-        round: 0,
-        previously_sealed: Height(0),
-        prevoted: Height(0),
-        reveal: [0; 32],
-        key: delegate.key(),
-        signature: [0; 64],
-        sections: Sections::default(),
-    };
-    let unsealed = UnsealedHeader::of_block(&template, &seal).expect("a template");
-    let signature = delegate.sign(unsealed.digest(&rules("pos").chain_id));
-    let block = unsealed.seal_block(&template, signature).expect("a nonce");
+    let template = builder.build();
+    let block = delegate.seal(&template, Mode::Pos, Slot(slot), &rules("pos").chain_id);
     SealedHeader::of_block(&block).expect("a block")
 }
 
