@@ -1,8 +1,7 @@
 //! The orphan pool: its limits, and who is pushed out at them.
 
-use synod_primitives::{
-    Amount, BlockHash, CompactTarget, Header, MerkleRoot, Script, TxIn, TxOut, Witness,
-};
+use synod_fixtures::regtest_header;
+use synod_primitives::{Amount, BlockHash, Script, TxIn, TxOut, Witness};
 
 use super::*;
 
@@ -184,14 +183,7 @@ fn a_block_drops_what_it_holds_and_what_conflicts_with_it() {
     for tx in [&held, &conflicts, &other] {
         pool.add(tx, PeerId(1), NOW);
     }
-    let header = Header {
-        version: 4,
-        previous_block_hash: BlockHash::ZERO,
-        merkle_root: MerkleRoot::ZERO,
-        time: 0,
-        bits: CompactTarget(0x207f_ffff),
-        nonce: 0,
-    };
+    let header = regtest_header(4, BlockHash::ZERO, 0);
     pool.remove_for_block(&Block::new(header, vec![held]));
     assert_eq!(pool.len(), 1);
     assert!(pool.find(&other.wtxid()).is_some());

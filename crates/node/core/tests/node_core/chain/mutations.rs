@@ -1,6 +1,7 @@
 //! Blocks that were changed on the way, come too early or are no blocks: none of them harms the
 //! honest one.
 
+use synod_fixtures::solve_header;
 use synod_mempool::Options;
 use synod_node_core::{Durability, Node, Placement};
 use synod_primitives::{Block, Transaction, Witness};
@@ -131,10 +132,7 @@ fn the_proof_of_work_is_judged_before_anything_inside_the_block() {
         let verdict = submit(&mut node, &unworked).expect_err("no work was done");
         assert!(verdict.starts_with("high-hash"), "{verdict}");
     }
-    while !target.is_met_by(header.block_hash()) {
-        header.nonce += 1;
-    }
-    let worked = Block::new(header, Vec::new());
+    let worked = Block::new(solve_header(header), Vec::new());
     assert_eq!(
         submit(&mut node, &worked),
         Err("bad-txnmrklroot".to_owned())

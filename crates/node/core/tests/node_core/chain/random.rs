@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use synod_chainspec::ChainSpec;
+use synod_fixtures::{regtest_header, solve};
 use synod_ledger::{Coin, height_script};
 use synod_node_core::Node;
 use synod_primitives::{
-    Amount, Block, BlockHash, CompactTarget, Header, MerkleRoot, OutPoint, Script, Transaction,
-    TxIn, TxOut, Witness,
+    Amount, Block, BlockHash, OutPoint, Script, Transaction, TxIn, TxOut, Witness,
 };
 
 use crate::chain::kit::*;
@@ -128,15 +128,8 @@ impl World {
             let missing = transactions[0].outpoint(7);
             transactions.push(pay(missing, Vec::new(), 1));
         }
-        let header = Header {
-            version: 4,
-            previous_block_hash: below.block.hash(),
-            merkle_root: MerkleRoot::ZERO,
-            time: below.block.header().time + 600,
-            bits: CompactTarget(0x207f_ffff),
-            nonce: 0,
-        };
-        rebuilt(&Block::new(header, transactions.clone()), transactions)
+        let time = below.block.header().time + 600;
+        solve(regtest_header(4, below.block.hash(), time), transactions)
     }
 
     fn add(&mut self, parent: usize, pays: bool, fault: Option<bool>) {
