@@ -14,6 +14,7 @@ mod mutations;
 mod pos;
 mod random;
 mod slashing;
+mod staked_chain;
 mod staking;
 mod storage;
 mod trust;

@@ -3,14 +3,14 @@
 
 use synod_engine::{Input, Millis, Output, TimerId};
 use synod_ledger::StakeTag;
-use synod_mempool::Options;
-use synod_node_core::{Admission, Node, Placement, SubmittedTransaction};
-use synod_primitives::{Amount, Block, Height, OutPoint, PeerId, Script, Transaction, TxOut};
+use synod_node_core::Placement;
+use synod_primitives::{Block, Height, Script, Transaction, TxOut};
 use synod_script::template;
 use synod_seal::{Evidence, StakeKind, StakeProgram, find_seal};
 use synod_testkit::{Author, Bond, Owner, SealedSpec, Signer, slash, submit};
 
 use crate::chain::kit::{Disk, coins_after_flush, open, open_spec};
+use crate::chain::staked_chain::{Chain, output};
 
 const START: u32 = 1_800_000_000;
 const BOND: u64 = 5_000_000_000;
@@ -48,54 +48,7 @@ fn author(engine: &'static str, rules: &str) -> Author {
     Author::new(spec.spec(), &[1, SUBJECT, 3, 4])
 }
 
-/// A chain whose blocks are played slot by slot.
-struct Chain {
-    author: Author,
-    disk: Disk,
-    node: Node,
-    slot: u64,
-    bond: (OutPoint, TxOut),
-    /// All blocks but the genesis block, in order.
-    blocks: Vec<Block>,
-}
-
 impl Chain {
-    fn new(engine: &'static str) -> Self {
-        Self::with_rules(engine, QUICK)
-    }
-
-    fn with_rules(engine: &'static str, rules: &str) -> Self {
-        let author = author(engine, rules);
-        let disk = Disk::default();
-        let mut node = open_spec(&author.spec, &disk);
-        let bootstrap = author.bootstrap(&mut node);
-        let coinbase = &bootstrap[1].transactions()[0];
-        let bond = (coinbase.outpoint(1), coinbase.outputs()[1].clone());
-        Self {
-            author,
-            disk,
-            node,
-            slot: 0,
-            bond,
-            blocks: bootstrap,
-        }
-    }
-
-    fn next(&mut self) -> Vec<Block> {
-        self.slot += 1;
-        let blocks = self.author.run_slot(&mut self.node, self.slot);
-        self.blocks.extend(blocks.iter().cloned());
-        blocks
-    }
-
-    fn run(&mut self, slots: u64) -> Vec<Block> {
-        (0..slots).flat_map(|_| self.next()).collect()
-    }
-
-    fn now(&self) -> u64 {
-        self.author.slot_time(self.slot)
-    }
-
     /// The key that leads the next slot has a twin that seals another block for it.
     fn twin(&self) -> Option<Block> {
         let mut copy = open_spec(&self.author.spec, &Disk::of(self.disk.lock().clone()));
@@ -140,22 +93,6 @@ impl Chain {
         evidence.expect("it is noticed at once")
     }
 
-    fn offer(&mut self, transaction: &Transaction) -> Result<(), String> {
-        let offer = SubmittedTransaction {
-            transaction: transaction.clone(),
-            options: Options::default(),
-            from: PeerId(0),
-        };
-        let now = self.now();
-        let admissions = self.node.submit_transactions(&[offer], now);
-        match admissions.expect("storage works").remove(0) {
-            Admission::Accepted(_) => Ok(()),
-            Admission::Held(rejected) | Admission::Rejected(rejected) => {
-                Err(rejected.code().to_owned())
-            }
-        }
-    }
-
     fn has(&mut self, transaction: &Transaction, index: u32) -> bool {
         let outpoint = transaction.outpoint(index);
         self.node.coin(outpoint).expect("storage works").is_some()
@@ -177,13 +114,6 @@ fn program(kind: StakeKind) -> StakeProgram {
     }
 }
 
-fn output(script: Script, sat: i64) -> TxOut {
-    TxOut {
-        value: Amount::from_sat(sat),
-        script_pubkey: script,
-    }
-}
-
 /// What slashing an output pays: the burned part, the rest that stays bound, and the reporter's
 /// reward less the fee.
 fn penalty_outputs(amount: i64, is_whole: bool) -> Vec<TxOut> {
@@ -201,13 +131,13 @@ fn penalty_outputs(amount: i64, is_whole: bool) -> Vec<TxOut> {
 #[test]
 fn a_planted_equivocator_is_slashed_within_an_epoch_its_reporter_paid_and_its_key_out() {
     for engine in ["pos", "dpos"] {
-        let mut chain = Chain::new(engine);
+        let mut chain = Chain::start(author(engine, QUICK));
         chain.run(3);
         let evidence = chain.equivocate();
         let caught_at = chain.slot;
         let amount = i64::try_from(BOND).expect("small");
         let outputs = penalty_outputs(amount, engine == "dpos");
-        let report = slash(std::slice::from_ref(&chain.bond), &evidence, &outputs);
+        let report = slash(&[chain.initial_bond(SUBJECT)], &evidence, &outputs);
         chain.offer(&report).expect("anybody may report it");
         let blocks = chain.next();
         assert!(
@@ -220,7 +150,7 @@ fn a_planted_equivocator_is_slashed_within_an_epoch_its_reporter_paid_and_its_ke
             chain.slot - caught_at <= EPOCH,
             "on the chain within an epoch"
         );
-        let bond = chain.bond.0;
+        let bond = chain.initial_bond(SUBJECT).0;
         assert!(
             chain.node.coin(bond).expect("storage works").is_none(),
             "the bond is cut"
@@ -254,13 +184,13 @@ fn a_planted_equivocator_is_slashed_within_an_epoch_its_reporter_paid_and_its_ke
 
 #[test]
 fn s17_who_unbonds_signs_no_more_is_slashed_within_its_window_and_free_after_it() {
-    let mut chain = Chain::new("pos");
+    let mut chain = Chain::start(author("pos", QUICK));
     chain.run(2);
     let evidence = chain.equivocate();
     // Before anybody reports it, the owner takes its stake out.
     let amount = i64::try_from(BOND).expect("small");
     let unbonding = output(program(StakeKind::Unbonding).script(), amount - FEE);
-    let bond = chain.bond.clone();
+    let bond = chain.initial_bond(SUBJECT);
     let owner = Owner::new(SUBJECT);
     let leave = owner.spend(&[bond], std::slice::from_ref(&unbonding), StakeTag::Unbond);
     chain.offer(&leave).expect("whoever wants to may leave");
@@ -313,17 +243,16 @@ fn s17_who_unbonds_signs_no_more_is_slashed_within_its_window_and_free_after_it(
 fn every_block_of_a_sealed_chain_is_valid_under_cores_regtest() {
     for engine in ["pos", "dpos"] {
         // The preset's own rules, so a bond of the bootstrap can be slashed when it is mature.
-        let mut chain = Chain::with_rules(engine, "");
+        let mut chain = Chain::start(author(engine, ""));
         chain.run(104);
         let evidence = chain.equivocate();
         let amount = i64::try_from(BOND).expect("small");
         let outputs = penalty_outputs(amount, engine == "dpos");
-        let report = slash(std::slice::from_ref(&chain.bond), &evidence, &outputs);
+        let report = slash(&[chain.initial_bond(SUBJECT)], &evidence, &outputs);
         chain.offer(&report).expect("anybody may report it");
         // Another one leaves, and takes its stake out.
         let owner = Owner::new(1);
-        let coinbase = &chain.blocks[0].transactions()[0];
-        let bond = (coinbase.outpoint(1), coinbase.outputs()[1].clone());
+        let bond = chain.initial_bond(1);
         let unbonding = StakeProgram {
             kind: StakeKind::Unbonding,
             owner: owner.hash(),

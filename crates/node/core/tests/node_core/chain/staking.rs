@@ -5,13 +5,12 @@ mod renewal;
 mod rewards;
 
 use synod_chainspec::ChainSpec;
-use synod_mempool::Options;
-use synod_node_core::{Admission, Node, SubmittedTransaction};
-use synod_primitives::{Amount, Block, Height, OutPoint, PeerId, Script, Transaction, TxOut};
+use synod_primitives::{Block, Height, TxOut};
 use synod_seal::{Anchor, SealKey, StakeKind, StakeProgram, find_seal};
 use synod_testkit::{Author, Bond, Owner, Payer, SealedSpec, Signer};
 
-use crate::chain::kit::{Disk, open_spec};
+use crate::chain::kit::open_spec;
+use crate::chain::staked_chain::{Chain, output};
 
 const ENGINES: [&str; 2] = ["pos", "dpos"];
 const COIN: i64 = 100_000_000;
@@ -38,15 +37,6 @@ fn spec(engine: &'static str, version: u32) -> ChainSpec {
     }.spec()
 }
 
-struct Chain {
-    author: Author,
-    disk: Disk,
-    node: Node,
-    slot: u64,
-    /// The bootstrap blocks whose coinbases have not funded a transaction.
-    bootstrap: Vec<Block>,
-}
-
 impl Chain {
     /// Keys 1 to 3 are online.
     fn new(spec: ChainSpec) -> Self {
@@ -54,25 +44,7 @@ impl Chain {
     }
 
     fn with_author(author: Author) -> Self {
-        let author = author.paying_to(Payer::new().script());
-        let disk = Disk::default();
-        let mut node = open_spec(&author.spec, &disk);
-        let bootstrap = author.bootstrap(&mut node);
-        Self {
-            author,
-            disk,
-            node,
-            slot: 0,
-            bootstrap,
-        }
-    }
-
-    fn run(&mut self, slots: u64) -> Vec<Block> {
-        let first = self.slot + 1;
-        self.slot += slots;
-        (first..=self.slot)
-            .flat_map(|slot| self.author.run_slot(&mut self.node, slot))
-            .collect()
+        Self::start(author.paying_to(Payer::new().script()))
     }
 
     fn restart(&mut self) {
@@ -89,28 +61,11 @@ impl Chain {
             .height
     }
 
-    fn send(&mut self, transaction: Transaction) -> Result<(), String> {
-        let offer = SubmittedTransaction {
-            transaction,
-            options: Options::default(),
-            from: PeerId(0),
-        };
-        let admissions = self
-            .node
-            .submit_transactions(&[offer], self.author.slot_time(self.slot));
-        match admissions.expect("storage works").remove(0) {
-            Admission::Accepted(_) => Ok(()),
-            Admission::Held(rejected) | Admission::Rejected(rejected) => {
-                Err(rejected.code().to_owned())
-            }
-        }
-    }
-
     fn fund(&mut self, mut outputs: Vec<TxOut>) -> Result<(), String> {
         let block = self.bootstrap.pop().expect("an unspent coinbase");
         let paid: i64 = outputs.iter().map(|output| output.value.sat()).sum();
         outputs.push(output(Payer::new().script(), 50 * COIN - paid - FEE));
-        self.send(Payer::new().spend(&block.transactions()[0], 0, &outputs))
+        self.offer(&Payer::new().spend(&block.transactions()[0], 0, &outputs))
     }
 
     fn register(&mut self, key: u8, coins: i64, commission_percent: u8) -> Result<(), String> {
@@ -129,11 +84,6 @@ impl Chain {
         self.fund(vec![output(bonded(owner, key).script(), coins * COIN)])
             .expect("a valid delegation");
     }
-
-    fn initial_bond(&self, key: u8) -> (OutPoint, TxOut) {
-        let coinbase = &self.bootstrap[usize::from(key) - 1].transactions()[0];
-        (coinbase.outpoint(1), coinbase.outputs()[1].clone())
-    }
 }
 
 fn bonded(owner: u8, key: u8) -> StakeProgram {
@@ -141,13 +91,6 @@ fn bonded(owner: u8, key: u8) -> StakeProgram {
         kind: StakeKind::Bonded,
         owner: Owner::new(owner).hash(),
         delegate: Signer::new(key).public().delegate_hash(),
-    }
-}
-
-fn output(script_pubkey: Script, sat: i64) -> TxOut {
-    TxOut {
-        value: Amount::from_sat(sat),
-        script_pubkey,
     }
 }
 

@@ -11,7 +11,7 @@ fn unbond_all(chain: &mut Chain) {
     for key in [1, 2] {
         let rest = output(bonded(key, key).unbonding().script(), 10 * COIN - FEE);
         let unbond = Owner::new(key).spend(&[chain.initial_bond(key)], &[rest], StakeTag::Unbond);
-        chain.send(unbond).expect("a valid unbonding");
+        chain.offer(&unbond).expect("a valid unbonding");
     }
 }
 
@@ -38,7 +38,7 @@ fn slash_all(chain: &mut Chain) {
             &Evidence { first, second },
             &outputs,
         );
-        chain.send(report).expect("a valid report");
+        chain.offer(&report).expect("a valid report");
     }
 }
 

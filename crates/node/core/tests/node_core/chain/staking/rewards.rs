@@ -63,7 +63,7 @@ fn delegators_earn_subsidy_and_fees_after_two_epochs_and_withdraw_them() {
         chain.run(8);
         chain.restart();
         chain
-            .send(withdrawal)
+            .offer(&withdrawal)
             .expect("the unbonding period is over");
         assert_eq!(
             payouts(&chain.run(1)[0]),
