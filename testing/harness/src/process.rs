@@ -23,12 +23,16 @@ impl Process {
     /// The program cannot be started.
     pub fn spawn(command: &mut Command) -> io::Result<Self> {
         let command = command.stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn()?;
-        Ok(Self {
-            stdout: Stream::collect(child.stdout.take().expect("it is piped")),
-            stderr: Stream::collect(child.stderr.take().expect("it is piped")),
+        command.spawn().map(Self::adopt)
+    }
+
+    /// Takes over a running program. Only output that is piped is collected.
+    pub fn adopt(mut child: Child) -> Self {
+        Self {
+            stdout: Stream::collect(child.stdout.take()),
+            stderr: Stream::collect(child.stderr.take()),
             child,
-        })
+        }
     }
 
     /// Starts a service that logs in JSON, and waits for the record with its `listen` address.
@@ -113,11 +117,12 @@ struct Lines {
 }
 
 impl Stream {
-    fn collect(pipe: impl Read + Send + 'static) -> Arc<Self> {
+    fn collect(pipe: Option<impl Read + Send + 'static>) -> Arc<Self> {
         let stream = Arc::new(Self::default());
         let shared = Arc::clone(&stream);
         std::thread::spawn(move || {
-            for line in BufReader::new(pipe).split(b'\n').map_while(Result::ok) {
+            let lines = pipe.map(|pipe| BufReader::new(pipe).split(b'\n'));
+            for line in lines.into_iter().flatten().map_while(Result::ok) {
                 let line = String::from_utf8_lossy(&line).into_owned();
                 shared.lock().lines.push(line);
                 shared.changed.notify_all();

@@ -1,11 +1,12 @@
 //! The explorer behind a reverse proxy.
 
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Command;
 
 use reqwest::{Client, Version, redirect};
 use serde_json::{Value, json};
 use synod_explorer::ExplorerConfig;
+use synod_harness::Process;
 use tempfile::TempDir;
 use tokio::net::UnixStream;
 
@@ -15,7 +16,7 @@ const MANUAL: &str = include_str!("../../../../docs/explorer.md");
 
 /// An nginx on a Unix socket, and a client that sends every request to it.
 struct Nginx {
-    process: Child,
+    _process: Process,
     client: Client,
     folder: TempDir,
 }
@@ -46,7 +47,7 @@ impl Nginx {
             .unix_socket(socket.clone())
             .timeout(TIMEOUT);
         let nginx = Self {
-            process: command.spawn().expect("nginx starts"),
+            _process: Process::spawn(&mut command).expect("nginx starts"),
             client: client
                 .redirect(redirect::Policy::none())
                 .build()
@@ -60,13 +61,6 @@ impl Nginx {
 
     fn socket(folder: &Path) -> String {
         folder.join("socket").display().to_string()
-    }
-}
-
-impl Drop for Nginx {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

@@ -138,7 +138,7 @@ fn a_spend_is_sent_once_when_its_service_is_killed_while_it_sends() {
         });
         let timeout = Duration::from_secs(60);
         arrival.recv_timeout(timeout).expect("it is sent");
-        service.child.kill().expect("killed");
+        service.child.kill();
         scene.runtime.block_on(asked).expect("no panic");
         program.mock.chain().hangs = None;
         program.mock.mine();

@@ -25,8 +25,7 @@ fn end(mut service: Served) -> Vec<(String, String)> {
     let process = format!("/proc/{}", service.child.id());
     let command_line = read(format!("{process}/cmdline"));
     let environment = read(format!("{process}/environ"));
-    service.child.kill().expect("killed");
-    service.child.wait().expect("ended");
+    service.child.kill();
     let log = read(service.log.display().to_string());
     vec![command_line, environment, log]
 }

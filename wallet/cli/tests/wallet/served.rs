@@ -3,18 +3,19 @@
 use std::{
     fs,
     path::PathBuf,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::Duration,
 };
 
 use synod_api::WalletClient;
+use synod_harness::{Process, Signal};
 
 use crate::hot_program::HotProgram;
 use crate::running::ready_client;
 
 /// A running service on a program's wallets.
 pub(crate) struct Served {
-    pub(crate) child: Child,
+    pub(crate) child: Process,
     pub(crate) log: PathBuf,
     pub(crate) url: String,
 }
@@ -46,7 +47,7 @@ impl Served {
             command.args(["--unlock", &format!("{name}=password")]);
         }
         change(&mut command);
-        let mut child = command.spawn().expect("runs");
+        let mut child = Process::adopt(command.spawn().expect("runs"));
         loop {
             // The last line may be incomplete, and end within a character such as the `µ` of a duration.
             let seen = fs::read(&log).expect("a log");
@@ -56,7 +57,7 @@ impl Served {
                 let url = format!("http://{address}");
                 return Some(Self { child, log, url });
             }
-            if child.try_wait().expect("a child").is_some() {
+            if !child.is_running() {
                 return None;
             }
             std::thread::sleep(Duration::from_millis(5));
@@ -66,7 +67,7 @@ impl Served {
     /// Returns a client once the service answers; `None` when it ends before.
     pub(crate) async fn client(&mut self, program: &HotProgram) -> Option<WalletClient> {
         let file = program.path("wallets").join("wallet.token");
-        while self.child.try_wait().expect("a child").is_none() {
+        while self.child.is_running() {
             if let Some(client) = ready_client(&self.url, &file).await {
                 return Some(client);
             }
@@ -77,17 +78,6 @@ impl Served {
 
     /// Ends it as an operator does.
     pub(crate) fn stop(mut self) {
-        let id = self.child.id().to_string();
-        let told = Command::new("kill").args(["-TERM", &id]).status();
-        told.expect("kill runs");
-        self.child.wait().expect("ended");
-    }
-}
-
-impl Drop for Served {
-    fn drop(&mut self) {
-        // A test that fails leaves nothing that runs; one that is over has ended it.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.child.stop(Signal::TERM);
     }
 }
