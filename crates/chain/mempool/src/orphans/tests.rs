@@ -177,7 +177,7 @@ fn only_so_many_announcers_are_remembered() {
 }
 
 #[test]
-fn a_block_drops_what_it_holds_and_what_conflicts_with_it() {
+fn a_block_evicts_confirmed_and_conflicting_orphans() {
     let mut pool = pool();
     let (held, conflicts, other) = (orphan(1, 20), orphan(1, 30), orphan(2, 20));
     for tx in [&held, &conflicts, &other] {

@@ -249,7 +249,7 @@ fn a_block_without_a_seal_or_with_another_nonce_is_refused() {
 }
 
 #[test]
-fn stake_moves_out_over_blocks_and_every_step_is_undone() {
+fn stake_is_unbonded_and_withdrawn_and_disconnecting_restores_it() {
     let mut chain = Chain::bootstrapped();
     // The bond's coinbase is mature since block 101.
     let bond = chain.first_bond();
@@ -329,7 +329,7 @@ fn a_slashed_bond_is_gone_and_its_delegate_is_guilty_for_ever() {
 }
 
 #[test]
-fn a_bond_that_is_made_and_spent_in_one_block_was_never_there() {
+fn a_bond_created_and_spent_in_one_block_leaves_the_stake_table_unchanged() {
     let mut chain = Chain::bootstrapped();
     let owner = Owner::of_preset();
     let unbond = chain

@@ -250,7 +250,7 @@ fn evidence_by_re_grinding_a_nonce_is_refused() {
 }
 
 #[test]
-fn a_report_that_was_made_passes_at_every_amount_and_pays_the_reporter() {
+fn report_transactions_are_valid_at_every_amount_and_pay_the_reporter() {
     let chain_id = rules("pos").chain_id;
     let [first, second] = evidence();
     let evidence = Evidence::decode(&first, &second).expect("evidence");

@@ -23,7 +23,7 @@ fn a_block_from_the_future_is_welcome_when_its_time_has_come() {
 }
 
 #[test]
-fn bytes_that_are_no_block_change_nothing() {
+fn truncated_blocks_are_refused_and_change_nothing() {
     let disk = Disk::default();
     let mut node = open(&disk);
     let block = search(&node.template(free(1), NOW));
@@ -118,7 +118,7 @@ fn c06_cve_2018_17144_an_output_spent_twice_by_one_transaction_is_refused_everyw
 }
 
 #[test]
-fn the_proof_of_work_is_judged_before_anything_inside_the_block() {
+fn proof_of_work_is_checked_before_the_block_body() {
     let mut node = open(&Disk::default());
     let honest = mine_many(&mut node, 1, 2)[1].clone();
     let mut header = *honest.header();

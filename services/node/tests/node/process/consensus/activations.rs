@@ -143,7 +143,7 @@ fn with_other_nonce(block: &Block) -> Block {
 }
 
 #[tokio::test]
-async fn each_deployment_of_2012_to_2015_asks_for_its_version_from_its_height_on() {
+async fn bip34_bip66_and_bip65_require_their_block_version_from_activation() {
     let arguments = [
         "--activation",
         "bip34@3",
@@ -174,7 +174,7 @@ async fn each_deployment_of_2012_to_2015_asks_for_its_version_from_its_height_on
 }
 
 #[test]
-fn overrides_that_make_no_sense_are_refused_at_the_start() {
+fn invalid_activation_overrides_are_refused_at_startup() {
     for wrong in ["taproot@5", "bip34", "bip34@", "bip34@x", "bip34@-1", "@5"] {
         let data = tempfile::tempdir().expect("a directory");
         let output = run_parallel(data.path(), &["--activation", wrong])

@@ -11,7 +11,7 @@ use super::blocks::{chain, extend, next, spend};
 use crate::process::support::Process;
 
 #[tokio::test]
-async fn blocks_that_are_taken_get_200_and_where_they_stand() {
+async fn accepted_blocks_get_200_and_their_chain_status() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let main = chain(3, 1);

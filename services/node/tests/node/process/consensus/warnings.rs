@@ -17,7 +17,7 @@ fn extend_with(chain: &mut Vec<Block>, more: u32, version: u32) {
 }
 
 #[tokio::test]
-async fn rules_that_others_activated_are_warned_of_over_http_and_in_the_log() {
+async fn unknown_activated_rules_raise_a_warning_over_http_and_in_the_log() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let mut blocks = vec![synod_chainspec::genesis_block()];
@@ -38,7 +38,7 @@ async fn rules_that_others_activated_are_warned_of_over_http_and_in_the_log() {
 }
 
 #[tokio::test]
-async fn a_chain_of_much_more_work_that_is_invalid_here_is_warned_of_until_it_is_valid_again() {
+async fn an_invalid_chain_with_much_more_work_raises_a_warning_until_it_is_valid_again() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let mut blocks = vec![synod_chainspec::genesis_block()];
