@@ -9,6 +9,7 @@ pub mod faucet;
 pub mod fees;
 mod funding;
 pub mod load;
+mod local;
 mod locate;
 pub mod logs;
 pub mod members;
@@ -30,6 +31,7 @@ pub mod time;
 pub mod tx;
 pub mod wait;
 
+pub(crate) use local::LocalNetwork;
 pub use locate::NetworkArgs;
 use synod_api::endpoints::{CompatEndpoints, EndpointsFile};
 

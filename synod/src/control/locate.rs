@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use super::LocalNetwork;
 use crate::failure::{Exit, Failure};
 use crate::layout::{DEFAULT_DATA, SEED_FILE, files_of};
 
@@ -25,6 +26,9 @@ pub struct NetworkArgs {
     /// Whether the command was typed; otherwise it serves a request in the network's own process.
     #[arg(skip = true)]
     is_typed: bool,
+    /// Empty unless the command serves a request of the control API.
+    #[arg(skip)]
+    pub(super) local: LocalNetwork,
 }
 
 impl NetworkArgs {
@@ -34,6 +38,15 @@ impl NetworkArgs {
             data: Some(data.to_owned()),
             json: false,
             is_typed: false,
+            local: LocalNetwork::default(),
+        }
+    }
+
+    /// Names the network of this process.
+    pub(crate) fn in_process(data: &Path, local: LocalNetwork) -> Self {
+        Self {
+            local,
+            ..Self::of(data)
         }
     }
 
@@ -51,6 +64,7 @@ impl NetworkArgs {
             data: std::env::var_os("SYNOD_DATA").map(PathBuf::from),
             json: false,
             is_typed: true,
+            local: LocalNetwork::default(),
         }
     }
 

@@ -187,7 +187,7 @@ impl Source {
             .map(|it| network.select_node(it))
             .transpose()?;
         network.first_node()?;
-        let Some(miner) = &network.endpoints.miner else {
+        let Some(client) = network.miner.clone() else {
             if args.to.is_some() {
                 let message = "signed blocks pay the address of their validator or member";
                 return Err(Failure::new(Exit::Refused, "not-mined", message)
@@ -199,9 +199,6 @@ impl Source {
             }
             return Ok(Self::Signers(network.data.clone(), network.clients()));
         };
-        let client = MinerClient::new(&miner.url).and_then(|it| it.with_token(&miner.token));
-        let client =
-            client.map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))?;
         // The miner would wait for unreachable nodes.
         let is_whole = network.nodes.len() == network.all_nodes.len();
         let is_miners_node = network.nodes[0].name == network.all_nodes[0].name;

@@ -4,12 +4,13 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use synod_api::control::NodeState;
+use synod_api::control::{NetworkNodes, NodeState};
 use synod_api::endpoints::{AllEndpoints, EndpointsFile, TokenEndpoint};
-use synod_api::{ClientError, ControlClient, ExplorerClient, NodeClient};
+use synod_api::{ClientError, ControlClient, ExplorerClient, MinerClient, NodeClient};
 use synod_chainspec::EngineKind;
 use tokio::time::timeout;
 
+use super::LocalNetwork;
 use super::locate::{NetworkArgs, START_ONE};
 use crate::failure::{Exit, Failure};
 use crate::layout::ENDPOINTS_FILE;
@@ -50,10 +51,13 @@ pub(super) struct Services {
     /// Whether the explorer's node is one of them.
     pub(super) has_explorer: bool,
     pub(super) explorer: ExplorerClient,
+    /// None where blocks are sealed.
+    pub(super) miner: Option<MinerClient>,
     /// The node whose side of a partition the command is for; by default the explorer's.
     chosen: Option<String>,
     /// The node that the explorer prefers.
     followed: Option<String>,
+    local: LocalNetwork,
 }
 
 /// A network that is ready.
@@ -80,7 +84,7 @@ impl RunningNetwork {
             }
         }
         let endpoints = read_endpoints(&data)?;
-        let services = Services::new(data, endpoints)
+        let services = Services::reuse_or_new(data, endpoints, &args.local)
             .map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))?;
         let mut network = Self {
             services,
@@ -105,6 +109,24 @@ impl RunningNetwork {
 }
 
 impl Services {
+    fn reuse_or_new(
+        data: PathBuf,
+        endpoints: EndpointsFile,
+        local: &LocalNetwork,
+    ) -> Result<Self, ClientError> {
+        // Another process would not learn that the services have restarted.
+        if local.nodes().is_none() {
+            return Self::new(data, endpoints);
+        }
+        let known = local.clients().filter(|known| known.endpoints == endpoints);
+        let services = known.map_or_else(|| Self::new(data, endpoints), Ok)?;
+        local.set_clients(services.clone());
+        Ok(Self {
+            local: local.clone(),
+            ..services
+        })
+    }
+
     fn new(data: PathBuf, endpoints: EndpointsFile) -> Result<Self, ClientError> {
         let nodes = endpoints.nodes.iter().map(|node| {
             let client = NodeClient::new(&node.url)?.with_token(&node.token)?;
@@ -118,6 +140,11 @@ impl Services {
             })
         });
         let all_nodes = nodes.collect::<Result<Vec<_>, ClientError>>()?;
+        let miner = endpoints
+            .miner
+            .as_ref()
+            .map(|miner| MinerClient::new(&miner.url)?.with_token(&miner.token))
+            .transpose()?;
         Ok(Self {
             data,
             nodes: all_nodes.clone(),
@@ -125,6 +152,8 @@ impl Services {
             has_explorer: true,
             chosen: None,
             followed: None,
+            local: LocalNetwork::default(),
+            miner,
             explorer: ExplorerClient::new(&endpoints.explorer.url)?,
             endpoints,
         })
@@ -154,6 +183,21 @@ impl Services {
         if self.endpoints.control.is_none() {
             return Ok(());
         }
+        let known = self.read_states().await?;
+        for (node, known) in self.all_nodes.iter_mut().zip(known.nodes) {
+            (node.state, node.side) = (known.state, known.side);
+            node.drops_everything = known.drop_percent >= 100;
+        }
+        self.take_side();
+        Ok(())
+    }
+
+    /// Lists the nodes, and notes which one the explorer follows.
+    async fn read_states(&mut self) -> Result<NetworkNodes, Failure> {
+        if let Some(nodes) = self.local.nodes() {
+            self.followed = Some(nodes.followed());
+            return Ok(nodes.list());
+        }
         let control = self.control()?;
         let known = control.nodes().await;
         if self.all_nodes.len() > 1 {
@@ -164,13 +208,7 @@ impl Services {
                 .ok()
                 .map(|followed| followed.node);
         }
-        let known = known.map_err(|error| Failure::of_request("cannot list the nodes", &error))?;
-        for (node, known) in self.all_nodes.iter_mut().zip(known.nodes) {
-            (node.state, node.side) = (known.state, known.side);
-            node.drops_everything = known.drop_percent >= 100;
-        }
-        self.take_side();
-        Ok(())
+        known.map_err(|error| Failure::of_request("cannot list the nodes", &error))
     }
 
     /// Selects the running nodes that the command's node reaches.

@@ -12,7 +12,7 @@ use synod_wallet_service::Wallets;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::time::timeout;
 
-use crate::control::NetworkArgs;
+use crate::control::{LocalNetwork, NetworkArgs};
 use crate::failure::{Exit, Failure};
 use crate::up::NodeControl;
 
@@ -46,8 +46,7 @@ struct Shared {
     data: PathBuf,
     shutdown: Shutdown,
     orders: mpsc::Sender<SuiteCommand>,
-    /// None until the network is ready.
-    nodes: Mutex<Option<Arc<NodeControl>>>,
+    local: LocalNetwork,
     /// The wallets of the running wallet service.
     wallets: Mutex<Weak<Wallets>>,
     /// Whether the network's files are deleted when it has stopped.
@@ -69,7 +68,7 @@ impl ControlState {
             data: data.to_owned(),
             shutdown: shutdown.clone(),
             orders,
-            nodes: Mutex::default(),
+            local: LocalNetwork::default(),
             wallets: Mutex::default(),
             deletes_files: AtomicBool::new(false),
             explorer: explorer.clone(),
@@ -80,8 +79,7 @@ impl ControlState {
 
     /// Sets the current nodes.
     pub(crate) fn set_nodes(&self, nodes: Arc<NodeControl>) {
-        let mut place = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        *place = Some(nodes);
+        self.0.local.set_nodes(nodes);
     }
 
     /// Returns the nodes.
@@ -89,8 +87,7 @@ impl ControlState {
     /// # Errors
     /// They have not started yet.
     pub(super) fn nodes(&self) -> Result<Arc<NodeControl>, Failure> {
-        let place = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        place.clone().ok_or_else(restarting)
+        self.0.local.nodes().ok_or_else(restarting)
     }
 
     /// Sets the current wallets.
@@ -136,7 +133,7 @@ impl ControlState {
 
     /// Returns the arguments that select this network for a command.
     pub(super) fn network(&self) -> NetworkArgs {
-        NetworkArgs::of(&self.0.data)
+        NetworkArgs::in_process(&self.0.data, self.0.local.clone())
     }
 
     pub(super) fn explorer(&self) -> &ExplorerHandle {
@@ -168,6 +165,7 @@ impl ControlState {
         order: impl FnOnce(Reply<T>) -> SuiteCommand,
     ) -> Result<T, Failure> {
         let ended = || Failure::new(Exit::NotRunning, "stopped", "the network is stopping");
+        self.0.local.disconnect();
         let (reply, done) = oneshot::channel();
         let sent = self.0.orders.send(order(reply)).await;
         sent.map_err(|_| ended())?;

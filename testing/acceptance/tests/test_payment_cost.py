@@ -55,3 +55,28 @@ def test_requests_connections_and_fsyncs_per_payment(tmp_path, options, max_requ
     assert connections // PAYMENTS == 0
     assert fsyncs // PAYMENTS == 2
     assert requests["POST /scripthashes/sync"] == 0, "this query grows with the wallet's history"
+
+
+@pytest.mark.skipif(not shutil.which("strace"), reason="strace is not installed")
+def test_control_steps_reuse_connections_also_after_a_snapshot(tmp_path):
+    network = TracedNetwork(tmp_path, "--preset", "regtest", "--nodes", "1", "--mine", "manual")
+    try:
+        token = bearer((tmp_path / "data" / "control.token").read_text().strip())
+
+        def step(path, body):
+            response = post(f"{network.endpoints['control']['url']}/control/v1/{path}", body, headers=token)
+            assert response.status in (200, 201), response.text
+
+        payment = {"address": SOMEBODY, "amount_sat": 1000}
+        step("faucet", payment)
+        step("snapshots", {"name": "start"})
+        step("faucet", payment)
+        start = network.trace.stat().st_size
+        for _ in range(PAYMENTS):
+            step("faucet", payment)
+        trace = network.trace.read_text()[start:]
+    finally:
+        assert network.stop() == 0
+
+    # Rounding down leaves room for background work.
+    assert len(re.findall(r" connect\(.*AF_INET", trace)) // PAYMENTS == 0

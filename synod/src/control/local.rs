@@ -1,0 +1,57 @@
+//! The network of this process, as the commands behind its REST routes reach it.
+//!
+//! Speed: they share their connections, and read the states of the nodes without a request.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::network::Services;
+use crate::up::NodeControl;
+
+/// A handle; clones refer to the same network.
+#[derive(Clone, Default)]
+pub(crate) struct LocalNetwork(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// None until the network is ready.
+    nodes: Option<Arc<NodeControl>>,
+    clients: Option<Services>,
+}
+
+impl LocalNetwork {
+    /// Registers the nodes of services that have just started.
+    pub(crate) fn set_nodes(&self, nodes: Arc<NodeControl>) {
+        *self.lock() = State {
+            nodes: Some(nodes),
+            clients: None,
+        };
+    }
+
+    pub(crate) fn nodes(&self) -> Option<Arc<NodeControl>> {
+        self.lock().nodes.clone()
+    }
+
+    /// Closes the idle connections, so that no stopping service waits for them.
+    pub(crate) fn disconnect(&self) {
+        self.lock().clients = None;
+    }
+
+    pub(super) fn clients(&self) -> Option<Services> {
+        self.lock().clients.clone()
+    }
+
+    pub(super) fn set_clients(&self, clients: Services) {
+        self.lock().clients = Some(clients);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl fmt::Debug for LocalNetwork {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("LocalNetwork")
+    }
+}
