@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use synod_api::{NodeClient, Payout};
 use synod_node::app::TOKEN_FILE;
 use synod_node::config::DevControl;
@@ -33,22 +33,43 @@ pub(super) struct Nodes {
     pub(super) is_new_chain: bool,
 }
 
-/// Opens all nodes, gives them the first blocks, which pay `payout`, and lets them serve.
+/// Opens all nodes, and awaits the payout of their blocks.
 ///
 /// # Errors
-/// A data directory cannot be used, no block could follow at the time of `--time`, or a node refuses a first block.
-pub(super) async fn start(
+/// A data directory cannot be used, or `payout` fails.
+pub(super) async fn open(
     data: &DataDir,
     network: &Network,
-    ports: Vec<NodePort>,
-    payout: &Payout,
-    ended: &FirstEnded,
-) -> Result<Nodes> {
+    ports: &[NodePort],
+    payout: impl Future<Output = Result<Payout>>,
+) -> Result<(Payout, Vec<(NodeConfig, OpenedNode)>)> {
     if network.spec.consensus.engine.slot_s().is_some() {
         pace_slots(data.path(), network.is_manual)?;
     }
     let urls: Vec<String> = ports.iter().map(NodePort::url).collect();
-    let opened = open_all(data, network, &urls, payout).await?;
+    // Only members need the address to open; other nodes open while the faucet's wallet does.
+    let (opened, payout) = if network.spec.consensus.engine.kind().has_members {
+        let payout = payout.await?;
+        (open_all(data, network, &urls, &payout).await, Ok(payout))
+    } else {
+        let none = Payout::default();
+        tokio::join!(open_all(data, network, &urls, &none), payout)
+    };
+    Ok((payout?, opened.context("nodes")?))
+}
+
+/// Gives the nodes the first blocks, which pay `payout`, and lets them serve.
+///
+/// # Errors
+/// No block could follow at the time of `--time`, or a node refuses a first block.
+pub(super) async fn start(
+    data: &DataDir,
+    network: &Network,
+    opened: Vec<(NodeConfig, OpenedNode)>,
+    ports: Vec<NodePort>,
+    payout: &Payout,
+    ended: &FirstEnded,
+) -> Result<Nodes> {
     let handles: Vec<_> = opened
         .iter()
         .map(|(_, node)| node.chain().clone())

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use futures_util::future::join_all;
 use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
 use synod_api::{ExplorerClient, Payout};
 use synod_explorer::Operator;
@@ -12,11 +13,11 @@ use synod_wallet_service::{SuspendedWallets, Wallets};
 use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;
+use super::explorer;
 use super::group::{FirstEnded, Group};
 use super::interfaces::Interfaces;
 use super::lightning::{self, LightningContext};
 use super::listeners::{Listeners, url};
-use super::memory::Start;
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_port::NodePort;
@@ -25,7 +26,6 @@ use super::producers;
 use super::producers_context::ProducersContext;
 use super::ready::{READY_POLL, stalled, until_ready};
 use super::wallets::WalletService;
-use super::{explorer, payout, seeded_wallets};
 use crate::layout::FAUCET_WALLET;
 
 /// The name of the JSON-RPC service's group.
@@ -74,18 +74,10 @@ impl Services {
             explorer::console(data, network, &listeners, &interfaces.endpoints, operator)?;
         let service = WalletService::open(args, data, &network.memory, &esplora_url).await?;
         let wallets = Arc::clone(&service.wallets);
-        let address = service.faucet_address(&network.faucet_seed).await?;
-        seeded_wallets::open(&wallets, args, data, &network.faucet_seed).await?;
-        let is_reverted = network.memory.start == Start::AfterRevert;
-        wallets.resume(&network.memory.wallets, is_reverted).await;
-        if args.is_nigiri() {
-            // Nigiri's faucet pays from the wallet with the empty name.
-            wallets.load_as(FAUCET_WALLET, "").await;
-        }
-        let payout = payout::of_network(&address, &network.faucet_seed)?;
-        tracing::debug!("opened the wallets");
+        let payout = service.open_seeded(args, data, network);
+        let (payout, opened) = nodes::open(data, network, &listeners.nodes, payout).await?;
         let ended = FirstEnded::new();
-        let nodes = nodes::start(data, network, listeners.nodes, &payout, &ended);
+        let nodes = nodes::start(data, network, opened, listeners.nodes, &payout, &ended);
         let Nodes {
             endpoints: nodes,
             group: node_group,
@@ -166,19 +158,22 @@ impl Services {
     /// # Errors
     /// It takes too long, or a service ended.
     pub(super) async fn wait_until_ready(&mut self, limit: Duration, is_first: bool) -> Result<()> {
-        // This listener responds only when the index has caught up, so the others rarely need a second request.
-        let mut roots = vec![self.esplora_url.clone(), self.explorer_url.clone()];
+        let mut roots = vec![self.explorer_url.clone()];
         roots.extend(self.nodes.iter().map(|(url, _)| url.clone()));
         roots.push(self.wallet.0.clone());
         let producers = self.miners.iter().chain(&self.validators);
         roots.extend(producers.map(|(url, _)| url.clone()));
         let wallets = Arc::clone(&self.wallets);
         let explorer = ExplorerClient::new(&self.explorer_url)?;
+        let esplora = ExplorerClient::new(&self.esplora_url)?;
         let answering = async {
-            for root in &roots {
-                until_ready(&ExplorerClient::new(root)?).await;
-                tracing::debug!(root, "ready");
-            }
+            // This listener responds only when the index has caught up, so the others rarely need a second request.
+            until_ready(&esplora).await;
+            let others = roots
+                .iter()
+                .map(|root| ExplorerClient::new(root))
+                .collect::<Result<Vec<_>, _>>()?;
+            join_all(others.iter().map(until_ready)).await;
             anyhow::Ok(())
         };
         let paying = async {
@@ -314,12 +309,20 @@ impl Services {
     /// As [`Self::stop`], and returns what the wallets need to resume.
     pub(super) async fn suspend(&mut self) -> Result<SuspendedWallets> {
         let mut failure = Ok(());
-        for group in &mut self.groups {
+        let (nodes, others) = self
+            .groups
+            .split_last_mut()
+            .context("the nodes stop last")?;
+        for group in others {
             failure = failure.and(group.end().await);
         }
-        let suspended = self.wallets.suspend().await;
-        // Correctness: a database that is only dropped merges and deletes its log later, while a snapshot copies it.
-        self.wallets.close().await;
-        failure.map(|()| suspended)
+        let closing = async {
+            let suspended = self.wallets.suspend().await;
+            // Correctness: a database that is only dropped merges and deletes its log later, while a snapshot copies it.
+            self.wallets.close().await;
+            suspended
+        };
+        let (stopped, suspended) = tokio::join!(nodes.end(), closing);
+        failure.and(stopped).map(|()| suspended)
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use synod_api::Payout;
 use synod_service::DataDir;
 use synod_wallet_core::keys::ScriptKind;
 use synod_wallet_service::{self as service, Config, Wallets};
@@ -12,8 +13,9 @@ use tokio::net::TcpListener;
 use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
-use super::memory::ServiceMemory;
-use super::token;
+use super::memory::{ServiceMemory, Start};
+use super::network::Network;
+use super::{payout, seeded_wallets, token};
 use crate::layout::FAUCET_WALLET;
 
 /// How often wallets sync with the explorer.
@@ -50,16 +52,30 @@ impl WalletService {
         Ok(Self { config, wallets })
     }
 
-    /// Opens the faucet's wallet and returns an address of it.
+    /// Opens the faucet's wallet and the others of the network's seed; returns the payout of blocks.
     ///
     /// # Errors
-    /// The seed gives no keys, or the wallet cannot be stored.
-    pub(super) async fn faucet_address(&self, seed: &[u8; 32]) -> Result<String> {
-        let opened = self
-            .wallets
-            .open_from_seed(FAUCET_WALLET, seed, ScriptKind::Wpkh);
-        let address = opened.await?.hot().unused_address().await?;
-        Ok(address.address.to_string())
+    /// The seed gives no keys, or a wallet cannot be stored.
+    pub(super) async fn open_seeded(
+        &self,
+        args: &UpArgs,
+        data: &DataDir,
+        network: &Network,
+    ) -> Result<Payout> {
+        let (wallets, seed) = (&self.wallets, &network.faucet_seed);
+        let faucet = wallets
+            .open_from_seed(FAUCET_WALLET, seed, ScriptKind::Wpkh)
+            .await?;
+        let address = faucet.hot().unused_address().await?.address.to_string();
+        seeded_wallets::open(wallets, args, data, seed).await?;
+        let is_reverted = network.memory.start == Start::AfterRevert;
+        wallets.resume(&network.memory.wallets, is_reverted).await;
+        if args.is_nigiri() {
+            // Nigiri's faucet pays from the wallet with the empty name.
+            wallets.load_as(FAUCET_WALLET, "").await;
+        }
+        tracing::debug!("opened the wallets");
+        payout::of_network(&address, seed)
     }
 
     /// Serves the wallets; returns the service's URL and token.
