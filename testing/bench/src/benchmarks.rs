@@ -140,7 +140,7 @@ pub(crate) struct Size {
     networks: &'static [(u16, u32)],
     /// The sizes of the store at which reads are measured.
     record_keys: &'static [usize],
-    /// The lengths of a wallet's history at which payments are measured, ascending.
+    /// The lengths of a wallet's history at which payments are measured.
     pub(crate) wallet_payments: Vec<u32>,
     /// How many payments are measured at each of them.
     timed_payments: u32,

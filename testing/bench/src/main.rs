@@ -156,7 +156,6 @@ impl Options {
         size.plan.payment_blocks = self.full_blocks.unwrap_or(size.plan.payment_blocks);
         size.final_blocks = self.final_blocks.unwrap_or(size.final_blocks);
         size.wallet_payments = self.wallet_payments.unwrap_or(size.wallet_payments);
-        size.wallet_payments.sort_unstable();
         size.payouts = self.payouts.unwrap_or(size.payouts);
         size.wallets = self.wallets.unwrap_or(size.wallets);
         let mut results = report::introduction(&programs, &size)?;

@@ -14,41 +14,65 @@ use crate::stats::{Samples, Table, elapsed_ms, grouped};
 
 pub(crate) const METHOD: &str = "One client pays through the wallet service of a durable `synod up`, with a block after every 20 payments. CPU and memory are those of the whole\n\
 network, mining included. Balance and first page of the history are each read right after a payment. Requests to node and explorer, and with `--strace`\n\
-new connections and fsyncs, are counted per payment between two blocks.";
+new connections and fsyncs, are counted per payment between two blocks. Each history has its own network, and they take turns.";
 
 /// Fewer than the mempool's limit for a chain of unconfirmed transactions.
 const PAYMENTS_PER_BLOCK: u32 = 20;
 
 pub(crate) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -> Result<()> {
     let (size, data) = (&workload.size, scratch()?);
-    let shop = Shop::start(programs.command("synod"), data.path(), MANUAL_MINING)?;
-    let mut payer = Payer::new(&shop)?;
-    for &history in &size.wallet_payments {
-        payer.pay(history.saturating_sub(payer.paid))?;
-        let row = format!("after {} payments", grouped(history));
-        let cpu_before = cpu_seconds(&shop.process)?;
-        table.add(
-            &row,
-            "payment, ms",
-            payer.pay(size.timed_payments)?.median(),
-        );
-        let cpu_ms = (cpu_seconds(&shop.process)? - cpu_before) * 1e3;
-        table.add(&row, "CPU, ms", cpu_ms / f64::from(size.timed_payments));
-        for (column, path) in [
-            ("balance, ms", "/shop/balance"),
-            ("first page, ms", "/shop/history"),
-        ] {
-            let mut samples = Samples::default();
-            for _ in 0..size.repeats {
-                payer.pay(1)?;
-                samples.0.push(payer.time(&shop.get(path)?)?);
-            }
-            table.add(&row, column, samples.median());
-        }
-        table.add(&row, "peak memory, MB", peak_memory_mb(&shop.process)?);
+    let mut networks = Vec::new();
+    for (number, &history) in size.wallet_payments.iter().enumerate() {
+        let directory = data.path().join(number.to_string());
+        let shop = Shop::start(programs.command("synod"), &directory, MANUAL_MINING)?;
+        Payer::new(&shop)?.pay(history)?;
+        shop.mine()?;
+        networks.push((history, shop, Costs::default()));
     }
-    stop(shop.process)?;
+    // Taking turns keeps a machine whose speed drifts from favoring one of them.
+    let payments = size.timed_payments.min(PAYMENTS_PER_BLOCK);
+    for _ in 0..size.timed_payments / payments {
+        for (_, shop, costs) in &mut networks {
+            costs.measure(shop, payments)?;
+        }
+    }
+    for (history, shop, costs) in networks {
+        let row = format!("after {} payments", grouped(history));
+        let cpu_ms = costs.cpu_s * 1e3 / costs.payment.0.len() as f64;
+        table.add(&row, "payment, ms", costs.payment.median());
+        table.add(&row, "CPU, ms", cpu_ms);
+        table.add(&row, "balance, ms", costs.balance.median());
+        table.add(&row, "first page, ms", costs.first_page.median());
+        table.add(&row, "peak memory, MB", peak_memory_mb(&shop.process)?);
+        stop(shop.process)?;
+    }
     count_operations(programs, workload, table)
+}
+
+/// The measurements on one network; times are in milliseconds.
+#[derive(Default)]
+struct Costs {
+    payment: Samples,
+    cpu_s: f64,
+    balance: Samples,
+    first_page: Samples,
+}
+
+impl Costs {
+    /// Adds some payments and one read of each kind, and leaves the mempool empty.
+    fn measure(&mut self, shop: &Shop, payments: u32) -> Result<()> {
+        let (mut payer, cpu_before) = (Payer::new(shop)?, cpu_seconds(&shop.process)?);
+        self.payment.0.extend(payer.pay(payments)?.0);
+        self.cpu_s += cpu_seconds(&shop.process)? - cpu_before;
+        for (samples, path) in [
+            (&mut self.balance, "/shop/balance"),
+            (&mut self.first_page, "/shop/history"),
+        ] {
+            payer.pay(1)?;
+            samples.0.push(payer.time(&shop.get(path)?)?);
+        }
+        shop.mine()
+    }
 }
 
 /// Counts on a network of its own, because tracing slows it down.
