@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_well_formed_and_stand_once() {
+    fn ids_are_well_formed_and_unique() {
         let twice = "| C01 | a | b | `a.rs::one` |\n".repeat(2);
         assert_eq!(check(&twice), ["C01 is listed twice"]);
         assert_eq!(check("| c1 | a | b | `a.rs::one` |\n"), ["c1 is no id"]);

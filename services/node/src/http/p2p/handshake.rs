@@ -67,7 +67,7 @@ fn refusal(error: HandshakeError, identity: &NodeIdentity) -> ApiError {
             HandshakeProblem::Itself.error("This is the node itself.")
         }
         HandshakeError::TooLong => {
-            ApiError::bad_request("The agent or the list of marks is too long.")
+            ApiError::bad_request("The handshake's field `agent` or `marks` is too long.")
         }
         HandshakeError::NoRoom => ApiError::overloaded("The limit of peers is reached."),
     }

@@ -229,7 +229,7 @@ fn stake_is_refused_below_what_the_network_counts() {
 }
 
 #[test]
-fn stake_is_spent_only_in_the_ways_that_its_kind_has() {
+fn a_spending_path_that_the_kind_of_stake_lacks_is_refused() {
     let bond = || vec![coin(1, StakeKind::Bonded, BOND)];
     let vote = || vec![coin(0, StakeKind::Bonded, BOND)];
     let unbonding = || vec![coin(0, StakeKind::Unbonding, BOND)];
