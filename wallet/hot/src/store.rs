@@ -15,6 +15,7 @@ mod payout_queue;
 mod payouts;
 mod row;
 mod snapshot;
+mod status;
 #[cfg(test)]
 mod tests;
 mod webhooks;
@@ -30,8 +31,8 @@ use std::{
 };
 
 use sqlx::{
-    Connection, Row, SqliteConnection, SqlitePool,
-    sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions},
+    Connection, Row, SqliteConnection,
+    sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode},
 };
 use synod_schema::Schema;
 use synod_wallet_core::{
@@ -39,6 +40,7 @@ use synod_wallet_core::{
     descriptors::Descriptors,
     wallet::{ChangeSet, SyncPosition, WalletError},
 };
+use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 pub use self::{
     contracts::StoredSpend,
@@ -53,10 +55,17 @@ pub(crate) use self::{
     labels::OnExisting,
     payment_list::Listed,
     payouts::{Admission, BatchRequest, PayoutRow},
+    status::Status,
 };
 
 /// A sync that finds nothing stores its time only if the stored one is this old, in seconds.
 const SYNC_TIME_INTERVAL: u32 = 60;
+
+/// How long an operation waits for the connection, and for another process's write.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The capacity of the channels to and from the connection's thread. It pauses whenever that of the rows is full.
+const CHANNEL_CAPACITY: usize = 4096;
 
 static SCHEMA: Schema = Schema::new(
     "wallet database",
@@ -190,7 +199,8 @@ impl StoreError {
 /// An open wallet database.
 #[derive(Debug, Clone)]
 pub struct Store {
-    pool: SqlitePool,
+    /// `None` once closed. Speed: a pool would spawn a task and ping the connection's thread after each use.
+    connection: Arc<Mutex<Option<SqliteConnection>>>,
     /// The time of the last sync that found nothing, which may not be stored.
     checked_at: Arc<AtomicU64>,
 }
@@ -217,24 +227,28 @@ impl Store {
             .journal_mode(SqliteJournalMode::Wal)
             .auto_vacuum(SqliteAutoVacuum::None)
             .foreign_keys(true)
-            .busy_timeout(Duration::from_secs(30));
+            .row_buffer_size(CHANNEL_CAPACITY)
+            .command_buffer_size(CHANNEL_CAPACITY)
+            .busy_timeout(BUSY_TIMEOUT);
         make_private(path)?;
-        let pool = SqlitePoolOptions::new()
-            .max_connections(1)
-            // Kept open, so that others see that the file is in use.
-            .idle_timeout(None)
-            .max_lifetime(None)
-            // A file has no connection that could break, and the check costs each query two thread switches.
-            .test_before_acquire(false)
-            .connect_with(options)
-            .await?;
-        SCHEMA.update(&mut *pool.acquire().await?).await?;
+        let mut connection = SqliteConnection::connect_with(&options).await?;
+        SCHEMA.update(&mut connection).await?;
         let store = Self {
-            pool,
+            connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),
         };
         store.claim(descriptors, birthday).await?;
         Ok(store)
+    }
+
+    /// Waits for exclusive use of the connection.
+    ///
+    /// Correctness: its thread runs commands in order, so the rollback of a dropped transaction precedes the next use.
+    async fn connection(&self) -> Result<MappedMutexGuard<'_, SqliteConnection>, sqlx::Error> {
+        let guard = tokio::time::timeout(BUSY_TIMEOUT, self.connection.lock())
+            .await
+            .map_err(|_| sqlx::Error::PoolTimedOut)?;
+        MutexGuard::try_map(guard, Option::as_mut).map_err(|_| sqlx::Error::PoolClosed)
     }
 
     /// Writes whose database this is, or checks it.
@@ -245,10 +259,10 @@ impl Store {
             .bind(descriptors.external())
             .bind(descriptors.internal())
             .bind(birthday)
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         let row = sqlx::query("SELECT external, internal FROM wallet WHERE id = 1")
-            .fetch_one(&self.pool)
+            .fetch_one(&mut *self.connection().await?)
             .await?;
         let (external, internal): (String, String) =
             (row.try_get("external")?, row.try_get("internal")?);
@@ -264,7 +278,7 @@ impl Store {
     /// When SQLite fails.
     pub async fn revision(&self) -> Result<i64, StoreError> {
         let row = sqlx::query("SELECT revision FROM wallet WHERE id = 1")
-            .fetch_one(&self.pool)
+            .fetch_one(&mut *self.connection().await?)
             .await?;
         Ok(row.try_get("revision")?)
     }
@@ -275,7 +289,7 @@ impl Store {
     /// When SQLite fails.
     pub async fn synced_at(&self) -> Result<Option<u64>, StoreError> {
         let row = sqlx::query("SELECT synced_at FROM wallet WHERE id = 1")
-            .fetch_one(&self.pool)
+            .fetch_one(&mut *self.connection().await?)
             .await?;
         let synced: Option<i64> = row.try_get("synced_at")?;
         let stored: Option<u64> = synced
@@ -289,7 +303,7 @@ impl Store {
     /// # Errors
     /// When a row is broken or SQLite fails.
     pub async fn load(&self, descriptors: &Descriptors) -> Result<Option<ChangeSet>, StoreError> {
-        let mut connection = self.pool.acquire().await?;
+        let mut connection = self.connection().await?;
         change_set::load(&mut connection, descriptors).await
     }
 
@@ -300,7 +314,9 @@ impl Store {
     pub async fn position(&self) -> Result<SyncPosition, StoreError> {
         let query = "SELECT synced_height, watched_external, watched_internal, coinbase_maturity \
              FROM wallet WHERE id = 1";
-        let row = sqlx::query(query).fetch_one(&self.pool).await?;
+        let row = sqlx::query(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
         let number = |column| row::unsigned("wallet", column, row.try_get(column)?);
         let maybe_number = |column| {
             let number: Option<i64> = row.try_get(column)?;
@@ -348,7 +364,7 @@ impl Store {
             update
                 .bind(now)
                 .bind(SYNC_TIME_INTERVAL)
-                .execute(&self.pool)
+                .execute(&mut *self.connection().await?)
                 .await?;
             self.checked_at.store(now.unsigned_abs(), Ordering::Relaxed);
             return Ok(None);
@@ -356,7 +372,9 @@ impl Store {
         let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Settlement::Accepted)));
         let revision = self.write(async |connection| {
             payment_list::append_all(connection, order).await?;
-            save_changes(connection, changes).await?;
+            if let Some(changes) = changes {
+                change_set::save(connection, changes, order).await?;
+            }
             delivery::end_deliveries(connection, &accepted).await?;
             let update = "UPDATE wallet SET synced_at = ?, synced_height = ?, watched_external = ?, \
                  watched_internal = ?, coinbase_maturity = ? WHERE id = 1";
@@ -392,7 +410,7 @@ impl Store {
     where
         F: AsyncFnOnce(&mut SqliteConnection) -> Result<T, StoreError>,
     {
-        let mut connection = self.pool.acquire().await?;
+        let mut connection = self.connection().await?;
         let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
         let done = work(&mut transaction).await?;
         transaction.commit().await?;
@@ -401,7 +419,13 @@ impl Store {
 
     /// Closes the database; what is written stays written without it.
     pub async fn close(&self) {
-        self.pool.close().await;
+        // The guard makes a concurrent call wait until the files are closed.
+        let mut guard = self.connection.lock().await;
+        if let Some(connection) = guard.take()
+            && let Err(error) = connection.close().await
+        {
+            tracing::debug!(%error, "the wallet database did not close cleanly");
+        }
     }
 }
 
@@ -410,7 +434,7 @@ async fn save_changes(
     changes: Option<&ChangeSet>,
 ) -> Result<(), StoreError> {
     match changes {
-        Some(changes) => change_set::save(connection, changes).await,
+        Some(changes) => change_set::save(connection, changes, &[]).await,
         None => Ok(()),
     }
 }

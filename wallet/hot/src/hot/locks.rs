@@ -15,6 +15,7 @@ use synod_wallet_core::wallet::Wallet;
 use tokio::sync::MutexGuard;
 
 use super::{HotError, HotWallet, load};
+use crate::store::Status;
 
 /// The wallet in memory.
 #[derive(Debug)]
@@ -45,6 +46,8 @@ impl State {
 pub(super) struct LockedWallet<'a> {
     _file: File,
     pub(super) state: MutexGuard<'a, State>,
+    /// Whether a payment was a draft, unsent or tracked when the lock was taken.
+    pub(super) has_open_payments: bool,
 }
 
 impl LockedWallet<'_> {
@@ -75,7 +78,11 @@ impl HotWallet {
         Box::pin(async move {
             let mut state = self.state.lock().await;
             let file = lock_file(&self.lock_path).await?;
-            let revision = self.store.revision().await?;
+            let Status {
+                revision,
+                has_reservations,
+                has_open_payments,
+            } = self.store.status().await?;
             if state.is_dirty || revision != state.revision {
                 let mut wallet = load(&self.store, &self.descriptors).await?;
                 wallet.inherit_mempool(&state.wallet);
@@ -83,11 +90,21 @@ impl HotWallet {
                 *state = State::new(wallet, revision);
             }
             if state.held_revision != Some(revision) {
-                let reserved = self.store.reserved().await?.into_iter();
-                state.wallet.set_held(reserved.map(|(coin, _)| coin));
+                let reserved = if has_reservations {
+                    self.store.reserved().await?
+                } else {
+                    Vec::new()
+                };
+                state
+                    .wallet
+                    .set_held(reserved.into_iter().map(|(coin, _)| coin));
                 state.held_revision = Some(revision);
             }
-            Ok(LockedWallet { _file: file, state })
+            Ok(LockedWallet {
+                _file: file,
+                state,
+                has_open_payments,
+            })
         })
     }
 

@@ -91,6 +91,11 @@ impl HotWallet {
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<bool, HotError>> {
         Box::pin(async move {
+            let locked = self.lock().await?;
+            if !locked.has_open_payments && locked.state.wallet.undelivered().is_empty() {
+                return Ok(true);
+            }
+            drop(locked);
             self.release_drafts().await?;
             match self.redeliver(explorer).await {
                 // The explorer serves queries from its index, but needs its node to accept a transaction.
@@ -153,7 +158,11 @@ impl HotWallet {
         let changes = self.take_changes(locked).await?;
         let position = locked.state.wallet.position();
         // The network has these, although no response to their broadcast said so.
-        let mut arrived = self.unsent().await?;
+        let mut arrived = if locked.has_open_payments {
+            self.unsent().await?
+        } else {
+            Vec::new()
+        };
         arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
         let revision = self
             .store

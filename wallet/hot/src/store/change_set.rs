@@ -129,7 +129,7 @@ pub(super) async fn insert_all<T: Sync>(
         let mut query = QueryBuilder::new(insert);
         query.push_values(rows, |mut row, values| bind(&mut row, values));
         // Statements of every length would crowd the others out of the cache.
-        let query = query.push(on_conflict).build().persistent(rows.len() == 1);
+        let query = query.push(on_conflict).build().persistent(rows.len() <= 2);
         query.execute(&mut *connection).await?;
     }
     Ok(())
@@ -245,13 +245,15 @@ async fn load_anchors(
     Ok(())
 }
 
+/// Stores a change set; `listed` are transactions that the list of payments is known to have.
 pub(super) async fn save(
     connection: &mut Connection,
     changes: &ChangeSet,
+    listed: &[Txid],
 ) -> Result<(), StoreError> {
     save_blocks(connection, changes).await?;
     save_transactions(connection, changes).await?;
-    super::payment_list::append_changes(connection, changes).await?;
+    super::payment_list::append_changes(connection, changes, listed).await?;
     save_outputs(connection, changes).await?;
     save_anchors(connection, changes).await?;
     save_scripts(connection, changes).await?;
@@ -306,33 +308,35 @@ async fn save_transactions(
             .push_bind(serialize(transaction.as_ref()));
     })
     .await?;
-    let graph = &changes.tx_graph;
-    // Correctness: first sight is the least, the others the greatest of all that was seen (as BDK merges them).
-    let first = "INSERT INTO transactions (txid, first_seen) VALUES (?, ?) ON CONFLICT (txid) DO UPDATE \
-         SET first_seen = min(coalesce(first_seen, excluded.first_seen), excluded.first_seen)";
-    let last = "INSERT INTO transactions (txid, last_seen) VALUES (?, ?) ON CONFLICT (txid) DO UPDATE \
-         SET last_seen = max(coalesce(last_seen, 0), excluded.last_seen)";
-    let evicted = "INSERT INTO transactions (txid, last_evicted) VALUES (?, ?) ON CONFLICT (txid) DO UPDATE \
-         SET last_evicted = max(coalesce(last_evicted, 0), excluded.last_evicted)";
-    save_times(connection, first, &graph.first_seen).await?;
-    save_times(connection, last, &graph.last_seen).await?;
-    save_times(connection, evicted, &graph.last_evicted).await
+    save_times(connection, changes).await
 }
 
-async fn save_times(
-    connection: &mut Connection,
-    upsert: &'static str,
-    times: &BTreeMap<Txid, u64>,
-) -> Result<(), StoreError> {
-    for (txid, time) in times {
-        let time = signed("transactions", "time", *time)?;
-        sqlx::query(upsert)
-            .bind(txid.to_byte_array().to_vec())
-            .bind(time)
-            .execute(&mut *connection)
-            .await?;
+async fn save_times(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
+    let graph = &changes.tx_graph;
+    let columns = [&graph.first_seen, &graph.last_seen, &graph.last_evicted];
+    let mut rows: BTreeMap<Txid, [Option<i64>; 3]> = BTreeMap::new();
+    for (column, times) in columns.into_iter().enumerate() {
+        for (txid, time) in times {
+            rows.entry(*txid).or_default()[column] = Some(signed("transactions", "time", *time)?);
+        }
     }
-    Ok(())
+    // Correctness: first sight is the least, the others the greatest of all that was seen (as BDK merges them).
+    // `min` and `max` are null if either argument is.
+    let statement = (
+        "INSERT INTO transactions (txid, first_seen, last_seen, last_evicted) ",
+        " ON CONFLICT (txid) DO UPDATE SET \
+         first_seen = coalesce(min(first_seen, excluded.first_seen), first_seen, excluded.first_seen), \
+         last_seen = coalesce(max(last_seen, excluded.last_seen), last_seen, excluded.last_seen), \
+         last_evicted = coalesce(max(last_evicted, excluded.last_evicted), last_evicted, excluded.last_evicted)",
+    );
+    let rows = Vec::from_iter(rows);
+    insert_all(connection, statement, &rows, |row, (txid, times)| {
+        row.push_bind(txid.as_byte_array().as_slice());
+        for time in times {
+            row.push_bind(*time);
+        }
+    })
+    .await
 }
 
 async fn save_outputs(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {

@@ -47,7 +47,11 @@ impl Store {
     /// When a row is broken or SQLite fails; they stay unreported then.
     pub async fn take_lost(&self) -> Result<Vec<(Txid, String)>, StoreError> {
         let any = sqlx::query("SELECT 1 FROM lost_payments LIMIT 1");
-        if any.fetch_optional(&self.pool).await?.is_none() {
+        if any
+            .fetch_optional(&mut *self.connection().await?)
+            .await?
+            .is_none()
+        {
             return Ok(Vec::new());
         }
         self.write_unversioned(async |connection| {
@@ -69,7 +73,11 @@ impl Store {
     pub async fn payments_of(&self, txid: Txid) -> Result<Vec<PaymentRow>, StoreError> {
         let query = select!("WHERE txid = ? ORDER BY id DESC LIMIT 100");
         let rows = sqlx::query(query).bind(txid.to_byte_array().to_vec());
-        rows.fetch_all(&self.pool).await?.iter().map(read).collect()
+        rows.fetch_all(&mut *self.connection().await?)
+            .await?
+            .iter()
+            .map(read)
+            .collect()
     }
 }
 

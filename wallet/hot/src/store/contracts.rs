@@ -69,7 +69,7 @@ impl Store {
         let query =
             "SELECT request, branch, psbt, coins_left FROM contract_spends WHERE request_id = ?";
         let row = sqlx::query(query).bind(request_id);
-        let Some(row) = row.fetch_optional(&self.pool).await? else {
+        let Some(row) = row.fetch_optional(&mut *self.connection().await?).await? else {
             return Ok(None);
         };
         let psbt = decode(row.try_get("psbt")?);
@@ -125,7 +125,7 @@ impl Store {
     ) -> Result<Option<(Contract, String)>, StoreError> {
         let query = "SELECT contract, branch FROM contract_transactions WHERE txid = ?";
         let row = sqlx::query(query).bind(txid.to_byte_array().to_vec());
-        let Some(row) = row.fetch_optional(&self.pool).await? else {
+        let Some(row) = row.fetch_optional(&mut *self.connection().await?).await? else {
             return Ok(None);
         };
         let file = ContractFile::parse(row.try_get("contract")?);

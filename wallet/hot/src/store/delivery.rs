@@ -90,7 +90,7 @@ impl Store {
         sqlx::query("UPDATE payments SET error = ?1 WHERE txid = ?2 AND state = 'signed' AND error IS NOT ?1")
             .bind(reason)
             .bind(txid.to_byte_array().to_vec())
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }
@@ -101,7 +101,7 @@ impl Store {
             "INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast' ORDER BY id"
         );
         sqlx::query(query)
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?
             .iter()
             .map(read)
@@ -111,7 +111,7 @@ impl Store {
     pub(crate) async fn stop_tracking(&self, payment: i64) -> Result<(), StoreError> {
         sqlx::query("UPDATE payments SET is_tracked = 0 WHERE id = ?")
             .bind(payment)
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }
@@ -121,8 +121,8 @@ pub(super) async fn end_deliveries(
     connection: &mut SqliteConnection,
     settlements: &[(Txid, Settlement<'_>)],
 ) -> Result<(), StoreError> {
-    let free = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ? AND state = 'signed')";
-    let update = "UPDATE payments SET state = ?, error = ? WHERE txid = ? AND state IN ('signed', 'broadcast')";
+    let end = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ? AND state = 'signed'); \
+         UPDATE payments SET state = ?, error = ? WHERE txid = ? AND state IN ('signed', 'broadcast')";
     for &(txid, settlement) in settlements {
         let (state, error) = match settlement {
             Settlement::Accepted => (PaymentState::Broadcast, None),
@@ -132,11 +132,8 @@ pub(super) async fn end_deliveries(
             Settlement::Abandoned => (PaymentState::Released, None),
         };
         let key = txid.to_byte_array().to_vec();
-        sqlx::query(free)
+        sqlx::query(end)
             .bind(&key)
-            .execute(&mut *connection)
-            .await?;
-        sqlx::query(update)
             .bind(state.as_str())
             .bind(error)
             .bind(&key)

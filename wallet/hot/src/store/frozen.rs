@@ -38,7 +38,7 @@ impl Store {
     /// When a row is broken or SQLite fails.
     pub async fn frozen(&self) -> Result<Vec<OutPoint>, StoreError> {
         let rows = sqlx::query("SELECT txid, vout FROM frozen ORDER BY txid, vout");
-        let rows = rows.fetch_all(&self.pool).await?;
+        let rows = rows.fetch_all(&mut *self.connection().await?).await?;
         let coins = rows.iter().map(|row| {
             let txid = hash("frozen", "txid", row.try_get("txid")?)?;
             let vout = unsigned("frozen", "vout", row.try_get("vout")?)?;

@@ -1,6 +1,6 @@
 //! Fees and finality as the explorer reported them.
 
-use sqlx::Row;
+use sqlx::{Connection, Row};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
 
 use super::{
@@ -15,7 +15,7 @@ impl Store {
         let fee: Option<i64> =
             sqlx::query_scalar("SELECT fee_sat FROM reported_fees WHERE txid = ?")
                 .bind(txid.to_byte_array().to_vec())
-                .fetch_optional(&self.pool)
+                .fetch_optional(&mut *self.connection().await?)
                 .await?;
         fee.map(|fee| unsigned("reported_fees", "fee_sat", fee))
             .transpose()
@@ -28,7 +28,8 @@ impl Store {
         if fees.is_empty() {
             return Ok(());
         }
-        let mut transaction = self.pool.begin_with("BEGIN IMMEDIATE").await?;
+        let mut connection = self.connection().await?;
+        let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
         for (txid, fee_sat) in fees {
             sqlx::query("INSERT OR REPLACE INTO reported_fees (txid, fee_sat) VALUES (?, ?)")
                 .bind(txid.to_byte_array().to_vec())
@@ -42,7 +43,7 @@ impl Store {
     /// Returns the height and the id of the newest transaction that was seen in a final block.
     pub(crate) async fn last_final(&self) -> Result<Option<(u32, Txid)>, StoreError> {
         let row = sqlx::query("SELECT txid, height FROM last_final");
-        let Some(row) = row.fetch_optional(&self.pool).await? else {
+        let Some(row) = row.fetch_optional(&mut *self.connection().await?).await? else {
             return Ok(None);
         };
         let height = unsigned("last_final", "height", row.try_get("height")?)?;
@@ -54,7 +55,7 @@ impl Store {
         sqlx::query("INSERT OR REPLACE INTO last_final (id, txid, height) VALUES (1, ?, ?)")
             .bind(txid.to_byte_array().to_vec())
             .bind(height)
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }

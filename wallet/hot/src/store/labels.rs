@@ -72,7 +72,7 @@ impl Store {
             sqlx::query("DELETE FROM labels WHERE kind = ? AND reference = ?")
                 .bind(kind.as_str())
                 .bind(reference)
-                .execute(&self.pool)
+                .execute(&mut *self.connection().await?)
                 .await?;
             return Ok(());
         }
@@ -133,7 +133,7 @@ impl Store {
         let kind = LabelKind::of(reference);
         let query = "SELECT label FROM labels WHERE kind = ? AND reference = ?";
         let row = sqlx::query(query).bind(kind.as_str()).bind(reference);
-        let row = row.fetch_optional(&self.pool).await?;
+        let row = row.fetch_optional(&mut *self.connection().await?).await?;
         Ok(row.map(|row| row.try_get("label")).transpose()?)
     }
 
@@ -143,7 +143,9 @@ impl Store {
     /// When SQLite fails.
     pub async fn labels(&self) -> Result<BTreeMap<String, String>, StoreError> {
         let query = "SELECT reference, label FROM labels WHERE kind IN ('addr', 'tx', 'output') ORDER BY reference";
-        let rows = sqlx::query(query).fetch_all(&self.pool).await?;
+        let rows = sqlx::query(query)
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
         rows.iter()
             .map(|row| Ok((row.try_get("reference")?, row.try_get("label")?)))
             .collect()
@@ -158,7 +160,7 @@ impl Store {
              WHERE kind IN ('addr', 'tx', 'output') AND reference IN (SELECT value FROM json_each(?))";
         let rows: Vec<(String, String)> = sqlx::query_as(query)
             .bind(serde_json::json!(references).to_string())
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?;
         Ok(rows.into_iter().collect())
     }
@@ -169,7 +171,9 @@ impl Store {
     /// When a row is broken or SQLite fails.
     pub(crate) async fn all_labels(&self) -> Result<Vec<Label>, StoreError> {
         let query = "SELECT kind, reference, label FROM labels ORDER BY kind, reference";
-        let rows = sqlx::query(query).fetch_all(&self.pool).await?;
+        let rows = sqlx::query(query)
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
         let label = |row: &sqlx::sqlite::SqliteRow| {
             let kind: String = row.try_get("kind")?;
             let (table, what) = ("labels", "kind");

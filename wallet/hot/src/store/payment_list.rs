@@ -1,6 +1,6 @@
 //! The order in which the wallet learned of its transactions and drafts.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_wallet_core::{
@@ -38,7 +38,7 @@ impl Store {
         let rows = sqlx::query(query)
             .bind(from)
             .bind(limit)
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?;
         rows.iter().map(read).collect()
     }
@@ -52,7 +52,7 @@ impl Store {
             .collect();
         let rows = sqlx::query(query)
             .bind(keys.to_string())
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?;
         rows.iter().map(read).collect()
     }
@@ -60,15 +60,16 @@ impl Store {
     pub(crate) async fn find_listed(&self, txid: Txid) -> Result<Option<Listed>, StoreError> {
         let query = "SELECT position, txid, draft FROM payment_list WHERE txid = ?";
         let row = sqlx::query(query).bind(txid.to_byte_array().to_vec());
-        let row = row.fetch_optional(&self.pool).await?;
+        let row = row.fetch_optional(&mut *self.connection().await?).await?;
         row.as_ref().map(read).transpose()
     }
 }
 
-/// Appends the new transactions of a change set, in the order of their blocks.
+/// Appends the new transactions of a change set other than `listed`, in the order of their blocks.
 pub(super) async fn append_changes(
     connection: &mut SqliteConnection,
     changes: &ChangeSet,
+    listed: &[Txid],
 ) -> Result<(), StoreError> {
     super::labels::inherit_from_drafts(connection, changes).await?;
     let anchors = changes.tx_graph.anchors.iter();
@@ -76,7 +77,8 @@ pub(super) async fn append_changes(
         .map(|(at, txid)| (*txid, at.block_id.height))
         .collect();
     let txids = changes.tx_graph.txs.iter().map(|it| it.compute_txid());
-    let mut txids: Vec<Txid> = txids.collect();
+    let listed: HashSet<&Txid> = listed.iter().collect();
+    let mut txids: Vec<Txid> = txids.filter(|txid| !listed.contains(txid)).collect();
     txids.sort_by_key(|txid| heights.get(txid).copied().unwrap_or(u32::MAX));
     append_all(connection, &txids).await
 }

@@ -141,13 +141,23 @@ impl Store {
         draft: &NewPayment,
         changes: Option<&ChangeSet>,
     ) -> Result<(i64, i64), StoreError> {
+        // Saving a change set lists its transactions.
+        let is_listed = changes.is_some_and(|changes| {
+            changes
+                .tx_graph
+                .txs
+                .iter()
+                .any(|it| it.compute_txid() == draft.txid)
+        });
         let mut id = 0;
         let revision = self
             .write(async |connection| {
                 save_changes(connection, changes).await?;
                 id = insert(connection, draft).await?;
                 super::payouts::assign(connection, id, draft).await?;
-                payment_list::append(connection, draft.txid, draft.unsigned.as_ref()).await?;
+                if !is_listed {
+                    payment_list::append(connection, draft.txid, draft.unsigned.as_ref()).await?;
+                }
                 if let Some(label) = &draft.label {
                     super::labels::label_payment(connection, draft.txid, label).await?;
                 }
@@ -200,7 +210,11 @@ impl Store {
             let vout = unsigned("reservations", "vout", row.try_get("vout")?)?;
             Ok((OutPoint::new(txid, vout), row.try_get("payment")?))
         };
-        rows.fetch_all(&self.pool).await?.iter().map(coin).collect()
+        rows.fetch_all(&mut *self.connection().await?)
+            .await?
+            .iter()
+            .map(coin)
+            .collect()
     }
 
     /// Finds a payment by the caller's id.
@@ -211,7 +225,7 @@ impl Store {
         let query = select!("WHERE request_id = ?");
         sqlx::query(query)
             .bind(request_id)
-            .fetch_optional(&self.pool)
+            .fetch_optional(&mut *self.connection().await?)
             .await?
             .map(|row| read(&row))
             .transpose()
@@ -222,7 +236,7 @@ impl Store {
         let query = select!("WHERE request_id = ?1 OR retried_request_id = ?1 ORDER BY id DESC");
         let rows = sqlx::query(query)
             .bind(request_id)
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?;
         rows.iter().map(read).collect()
     }
@@ -235,7 +249,7 @@ impl Store {
         let query = select!("WHERE id = ?");
         sqlx::query(query)
             .bind(id)
-            .fetch_optional(&self.pool)
+            .fetch_optional(&mut *self.connection().await?)
             .await?
             .map(|row| read(&row))
             .transpose()
@@ -250,7 +264,7 @@ impl Store {
         sqlx::query(query)
             .bind(state.as_str())
             .bind(MAX_PAYMENTS_LISTED)
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?
             .iter()
             .map(read)
@@ -271,7 +285,7 @@ impl Store {
             .bind(before.unwrap_or(i64::MAX))
             .bind(limit.min(MAX_PAYMENTS_LISTED));
         query
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?
             .iter()
             .map(read)
@@ -288,10 +302,12 @@ async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result
     // The id of a payment that was rejected or given up passes to its retry.
     let pass = "UPDATE payments SET retried_request_id = request_id, request_id = NULL \
          WHERE request_id = ? AND state IN ('failed', 'released')";
-    sqlx::query(pass)
-        .bind(draft.request_id.as_deref())
-        .execute(&mut *connection)
-        .await?;
+    if let Some(request_id) = &draft.request_id {
+        sqlx::query(pass)
+            .bind(request_id)
+            .execute(&mut *connection)
+            .await?;
+    }
     let insert = "INSERT INTO payments (request_id, request, state, txid, raw, created_at, expires_at, options, is_tracked) \
          VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) RETURNING id";
     let expires_at = draft

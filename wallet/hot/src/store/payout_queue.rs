@@ -18,7 +18,9 @@ impl Store {
         // Unlike `sum`, `total` cannot overflow. It is exact up to the 21 million coins that it is limited to.
         let query = "SELECT * FROM payout_queue, (SELECT count(*) AS queued, coalesce(min(created_at), 0) AS oldest, \
              CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat FROM payouts WHERE stage = 'queued')";
-        let row = sqlx::query(query).fetch_one(&self.pool).await?;
+        let row = sqlx::query(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
         let number = |column: &'static str| unsigned::<u64>(TABLE, column, row.try_get(column)?);
         let broken = |what| StoreError::Broken { table: TABLE, what };
         let mut queue = PayoutQueue::default();
@@ -47,7 +49,7 @@ impl Store {
         let text = json!(settings).to_string();
         sqlx::query("UPDATE payout_queue SET settings = ?, error = NULL")
             .bind(text)
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }
@@ -55,7 +57,7 @@ impl Store {
     pub(crate) async fn set_payout_error(&self, error: Option<&str>) -> Result<(), StoreError> {
         sqlx::query("UPDATE payout_queue SET error = ?1 WHERE error IS NOT ?1")
             .bind(error)
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }
@@ -63,12 +65,15 @@ impl Store {
     /// Returns whether the queue comes from a backup and has not been reconciled.
     pub(crate) async fn is_payout_queue_restored(&self) -> Result<bool, StoreError> {
         let query = sqlx::query("SELECT is_restored FROM payout_queue");
-        Ok(query.fetch_one(&self.pool).await?.try_get(0)?)
+        Ok(query
+            .fetch_one(&mut *self.connection().await?)
+            .await?
+            .try_get(0)?)
     }
 
     pub(crate) async fn mark_payouts_reconciled(&self) -> Result<(), StoreError> {
         sqlx::query("UPDATE payout_queue SET is_restored = 0")
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }

@@ -124,7 +124,7 @@ impl Store {
     pub(crate) async fn find_payout(&self, id: i64) -> Result<Option<PayoutRow>, StoreError> {
         let row = sqlx::query(select!("WHERE id = ?"))
             .bind(id)
-            .fetch_optional(&self.pool)
+            .fetch_optional(&mut *self.connection().await?)
             .await?;
         row.as_ref().map(read).transpose()
     }
@@ -143,7 +143,7 @@ impl Store {
         .bind(signed(TABLE, "amount_sat", max_amount.to_sat())?)
         .bind(limit);
         query
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?
             .iter()
             .map(read)
@@ -157,7 +157,7 @@ impl Store {
         ))
         .bind(payout);
         query
-            .fetch_all(&self.pool)
+            .fetch_all(&mut *self.connection().await?)
             .await?
             .iter()
             .map(read)
@@ -191,7 +191,10 @@ impl Store {
                 .push(")");
         }
         query.push(" ORDER BY id DESC LIMIT ").push_bind(limit);
-        let rows = query.build().fetch_all(&self.pool).await?;
+        let rows = query
+            .build()
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
         rows.iter().map(read).collect()
     }
 
@@ -200,7 +203,7 @@ impl Store {
         let query = "SELECT txid, request FROM payments WHERE id = \
              (SELECT attempt FROM payouts WHERE batch IN (SELECT id FROM payments WHERE txid = ?))";
         let query = sqlx::query(query).bind(first.to_byte_array().to_vec());
-        let Some(newest) = query.fetch_optional(&self.pool).await? else {
+        let Some(newest) = query.fetch_optional(&mut *self.connection().await?).await? else {
             return Ok(Vec::new());
         };
         let request = BatchRequest::parse(newest.try_get("request")?).unwrap_or_default();
@@ -213,7 +216,7 @@ impl Store {
     pub(crate) async fn cancel_payout(&self, id: i64) -> Result<(), StoreError> {
         sqlx::query("UPDATE payouts SET stage = 'cancelled' WHERE id = ? AND stage = 'queued'")
             .bind(id)
-            .execute(&self.pool)
+            .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
     }

@@ -17,7 +17,7 @@ impl Store {
         make_private(temporary)?;
         let vacuum = sqlx::query("VACUUM INTO ?").bind(temporary.to_string_lossy().into_owned());
         let copied = async {
-            vacuum.execute(&self.pool).await?;
+            vacuum.execute(&mut *self.connection().await?).await?;
             super::payout_queue::mark_restored(temporary).await
         };
         let bytes = copied.await.and_then(|()| Ok(std::fs::read(temporary)?));

@@ -252,7 +252,7 @@ async fn a_broken_row_is_named_and_never_read_as_something_else() {
         store.save(Some(&changes)).await.expect("saved");
     }
     sqlx::query("UPDATE transactions SET raw = x'00'")
-        .execute(&store.pool)
+        .execute(&mut *store.connection().await.expect("open"))
         .await
         .expect("damaged");
     let error = store
@@ -289,7 +289,7 @@ async fn the_migration_lists_existing_transactions_by_time() {
         include_str!("../../../../migrations/wallet/0008_payment_list.sql"),
     ] {
         sqlx::raw_sql(script)
-            .execute(&store.pool)
+            .execute(&mut *store.connection().await.expect("open"))
             .await
             .expect("runs");
     }
@@ -299,4 +299,84 @@ async fn the_migration_lists_existing_transactions_by_time() {
         .map(|it| it.txid.to_byte_array()[31])
         .collect();
     assert_eq!(last_bytes, [0, 1, 2]);
+}
+
+#[tokio::test]
+async fn the_status_reports_reservations_and_open_payments() {
+    let (_directory, store) = store().await;
+    let flags = async || {
+        let status = store.status().await.expect("readable");
+        (status.has_reservations, status.has_open_payments)
+    };
+    assert_eq!(flags().await, (false, false));
+    let (id, _) = store
+        .insert_payment(&draft(1, &[], None), None)
+        .await
+        .expect("stored");
+    assert_eq!(flags().await, (false, true));
+    store
+        .end_payment(id, PaymentState::Released, None, None)
+        .await
+        .expect("ended");
+    for (n, is_tracked) in [(2, false), (3, true)] {
+        let signed = NewPayment {
+            raw: Some(vec![0]),
+            is_tracked,
+            ..draft(n, &[0], None)
+        };
+        store.insert_payment(&signed, None).await.expect("stored");
+        assert_eq!(flags().await, (true, true));
+        store
+            .settle(&[(signed.txid, Settlement::Accepted)], None)
+            .await
+            .expect("settled");
+        assert_eq!(flags().await, (false, is_tracked));
+    }
+}
+
+#[tokio::test]
+async fn the_earliest_first_sight_and_the_latest_other_times_are_kept() {
+    let (_directory, store) = store().await;
+    store.save(change_sets().first()).await.expect("saved");
+    let txid = Txid::hash(b"seen");
+    for time in [20, 10, 30, 25] {
+        let mut changes = ChangeSet::default();
+        changes.tx_graph.first_seen.insert(txid, time);
+        changes.tx_graph.last_seen.insert(txid, time);
+        changes.tx_graph.last_evicted.insert(txid, time + 1);
+        store.save(Some(&changes)).await.expect("saved");
+    }
+    let loaded = store.load(&descriptors(1)).await.expect("readable");
+    let graph = loaded.expect("stored").tx_graph;
+    let times = [graph.first_seen, graph.last_seen, graph.last_evicted];
+    assert_eq!(times.map(|column| column[&txid]), [10, 30, 31]);
+}
+
+#[tokio::test]
+async fn a_dropped_write_is_rolled_back_before_the_next_use() {
+    let (_directory, store) = store().await;
+    let written = tokio::sync::Notify::new();
+    let write = store.write(async |connection| {
+        sqlx::query("UPDATE wallet SET revision = 7")
+            .execute(connection)
+            .await?;
+        written.notify_one();
+        std::future::pending().await
+    });
+    tokio::select! {
+        result = write => panic!("the write ended: {result:?}"),
+        () = written.notified() => {}
+    }
+    assert_eq!(store.revision().await.expect("readable"), 0);
+    assert_eq!(store.save(None).await.expect("saved"), 1);
+}
+
+#[tokio::test]
+async fn closing_a_store_closes_its_clones() {
+    let (_directory, store) = store().await;
+    store.clone().close().await;
+    assert_eq!(
+        store.revision().await.map_err(|e| e.code()),
+        Err("wallet-database")
+    );
 }

@@ -67,7 +67,7 @@ impl WebhookStore<'_> {
     /// Lists the webhooks by id.
     pub async fn list(self) -> Result<Vec<Webhook>, StoreError> {
         let rows = sqlx::query("SELECT * FROM webhooks ORDER BY id")
-            .fetch_all(&self.0.pool)
+            .fetch_all(&mut *self.0.connection().await?)
             .await?;
         rows.iter().map(read_webhook).collect()
     }
@@ -97,14 +97,18 @@ impl WebhookStore<'_> {
     /// Deletes a webhook with its messages; `false` if there is none.
     pub async fn delete(self, id: i64) -> Result<bool, StoreError> {
         let delete = sqlx::query("DELETE FROM webhooks WHERE id = ?").bind(id);
-        Ok(delete.execute(&self.0.pool).await?.rows_affected() > 0)
+        Ok(delete
+            .execute(&mut *self.0.connection().await?)
+            .await?
+            .rows_affected()
+            > 0)
     }
 
     /// Loads what a webhook was last sent.
     pub async fn reported(self, id: i64) -> Result<HashMap<Txid, Reported>, StoreError> {
         let query = sqlx::query("SELECT * FROM webhook_payments WHERE webhook_id = ?").bind(id);
         query
-            .fetch_all(&self.0.pool)
+            .fetch_all(&mut *self.0.connection().await?)
             .await?
             .iter()
             .map(read_reported)
@@ -157,7 +161,7 @@ impl WebhookStore<'_> {
         limit: u32,
     ) -> Result<Vec<WebhookMessage>, StoreError> {
         let rows = sqlx::query("SELECT * FROM webhook_messages WHERE webhook_id = ? AND sequence < ? ORDER BY sequence DESC LIMIT ?")
-            .bind(id).bind(before).bind(limit).fetch_all(&self.0.pool).await?;
+            .bind(id).bind(before).bind(limit).fetch_all(&mut *self.0.connection().await?).await?;
         rows.iter().map(read_message).collect()
     }
 

@@ -1,0 +1,30 @@
+//! The one query that precedes each use of the wallet in memory.
+
+use super::{Store, StoreError};
+
+/// The revision, and which of the usually empty sets of rows are worth reading.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Status {
+    pub(crate) revision: i64,
+    pub(crate) has_reservations: bool,
+    /// Whether a payment is a draft, unsent or tracked.
+    pub(crate) has_open_payments: bool,
+}
+
+impl Store {
+    pub(crate) async fn status(&self) -> Result<Status, StoreError> {
+        let query = "SELECT revision, EXISTS (SELECT 1 FROM reservations), \
+             EXISTS (SELECT 1 FROM payments WHERE state = 'draft') \
+             OR EXISTS (SELECT 1 FROM payments WHERE state = 'signed') \
+             OR EXISTS (SELECT 1 FROM payments INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast') \
+             FROM wallet WHERE id = 1";
+        let (revision, has_reservations, has_open_payments) = sqlx::query_as(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
+        Ok(Status {
+            revision,
+            has_reservations,
+            has_open_payments,
+        })
+    }
+}
