@@ -300,13 +300,15 @@ impl ServerContext {
             .pages(crate::pages::routes().with_state(explorer.clone()))
     }
 
-    /// The Esplora API, and the records and validators, because wallets that are given this port read them too.
+    /// The Esplora API, and the chain id, records and validators, because wallets that are given this port read them too.
     fn root(self: Arc<Self>, explorer: Explorer) -> Router {
         App::deferred(move || self.root_app(&explorer))
     }
 
     fn root_app(&self, explorer: &Explorer) -> App {
-        let routes = esplora::routes().merge(native::wallet_routes());
+        let routes = esplora::routes()
+            .nest("/v1", v1::wallet_routes())
+            .merge(native::wallet_routes());
         let streams = esplora::streams().merge(native::records::streams());
         let fallback = Router::new().route("/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())

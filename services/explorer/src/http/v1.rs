@@ -67,6 +67,11 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     revalidated(routes)
 }
 
+/// Those of [`routes()`] that wallets read beside the Esplora API.
+pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
+    revalidated(OpenApiRouter::new().routes(routes!(backend_info::backend_info)))
+}
+
 /// Routes that stay open.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new().routes(routes!(ws::open))

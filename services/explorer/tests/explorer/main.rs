@@ -23,4 +23,5 @@ mod support;
 mod sync;
 mod taproot_coins;
 mod upgrade;
+mod wallet_routes;
 mod webhooks;
