@@ -164,12 +164,16 @@ impl Snapshots {
     /// # Errors
     /// An empty index, or a database that fails.
     pub async fn take(&self) -> Result<Snapshot, SnapshotError> {
-        let mut reader = self.store.begin().await?;
-        for _ in 0..FREE_TRIES {
+        let (tip, mut reader) = self.store.begin_at_tip().await?;
+        let tip = tip.ok_or(SnapshotError::Empty)?;
+        if let Some(pool) = self.view_at(tip) {
+            return Ok(self.snapshot(tip, pool, reader));
+        }
+        for _ in 1..FREE_TRIES {
+            reader.restart().await?;
             if let Some((tip, pool)) = self.look(&mut reader).await? {
                 return Ok(self.snapshot(tip, pool, reader));
             }
-            reader.restart().await?;
         }
         if self.store.is_shared() {
             let adopted = timeout(ADOPTION, self.wait_adopted(reader)).await;

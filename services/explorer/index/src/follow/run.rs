@@ -159,7 +159,11 @@ impl Follower {
         updates: &mut mpsc::Receiver<NodeUpdate>,
         shutdown: &Shutdown,
     ) -> Result<(), identity::IdentityError> {
-        let mut poll = tokio::time::interval(POLL);
+        // Speed: each new event stream causes a full read of chain and mempool. If one is open already, one read suffices.
+        if let Ok(update) = updates.try_recv() {
+            self.handle_update(update);
+        }
+        let mut poll = tokio::time::interval_at(tokio::time::Instant::now() + POLL, POLL);
         poll.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut sample = tokio::time::interval(SAMPLE);
         sample.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -493,6 +497,11 @@ impl Follower {
     /// Shows a transaction that the node accepted through this explorer.
     async fn show(&mut self, submitted: Submitted) -> Result<(), FollowError> {
         let Submitted { transaction, shown } = submitted;
+        // Speed: the node's event often arrives before its response.
+        if self.indexer.pool().get(&transaction.txid()).is_some() {
+            let _ = shown.send(());
+            return Ok(());
+        }
         self.clock.sync_unless_recent(&self.node).await;
         let now = self.clock.now();
         let update = || PoolUpdate {

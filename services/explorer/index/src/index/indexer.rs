@@ -119,11 +119,11 @@ impl Indexer {
     /// # Errors
     /// The database failed.
     pub(crate) async fn adopt(&mut self) -> Result<Adoption, IndexError> {
+        if !self.is_shared() {
+            return Ok(Adoption::Nothing);
+        }
         let (known, mut view) = (self.tip(), PoolView::clone(&self.snapshots.pool()));
         let found = self.write(move |writer| {
-            if !writer.is_shared() {
-                return Ok::<_, StoreError>(None);
-            }
             let tx = writer.begin()?;
             let Some(end) = End::of(&tx.blocks_down_from(u32::MAX, MEDIAN_SPAN)?) else {
                 return Ok(None);
@@ -148,7 +148,7 @@ impl Indexer {
                 view.finalize(None);
                 view.delta.is_incomplete = true;
             }
-            Ok(Some((end, view, adoption)))
+            Ok::<_, StoreError>(Some((end, view, adoption)))
         });
         let Some((end, view, adoption)) = found.await? else {
             return Ok(Adoption::Nothing);

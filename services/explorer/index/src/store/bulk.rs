@@ -13,8 +13,9 @@ use super::StoreError;
 use super::query::{Connection, Output, ReadTx};
 use super::value::{Row, Value};
 
-/// Rows in a statement of SQLite, largest first.
-const SIZES: [usize; 4] = [256, 32, 4, 1];
+/// Rows in a statement of SQLite, largest first. With the small sizes, a block with one payment needs one statement
+/// for each table.
+const SIZES: [usize; 6] = [256, 32, 4, 3, 2, 1];
 /// The most rows whose parameters are in memory at once, and so in one statement of PostgreSQL.
 const CHUNK: usize = 4096;
 
@@ -150,6 +151,13 @@ mod tests {
             let is_whole = |run: &&[usize]| SIZES.iter().any(|size| 3 * size == run.len());
             assert!(runs.iter().all(is_whole));
             assert_eq!(runs.concat(), values);
+        }
+    }
+
+    #[test]
+    fn up_to_four_rows_take_one_statement() {
+        for count in 1..=4 {
+            assert_eq!(cut(&vec![0; 3 * count], 3).len(), 1);
         }
     }
 

@@ -11,7 +11,7 @@ use synod_schema::Schema;
 
 use super::query::ReadTx;
 use super::writer::Database;
-use super::{StoreError, Writer, postgres};
+use super::{StoreError, Tip, Writer, postgres};
 
 static SCHEMA: Schema = Schema::new(
     "explorer's index",
@@ -63,8 +63,8 @@ static SCHEMA: Schema = Schema::new(
 pub(super) const READERS: u32 = 8;
 /// How long a request waits for a connection before it is refused: nearly as long as it may take.
 pub(super) const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(55);
-/// Prepared statements that each connection keeps: ours, in four sizes each.
-pub(super) const STATEMENTS: usize = 256;
+/// Prepared statements that each connection keeps: ours, in six sizes each.
+pub(super) const STATEMENTS: usize = 384;
 /// Rows that SQLite's thread reads ahead: a whole bulk lookup, so that it does not wait for the caller.
 const ROW_BUFFER: usize = 512;
 /// Memory for pages of each connection; the system keeps what all of them read.
@@ -196,6 +196,22 @@ impl Store {
                 Readers::Postgres(server) => ReadTx::Postgres(server.begin().await?),
             };
             Ok(Reader { tx })
+        })
+    }
+
+    /// Begins a read transaction and returns the last block that it sees.
+    ///
+    /// # Errors
+    /// No connection became free in time, or the database failed.
+    pub(crate) fn begin_at_tip(&self) -> BoxFuture<'_, Result<(Option<Tip>, Reader), StoreError>> {
+        Box::pin(async move {
+            if let Readers::Sqlite(pool) = &self.readers {
+                let tx = ReadTx::Sqlite(pool.acquire().await?);
+                let mut reader = Reader { tx };
+                return Ok((reader.begin_at_tip().await?, reader));
+            }
+            let mut reader = self.begin().await?;
+            Ok((reader.tip().await?, reader))
         })
     }
 

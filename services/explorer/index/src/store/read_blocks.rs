@@ -59,6 +59,16 @@ macro_rules! select_blocks {
     };
 }
 
+/// Appends the query for the last block to other statements.
+macro_rules! select_tip {
+    ($before:literal) => {
+        concat!(
+            $before,
+            "SELECT height, hash FROM blocks ORDER BY height DESC LIMIT 1"
+        )
+    };
+}
+
 pub(super) fn record(row: &Row) -> Result<BlockRecord, StoreError> {
     let header: &[u8] = row.try_get("header")?;
     let height = number_column(row, "blocks", "height")?;
@@ -111,9 +121,16 @@ fn stale_record(row: &Row) -> Result<BlockRecord, StoreError> {
 impl Reader {
     /// Returns the last block; `None` while the index is empty.
     pub async fn tip(&mut self) -> Result<Option<Tip>, StoreError> {
-        let row = query("SELECT height, hash FROM blocks ORDER BY height DESC LIMIT 1")
-            .fetch_optional(&mut self.tx)
-            .await?;
+        self.read_tip(select_tip!("")).await
+    }
+
+    /// Begins the transaction of an SQLite connection and returns the last block, in one call.
+    pub(super) async fn begin_at_tip(&mut self) -> Result<Option<Tip>, StoreError> {
+        self.read_tip(select_tip!("BEGIN; ")).await
+    }
+
+    async fn read_tip(&mut self, sql: &'static str) -> Result<Option<Tip>, StoreError> {
+        let row = query(sql).fetch_optional(&mut self.tx).await?;
         row.map(|row| {
             Ok(Tip {
                 height: number_column(&row, "blocks", "height")?,

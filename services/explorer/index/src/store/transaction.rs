@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use sqlx::SqlSafeStr as _;
+use sqlx::{AssertSqlSafe, SqlSafeStr};
 use tokio::runtime::Handle;
 
 use super::bulk::Bulk;
@@ -23,21 +23,24 @@ pub(super) struct Transaction<'c> {
 /// # Errors
 /// Each of them fails when the database does.
 impl<'c> Transaction<'c> {
-    /// Waits for the write lock and begins.
+    /// Waits for the write lock, begins, and returns the rows of a first query. SQLite gets both in one call.
     pub(super) fn begin(
         connection: Connection<'c>,
         runtime: &'c Handle,
-    ) -> Result<Self, StoreError> {
+        query: &'static str,
+    ) -> Result<(Self, Vec<Row>), StoreError> {
         let tx = Self {
             connection: RefCell::new(connection),
             runtime,
             is_open: true,
         };
-        tx.run_script(match tx.is_shared() {
-            true => postgres::BEGIN_WRITE,
-            false => "BEGIN IMMEDIATE",
-        })?;
-        Ok(tx)
+        let output = if tx.is_shared() {
+            tx.run_script(postgres::BEGIN_WRITE)?;
+            tx.output(query, &[])?
+        } else {
+            tx.output(AssertSqlSafe(format!("BEGIN IMMEDIATE; {query}")), &[])?
+        };
+        Ok((tx, output.rows))
     }
 
     /// Returns whether other explorers may write to the same index.
@@ -45,7 +48,7 @@ impl<'c> Transaction<'c> {
         matches!(*self.connection.borrow(), Connection::Postgres(_))
     }
 
-    fn output(&self, sql: &'static str, values: &[Value<'_>]) -> Result<Output, StoreError> {
+    fn output(&self, sql: impl SqlSafeStr, values: &[Value<'_>]) -> Result<Output, StoreError> {
         let mut connection = self.connection.borrow_mut();
         self.runtime
             .block_on(connection.run(sql.into_sql_str(), values))

@@ -88,11 +88,6 @@ impl Writer {
         }
     }
 
-    /// Returns whether other explorers write to the same index.
-    pub(crate) fn is_shared(&self) -> bool {
-        matches!(self.database, Database::Postgres(_))
-    }
-
     /// Tries to take a role, or gives it up; returns whether this explorer has it. A role ends with the connection.
     ///
     /// # Errors
@@ -197,18 +192,18 @@ impl Writer {
                 Connection::Postgres(&mut session.connection)
             }
         };
-        let tx = Transaction::begin(connection, &self.runtime)?;
         let sql = "SELECT id, last_height, tx_count FROM parts ORDER BY id DESC";
-        let parts = tx.rows(sql, &[], |row| {
+        let (tx, rows) = Transaction::begin(connection, &self.runtime, sql)?;
+        let parts = rows.iter().map(|row| {
             Ok(Part {
                 id: row.get(0)?,
                 last_height: number_column(row, "parts", "last_height")?,
                 tx_count: number_column(row, "parts", "tx_count")?,
             })
-        })?;
+        });
         Ok(WriteTx {
             tx,
-            parts,
+            parts: parts.collect::<Result<_, StoreError>>()?,
             part_transactions: self.part_transactions,
             recent: &mut self.recent,
             changes: RecentChanges::default(),

@@ -43,6 +43,17 @@ pub(crate) async fn block_status(
 ) -> HandlerResult {
     let hash = parse::block_hash(&hash)?;
     let mut snapshot = explorer.snapshot().await?;
+    // Speed: whoever waits for a new block to be indexed asks for the tip.
+    if hash == snapshot.tip.hash {
+        let body = BlockStatusBody {
+            in_best_chain: true,
+            height: Some(snapshot.tip.height),
+            next_best: None,
+            known: true,
+            stale: false,
+        };
+        return Reply::json(&body, CachePolicy::Revalidate);
+    }
     let record = snapshot.block(hash).await?;
     let active = record.as_ref().filter(|record| record.stale.is_none());
     let next_best = match active {
