@@ -1,4 +1,4 @@
-//! Synchronous header lookups on the calling thread, for final blocks that have left memory.
+//! Synchronous header lookups on the calling thread, for the block tree and for final blocks that have left memory.
 //!
 //! The connection is not pooled, so clients that occupy the pool cannot delay or fail validation.
 
@@ -14,13 +14,15 @@ use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::StoreError;
 use crate::options::Options;
 use crate::row::Columns;
-use crate::{chain, header_row};
+use crate::state::ChainState;
+use crate::{chain, header_row, headers};
 
 /// The number of columns of the `headers` table.
-const HEADER_COLUMNS: usize = 12;
+pub(crate) const HEADER_COLUMNS: usize = 12;
 
 const BY_HASH: &str = "SELECT * FROM headers WHERE hash = ?";
-const BY_HEIGHTS: &str = "SELECT h.*, a.checksum FROM active_chain a \
+const FROM_ID: &str = "SELECT * FROM headers WHERE id >= ? ORDER BY id";
+pub(crate) const BY_HEIGHTS: &str = "SELECT h.*, a.checksum FROM active_chain a \
     JOIN headers h ON h.id = a.header_id WHERE a.height >= ? AND a.height < ? ORDER BY a.height";
 
 /// A blocking, single-threaded connection for header lookups.
@@ -42,10 +44,17 @@ impl HeaderReader {
 
     /// Reads a header of any branch.
     pub(crate) fn find(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StoreError> {
+        Ok(self.find_with_id(hash)?.map(|(_, record)| record))
+    }
+
+    fn find_with_id(&self, hash: BlockHash) -> Result<Option<(i64, HeaderRecord)>, StoreError> {
         let mut statement = self.connection.prepare_cached(BY_HASH)?;
         let mut rows = statement.query([hash.as_bytes().as_slice()])?;
         let record = rows.next()?.map(decode).transpose()?;
-        if record.as_ref().is_some_and(|record| record.hash != hash) {
+        if record
+            .as_ref()
+            .is_some_and(|(_, record)| record.hash != hash)
+        {
             return Err(StoreError::corrupt(
                 header_row::TABLE,
                 hash,
@@ -53,6 +62,30 @@ impl HeaderReader {
             ));
         }
         Ok(record)
+    }
+
+    /// Reads a header and all that were inserted after it, which include its descendants.
+    pub(crate) fn since(&self, hash: BlockHash) -> Result<Vec<HeaderRecord>, StoreError> {
+        let snapshot = self.connection.unchecked_transaction()?;
+        let count = ChainState::load_blocking(&snapshot)?.headers;
+        let found = self.find_with_id(hash)?;
+        let (mut next, _) = found.ok_or_else(|| headers::unknown(hash))?;
+        let mut statement = snapshot.prepare_cached(FROM_ID)?;
+        let mut rows = statement.query([next])?;
+        let damaged = |id, what| StoreError::corrupt(header_row::TABLE, id, what);
+        let mut records = Vec::new();
+        while let Some(row) = rows.next()? {
+            let (id, record) = decode(row)?;
+            if id != next {
+                return Err(damaged(next, "the row is missing"));
+            }
+            records.push(record);
+            next += 1;
+        }
+        if next - 1 != count.cast_signed() {
+            return Err(damaged(next, "the last rows are missing"));
+        }
+        Ok(records)
     }
 
     /// Reads the active headers at these heights, all of which must exist.
@@ -63,7 +96,7 @@ impl HeaderReader {
         for height in heights {
             let damaged = |what| StoreError::corrupt(chain::TABLE, height, what);
             let row = rows.next()?.ok_or_else(|| damaged("the row is missing"))?;
-            let record = decode(row)?;
+            let (_, record) = decode(row)?;
             let checksum = chain::checksum(height.into(), &record.hash);
             if row.get::<_, i64>(HEADER_COLUMNS).ok() != Some(checksum) {
                 return Err(damaged("checksum differs"));
@@ -74,9 +107,10 @@ impl HeaderReader {
     }
 }
 
-fn decode(row: &Row<'_>) -> Result<HeaderRecord, StoreError> {
+fn decode(row: &Row<'_>) -> Result<(i64, HeaderRecord), StoreError> {
     let values = (0..HEADER_COLUMNS).map(|column| row.get_ref(column));
     let values = values.collect::<Result<Vec<_>, _>>()?;
     let columns = Columns::from_values(&values, header_row::TABLE);
-    Ok(header_row::decode_columns(columns)?.1)
+    let (id, record, _) = header_row::decode_columns(columns)?;
+    Ok((id, record))
 }

@@ -208,24 +208,22 @@ pub(crate) async fn find_by_id(
         .map(|(_, record, _)| record))
 }
 
-/// Visits the headers in insertion order, ids `first` to `count`.
+/// Visits the headers in insertion order, ids 1 to `count`.
 ///
 /// # Errors
 /// A header is missing or damaged, or `visit` fails.
 pub(crate) async fn scan(
     connection: &mut SqliteConnection,
-    first: i64,
     count: u64,
     mut visit: impl FnMut(i64, HeaderRecord) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
     let mut rows = sqlx::query(concat!(
         "SELECT id, ",
         columns!(),
-        " FROM headers WHERE id >= ? ORDER BY id"
+        " FROM headers WHERE id >= 1 ORDER BY id"
     ))
-    .bind(first)
     .fetch(connection);
-    let mut next = first;
+    let mut next = 1;
     while let Some(row) = rows.try_next().await? {
         let (id, record, _) = decode(&row)?;
         if id != next {

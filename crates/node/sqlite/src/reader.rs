@@ -116,28 +116,28 @@ impl Reader {
         })
     }
 
+    /// Reads the state row, with one statement where [`Reader::status`] also counts the coins.
+    pub(crate) async fn state(&self) -> Result<ChainState, StoreError> {
+        ChainState::load(&mut *self.pool.acquire().await?).await
+    }
+
+    /// Returns the height below which blocks and undo data may have been removed.
+    ///
+    /// # Errors
+    /// The database failed or is damaged.
+    pub async fn pruned_below(&self) -> Result<Height, StoreError> {
+        Ok(self.state().await?.pruned_below)
+    }
+
     /// Reads all headers, in the order in which they were inserted: parents first.
     ///
     /// # Errors
     /// The database failed, a header is damaged or missing.
     pub async fn headers(&self) -> Result<Vec<HeaderRecord>, StoreError> {
-        self.headers_from_id(1).await
-    }
-
-    /// Reads a header and all that were inserted after it, which include its descendants.
-    pub(crate) async fn headers_since(
-        &self,
-        hash: BlockHash,
-    ) -> Result<Vec<HeaderRecord>, StoreError> {
-        let (id, _) = headers::find(&mut *self.pool.acquire().await?, hash).await?;
-        self.headers_from_id(id).await
-    }
-
-    async fn headers_from_id(&self, first: i64) -> Result<Vec<HeaderRecord>, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let count = ChainState::load(&mut snapshot).await?.headers;
         let mut records = Vec::new();
-        headers::scan(&mut snapshot, first, count, |_, record| {
+        headers::scan(&mut snapshot, count, |_, record| {
             records.push(record);
             Ok(())
         })
@@ -191,11 +191,8 @@ impl Reader {
     ) -> Result<ActiveHeaders, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let tip = ChainState::load(&mut snapshot).await?.tip;
-        let hashes = chain::load(&mut snapshot, tip, first, limit).await?;
-        Ok(ActiveHeaders {
-            tip,
-            records: headers::find_all(&mut snapshot, &hashes, |record, _| record).await?,
-        })
+        let records = chain::load_headers(&mut snapshot, tip, first, limit).await?;
+        Ok(ActiveHeaders { tip, records })
     }
 
     /// Reads the hashes of the active chain from a height on, at most `limit`.

@@ -119,3 +119,9 @@ pub(crate) fn wrong_column(table: &'static str, index: usize) -> StoreError {
         "unexpected type or value out of range",
     )
 }
+
+/// Borrows all values of a row that a blocking connection has read.
+pub(crate) fn values<'r>(row: &'r rusqlite::Row<'_>) -> rusqlite::Result<Vec<ValueRef<'r>>> {
+    let columns = 0..row.as_ref().column_count();
+    columns.map(|column| row.get_ref(column)).collect()
+}

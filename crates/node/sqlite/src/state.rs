@@ -6,9 +6,11 @@ use synod_primitives::{BlockHash, Height, sha256};
 use crate::checksum::row_sum;
 use crate::error::StoreError;
 use crate::mark::Mark;
-use crate::row::Columns;
+use crate::row::{Columns, values};
 
 const TABLE: &str = "chain_state";
+const SELECT: &str = "SELECT commits, history, headers, tip_height, tip_hash, coins_tip, \
+    transactions_tip, pruned_below, meta_digest, checksum FROM chain_state WHERE id = 0";
 
 /// The row of `chain_state`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -29,6 +31,10 @@ pub(crate) struct ChainState {
     pub(crate) pruned_below: Height,
     /// Covers the names and checksums of the meta records.
     pub(crate) meta_digest: i64,
+}
+
+fn missing() -> StoreError {
+    StoreError::corrupt(TABLE, 0, "the row is missing")
 }
 
 impl ChainState {
@@ -88,14 +94,19 @@ impl ChainState {
 
     /// Reads the row.
     pub(crate) async fn load(connection: &mut SqliteConnection) -> Result<Self, StoreError> {
-        let row = sqlx::query(
-            "SELECT commits, history, headers, tip_height, tip_hash, coins_tip, \
-             transactions_tip, pruned_below, meta_digest, checksum FROM chain_state WHERE id = 0",
-        )
-        .fetch_optional(connection)
-        .await?
-        .ok_or_else(|| StoreError::corrupt(TABLE, 0, "the row is missing"))?;
-        let row = Columns::new(&row, TABLE);
+        let row = sqlx::query(SELECT).fetch_optional(connection).await?;
+        Self::decode(Columns::new(&row.ok_or_else(missing)?, TABLE))
+    }
+
+    /// Like [`Self::load`], on a blocking connection.
+    pub(crate) fn load_blocking(connection: &rusqlite::Connection) -> Result<Self, StoreError> {
+        let mut statement = connection.prepare_cached(SELECT)?;
+        let mut rows = statement.query([])?;
+        let values = values(rows.next()?.ok_or_else(missing)?)?;
+        Self::decode(Columns::from_values(&values, TABLE))
+    }
+
+    fn decode(row: Columns<'_>) -> Result<Self, StoreError> {
         let height = row.unsigned_or_null::<u32>(3)?.map(Height);
         let hash = row.array_or_null(4)?.map(BlockHash::from_bytes);
         let state = Self {

@@ -20,13 +20,16 @@ use self::write_behind::WriteBehind;
 use crate::coin_reader::CoinReader;
 use crate::error::StoreError;
 use crate::header_reader::HeaderReader;
+use crate::keyed::COINS;
+use crate::meta;
 use crate::reader::Reader;
+use crate::state::ChainState;
 use crate::writer::{ENGINE_RECORD, ENGINE_STATE_RECORD, Writer};
 
 /// The node core's storage. Reads and synced commits block the calling thread; deferred commits are
 /// written in the background, one at a time.
 pub struct SqliteStorage {
-    /// Opened on the first lookup. Dropped before the writer, so that it is not the last connection.
+    /// Opened on first use. Dropped before the writer, so that it is not the last connection.
     header_reader: OnceCell<HeaderReader>,
     writing: WriteBehind,
     reader: Reader,
@@ -56,13 +59,16 @@ impl SqliteStorage {
     }
 
     async fn load_state(&self) -> Result<StoredChain, StoreError> {
-        let status = self.reader.status().await?;
+        let mut snapshot = self.reader.snapshot().await?;
+        let state = ChainState::load(&mut snapshot).await?;
+        // Damaged tallies are reported at the start, not by the first block that needs them.
+        COINS.tallies(&mut snapshot).await?;
         Ok(StoredChain {
-            tip: status.tip,
-            coins_tip: status.coins_tip,
-            engine_records: self.reader.record(ENGINE_RECORD).await?,
-            engine_state: self.reader.record(ENGINE_STATE_RECORD).await?,
-            pruned_below: status.pruned_below,
+            tip: state.tip,
+            coins_tip: state.coins_tip,
+            engine_records: meta::load(&mut snapshot, &state, ENGINE_RECORD).await?,
+            engine_state: meta::load(&mut snapshot, &state, ENGINE_STATE_RECORD).await?,
+            pruned_below: state.pruned_below,
         })
     }
 
@@ -176,7 +182,7 @@ impl Storage for SqliteStorage {
 
     fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
         self.retry()?;
-        Ok(self.runtime.block_on(self.reader.headers_since(root))?)
+        Ok(self.header_reader()?.since(root)?)
     }
 
     fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {

@@ -5,11 +5,14 @@
 //! table's keys are counted and summed in [`BUCKETS`] buckets by their first 12 bits. Before acting
 //! on an absence, the caller reads the key's bucket and compares.
 
+use std::sync::LazyLock;
+
 use sqlx::SqliteConnection;
 
 use crate::checksum::{row_sum, sum};
 use crate::error::StoreError;
 use crate::row::Columns;
+use crate::statement::value_rows;
 
 const TABLE: &str = "key_tallies";
 
@@ -20,6 +23,14 @@ const PARTS: usize = BUCKETS / BUCKETS_PER_PART;
 /// [`PARTS`] as ids count them.
 const PART_IDS: i64 = 16;
 const BUCKET_SIZE: usize = 12;
+
+/// The statements that write 1 to [`PARTS`] parts.
+static REPLACE: LazyLock<[String; PARTS]> = LazyLock::new(|| {
+    std::array::from_fn(|index| {
+        let rows = value_rows(index + 1, 3);
+        format!("INSERT OR REPLACE INTO key_tallies (id, tallies, checksum) VALUES {rows}")
+    })
+});
 
 /// The count and sum of the keys in one bucket.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -174,21 +185,15 @@ impl Tallies {
             .fetch_one(&mut *connection)
             .await?;
         let is_first = Columns::new(&written, TABLE).int(0)? == 0;
-        for (part, id) in (0..PARTS).zip(self.first_id..) {
-            if !is_first && !self.changed[part] {
-                continue;
-            }
+        let mut parts: Vec<(usize, i64)> = (0..PARTS).zip(self.first_id..).collect();
+        parts.retain(|(part, _)| is_first || self.changed[*part]);
+        let mut query = sqlx::query(REPLACE[parts.len() - 1].as_str());
+        for (part, id) in parts {
             let bytes = self.encode_part(part);
             let checksum = row_sum(&[&id.to_le_bytes(), &bytes]);
-            sqlx::query(
-                "INSERT OR REPLACE INTO key_tallies (id, tallies, checksum) VALUES (?, ?, ?)",
-            )
-            .bind(id)
-            .bind(bytes)
-            .bind(checksum)
-            .execute(&mut *connection)
-            .await?;
+            query = query.bind(id).bind(bytes).bind(checksum);
         }
+        query.execute(connection).await?;
         self.changed = [false; PARTS];
         Ok(())
     }

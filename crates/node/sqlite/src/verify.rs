@@ -96,7 +96,7 @@ async fn check_headers(
 ) -> HashMap<BlockHash, KnownHeader> {
     let mut known: HashMap<BlockHash, KnownHeader> = HashMap::new();
     let mut faults = Vec::new();
-    let result = headers::scan(connection, 1, state.headers, |id, record| {
+    let result = headers::scan(connection, state.headers, |id, record| {
         if let Err(fault) = check_header(id, &record, &known) {
             faults.push(fault);
         }

@@ -13,7 +13,7 @@ const SIZE_LIMIT: u64 = 1 << 20;
 
 struct Fixture {
     storage: SqliteStorage,
-    _directory: TempDir,
+    directory: TempDir,
     _runtime: Runtime,
 }
 
@@ -35,7 +35,7 @@ impl Fixture {
         let storage = SqliteStorage::new(writer, reader, runtime.handle().clone());
         Self {
             storage: storage.expect("a thread"),
-            _directory: directory,
+            directory,
             _runtime: runtime,
         }
     }
@@ -155,4 +155,31 @@ fn deferred_commits_without_room_are_kept_in_order_and_reported_by_the_next() {
     assert_eq!(found, Ok(expected.to_vec()));
     let retried = fixture.storage.retry();
     assert!(matches!(retried, Err(StorageError::Full(_))), "{retried:?}");
+}
+
+#[test]
+fn a_subtree_has_all_later_headers_or_is_reported_as_damaged() {
+    for lost_id in [3, 4] {
+        let mut fixture = Fixture::new();
+        let mut records = Vec::new();
+        for number in 1..=4 {
+            let (_, mut batch) = batch(number, 0);
+            batch.blocks.clear();
+            records.extend(batch.headers.clone());
+            fixture.storage.commit(batch).expect("written");
+        }
+        let root = records[1].hash;
+        assert_eq!(
+            fixture.storage.load_subtree(root).expect("read"),
+            records[1..]
+        );
+
+        let path = fixture.directory.path().join(crate::DATABASE_FILE);
+        let other = rusqlite::Connection::open(path).expect("opens");
+        other
+            .execute("DELETE FROM headers WHERE id = ?", [lost_id])
+            .expect("deleted");
+        let read = fixture.storage.load_subtree(root);
+        assert!(matches!(read, Err(StorageError::Corrupt(_))), "{read:?}");
+    }
 }

@@ -101,14 +101,15 @@ impl TransactionIndex {
         &self,
         limit: StepLimit,
     ) -> Result<Option<(TransactionsFlush, bool)>, StoreError> {
-        let status = self.reader.status().await?;
-        let Some((tip_height, tip)) = status.tip else {
+        let state = self.reader.state().await?;
+        let indexed = self.reader.recent.tip().or(state.transactions_tip);
+        let Some((tip_height, tip)) = state.tip else {
             return Ok(None);
         };
-        if status.transactions_tip == Some(tip) {
+        if indexed == Some(tip) {
             return Ok(None);
         }
-        let (next, deletes) = match status.transactions_tip {
+        let (next, deletes) = match indexed {
             None => (Height::GENESIS, Vec::new()),
             Some(at) => self.unindex_stale(at).await?,
         };
