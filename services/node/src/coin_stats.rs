@@ -207,7 +207,7 @@ impl CoinStatsIndex {
         accumulator: &mut Option<Accumulator>,
     ) -> Result<(Height, BlockHash), StoreError> {
         // The blocks between may be pruned; the coins table is never below those.
-        let pruned_below = self.reader.status().await?.pruned_below;
+        let pruned_below = self.reader.pruned_below().await?;
         let known = accumulator.clone();
         let mut at = match known.filter(|at| at.height.next() >= pruned_below) {
             Some(at) => at,

@@ -79,7 +79,8 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     drop(node.take_events());
     let (event_log, past) =
         EventLog::open(&config.data, MAX_EVENTS).context("opening the event log")?;
-    let announced_mempool = events::report_missed_blocks(&event_log, &past, &reader).await?;
+    let announced_mempool =
+        events::report_missed_blocks(&event_log, &past, &reader, node.view().hash).await?;
     let token = Token::load_or_create(&config.data.join(TOKEN_FILE))?;
     let evidence = reader.record(stake::EVIDENCE_RECORD).await?;
     let member = stake::member_duties(config, &spec)?;

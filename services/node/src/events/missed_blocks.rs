@@ -26,9 +26,13 @@ pub(crate) async fn report_missed_blocks(
     log: &EventLog,
     past: &[PastEvent],
     reader: &Reader,
+    tip: BlockHash,
 ) -> Result<BTreeSet<HashHex>, StoreError> {
     let known = ClientView::of(past);
-    let Some(last) = known.last_block else {
+    let Some(last) = known
+        .last_block
+        .filter(|it| *it != LastBlock::Connected(tip))
+    else {
         return Ok(known.mempool);
     };
     match find_missed(reader, last).await? {
@@ -58,10 +62,13 @@ struct ClientView {
 impl ClientView {
     fn of(past: &[PastEvent]) -> Self {
         let mut known = Self::default();
-        let bodies = past
-            .iter()
-            .filter_map(|it| serde_json::from_str::<EventBody>(&it.json).ok());
-        for body in bodies {
+        let parse = |it: &PastEvent| serde_json::from_str::<EventBody>(&it.json).ok();
+        let is_block =
+            |it: &&PastEvent| matches!(&*it.name, "block_connected" | "block_disconnected");
+        // Only the last block matters, so the others are not parsed.
+        let last_block = past.iter().rev().filter(is_block).find_map(parse);
+        let others = past.iter().filter(|it| !is_block(it)).filter_map(parse);
+        for body in others.chain(last_block) {
             match body.kind {
                 EventKind::BlockConnected { hash, .. } => {
                     let hash = BlockHash::from_bytes(hash.to_internal());

@@ -28,6 +28,7 @@ use crate::state::AppState;
 pub(crate) struct DevState {
     /// The height of the tip when a block was last invalidated; 0 if none was.
     abandoned_height: AtomicU32,
+    fee_level: fees::CachedFeeLevel,
 }
 
 impl DevState {

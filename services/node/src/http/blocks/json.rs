@@ -22,6 +22,8 @@ use crate::state::AppState;
 ///
 /// Security: converting one block can take a hundred megabytes.
 const MAX_CONCURRENT_BLOCKS: usize = 4;
+/// The largest block whose summary is not worth a switch to another thread, in bytes.
+const MAX_INLINE_BYTES: usize = 4 << 10;
 
 /// How the transactions of a block are shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
@@ -120,6 +122,7 @@ impl Renderers {
             .map_err(ApiError::internal)?;
         let raw = load::raw(state, located.record.hash).await?;
         let undo = load::undo(state, &located).await?;
+        let is_cheap = !query.is_full() && raw.len() <= MAX_INLINE_BYTES;
         let state = state.clone();
         let write = move || {
             // The thread goes on if the client disconnects, so it holds the slot.
@@ -138,6 +141,9 @@ impl Renderers {
                 query.is_full(),
             )?)
         };
+        if is_cheap {
+            return write();
+        }
         tokio::task::spawn_blocking(write)
             .await
             .map_err(ApiError::internal)?

@@ -26,6 +26,8 @@ const NEAR_TARGETS: std::ops::RangeInclusive<u32> = 1..=25;
 const MAX_AGE: Duration = Duration::from_secs(1);
 /// The largest mempool whose estimates are always current under `synod up`, so that a test sees its own changes.
 const MAX_CURRENT_ENTRIES: usize = 1000;
+/// The largest mempool whose estimates are not worth a switch to another thread.
+const MAX_INLINE_ENTRIES: usize = 16;
 
 /// Computes estimates, and keeps them until the mempool changes.
 #[derive(Clone, Default)]
@@ -54,9 +56,13 @@ impl Estimator {
         if let Some(estimated) = last.as_ref().filter(is_valid) {
             return Ok(estimated.estimates.clone());
         }
-        let state = state.clone();
-        let computed = tokio::task::spawn_blocking(move || estimate(&state));
-        let (generation, estimates) = computed.await.map_err(ApiError::internal)?;
+        let (generation, estimates) = if entries <= MAX_INLINE_ENTRIES {
+            estimate(state)
+        } else {
+            let state = state.clone();
+            let computed = tokio::task::spawn_blocking(move || estimate(&state));
+            computed.await.map_err(ApiError::internal)?
+        };
         *last = Some(Estimated {
             generation,
             at: Instant::now(),
