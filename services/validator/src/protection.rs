@@ -304,11 +304,12 @@ async fn advance(db: &mut SqliteConnection, change: &[&[u8]]) -> Result<Head, Pr
 }
 
 impl State {
-    /// Writes the high-water file if an earlier attempt failed.
+    /// Repairs what a failed change has left: the connection, and the high-water file.
     ///
     /// Correctness: without this the database could get more than one change ahead, which is
     /// what an older copy of the high-water file looks like.
     async fn catch_up(&mut self) -> Result<(), ProtectionError> {
+        synod_schema::recover(&mut self.db).await?;
         if self.is_second_written {
             return Ok(());
         }

@@ -248,7 +248,10 @@ impl Store {
         let guard = tokio::time::timeout(BUSY_TIMEOUT, self.connection.lock())
             .await
             .map_err(|_| sqlx::Error::PoolTimedOut)?;
-        MutexGuard::try_map(guard, Option::as_mut).map_err(|_| sqlx::Error::PoolClosed)
+        let mut connection =
+            MutexGuard::try_map(guard, Option::as_mut).map_err(|_| sqlx::Error::PoolClosed)?;
+        synod_schema::recover(&mut connection).await?;
+        Ok(connection)
     }
 
     /// Writes whose database this is, or checks it.

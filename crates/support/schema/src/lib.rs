@@ -5,8 +5,9 @@
 //! refused before anything is changed.
 
 use sqlx::migrate::{Migration, MigrationType, Migrator};
-use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
+use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous, SqliteTransactionManager};
 use sqlx::{Connection as _, SqlSafeStr as _, SqliteConnection};
+use sqlx_core::transaction::TransactionManager as _;
 
 /// Makes every commit of a connection survive a power cut.
 ///
@@ -18,6 +19,29 @@ pub fn durable(options: SqliteConnectOptions) -> SqliteConnectOptions {
         .synchronous(SqliteSynchronous::Full)
         .pragma("fullfsync", "ON")
         .pragma("checkpoint_fullfsync", "ON")
+}
+
+/// Makes a connection usable after SQLite has rolled a transaction back by itself, as on a full disk.
+/// Call it before each use, outside a transaction; it costs nothing if the last one was committed.
+///
+/// sqlx counts such a transaction as open, because its own `ROLLBACK` fails, and refuses to begin another.
+///
+/// # Errors
+/// SQLite fails.
+pub async fn recover(connection: &mut SqliteConnection) -> Result<(), sqlx::Error> {
+    if !connection.is_in_transaction() {
+        return Ok(());
+    }
+    // The rollback of a dropped transaction may still be queued.
+    connection.ping().await?;
+    if connection.is_in_transaction() {
+        // The savepoint gives sqlx something to roll back. Unlike `BEGIN`, it can be repeated after a cancellation.
+        sqlx::query("SAVEPOINT recover")
+            .execute(&mut *connection)
+            .await?;
+        SqliteTransactionManager::start_rollback(connection);
+    }
+    Ok(())
 }
 
 /// One step: its number, its name, and its statements.
@@ -199,6 +223,20 @@ mod tests {
         schema.update(&mut db).await.expect("updated");
         assert_eq!(commits.load(Ordering::Relaxed), 1);
         assert_eq!(applied(&mut db).await.expect("read"), 2);
+    }
+
+    #[tokio::test]
+    async fn a_connection_writes_again_after_the_disk_was_full() {
+        let mut db = database().await;
+        let setup = "CREATE TABLE a (x); PRAGMA max_page_count = 10";
+        sqlx::query(setup).execute(&mut db).await.expect("created");
+        for (bytes, fits) in [(1_000_000, false), (1_000_000, false), (1, true)] {
+            recover(&mut db).await.expect("recovered");
+            let mut transaction = db.begin_with("BEGIN IMMEDIATE").await.expect("begun");
+            let insert = sqlx::query("INSERT INTO a VALUES (?)").bind(vec![0_u8; bytes]);
+            assert_eq!(insert.execute(&mut *transaction).await.is_ok(), fits);
+            assert_eq!(transaction.commit().await.is_ok(), fits);
+        }
     }
 
     #[tokio::test]
