@@ -70,3 +70,35 @@ async fn the_feed_has_every_transaction_once_and_ends_with_its_run() {
     explorer.stop().await.expect("a clean stop");
     node.stop().await;
 }
+
+/// A shared index keeps its blocks while its node has a chain with less work.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_of_an_indexed_block_is_never_short_lived() {
+    let node = RealNode::start().await;
+    let data = tempfile::tempdir().expect("a folder");
+    let first = node.mine(101, &payout(1)).await[0].parse().expect("a hash");
+    let block =
+        Block::decode(&node.client.block_raw(first).await.expect("bytes")).expect("a block");
+    let coin = block.transactions()[0].outpoint(0);
+    let [mined, replacement] = [1_000, 9_000].map(|fee| move_on(coin, 5_000_000_000 - fee));
+    node.client
+        .submit_transaction(mined.raw().clone())
+        .await
+        .expect("accepted");
+    let tip = node.mine(1, &payout(2)).await[0].parse().expect("a hash");
+    let explorer = start_with(ExplorerConfig::new(&node.url, data.path())).await;
+    explorer.wait_ready().await;
+    let path = changes_path(&explorer).await;
+
+    node.client.dev_invalidate(tip).await.expect("invalidated");
+    node.client
+        .submit_transaction(replacement.raw().clone())
+        .await
+        .expect("accepted");
+    let page = explorer.json(&path).await;
+    let is_indexed = explorer.json("/api/blocks").await[0]["height"] == 102;
+    let is_short_lived = all(&page, "short_lived").contains(&json!(hex::encode(mined.raw())));
+    assert!(!(is_short_lived && is_indexed), "{page}");
+    explorer.stop().await.expect("a clean stop");
+    node.stop().await;
+}

@@ -222,10 +222,16 @@ pub(super) fn record_short_lived(
         return Ok(());
     }
     let inputs = update.short_lived.iter().flat_map(Transaction::inputs);
-    let coins = tx.coins(&inputs.map(|input| input.prevout).collect::<Vec<_>>())?;
+    let mut wanted = Vec::from_iter(inputs.map(|input| input.prevout));
+    wanted.extend(update.short_lived.iter().map(|it| it.outpoint(0)));
+    let coins = tx.coins(&wanted)?;
     let new = update.short_lived.iter().chain(&update.added);
     let parents: HashMap<Txid, &Transaction> = new.map(|parent| (parent.txid(), parent)).collect();
     for transaction in &update.short_lived {
+        // Correctness: the node has disconnected its block, but the index has not, so it is still confirmed here.
+        if coins.contains_key(&transaction.outpoint(0)) {
+            continue;
+        }
         let prevouts = transaction.inputs().iter().map(|input| {
             let outpoint = &input.prevout;
             match (coins.get(outpoint), parents.get(&outpoint.txid)) {
