@@ -43,7 +43,7 @@ pub(crate) async fn block_status(
 ) -> HandlerResult {
     let hash = parse::block_hash(&hash)?;
     let mut snapshot = explorer.snapshot().await?;
-    // Speed: whoever waits for a new block to be indexed asks for the tip.
+    // Speed: clients that wait for a new block usually request the tip.
     if hash == snapshot.tip.hash {
         let body = BlockStatusBody {
             in_best_chain: true,
