@@ -6,6 +6,7 @@ mod write_behind;
 use std::cell::OnceCell;
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -13,7 +14,7 @@ use synod_primitives::{BlockHash, Height, OutPoint};
 use synod_storage::{
     Batch, Coin, CoinsFlush, Durability, HeaderRecord, Storage, StorageError, StoredChain,
 };
-use tokio::runtime::Handle;
+use tokio::runtime::{Builder, Handle, Runtime};
 
 use self::transaction_index::TransactionIndex;
 use self::write_behind::WriteBehind;
@@ -42,11 +43,12 @@ pub struct SqliteStorage {
 }
 
 impl SqliteStorage {
-    /// Wraps a store's writer and reader; `runtime` drives them.
+    /// Wraps a store's writer and reader.
     ///
     /// # Errors
-    /// The writer thread cannot be started.
-    pub fn new(writer: Writer, reader: Reader, runtime: Handle) -> std::io::Result<Self> {
+    /// A thread cannot be started.
+    pub fn new(writer: Writer, reader: Reader) -> std::io::Result<Self> {
+        let runtime = shared_runtime()?;
         let index = TransactionIndex::new(reader.clone());
         Ok(Self {
             header_reader: OnceCell::new(),
@@ -157,6 +159,26 @@ impl SqliteStorage {
         }
         Ok(())
     }
+}
+
+/// Returns the runtime for the timers and tasks of the connection pools. It lasts as long as the process.
+///
+/// Correctness: threads that use the storage can outlive the program's runtime, as after a failed
+/// start, and a timer of a runtime that has shut down panics.
+fn shared_runtime() -> std::io::Result<Handle> {
+    static RUNTIME: Mutex<Option<Runtime>> = Mutex::new(None);
+    let mut slot = RUNTIME.lock().unwrap_or_else(PoisonError::into_inner);
+    let runtime = match &mut *slot {
+        Some(runtime) => runtime,
+        none => none.insert(
+            Builder::new_multi_thread()
+                .worker_threads(1)
+                .thread_name("store-runtime")
+                .enable_time()
+                .build()?,
+        ),
+    };
+    Ok(runtime.handle().clone())
 }
 
 /// The effect of a flush on a coin: created, deleted, or none.

@@ -160,8 +160,7 @@ pub async fn open_node(
         maintenance,
     } = Store::open(&config.data, &identity_of(spec), &options).await?;
     let missing_spec = network::missing_text(&reader, spec).await?;
-    let runtime = tokio::runtime::Handle::current();
-    let storage = Box::new(SqliteStorage::new(writer, reader.clone(), runtime)?);
+    let storage = Box::new(SqliteStorage::new(writer, reader.clone())?);
     let settings = core_settings(config, spec)?;
     let spec = spec.clone();
     let trusts_tip = config.trusts_tip();

@@ -14,7 +14,7 @@ const SIZE_LIMIT: u64 = 1 << 20;
 struct Fixture {
     storage: SqliteStorage,
     directory: TempDir,
-    _runtime: Runtime,
+    runtime: Runtime,
 }
 
 impl Fixture {
@@ -32,11 +32,11 @@ impl Fixture {
         };
         let store = runtime.block_on(Store::open(directory.path(), &identity, &options));
         let Store { writer, reader, .. } = store.expect("opens");
-        let storage = SqliteStorage::new(writer, reader, runtime.handle().clone());
+        let storage = SqliteStorage::new(writer, reader);
         Self {
             storage: storage.expect("a thread"),
             directory,
-            _runtime: runtime,
+            runtime,
         }
     }
 }
@@ -182,4 +182,15 @@ fn a_subtree_has_all_later_headers_or_is_reported_as_damaged() {
         let read = fixture.storage.load_subtree(root);
         assert!(matches!(read, Err(StorageError::Corrupt(_))), "{read:?}");
     }
+}
+
+/// After a failed start, a program shuts its runtime down while the chain thread is still working.
+#[test]
+fn storage_works_after_the_runtime_that_opened_it_has_shut_down() {
+    let mut fixture = Fixture::new();
+    drop(fixture.runtime);
+    let (hash, batch) = batch(1, 1000);
+    let raw = batch.blocks[0].1.clone();
+    assert_eq!(fixture.storage.commit(batch), Ok(()));
+    assert_eq!(fixture.storage.load_block(hash), Ok(Some(raw)));
 }

@@ -25,7 +25,7 @@ impl Node {
             maintenance,
             ..
         } = runtime.block_on(open(directory));
-        let storage = SqliteStorage::new(writer, reader.clone(), runtime.handle().clone());
+        let storage = SqliteStorage::new(writer, reader.clone());
         let mut storage = storage.expect("a thread");
         storage.load().expect("loads");
         Self {
