@@ -50,6 +50,9 @@ pub(super) fn own_contracts(
     findings: &mut Vec<Finding>,
 ) -> Vec<Option<OwnContract>> {
     let mut contracts = vec![None; coins.len()];
+    if (0..coins.len()).all(&is_known) {
+        return contracts;
+    }
     let Some(account) = context.descriptors.and_then(AccountKey::of) else {
         return contracts;
     };

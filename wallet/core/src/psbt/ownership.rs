@@ -1,5 +1,7 @@
 //! Determines which inputs and outputs belong to the wallet, by deriving their scripts.
 
+use std::cell::LazyCell;
+
 use bdk_wallet::{
     KeychainKind,
     bitcoin::{
@@ -170,8 +172,7 @@ pub(super) fn output_views(
     (context, found): (Context<'_>, &FoundPositions),
     findings: &mut Vec<Finding>,
 ) -> Vec<OutputView> {
-    let owner = context.descriptors.and_then(|it| it.stake_owner().ok());
-    let owner = owner.map(|it| it.hash());
+    let owner = LazyCell::new(|| Some(context.descriptors?.stake_owner().ok()?.hash()));
     let has_registration = registration(psbt).is_some();
     let mut views = Vec::with_capacity(psbt.outputs.len());
     for (index, (output, hints)) in psbt
@@ -208,7 +209,7 @@ pub(super) fn output_views(
                     findings.push(Finding::FalseChange(index));
                 }
                 match stake {
-                    Some((program, _)) if Some(program.owner) == owner => Role::Stake,
+                    Some((program, _)) if Some(program.owner) == *owner => Role::Stake,
                     None if index == 0 && has_registration => Role::Registration,
                     _ => Role::Payment,
                 }

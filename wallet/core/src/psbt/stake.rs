@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use std::cell::LazyCell;
+
 use bdk_wallet::bitcoin::{
     Psbt, PublicKey, ScriptBuf, TxOut, Witness, ecdsa,
     hashes::{Hash, hash160},
@@ -95,14 +97,11 @@ pub(super) fn own_stakes(
     context: Context<'_>,
     findings: &mut Vec<Finding>,
 ) -> Vec<Option<OwnStake>> {
-    let owner = context.descriptors.and_then(|it| it.stake_owner().ok());
-    let Some(owner) = owner.map(|it| it.hash()) else {
-        return vec![None; coins.len()];
-    };
+    let owner = LazyCell::new(|| Some(context.descriptors?.stake_owner().ok()?.hash()));
     let mut stakes = Vec::with_capacity(coins.len());
     for (index, coin) in coins.iter().enumerate() {
         let found = coin.as_ref().and_then(|coin| own_stake(psbt, index, coin));
-        let own = found.filter(|stake| stake.program.owner == owner);
+        let own = found.filter(|stake| Some(stake.program.owner) == *owner);
         if let Some(stake) = &own {
             findings.extend(check_input(psbt, index, stake));
         }
