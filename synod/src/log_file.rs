@@ -3,14 +3,14 @@
 //!
 //! A file that has grown large becomes `synod.log.1`, in the place of the one before it.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use clap::ValueEnum;
 use serde::Deserialize;
+use synod_service::atomic_file::private;
 use tokio::sync::watch;
 use tracing::Metadata;
 use tracing_subscriber::EnvFilter;
@@ -104,9 +104,7 @@ struct OpenFile {
 
 impl OpenFile {
     fn open(folder: &Path, max_size: u64) -> io::Result<Self> {
-        let mut options = OpenOptions::new();
-        options.create(true).append(true).mode(0o600);
-        let file = options.open(folder.join(LOG_FILE))?;
+        let file = private::append(&folder.join(LOG_FILE))?;
         Ok(Self {
             folder: folder.to_owned(),
             size: file.metadata()?.len(),

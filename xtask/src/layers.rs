@@ -223,7 +223,12 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ),
     (
         "synod-wallet-offline",
-        &["synod-cli-output", "synod-keyfile", "synod-wallet-core"],
+        &[
+            "synod-atomic-file",
+            "synod-cli-output",
+            "synod-keyfile",
+            "synod-wallet-core",
+        ],
     ),
     (
         "synod-wallet-hot",

@@ -3,12 +3,13 @@
 //! The first process starts this program once more with [`IN_BACKGROUND`], shows what that prints, and ends when the
 //! network is ready. Until then Ctrl-C reaches both. Then the second one leaves the terminal.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, Result, bail};
+use synod_service::atomic_file::private;
 
 /// The flag that marks the background process.
 const IN_BACKGROUND: &str = "--in-background";
@@ -49,7 +50,7 @@ pub(super) fn start(as_json: bool) -> Result<()> {
 pub(crate) fn leave_terminal(log: &Path) -> Result<()> {
     // It fails only for the leader of a group, which a terminal does not stop either.
     let _ = rustix::process::setsid();
-    let log = OpenOptions::new().create(true).append(true).open(log)?;
+    let log = private::append(log)?;
     rustix::stdio::dup2_stderr(log)?;
     let nowhere = File::options().write(true).open("/dev/null")?;
     rustix::stdio::dup2_stdout(nowhere)?;

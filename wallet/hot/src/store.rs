@@ -35,6 +35,7 @@ use sqlx::{
     sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode},
 };
 use synod_schema::Schema;
+use synod_service::atomic_file::private;
 use synod_wallet_core::{
     bitcoin::Txid,
     descriptors::Descriptors,
@@ -444,16 +445,11 @@ async fn save_changes(
 
 /// Makes the file with mode 0600 before SQLite does with the system's default.
 fn make_private(path: &Path) -> Result<(), StoreError> {
-    use std::os::unix::fs::OpenOptionsExt;
     // Closing any descriptor of the file would release the POSIX locks of this process's other connections.
     if path.exists() {
         return Ok(());
     }
-    let file = std::fs::File::options()
-        .append(true)
-        .create(true)
-        .mode(0o600)
-        .open(path);
-    file.map(|_| ())
+    private::append(path)
+        .map(drop)
         .map_err(|e| StoreError::Sql(sqlx::Error::Io(e)))
 }

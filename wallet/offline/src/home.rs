@@ -5,11 +5,11 @@ mod rename;
 
 use std::{
     fs,
-    os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
 };
 
 use clap::Args;
+use synod_atomic_file::private;
 
 pub use self::{
     contracts::MAX_CONTRACTS,
@@ -115,17 +115,13 @@ impl Home {
     /// # Errors
     /// When the system refuses.
     pub fn make(&self) -> Result<(), Failure> {
-        fs::DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&self.dir)
-            .map_err(|e| {
-                Failure::new(
-                    Exit::Internal,
-                    "wallet-dir",
-                    format!("{}: {e}", self.dir.display()),
-                )
-            })
+        private::create_directory(&self.dir).map_err(|e| {
+            Failure::new(
+                Exit::Internal,
+                "wallet-dir",
+                format!("{}: {e}", self.dir.display()),
+            )
+        })
     }
 
     /// Returns the directory.

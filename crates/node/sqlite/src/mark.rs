@@ -11,8 +11,10 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
+
+use synod_atomic_file::private;
 
 use crate::checksum;
 
@@ -122,12 +124,7 @@ impl MarkFile {
     /// Creates or overwrites the file, and syncs it and its directory.
     pub(crate) fn create(directory: &Path, mark: &Mark) -> io::Result<Self> {
         let path = directory.join(FILE);
-        let file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .mode(0o600)
-            .open(&path)?;
+        let file = private::open_or_create(&path)?;
         let mut created = Self { file, next_slot: 0 };
         created.write(mark)?;
         created.write(mark)?;

@@ -16,16 +16,31 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
+/// Returns options with which a new file gets mode 0600.
+#[must_use]
+pub fn options() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.mode(0o600);
+    options
+}
+
+/// Opens a file for appending. A missing file is created with mode 0600.
+///
+/// # Errors
+/// The file cannot be opened or created.
+pub fn append(path: &Path) -> io::Result<File> {
+    options().create(true).append(true).open(path)
+}
+
 /// Opens a file for writing without truncating it. A missing file is created with mode 0600.
 ///
 /// # Errors
 /// The file cannot be opened or created.
 pub fn open_or_create(path: &Path) -> io::Result<File> {
-    OpenOptions::new()
+    options()
         .write(true)
         .create(true)
         .truncate(false)
-        .mode(0o600)
         .open(path)
 }
 

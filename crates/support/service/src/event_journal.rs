@@ -5,10 +5,11 @@
 //! crash loses nothing. A power cut may lose the end, so ids are never reused and a reader whose id is
 //! not in the file is told to resync.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use synod_atomic_file::private;
 use twox_hash::XxHash3_64;
 
 /// The name of the file that is written.
@@ -100,11 +101,7 @@ impl Journal {
         let before = lines.len();
         let current = directory.join(CURRENT);
         let (bytes, is_whole) = read_into(&current, &mut lines)?;
-        let mut options = OpenOptions::new();
-        options.append(true).create(true);
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let file = options.open(&current)?;
+        let file = private::append(&current)?;
         if !is_whole {
             file.set_len(bytes)?;
         }
@@ -127,11 +124,7 @@ impl Journal {
         if self.lines >= max_lines || self.bytes >= max_bytes {
             let current = self.directory.join(CURRENT);
             fs::rename(&current, self.directory.join(PREVIOUS))?;
-            let mut options = OpenOptions::new();
-            options.append(true).create(true);
-            #[cfg(unix)]
-            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-            self.file = options.open(&current)?;
+            self.file = private::append(&current)?;
             (self.lines, self.bytes) = (0, 0);
         }
         let mut text = String::new();

@@ -1,12 +1,11 @@
 //! The library's table of keys and values, with changes that wait in a transaction until they are committed.
 
-use std::fs::{DirBuilder, OpenOptions};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
 use ldk_node::io::sqlite_store::SqliteStore;
 use lightning::io::{Error, ErrorKind};
 use rusqlite::{Connection, Params};
+use synod_service::atomic_file::private;
 
 /// The file of the database.
 const FILE: &str = "node.sqlite";
@@ -25,11 +24,8 @@ impl Database {
     /// Opens the database of a directory, or makes it.
     pub(super) fn open(directory: &Path) -> std::io::Result<Self> {
         // Security: it holds keys. SQLite gives its other files the rights of this one.
-        let mut folder = DirBuilder::new();
-        folder.recursive(true).mode(0o700).create(directory)?;
-        let mut options = OpenOptions::new();
-        options.create(true).append(true).mode(0o600);
-        options.open(directory.join(FILE))?;
+        private::create_directory(directory)?;
+        private::append(&directory.join(FILE))?;
         // The layout is the library's: its own store makes the table, and cannot join changes.
         let (file, table) = (Some(FILE.to_owned()), Some(TABLE.to_owned()));
         drop(SqliteStore::new(directory.to_owned(), file, table)?);

@@ -6,14 +6,14 @@
 //! lose what came since the mempool was saved. An incomplete entry at the end was never
 //! acknowledged, and is overwritten.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use synod_mempool::SavedMempool;
-use synod_service::atomic_file::{AtomicFile, Mode};
+use synod_service::atomic_file::{AtomicFile, Mode, private};
 use tokio::sync::Notify;
 
 /// The file's name in the data directory.
@@ -138,10 +138,8 @@ impl MempoolJournal {
 }
 
 fn open_file(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
+    let mut options = private::options();
     options.read(true).write(true).create(true).truncate(false);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     options.open(path)
 }
 

@@ -1,13 +1,13 @@
 //! `synod-validator protection ...`.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use clap::{Args, Subcommand};
 use synod_service::DataDir;
+use synod_service::atomic_file::private;
 
 use super::{DataArgs, chain_id};
 use crate::protection::{Interchange, MAX_INTERCHANGE_BYTES, Protection, ProtectionOptions};
@@ -54,11 +54,7 @@ async fn export(transfer: &InterchangeArgs) -> Result<()> {
 }
 
 fn write_new(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(path)?;
+    let mut file = private::options().write(true).create_new(true).open(path)?;
     file.write_all(bytes)?;
     file.sync_all()
 }

@@ -6,12 +6,13 @@
 use std::{
     fs::File,
     io::{self, BufRead as _, BufReader, Seek as _, SeekFrom},
-    os::unix::fs::{FileExt as _, OpenOptionsExt as _},
+    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
 };
 
 use serde_json::Value;
 use synod_api::wallet::journal::{AppendJournal, JournalPart};
+use synod_service::atomic_file::private;
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::{Wallets, WalletsError, blocking};
@@ -77,12 +78,11 @@ impl Wallets {
 
 fn open(path: &Path) -> io::Result<File> {
     let is_new = !path.exists();
-    let file = File::options()
+    let file = private::options()
         .read(true)
         .write(true)
         .create(true)
         .truncate(false)
-        .mode(0o600)
         .open(path)?;
     if is_new && let Some(directory) = path.parent() {
         File::open(directory)?.sync_all()?;

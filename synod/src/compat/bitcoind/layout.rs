@@ -4,11 +4,11 @@
 //! So the chain is in `chainstate/synod` and wallets are in `wallets/synod`. Earlier releases kept both in `synod`.
 
 use std::fs;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use synod_service::DataDir;
+use synod_service::atomic_file::private;
 
 /// The locked directories of an instance.
 pub(super) struct Layout {
@@ -57,9 +57,6 @@ impl Layout {
 }
 
 fn create_private(path: &Path) -> Result<()> {
-    fs::DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(path)
+    private::create_directory(path)
         .with_context(|| format!("cannot create the directory {}", path.display()))
 }

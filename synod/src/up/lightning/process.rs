@@ -1,8 +1,6 @@
 //! The process of one Lightning node.
 
-use std::fs::OpenOptions;
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -10,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_api::LightningClient;
+use synod_service::atomic_file::private;
 use synod_service::{Token, WebOrigin};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
@@ -97,8 +96,7 @@ fn wait(mut process: Child) -> oneshot::Receiver<io::Result<ExitStatus>> {
 
 /// Starts the process. It stops when this one ends in any way: then its input ends.
 fn spawn(program: &Path, settings: &Settings, log: &Path) -> Result<Child> {
-    let mut options = OpenOptions::new();
-    let log = options.create(true).append(true).mode(0o600).open(log)?;
+    let log = private::append(log)?;
     let mut command = Command::new(program);
     command.arg("--data").arg(&settings.folder).arg("run");
     command.args(["--stop-with-input", "--alias", &settings.name]);

@@ -6,11 +6,12 @@
 use std::{
     fs::File,
     io,
-    os::unix::fs::{MetadataExt, OpenOptionsExt},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
 use futures_util::future::BoxFuture;
+use synod_service::atomic_file::private;
 use synod_wallet_core::wallet::Wallet;
 use tokio::sync::MutexGuard;
 
@@ -122,7 +123,7 @@ impl HotWallet {
         let Ok(guard) = self.turn.try_lock() else {
             return Ok(None);
         };
-        let file = open(&self.turn_path()).map_err(HotError::Lock)?;
+        let file = private::open_or_create(&self.turn_path()).map_err(HotError::Lock)?;
         Ok(file.try_lock().is_ok().then_some(Turn {
             _file: file,
             _guard: guard,
@@ -139,7 +140,7 @@ impl HotWallet {
 /// Takes a lock file; if another process holds it, this waits on the blocking pool.
 pub(super) async fn lock_file(path: &Path) -> Result<File, HotError> {
     let locked = async {
-        let mut file = open(path)?;
+        let mut file = private::open_or_create(path)?;
         if file.try_lock().is_err() {
             file = tokio::task::spawn_blocking(move || file.lock().map(|()| file)).await??;
         }
@@ -150,13 +151,4 @@ pub(super) async fn lock_file(path: &Path) -> Result<File, HotError> {
         }
     };
     locked.await.map_err(HotError::Lock)
-}
-
-fn open(path: &Path) -> io::Result<File> {
-    File::options()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .mode(0o600)
-        .open(path)
 }

@@ -2,10 +2,11 @@
 
 mod compile;
 
-use std::{io::Write as _, os::unix::fs::OpenOptionsExt as _, path::PathBuf};
+use std::{io::Write as _, path::PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_atomic_file::private;
 use synod_wallet_core::{
     contract::{AccountKey, ContractFile, MAX_CONTRACT_FILE_BYTES, Secret},
     descriptors::Descriptors,
@@ -204,11 +205,9 @@ fn secret(args: &SecretArgs) -> Result<Output, Failure> {
     let secret = Secret::random()?;
     let path = args.file.display();
     // Security: readable for its owner only, from the first byte on.
-    let mut options = std::fs::File::options();
-    let file = options
+    let file = private::options()
         .write(true)
         .create_new(true)
-        .mode(0o600)
         .open(&args.file);
     let written = file.and_then(|mut file| {
         file.write_all(secret.to_hex().as_bytes())?;

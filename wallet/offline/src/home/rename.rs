@@ -6,11 +6,12 @@
 use std::{
     fs::{self, File, TryLockError},
     io::{self, ErrorKind},
-    os::unix::fs::{MetadataExt, OpenOptionsExt},
+    os::unix::fs::MetadataExt,
     path::PathBuf,
     time::{Duration, Instant},
 };
 
+use synod_atomic_file::private;
 use synod_wallet_core::keystore::create_private_file;
 
 use super::{
@@ -180,9 +181,7 @@ impl Home {
 
     fn lock(&self, name: &WalletName, ending: &str) -> Result<File, Failure> {
         let path = self.hidden(name, ending);
-        let mut options = File::options();
-        let options = options.write(true).create(true).truncate(false).mode(0o600);
-        let file = options.open(path).map_err(|error| self.broken(&error))?;
+        let file = private::open_or_create(&path).map_err(|error| self.broken(&error))?;
         let since = Instant::now();
         loop {
             match file.try_lock() {
