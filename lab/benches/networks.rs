@@ -68,7 +68,7 @@ fn published_values() -> String {
     lines.collect()
 }
 
-/// A name, and what runs and says how it went.
+/// A benchmark's name, and the function that runs it and returns its report.
 type Measurement = (&'static str, fn() -> String);
 
 fn main() {

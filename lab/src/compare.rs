@@ -23,7 +23,7 @@ pub use parameters::Comparison;
 
 /// Payments of each run.
 const PAYMENTS: u32 = 40;
-/// Payments of each run at another size.
+/// The number of payments in each run with one of the `GROWTH_SIZES`.
 const GROWTH_PAYMENTS: u32 = 10;
 /// The sizes that growth is fitted over. Smaller gossip networks are fully connected, and so look quadratic.
 const GROWTH_SIZES: [u8; 4] = [10, 14, 20, 28];

@@ -237,7 +237,7 @@ fn messages(members: u8) -> Finding {
     setup.is_busy = true;
     setup.tapped = usize::MAX;
     let mut network = Network::new(&base("bft", members, 0), setup);
-    // At startup members ask each other for their last votes, which is no cost of a block.
+    // Skips the startup, when members request each other's last votes, to count only the blocks' messages.
     let start = network.height(0) + WARM_UP_BLOCKS;
     network.run_while(u64::MAX, |it| it.height(0) < start);
     let before = network.tapped().len();

@@ -235,7 +235,7 @@ fn divide(setup: &mut Setup, byzantine: u32) {
     setup.plan.0.insert(0, (0, split));
 }
 
-/// Splits the first nodes into two sides of about the same weight; `weights` ascend, or are empty if equal.
+/// Splits `0..nodes` into two sides of about equal weight. `weights` is ascending, or empty for equal weights.
 fn halves(nodes: u32, weights: &[u64]) -> [Vec<u32>; 2] {
     if weights.is_empty() {
         return [(0..nodes / 2).collect(), (nodes / 2..nodes).collect()];

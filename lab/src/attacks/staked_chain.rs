@@ -39,7 +39,7 @@ pub(super) struct StakedChain {
 }
 
 impl StakedChain {
-    /// Starts with the bootstrap of the author's spec.
+    /// Starts a chain with the bootstrap blocks of `author.spec`.
     pub(super) fn new(author: &Author) -> Self {
         let mut node = open_in_memory(&author.spec, START.into());
         let blocks = author.bootstrap(&mut node);

@@ -44,7 +44,7 @@ impl Network {
         machine.has_equivocated = true;
     }
 
-    /// Returns whether a node builds the block that its engine asks for, and prepares its rival.
+    /// Returns whether a node builds the requested block. An equivocating node also prepares a conflicting one.
     pub(super) fn proposes(&mut self, at: u32, proposal: &Proposal) -> bool {
         let machine = &self.machines[at as usize];
         match (&machine.proposer, machine.keys.first()) {

@@ -53,7 +53,7 @@ impl NetworkArgs {
     /// Prints a note on standard error at once, while the command is still running.
     pub(super) fn note(&self, text: &str) {
         if self.is_typed {
-            // The command goes on without a reader.
+            // A closed standard error must not fail the command.
             let _ = writeln!(std::io::stderr(), "note: {text}");
         }
     }

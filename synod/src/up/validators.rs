@@ -112,7 +112,7 @@ fn load_passphrase(path: &Path) -> Result<Passphrase> {
     Ok(passphrase::read(Some(path))?)
 }
 
-/// A validator's data directory, and the key that belongs into it.
+/// A validator's data directory, and the key to store in it.
 struct ValidatorFiles {
     folder: PathBuf,
     chain_id: [u8; 32],

@@ -1,4 +1,4 @@
-//! The test kit for Rust, as a test of its user's has it.
+//! The Rust test client, used as an application's tests would use it.
 
 use std::time::Duration;
 

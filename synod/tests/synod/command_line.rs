@@ -1,4 +1,4 @@
-//! `synod` as a process: what goes wrong is one sentence and a failure.
+//! `synod` as a process: a failure prints one line and exits with a nonzero code.
 
 use std::process::{Command, Output};
 

@@ -1,5 +1,5 @@
-//! Contracts under the network's rules: every branch of every template opens when it may, and a transaction that is
-//! forced around the wallet is refused by the node, with the reason.
+//! Contracts under the network's rules: every branch of every template is spendable once its conditions hold,
+//! and the node rejects, with the reason, a spend that bypasses the wallet's checks.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -67,7 +67,7 @@ struct Funded<'n> {
 #[derive(Clone, Copy)]
 struct Force<'a> {
     branch: &'a str,
-    /// Who signs, and with whose key instead.
+    /// A signer whose key is replaced, and the key that signs instead.
     swapped: Option<(&'a str, u8)>,
     sequence: Sequence,
     preimage: [u8; 32],
@@ -143,7 +143,7 @@ impl<'n> Funded<'n> {
         self.contract.spend(&plan).expect("built")
     }
 
-    /// What the wallets of a branch's signers make, each with nothing but the PSBT.
+    /// Returns the spend that a branch's signers produce, each from the PSBT alone.
     fn signed(&self, branch: &str) -> Transaction {
         let mut psbt = self.psbt(branch);
         for name in self.contract.branch(branch).expect("a branch").signers() {
@@ -163,7 +163,7 @@ impl<'n> Funded<'n> {
         finalize(psbt).expect("complete").1
     }
 
-    /// Signs and fills in a witness by hand, whatever the contract says.
+    /// Signs and builds the witness without checking the contract's conditions.
     fn forced(&self, force: Force<'_>) -> Transaction {
         let psbt = self.psbt(force.branch);
         let script = psbt.inputs[0].witness_script.clone().expect("a script");
@@ -215,7 +215,7 @@ impl<'n> Funded<'n> {
         u8::try_from(place.expect("a name") + 1).expect("few")
     }
 
-    /// What the node says to a transaction, without taking it.
+    /// Tests whether the node's mempool would accept a transaction, without submitting it.
     async fn judge(&self, transaction: &Transaction) -> Result<(), String> {
         let tested = self.node.test_transaction(serialize(transaction)).await;
         let tested = tested.expect("an answer");
@@ -238,7 +238,7 @@ impl<'n> Funded<'n> {
         );
     }
 
-    /// Shows that a branch stays shut until its block comes, and opens with it.
+    /// Checks that a branch is unspendable until its time lock expires, and spendable from that block on.
     async fn expect_delayed(&self, branch: &str) {
         let early = Force::new(branch);
         let first = self.coin.height.expect("confirmed") + DELAY;
@@ -256,12 +256,12 @@ impl<'n> Funded<'n> {
         }
         assert_eq!(rule.waits(&self.coin, self.clock().await), []);
         assert_eq!(self.judge(&self.signed(branch)).await, Ok(()), "{branch}");
-        // A transaction that does not say that it waited is as wrong as before.
+        // A spend whose sequence or lock time does not satisfy the lock is still invalid.
         self.expect_refused(early, LOCKED).await;
     }
 }
 
-/// Says yes to every question about time, and shows what it is given.
+/// A satisfier that treats every time lock as met, and supplies the given signatures and preimage.
 struct Liar {
     signatures: BTreeMap<PublicKey, ecdsa::Signature>,
     preimage: [u8; 32],
@@ -319,7 +319,7 @@ async fn an_escrow_opens_to_any_two_and_to_nobody_alone() {
             Ok(()),
             "{branch}"
         );
-        // A stranger signs in the place of one of them.
+        // A key outside the contract replaces one of the signers.
         let forged = Force {
             swapped: Some((missing, 9)),
             ..Force::new(branch)

@@ -94,7 +94,7 @@ fn what_cannot_be_done_has_its_exit_code_and_a_sentence() {
             "has not seen",
         ),
     ] {
-        // A short time limit may pass before the network is found.
+        // A short timeout may expire before the command has connected to the network, so retry.
         let mut tries = (0..100).map(|_| refused(here, &line));
         let found = tries.find(|(_, text)| !text.contains("the network is starting"));
         let (code, text) = found.expect("the network is found in time");
@@ -114,7 +114,7 @@ fn what_cannot_be_done_has_its_exit_code_and_a_sentence() {
     ] {
         assert_eq!(type_in(here, line).status.code(), Some(2), "{line}");
     }
-    // A network that ends is no reason to wait on.
+    // `wait` fails as soon as the network stops.
     let waiting = command(here, "wait --height 4000000000")
         .stderr(Stdio::piped())
         .spawn()
@@ -122,7 +122,7 @@ fn what_cannot_be_done_has_its_exit_code_and_a_sentence() {
     network.kill();
     let output = waiting.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(NOT_RUNNING), "{output:?}");
-    // What the killed process left behind says that a network was here, not that one runs.
+    // The files of a killed process are not mistaken for a running network.
     let (code, text) = refused(here, "mine");
     assert_eq!(code, NOT_RUNNING);
     assert!(text.contains("no network is running"), "{text}");

@@ -78,7 +78,7 @@ async fn a_file_gives_the_same_network_each_time_and_its_wallets_are_paid_once()
     assert_eq!(confirmed(&network, "buyer").await, 50_000);
     network.stop();
 
-    // Without the file it has its miners and wallets still.
+    // Restarted without the file, the network keeps its miners and wallets.
     let network = start(here, &["--mine=on-tx"]);
     assert_eq!(network.endpoints.other_miners[0].name, "miner-2");
     let payment = CreatePayment {
@@ -171,7 +171,7 @@ fn a_load_needs_no_blocks_and_says_what_was_refused() {
     let network = start(here, &["--preset=regtest", "--nodes=2", "--mine=manual"]);
     let height = || service(&ask(here, "status"), "node-1")["height"].clone();
     let before = height();
-    // More than the 25 that a mempool takes in a row.
+    // More payments than the mempool's limit of 25 chained transactions.
     let load = ask(here, "load --tps 10 --duration 6s");
     assert_eq!((&load["wanted"], &load["blocks"]), (&json!(60), &json!(0)));
     assert_eq!(load["refused"], json!({}));

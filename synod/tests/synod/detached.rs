@@ -119,7 +119,7 @@ async fn the_time_is_set_for_blocks_and_outlives_a_restart() {
     ask(here, "down");
     let node = up(here);
     assert_eq!(ask(here, "time show"), later);
-    // Most of the last eleven blocks decide how far the clock can go back.
+    // The median time past limits how far the clock can go back.
     ask(here, "mine 11");
     let (code, text) = refused(here, "time reset");
     assert!(code == REFUSED && text.contains("2040-01-01"), "{text}");

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::support::Network;
 use crate::support::cli::{REFUSED, ask, refused, type_in};
 
-/// What a command that does not answer ends with.
+/// The exit code for an unreachable service.
 const UNREACHABLE: i32 = 7;
 
 #[test]
@@ -28,7 +28,7 @@ fn every_client_works_with_the_explorer_and_a_service_without_the_api_is_named()
         }
     }
     assert_eq!(ask(here, "doctor")["api"], explorer.api);
-    // Where the API stands at the bare root, what looks below /api finds nothing.
+    // If the API is served at the root, clients that expect it under /api fail.
     let (code, text) = refused(here, &format!("doctor {}", explorer.esplora_root));
     assert!(
         code == REFUSED && text.contains("mempool.js will not work"),
@@ -48,7 +48,7 @@ fn every_client_works_with_the_explorer_and_a_service_without_the_api_is_named()
     assert!(text.contains("no network is running"), "{text}");
 }
 
-/// An Esplora API of one block, which is older than proofs of Merkle blocks.
+/// A mock Esplora API with one block and only the basic routes.
 fn answer(path: &str) -> Option<String> {
     let hash = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206";
     let payment = serde_json::json!([{"txid": "ab".repeat(32), "vout": [

@@ -103,7 +103,7 @@ fn body(operation: &Operation<'_>) -> Option<Value> {
     )
 }
 
-/// Returns whether the request is right, and only what it is about does not exist in this network.
+/// Returns whether a valid request failed only because its resource does not exist in this network.
 fn is_absent(operation: &Operation<'_>, status: u16, text: &str) -> bool {
     let names_resource = operation.path.contains('{') || OF_OTHER_ENGINES.contains(&operation.path);
     (status == 404 && names_resource) || (status == 409 && text.contains("\"engine-without-"))

@@ -91,7 +91,7 @@ async fn a_thousand_payments_need_no_block() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--preset=regtest --nodes=1 --mine=manual");
-    // One more reward matures, which the wallet prefers to its smaller coins until that chain is full.
+    // One more reward matures. The wallet prefers it to smaller coins until it reaches the mempool's chain limit.
     ask(here, "mine");
     let explorer = network.explorer();
     for number in 1..=1000 {

@@ -50,7 +50,7 @@ async fn both_sides_of_a_partition_mine_and_agree_when_it_ends() {
     let parted = ask(here, "net partition node-1,node-2");
     assert_eq!(parted["nodes"][2]["side"], 1);
     let short = last(&ask(here, "mine"));
-    // Paid to somebody else, its blocks are others even within the same second.
+    // Another payout address makes these blocks differ, even within the same second.
     let long = last(&ask(here, &format!("mine 2 --node node-3 --to {SHOP}")));
     assert_eq!(
         [tip(&nodes[0]).await, tip(&nodes[1]).await],
@@ -93,7 +93,7 @@ async fn a_node_that_hears_late_and_loses_messages_gets_every_block_all_the_same
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here);
-    // Asked anew each time: connections to a node end when it stops.
+    // Reconnects each time, because a node closes its connections when it stops.
     let third = async || tip(&network.nodes()[2]).await;
     let delayed = ask(here, "net delay node-3 250ms");
     assert_eq!(delayed["nodes"][2]["delay_ms"], 250);

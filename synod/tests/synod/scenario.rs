@@ -1,4 +1,4 @@
-//! `synod scenario run`: what a file says is done and checked.
+//! `synod scenario run` executes a file's steps and checks their results.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::support::cli::{ask, refused, type_in};
 const REFUSED: i32 = 5;
 const USAGE: i32 = 2;
 
-/// Parts the network, lets a node hear late, kills another, and joins all; with one seed and one time the blocks are
+/// Partitions the network, delays one node, kills another, and heals. With a fixed seed and time the blocks are
 /// always the same.
 const FAULTS: &str = r#"
 name = "the longer branch wins"

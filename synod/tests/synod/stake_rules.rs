@@ -20,7 +20,7 @@ use synod_wallet_core::stake::{
 };
 use synod_wallet_core::wallet::{StakeAction, StakePlan, Wallet};
 
-/// What the preset asks of a candidate; more than it asks of a validator.
+/// The preset's minimum bond for a candidate, which exceeds that for a validator.
 const BOND: u64 = 5_000_000_000;
 /// The height of the block that holds every coin.
 const COIN_HEIGHT: u32 = 10;

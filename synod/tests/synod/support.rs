@@ -11,7 +11,7 @@ use synod_harness::{Process, Signal};
 
 pub(crate) use synod_harness::TIMEOUT;
 
-/// A running network; it ends with the value.
+/// A running network, which stops when it is dropped.
 pub(crate) struct Network {
     process: Process,
     pub(crate) endpoints: EndpointsFile,

@@ -185,7 +185,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_loss_ends_the_connection_and_the_next_one_works_again() {
-        // One of four: two go through, the answer to the second is lost.
+        // Every fourth chunk is lost, which here is the echo of the second byte.
         let (_link, address) = open(0, 25).await;
         let mut stream = TcpStream::connect(address).await.expect("connected");
         stream.write_all(b"a").await.expect("sent");

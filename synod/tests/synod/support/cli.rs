@@ -20,7 +20,7 @@ impl Drop for StopAtEnd<'_> {
     }
 }
 
-/// A command that is typed in a folder.
+/// Builds a `synod` command that runs in the directory `here`.
 pub(crate) fn command(here: &Path, line: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_synod"));
     command
@@ -35,7 +35,7 @@ pub(crate) fn type_in(here: &Path, line: &str) -> Output {
     command(here, line).output().expect("synod starts")
 }
 
-/// What a command answers with `--json`.
+/// Runs a command with `--json`, checks that it succeeds, and returns its `data`.
 pub(crate) fn ask(here: &Path, line: &str) -> Value {
     let output = type_in(here, &format!("{line} --json"));
     assert!(output.status.success(), "{line}: {output:?}");
@@ -44,7 +44,7 @@ pub(crate) fn ask(here: &Path, line: &str) -> Value {
     answer["data"].clone()
 }
 
-/// The exit code and the sentence of a command that fails; `--json` says the same.
+/// Returns the exit code and error message of a failing command, and checks that it also fails with `--json`.
 pub(crate) fn refused(here: &Path, line: &str) -> (i32, String) {
     let output = type_in(here, line);
     let code = output.status.code().expect("it ends by itself");
