@@ -9,8 +9,8 @@ pub enum HandshakeError {
     /// The peer has another version of the protocol.
     #[error("this node has another version of the protocol")]
     OtherVersion,
-    /// A text or a list is too long.
-    #[error("the agent's name or the list of marks is too long")]
+    /// The user agent or the list of session hashes exceeds its limit.
+    #[error("the handshake's field `agent` or `marks` is too long")]
     TooLong,
     /// The node has connected to itself.
     #[error("this is the node itself")]
