@@ -21,7 +21,7 @@ const MAX_LINES: u32 = 1000;
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LogQuery {
-    /// Those of one service.
+    /// Only the lines of this service.
     #[param(inline)]
     service: Option<LoggedService>,
     /// The number of lines; 100 by default.

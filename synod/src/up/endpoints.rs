@@ -27,7 +27,7 @@ pub(super) fn endpoints(
     ready_ms: u64,
 ) -> EndpointsFile {
     let explorer = &services.explorer_url;
-    let named = |name: String, (url, token): &(String, String)| NodeEndpoint {
+    let named = |name: String, TokenEndpoint { url, token }: &TokenEndpoint| NodeEndpoint {
         name,
         url: url.clone(),
         token: token.clone(),
@@ -43,10 +43,7 @@ pub(super) fn endpoints(
         nodes: nodes
             .map(|(index, it)| named(node_control::node_name(index), it))
             .collect(),
-        miner: services.miners.first().map(|(url, token)| TokenEndpoint {
-            url: url.clone(),
-            token: token.clone(),
-        }),
+        miner: services.miners.first().cloned(),
         other_miners: other_miners
             .map(|(number, it)| named(format!("miner-{number}"), it))
             .collect(),
@@ -58,10 +55,7 @@ pub(super) fn endpoints(
             api: format!("{explorer}/api"),
             esplora_root: services.esplora_url.clone(),
         },
-        wallet: TokenEndpoint {
-            url: services.wallet.0.clone(),
-            token: services.wallet.1.clone(),
-        },
+        wallet: services.wallet.clone(),
         lightning: services.lightning.clone(),
         control: Some(control.clone()),
         nigiri: nigiri.cloned(),

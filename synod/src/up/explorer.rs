@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
-use synod_api::endpoints::CompatEndpoints;
+use synod_api::endpoints::{CompatEndpoints, TokenEndpoint};
 use synod_api::{AmountSat, MinerClient, NodeClient, Payout, ValidatorClient, WalletClient};
 use synod_engine_pow::Pow;
 use synod_explorer::{
@@ -32,13 +32,13 @@ const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
 /// A URL, the token or the file of labels cannot be used.
 pub(super) fn start(
     (data, network, labels): (&DataDir, &Network, Option<&Path>),
-    (nodes, followed): (&[(String, String)], watch::Receiver<NodeClient>),
-    (wallet_url, wallet_token): &(String, String),
+    (nodes, followed): (&[TokenEndpoint], watch::Receiver<NodeClient>),
+    wallet: &TokenEndpoint,
     (console, payout): (Console, &Payout),
     (main, esplora, electrum): (TcpListener, TcpListener, TcpListener),
     group: &mut Group,
 ) -> Result<Arc<OnceLock<String>>> {
-    let wallets = WalletClient::new(wallet_url)?.with_token(wallet_token)?;
+    let wallets = WalletClient::new(&wallet.url)?.with_token(&wallet.token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
     let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
     let mut config = ExplorerConfig::new(followed.borrow().root(), data.join("explorer"));
@@ -47,7 +47,7 @@ pub(super) fn start(
     config.esplora_waits_for_index = true;
     config.caches_fees = false;
     config.handle = network.memory.explorer.clone();
-    config.other_nodes = nodes.iter().map(|(url, _)| url.clone()).collect();
+    config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
     config.retarget = retarget(network);
     config

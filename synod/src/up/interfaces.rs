@@ -139,13 +139,13 @@ impl RpcService {
     pub(super) fn start(
         self,
         (data, network): (&DataDir, &Shutdown),
-        [node, wallet]: [&(String, String); 2],
+        [node, wallet]: [&TokenEndpoint; 2],
         group: &mut Group,
     ) -> Result<()> {
         self.write_conf(data)
             .with_context(|| format!("writing {}", data.join(CONF_FILE).display()))?;
-        let mut config = Config::new(NodeClient::new(&node.0)?.with_token(&node.1)?);
-        config.wallet = Some(WalletClient::new(&wallet.0)?.with_token(&wallet.1)?);
+        let mut config = Config::new(NodeClient::new(&node.url)?.with_token(&node.token)?);
+        config.wallet = Some(WalletClient::new(&wallet.url)?.with_token(&wallet.token)?);
         // Snapshots restart the services, which clients should not notice.
         config.wallet_settings.keeps_loaded = true;
         config.control = Some(self.control);

@@ -12,7 +12,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use synod_api::LightningClient;
-use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
+use synod_api::endpoints::{EndpointsFile, LightningEndpoint, TokenEndpoint};
 use synod_api::{LIGHTNING_PEER_PORT, LIGHTNING_PORT};
 
 use self::process::Settings;
@@ -32,9 +32,9 @@ pub(super) struct LightningContext<'a> {
     pub(super) last: Option<&'a EndpointsFile>,
     pub(super) explorer_url: &'a str,
     /// URL and token.
-    pub(super) wallet: &'a (String, String),
+    pub(super) wallet: &'a TokenEndpoint,
     /// URL and token, where there is a miner.
-    pub(super) miner: Option<&'a (String, String)>,
+    pub(super) miner: Option<&'a TokenEndpoint>,
 }
 
 /// Checks that the program exists, if nodes are requested or existed before.
@@ -90,7 +90,7 @@ pub(super) async fn start(
             trusted: neighbours.collect(),
             allowed_origins: context.args.allowed_origin.clone(),
         };
-        let (url, token) = process::start(&program, &settings, group).await?;
+        let TokenEndpoint { url, token } = process::start(&program, &settings, group).await?;
         let address = format!("{}@127.0.0.1:{peer_port}", ids[index]);
         nodes.push(LightningEndpoint {
             name,

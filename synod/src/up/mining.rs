@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
+use synod_api::endpoints::TokenEndpoint;
 use synod_miner::config::SAVED_SETTINGS_FILE;
 use synod_miner::{MinerConfig, MiningSettings, forget_saved_settings};
 use synod_service::Token;
@@ -23,7 +24,7 @@ pub(super) async fn start(
     context: &ProducersContext<'_>,
     listeners: Vec<TcpListener>,
     group: &mut Group,
-) -> Result<Vec<(String, String)>> {
+) -> Result<Vec<TokenEndpoint>> {
     let mut endpoints = Vec::new();
     for (index, listener) in (0_u16..).zip(listeners) {
         let folder = match index {
@@ -32,7 +33,10 @@ pub(super) async fn start(
         };
         std::fs::create_dir_all(&folder)?;
         let token = token::of_service(context.data.path(), &folder.join("token"))?;
-        endpoints.push((url(&listener)?, token.reveal().to_owned()));
+        endpoints.push(TokenEndpoint {
+            url: url(&listener)?,
+            token: token.reveal().to_owned(),
+        });
         let config = config(context, index, &folder, token).await?;
         let stop = group.stop.clone();
         group.spawn(async move { Ok(synod_miner::run(config, listener, stop).await?) });
@@ -51,7 +55,11 @@ async fn config(
     let own = usize::from(index).checked_rem(context.nodes.len());
     let own = own.context("a miner needs a node")?;
     // Its own node too: after a failover that is one of the others.
-    let mut awaited: Vec<String> = context.nodes.iter().map(|(url, _)| url.clone()).collect();
+    let mut awaited: Vec<String> = context
+        .nodes
+        .iter()
+        .map(|service| service.url.clone())
+        .collect();
     awaited.push(context.explorer_url.to_owned());
     let saved_settings = data.join(SAVED_SETTINGS_FILE);
     let memory = &context.network.memory;
@@ -81,6 +89,6 @@ async fn config(
         wait_for: awaited,
         allowed_origins: args.allowed_origin.clone(),
         failover: Some(context.node_control.node_for(own).await?),
-        ..MinerConfig::new(&context.nodes[own].0, "", token)
+        ..MinerConfig::new(&context.nodes[own].url, "", token)
     })
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
+use synod_api::endpoints::TokenEndpoint;
 use synod_api::{NodeClient, Payout};
 use synod_node::app::TOKEN_FILE;
 use synod_node::config::DevControl;
@@ -26,7 +27,7 @@ const TRUST_TIP: &str = "tip";
 /// Nodes that serve.
 pub(super) struct Nodes {
     /// URL and token of each.
-    pub(super) endpoints: Vec<(String, String)>,
+    pub(super) endpoints: Vec<TokenEndpoint>,
     pub(super) group: Group,
     pub(super) control: NodeControl,
     /// Whether no node has a block past the first ones.
@@ -109,7 +110,7 @@ pub(super) async fn start_another(
     port: NodePort,
     payout: &Payout,
     group: &mut Group,
-) -> Result<((String, String), ControlledNode)> {
+) -> Result<(TokenEndpoint, ControlledNode)> {
     let directory = Path::new(NODES).join((network.nodes + 1).to_string());
     ownership::check_directory(data.path(), &directory)?;
     let config = config(data, network, network.nodes, payout)?;
@@ -122,7 +123,7 @@ fn serve(
     node: OpenedNode,
     port: NodePort,
     group: &mut Group,
-) -> Result<((String, String), ControlledNode)> {
+) -> Result<(TokenEndpoint, ControlledNode)> {
     let (url, token) = (port.url(), node.token().reveal().to_owned());
     let (orders, ordered) = mpsc::channel(1);
     let address = port.address();
@@ -138,7 +139,7 @@ fn serve(
         stop: group.stop.clone(),
     };
     group.spawn(task.run(node));
-    Ok(((url, token), controlled))
+    Ok((TokenEndpoint { url, token }, controlled))
 }
 
 /// Sets up a node, counted from 0, without its peers.

@@ -1,6 +1,7 @@
 //! The block producers of a network: its miners, or its validators.
 
 use anyhow::Result;
+use synod_api::endpoints::TokenEndpoint;
 use tokio::net::TcpListener;
 
 use super::group::{FirstEnded, Group};
@@ -10,9 +11,9 @@ use super::{mining, validators};
 /// Miners or validators that run.
 pub(super) struct Producers {
     /// URL and token of each miner; none where blocks are sealed.
-    pub(super) miners: Vec<(String, String)>,
+    pub(super) miners: Vec<TokenEndpoint>,
     /// URL and token of each validator.
-    pub(super) validators: Vec<(String, String)>,
+    pub(super) validators: Vec<TokenEndpoint>,
     pub(super) group: Group,
 }
 

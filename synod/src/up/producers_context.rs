@@ -1,6 +1,7 @@
 //! The context for starting miners and validators.
 
 use synod_api::Payout;
+use synod_api::endpoints::TokenEndpoint;
 use synod_service::DataDir;
 
 use super::NodeControl;
@@ -13,7 +14,7 @@ pub(super) struct ProducersContext<'a> {
     pub(super) data: &'a DataDir,
     pub(super) network: &'a Network,
     /// URL and token of each node.
-    pub(super) nodes: &'a [(String, String)],
+    pub(super) nodes: &'a [TokenEndpoint],
     pub(super) explorer_url: &'a str,
     /// The payout of blocks.
     pub(super) payout: &'a Payout,

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
+use synod_api::endpoints::TokenEndpoint;
 use synod_api::wallet::{CreatePayment, Recipient};
 use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
@@ -103,7 +104,7 @@ pub(super) fn record_funds(data: &DataDir, funds: &[(String, AmountSat)]) -> Res
 /// # Errors
 /// The faucet has too little, or no block comes.
 pub(super) async fn fund(services: &Services, args: &UpArgs, data: &DataDir) -> Result<()> {
-    let (url, token) = &services.wallet;
+    let TokenEndpoint { url, token } = &services.wallet;
     let client = WalletClient::new(url)?.with_token(token)?;
     let mut unpaid = BTreeMap::new();
     for (name, amount) in args.wallet.iter().filter(|(_, it)| it.to_sat() > 0) {
@@ -135,11 +136,12 @@ pub(super) async fn fund(services: &Services, args: &UpArgs, data: &DataDir) -> 
     ));
     let paid = client.pay(FAUCET_WALLET, &payment, Some(&key)).await;
     paid.context("the faucet cannot fund the wallets")?;
-    if let Some((url, token)) = services.miners.first() {
+    if let Some(TokenEndpoint { url, token }) = services.miners.first() {
         MinerClient::new(url)?.with_token(token)?.mine(1).await?;
     } else if args.mine == Some(Mine::Manual) {
         let nodes = services.nodes.iter();
-        let nodes = nodes.map(|(url, token)| NodeClient::new(url)?.with_token(token));
+        let nodes =
+            nodes.map(|TokenEndpoint { url, token }| NodeClient::new(url)?.with_token(token));
         let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
         let made = produce::blocks(data.path(), &nodes, 1).await;
         made.map_err(|failure| anyhow!("{failure}"))?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use futures_util::future::join_all;
-use synod_api::endpoints::{EndpointsFile, LightningEndpoint};
+use synod_api::endpoints::{EndpointsFile, LightningEndpoint, TokenEndpoint};
 use synod_api::{ExplorerClient, Payout};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
@@ -36,13 +36,13 @@ const RPC_GRACE: Duration = Duration::from_millis(250);
 /// Running services; later ones depend on earlier ones.
 pub(super) struct Services {
     /// URL and token of each node.
-    pub(super) nodes: Vec<(String, String)>,
+    pub(super) nodes: Vec<TokenEndpoint>,
     pub(super) node_control: Arc<NodeControl>,
     /// URL and token of each miner; none where blocks are sealed.
-    pub(super) miners: Vec<(String, String)>,
+    pub(super) miners: Vec<TokenEndpoint>,
     /// URL and token of each validator.
-    pub(super) validators: Vec<(String, String)>,
-    pub(super) wallet: (String, String),
+    pub(super) validators: Vec<TokenEndpoint>,
+    pub(super) wallet: TokenEndpoint,
     pub(super) explorer_url: String,
     pub(super) esplora_url: String,
     pub(super) lightning: Vec<LightningEndpoint>,
@@ -159,10 +159,10 @@ impl Services {
     /// It takes too long, or a service ended.
     pub(super) async fn wait_until_ready(&mut self, limit: Duration, is_first: bool) -> Result<()> {
         let mut roots = vec![self.explorer_url.clone()];
-        roots.extend(self.nodes.iter().map(|(url, _)| url.clone()));
-        roots.push(self.wallet.0.clone());
+        roots.extend(self.nodes.iter().map(|service| service.url.clone()));
+        roots.push(self.wallet.url.clone());
         let producers = self.miners.iter().chain(&self.validators);
-        roots.extend(producers.map(|(url, _)| url.clone()));
+        roots.extend(producers.map(|service| service.url.clone()));
         let wallets = Arc::clone(&self.wallets);
         let explorer = ExplorerClient::new(&self.explorer_url)?;
         let esplora = ExplorerClient::new(&self.esplora_url)?;

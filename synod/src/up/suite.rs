@@ -267,7 +267,7 @@ impl Suite<'_> {
         if !is_revert {
             services.sync_wallets().await;
         }
-        let chain = NodeClient::new(&services.nodes[0].0)?.chain().await;
+        let chain = NodeClient::new(&services.nodes[0].url)?.chain().await;
         self.network.memory.wallets = services.suspend().await?;
         self.network.memory.start = Start::AfterSave;
         drop(services);

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
+use synod_api::endpoints::TokenEndpoint;
 use synod_primitives::hex;
 use synod_service::DataDir;
 use synod_validator::keys::{KeyFile, Passphrase, SealingKey, passphrase};
@@ -39,7 +40,7 @@ pub(super) async fn start(
     sealing: &Sealing,
     listeners: Vec<TcpListener>,
     group: &mut Group,
-) -> Result<Vec<(String, String)>> {
+) -> Result<Vec<TokenEndpoint>> {
     let folder = context.data.join(VALIDATORS);
     std::fs::create_dir_all(&folder)?;
     let passphrase = load_passphrase(&folder.join(PASSPHRASE_FILE))?;
@@ -62,7 +63,10 @@ pub(super) async fn start(
         let name = validator_name(number);
         let (data, signer) = opened.await?.with_context(|| name.clone())?;
         let token = token::of_service(context.data.path(), &data.join("token"))?;
-        endpoints.push((url(&listener)?, token.reveal().to_owned()));
+        endpoints.push(TokenEndpoint {
+            url: url(&listener)?,
+            token: token.reveal().to_owned(),
+        });
         let closing = signer.clone();
         let config = ValidatorConfig {
             clock: Clock::from_wall(synod_node::clock::now_ms),
@@ -88,10 +92,10 @@ pub(super) async fn start(
 }
 
 /// All nodes, a different one first for each validator.
-fn nodes(nodes: &[(String, String)], number: usize) -> Vec<NodeEndpoint> {
+fn nodes(nodes: &[TokenEndpoint], number: usize) -> Vec<NodeEndpoint> {
     let mut endpoints: Vec<_> = nodes
         .iter()
-        .map(|(url, token)| NodeEndpoint {
+        .map(|TokenEndpoint { url, token }| NodeEndpoint {
             url: url.clone(),
             token: Some(token.clone()),
         })

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use synod_api::Payout;
+use synod_api::endpoints::TokenEndpoint;
 use synod_service::DataDir;
 use synod_wallet_core::keys::ScriptKind;
 use synod_wallet_service::{self as service, Config, Wallets};
@@ -87,7 +88,7 @@ impl WalletService {
         data: &DataDir,
         listener: TcpListener,
         group: &mut Group,
-    ) -> Result<(String, String)> {
+    ) -> Result<TokenEndpoint> {
         let folder = data.join("wallet");
         std::fs::create_dir_all(&folder)?;
         let token = token::of_service(data.path(), &folder.join(service::TOKEN_FILE))?;
@@ -96,6 +97,9 @@ impl WalletService {
         group.spawn(
             async move { Ok(service::run(&self.config, self.wallets, listener, stop).await?) },
         );
-        Ok((url, token.reveal().to_owned()))
+        Ok(TokenEndpoint {
+            url,
+            token: token.reveal().to_owned(),
+        })
     }
 }

@@ -109,7 +109,7 @@ impl ProofOfStake {
         self.recent.note_key(vote.key, Some(vote.link.target.epoch));
         match self.votes.add(vote) {
             AddedVote::Nothing | AddedVote::New => None,
-            AddedVote::Contradiction(other) => Some(Output::Misbehaviour(Box::new(Evidence {
+            AddedVote::Conflicting(other) => Some(Output::Misbehaviour(Box::new(Evidence {
                 first: Statement::Vote(other),
                 second: Statement::Vote(Box::new(vote)),
             }))),

@@ -34,7 +34,7 @@ pub(crate) enum AddedVote {
     /// It is new.
     New,
     /// It is new, and contradicts this one of the same key.
-    Contradiction(Box<Vote>),
+    Conflicting(Box<Vote>),
 }
 
 impl Votes {
@@ -62,7 +62,7 @@ impl Votes {
             return AddedVote::Nothing;
         }
         votes.push(vote);
-        other.map_or(AddedVote::New, |it| AddedVote::Contradiction(Box::new(it)))
+        other.map_or(AddedVote::New, |it| AddedVote::Conflicting(Box::new(it)))
     }
 
     /// Returns whether a vote would add something, before its signature is looked at.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use futures_util::future::try_join_all;
-use synod_api::endpoints::LightningEndpoint;
+use synod_api::endpoints::{LightningEndpoint, TokenEndpoint};
 use synod_api::lightning::{ChannelState, OpenChannel};
 use synod_api::wallet::{CreatePayment, Recipient};
 use synod_api::{AmountSat, MinerClient, WalletClient};
@@ -70,14 +70,14 @@ async fn fund(context: &LightningContext<'_>, nodes: &[LightningEndpoint]) -> Re
             amount_sat: AmountSat::new(COINS_SAT)?,
         });
     }
-    let (url, token) = context.wallet;
+    let TokenEndpoint { url, token } = context.wallet;
     let wallets = WalletClient::new(url)?.with_token(token)?;
     let payment = CreatePayment {
         recipients,
         ..CreatePayment::default()
     };
     wallets.pay(FAUCET_WALLET, &payment, None).await?;
-    if let Some((url, token)) = context.miner {
+    if let Some(TokenEndpoint { url, token }) = context.miner {
         MinerClient::new(url)?.with_token(token)?.mine(1).await?;
     }
     try_join_all(nodes.iter().map(|node| async move {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_api::LightningClient;
+use synod_api::endpoints::TokenEndpoint;
 use synod_service::atomic_file::private;
 use synod_service::{Token, WebOrigin};
 use tokio::sync::oneshot;
@@ -44,7 +45,7 @@ pub(super) async fn start(
     program: &Path,
     settings: &Settings,
     group: &mut Group,
-) -> Result<(String, String)> {
+) -> Result<TokenEndpoint> {
     let log = settings.folder.with_extension("log");
     let mut process = spawn(program, settings, &log)?;
     let input = process.stdin.take();
@@ -81,7 +82,10 @@ pub(super) async fn start(
         );
         Ok(())
     });
-    Ok((url, token.reveal().to_owned()))
+    Ok(TokenEndpoint {
+        url,
+        token: token.reveal().to_owned(),
+    })
 }
 
 /// Waits for a process to exit, on a detached thread.

@@ -12,12 +12,19 @@ use super::Wallet;
 /// The part of a wallet's state that a transaction relies on. It may be signed as long as this is the same.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Preconditions {
-    /// Its unspent coins: whether each is held, frozen, mature.
-    coins: BTreeMap<OutPoint, [bool; 3]>,
+    /// Its unspent coins.
+    coins: BTreeMap<OutPoint, CoinState>,
     /// Whether another transaction pays its change address.
     is_change_used: bool,
     /// Whether the transaction that it replaces is unconfirmed, and the payments that depend on that.
     replaced: Option<(bool, Vec<Txid>)>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct CoinState {
+    is_held: bool,
+    is_frozen: bool,
+    is_mature: bool,
 }
 
 impl Wallet {
@@ -28,8 +35,11 @@ impl Wallet {
         let coins = self.view().coins.values();
         let coins = coins.filter(|coin| inputs.contains(&coin.outpoint));
         let coins = coins.map(|coin| {
-            let is_frozen = self.frozen.contains(&coin.outpoint);
-            let state = [self.is_held(coin), is_frozen, self.is_mature(coin)];
+            let state = CoinState {
+                is_held: self.is_held(coin),
+                is_frozen: self.frozen.contains(&coin.outpoint),
+                is_mature: self.is_mature(coin),
+            };
             (coin.outpoint, state)
         });
         let index = &self.graph.index;

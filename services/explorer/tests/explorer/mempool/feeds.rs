@@ -11,19 +11,19 @@ async fn a_client_hears_of_all_that_enters_and_leaves_the_mempool() {
     let [first, second] =
         [2_000, 1_000].map(|sat| pay(&[node.chain().coin(1)], &[(p2wpkh(2), sat)]));
     let (mut ids, mut whole) = (Socket::open(&explorer).await, Socket::open(&explorer).await);
-    ids.say(&json!({ "track-mempool-txids": true })).await;
-    whole.say(&json!({ "track-mempool": true })).await;
+    ids.send(&json!({ "track-mempool-txids": true })).await;
+    whole.send(&json!({ "track-mempool": true })).await;
     ids.ping().await;
     whole.ping().await;
     node.add_to_mempool(&first);
     assert_eq!(
-        ids.hear("mempool-txids").await,
+        ids.receive("mempool-txids").await,
         json!({ "sequence": 1, "added": [first.txid()], "removed": [], "mined": [], "replaced": [] })
     );
-    let news = whole.hear("mempool-transactions").await;
+    let news = whole.receive("mempool-transactions").await;
     assert_eq!(news["added"][0]["vout"][0]["value"], 2_000);
     node.add_to_mempool(&second);
-    let news = ids.hear("mempool-txids").await;
+    let news = ids.receive("mempool-txids").await;
     let replaced = json!([{ "replaced": first.txid(), "by": second.txid() }]);
     assert_eq!(news["replaced"], replaced);
     assert_eq!(news["removed"], json!([first.txid()]));
@@ -32,7 +32,7 @@ async fn a_client_hears_of_all_that_enters_and_leaves_the_mempool() {
     });
     let mined = [node.chain().coinbase(6).txid(), second.txid()];
     assert_eq!(
-        ids.hear("mempool-txids").await,
+        ids.receive("mempool-txids").await,
         json!({ "sequence": 3, "added": [], "removed": [], "mined": mined, "replaced": [] })
     );
     explorer.stop().await.expect("a clean stop");
@@ -49,18 +49,18 @@ async fn a_client_follows_up_to_a_hundred_transactions() {
     let mut socket = Socket::open(&explorer).await;
     let mut txids: Vec<String> = (0..99).map(|it| format!("{it:064}")).collect();
     txids.extend([old.clone(), new.clone()]);
-    socket.say(&json!({ "track-txs": txids })).await;
-    let refusal = socket.hear("track-txs-error").await;
+    socket.send(&json!({ "track-txs": txids })).await;
+    let refusal = socket.receive("track-txs-error").await;
     assert_eq!(refusal, "at most 100 transactions can be tracked");
-    socket.say(&json!({ "track-txs": txids[1..] })).await;
-    let states = socket.hear("tracked-txs").await;
+    socket.send(&json!({ "track-txs": txids[1..] })).await;
+    let states = socket.receive("tracked-txs").await;
     assert_eq!(states[&old]["position"]["block"], 0);
     assert_eq!(states[&new], json!({ "confirmed": false }));
     node.extend(|chain| {
         chain.mine(p2wpkh(1), vec![second.clone()]);
     });
     assert_eq!(
-        socket.hear("tracked-txs").await,
+        socket.receive("tracked-txs").await,
         json!({ old: { "confirmed": false, "replacedBy": &new }, &new: { "confirmed": true } })
     );
     explorer.stop().await.expect("a clean stop");
@@ -73,9 +73,9 @@ async fn a_client_gets_the_newest_point_of_the_chart() {
     explorer.wait_until("a point", |_| has_point()).await;
     let mut socket = Socket::open(&explorer).await;
     let want = json!({ "action": "want", "data": ["live-2h-chart", "stats"] });
-    socket.say(&want).await;
-    assert_eq!(socket.hear("live-2h-chart").await["count"], 0);
+    socket.send(&want).await;
+    assert_eq!(socket.receive("live-2h-chart").await["count"], 0);
     node.add_to_mempool(&pay(&[node.chain().coin(1)], &[(p2wpkh(2), 1_000)]));
-    assert!(socket.hear("vBytesPerSecond").await.is_u64());
+    assert!(socket.receive("vBytesPerSecond").await.is_u64());
     explorer.stop().await.expect("a clean stop");
 }

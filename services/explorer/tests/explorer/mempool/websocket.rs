@@ -23,7 +23,7 @@ impl Socket {
         Self(opened.expect("a websocket").0)
     }
 
-    pub(crate) async fn say(&mut self, message: &Value) {
+    pub(crate) async fn send(&mut self, message: &Value) {
         self.0
             .send(Message::text(message.to_string()))
             .await
@@ -31,7 +31,7 @@ impl Socket {
     }
 
     /// Reads until a message has a field; gives its value.
-    pub(crate) async fn hear(&mut self, field: &str) -> Value {
+    pub(crate) async fn receive(&mut self, field: &str) -> Value {
         let wait = async {
             loop {
                 let message = self.0.next().await.expect("open").expect("a message");
@@ -43,14 +43,14 @@ impl Socket {
                 }
             }
         };
-        let heard = tokio::time::timeout(Duration::from_secs(30), wait).await;
-        heard.unwrap_or_else(|_| panic!("no message with {field}"))
+        let received = tokio::time::timeout(Duration::from_secs(30), wait).await;
+        received.unwrap_or_else(|_| panic!("no message with {field}"))
     }
 
-    /// Asks and is answered, so that what was said before is known to have been heard.
+    /// Pings the server, which has then processed all earlier messages.
     pub(crate) async fn ping(&mut self) {
-        self.say(&json!({ "action": "ping" })).await;
-        assert_eq!(self.hear("pong").await, true);
+        self.send(&json!({ "action": "ping" })).await;
+        assert_eq!(self.receive("pong").await, true);
     }
 }
 
@@ -66,20 +66,20 @@ pub(crate) async fn network() -> (FakeNode, Running) {
 async fn a_client_is_told_of_blocks_and_of_the_mempool() {
     let (node, explorer) = network().await;
     let mut socket = Socket::open(&explorer).await;
-    socket.say(&json!({ "action": "init" })).await;
+    socket.send(&json!({ "action": "init" })).await;
     assert_eq!(
-        socket.hear("blocks").await.as_array().map(Vec::len),
+        socket.receive("blocks").await.as_array().map(Vec::len),
         Some(6)
     );
-    socket.say(&json!({ "action": "want", "data": ["blocks", "stats", "mempool-blocks", "live-2h-chart"] })).await;
+    socket.send(&json!({ "action": "want", "data": ["blocks", "stats", "mempool-blocks", "live-2h-chart"] })).await;
     socket.ping().await;
     let payment = pay(&[node.chain().coin(1)], &[(p2wpkh(2), 1_000)]);
     node.add_to_mempool(&payment);
-    assert_eq!(socket.hear("mempoolInfo").await["size"], 1);
+    assert_eq!(socket.receive("mempoolInfo").await["size"], 1);
     node.extend(|chain| {
         chain.mine(p2wpkh(1), vec![payment.clone()]);
     });
-    let block = socket.hear("block").await;
+    let block = socket.receive("block").await;
     assert_eq!(
         (&block["height"], &block["id"]),
         (&json!(6), &json!(node.chain().tip().hash().to_string()))
@@ -89,7 +89,7 @@ async fn a_client_is_told_of_blocks_and_of_the_mempool() {
     let mut other = node.chain().fork_at(4);
     other.mine_many(4, &p2wpkh(9));
     node.set_chain(other.clone());
-    let blocks = socket.hear("blocks").await;
+    let blocks = socket.receive("blocks").await;
     assert_eq!(blocks[7]["id"], other.tip().hash().to_string());
     explorer
         .stop()
@@ -111,9 +111,9 @@ async fn a_client_follows_a_transaction_and_addresses() {
     );
     let txid = payment.txid().to_string();
     let mut socket = Socket::open(&explorer).await;
-    socket.say(&json!({ "track-address": first })).await;
-    socket.say(&json!({ "track-addresses": [second] })).await;
-    socket.say(&json!({ "track-tx": txid })).await;
+    socket.send(&json!({ "track-address": first })).await;
+    socket.send(&json!({ "track-addresses": [second] })).await;
+    socket.send(&json!({ "track-tx": txid })).await;
     socket.ping().await;
     node.add_to_mempool(&payment);
     let message = socket.0.next().await.expect("open").expect("a message");
@@ -152,18 +152,18 @@ async fn a_tracked_transaction_that_was_never_in_the_mempool_is_confirmed_and_do
     let [payment, conflict] = [2, 3].map(|tag| pay(&[base.coin(1)], &[(p2wpkh(tag), 1_000)]));
     let txid = payment.txid().to_string();
     let mut socket = Socket::open(&explorer).await;
-    socket.say(&json!({ "track-tx": txid })).await;
+    socket.send(&json!({ "track-tx": txid })).await;
     socket.ping().await;
     node.extend(|chain| {
         chain.mine(p2wpkh(1), vec![payment.clone()]);
     });
-    assert_eq!(socket.hear("txConfirmed").await, txid);
+    assert_eq!(socket.receive("txConfirmed").await, txid);
     let mut other = base.clone();
     other.mine(p2wpkh(9), vec![conflict.clone()]);
     other.mine_many(1, &p2wpkh(9));
     node.set_chain(other);
     let by = conflict.txid().to_string();
-    assert_eq!(socket.hear("txReplaced").await, json!({ "txid": by }));
+    assert_eq!(socket.receive("txReplaced").await, json!({ "txid": by }));
     explorer.stop().await.expect("a clean stop");
 }
 
@@ -174,25 +174,25 @@ async fn a_client_follows_replacements() {
     let tries = [4_999_999_000, 4_999_990_000].map(|sat| pay(&[coin], &[(p2wpkh(2), sat)]));
     let [old, new] = tries.each_ref().map(|tx| tx.txid().to_string());
     let (mut whole, mut short) = (Socket::open(&explorer).await, Socket::open(&explorer).await);
-    whole.say(&json!({ "track-rbf": "all" })).await;
-    assert_eq!(whole.hear("rbfLatest").await, json!([]));
-    short.say(&json!({ "track-rbf-summary": true })).await;
-    assert_eq!(short.hear("rbfLatestSummary").await, json!([]));
+    whole.send(&json!({ "track-rbf": "all" })).await;
+    assert_eq!(whole.receive("rbfLatest").await, json!([]));
+    short.send(&json!({ "track-rbf-summary": true })).await;
+    assert_eq!(short.receive("rbfLatestSummary").await, json!([]));
     for transaction in &tries {
         let body = hex::encode(transaction.raw());
         assert_eq!(explorer.post("/api/tx", body).await.0, 200);
     }
-    let trees = whole.hear("rbfLatest").await;
+    let trees = whole.receive("rbfLatest").await;
     assert_eq!(trees[0]["tx"]["txid"], new);
     assert_eq!(trees[0]["replaces"][0]["tx"]["txid"], old);
-    let lines = short.hear("rbfLatestSummary").await;
+    let lines = short.receive("rbfLatestSummary").await;
     assert_eq!(
         (&lines[0]["txid"], &lines[0]["oldFee"], &lines[0]["newFee"]),
         (&json!(new), &json!(1_000), &json!(10_000))
     );
     // All who had not allowed it; these had.
-    whole.say(&json!({ "track-rbf": "fullRbf" })).await;
-    assert_eq!(whole.hear("rbfLatest").await, json!([]));
+    whole.send(&json!({ "track-rbf": "fullRbf" })).await;
+    assert_eq!(whole.receive("rbfLatest").await, json!([]));
     explorer.stop().await.expect("a clean stop");
 }
 
@@ -212,20 +212,20 @@ async fn a_client_follows_the_transactions_of_the_next_block() {
         .await;
     let mut socket = Socket::open(&explorer).await;
     let field = "projected-block-transactions";
-    socket.say(&json!({ "track-mempool-block": 0 })).await;
-    let first = socket.hear(field).await;
+    socket.send(&json!({ "track-mempool-block": 0 })).await;
+    let first = socket.receive(field).await;
     let known = &first["blockTransactions"][0];
     assert_eq!((&known[0], &known[1]), (&json!(txids[0]), &json!(1_000)));
     node.add_to_mempool(&payments[1]);
-    let change = socket.hear(field).await;
+    let change = socket.receive(field).await;
     assert_eq!(change["delta"]["added"][0][0], txids[1]);
     node.extend(|chain| {
         chain.mine(p2wpkh(1), payments.to_vec());
     });
-    let change = socket.hear(field).await;
+    let change = socket.receive(field).await;
     let removed = change["delta"]["removed"].as_array().map(Vec::len);
     assert_eq!(removed, Some(2), "{change}");
-    socket.say(&json!({ "track-mempool-block": -1 })).await;
+    socket.send(&json!({ "track-mempool-block": -1 })).await;
     socket.ping().await;
     explorer.stop().await.expect("a clean stop");
 }
@@ -239,11 +239,11 @@ async fn a_message_that_makes_no_sense_is_answered_and_a_flood_ends_the_connecti
         json!({ "track-tx": "x" }),
         json!({ "track-address": "x" }),
     ] {
-        socket.say(&message).await;
-        assert!(socket.hear("error").await.is_string(), "{message}");
+        socket.send(&message).await;
+        assert!(socket.receive("error").await.is_string(), "{message}");
     }
-    socket.say(&json!({ "track-addresses": ["x"] })).await;
-    assert!(socket.hear("track-addresses-error").await.is_string());
+    socket.send(&json!({ "track-addresses": ["x"] })).await;
+    assert!(socket.receive("track-addresses-error").await.is_string());
     for _ in 0..100 {
         let sent = socket.0.send(Message::text(r#"{"action":"ping"}"#)).await;
         if sent.is_err() {
