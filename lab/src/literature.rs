@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_meet_forks_as_often_as_decker_and_wattenhofer_say() {
+    fn the_fork_rate_matches_decker_and_wattenhofer() {
         let finding = forks(1);
         assert!(finding.agrees(), "{finding:?}");
     }

@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn words_for_nodes_are_resolved_to_numbers() {
+    fn node_aliases_are_resolved_to_node_numbers() {
         for (text, resolved) in [
             ("split leader,0/others", "split 2,0/1,3"),
             ("cut others/leader", "cut 0,1,3/2"),

@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_log_is_kept_once_and_a_new_one_begun() {
+    fn a_full_log_is_rotated_and_one_old_file_is_kept() {
         let folder = tempfile::tempdir().expect("a folder");
         let mut log = OpenFile::open(folder.path(), 8).expect("opened");
         for line in ["one 1\n", "two 2\n", "three\n"] {
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_of_the_service_whose_code_they_are_from() {
+    fn log_targets_map_to_their_service() {
         for (target, service) in [
             ("synod_node::chain::thread", LoggedService::Node),
             ("synod_gossip::greet", LoggedService::Node),

@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_network_is_told_ready_and_stopped_over_its_socket_however_deep_it_lies() {
+    async fn the_control_socket_reports_readiness_and_accepts_stop_even_with_a_long_path() {
         let folder = tempfile::tempdir().expect("a folder");
         for depth in [0, 8] {
             let data = folder
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_killed_process_left_behind_refuses_and_is_replaced() {
+    async fn a_stale_socket_refuses_connections_and_is_replaced() {
         let folder = tempfile::tempdir().expect("a folder");
         let missing = NetworkProcess::connect(folder.path()).await.err();
         assert_eq!(missing.expect("none").kind(), ErrorKind::NotFound);

@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_without_a_test_or_with_one_that_is_not_there_are_named() {
+    fn rows_with_no_test_or_a_nonexistent_test_are_reported() {
         assert_eq!(check("| C01 | a | b | |\n"), ["C01 has no test"]);
         assert_eq!(check("| C01 | a | b | one |\n"), ["C01 has no test"]);
         let gone = "| C01 | a | b | `a.rs::one` `a.rs::two` |\n";

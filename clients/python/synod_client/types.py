@@ -695,7 +695,7 @@ class FullWalletEventConfirmed(TypedDict):
 
 
 class FullWalletEventUnconfirmed(TypedDict):
-    """A reorganisation took a payment out of its block; it waits again."""
+    """A reorganization took a payment out of its block; it waits again."""
 
     txid: str
     type: Literal['unconfirmed']

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn links_give_address_and_amount() {
+    fn payment_uris_parse_to_address_and_amount() {
         let read = |text: &str| {
             let read = PaymentText::parse(text)?;
             Ok::<_, PaymentTextError>((read.address, read.amount.map(AmountSat::to_sat)))

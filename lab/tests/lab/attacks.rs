@@ -47,7 +47,7 @@ fn a_selfish_miner_earns_what_eyal_and_sirer_say() {
 }
 
 #[test]
-fn a_partition_reverts_work_and_no_final_block() {
+fn a_partition_reverts_settled_payments_only_under_pow() {
     for kind in ["pow", "dpos", "raft"].map(engine) {
         let result = partition(kind, 4, 2, 1);
         println!("{}: {result:?}", kind.name);
@@ -101,7 +101,7 @@ fn a_long_range_attack_fools_only_a_node_without_an_honest_checkpoint() {
 }
 
 #[test]
-fn a_race_ends_with_half_of_the_power_and_with_nearly_all() {
+fn a_double_spend_race_terminates_with_half_or_nearly_all_of_the_hash_power() {
     // A fair random walk is still below its start after 1,000 steps once in 40.
     let even = double_spend(&miners(60), (0.5, 6), 1);
     assert_eq!(even.succeeded + even.abandoned, 60, "{even:?}");

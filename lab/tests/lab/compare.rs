@@ -105,7 +105,7 @@ fn pow_tolerates_less_than_half_of_the_hash_power() {
 }
 
 #[test]
-fn thresholds_follow_shares_under_pow_and_pos_only() {
+fn fault_thresholds_are_weighted_by_shares_only_under_pow_and_pos() {
     let what = Comparison {
         shares: vec![40, 10, 30, 20],
         block_time: Some(Duration::from_secs(1)),
@@ -150,7 +150,7 @@ fn small_blocks_delay_payments_and_block_time_sets_their_pace() {
 }
 
 #[test]
-fn mining_takes_the_power_of_a_core_for_each_node() {
+fn the_mining_energy_estimate_assumes_one_cpu_core_per_node() {
     let found = compare("--seeds 1 --engine pow --shares 2,1,1").expect("a table");
     let pow = &found["engines"][0];
     assert_eq!(found["nodes"], 3);

@@ -29,7 +29,7 @@ fn median_ms(mut times_us: Vec<u64>) -> u64 {
 }
 
 #[test]
-fn every_payment_becomes_final_after_its_inclusion_and_a_run_repeats_itself() {
+fn every_payment_becomes_final_after_its_inclusion_and_runs_are_deterministic() {
     for engine in ["pow", "pos", "dpos"] {
         let (report, ..) = run(engine, 1);
         let (included, finalized) = (report.times_to_block(), report.times_to_final());
@@ -43,7 +43,7 @@ fn every_payment_becomes_final_after_its_inclusion_and_a_run_repeats_itself() {
 }
 
 #[test]
-fn times_to_finality_are_those_of_the_rules() {
+fn times_to_finality_and_signature_counts_match_the_consensus_rules() {
     // Four delegates of equal rank need at least (T - 1) + T = 5 more blocks of 2 s, and more when
     // their order is shuffled.
     let (dpos, blocks, _) = run("dpos", 2);

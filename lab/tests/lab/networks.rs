@@ -15,7 +15,7 @@ fn run(engine: &str, plan: &str, change: impl Fn(&mut Setup)) -> Report {
 }
 
 #[test]
-fn payments_are_final_under_every_engine_and_a_seed_gives_one_run() {
+fn payments_are_final_under_every_engine_and_runs_are_deterministic() {
     for engine in synod_registry::ALL {
         let first = run(engine.name, "", |_| {});
         assert_eq!(first.broken, [], "{}", engine.name);

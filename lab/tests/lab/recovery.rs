@@ -128,7 +128,7 @@ fn a_raft_follower_whose_snapshot_was_lost_gets_another() {
 }
 
 #[test]
-fn every_engine_goes_on_after_a_clock_is_corrected() {
+fn every_engine_makes_progress_after_a_clock_is_corrected() {
     for engine in synod_registry::ALL {
         for by in ["1000s", "-1000s"] {
             replay(&format!(
@@ -215,7 +215,7 @@ fn members_with_a_round_trip_of_a_second_decide() {
 }
 
 #[test]
-fn a_follower_of_one_member_has_each_block_at_once() {
+fn a_payment_through_a_follower_of_any_one_member_is_final_within_100_ms() {
     for engine in ["raft", "paxos", "bft"].map(synod_registry::find) {
         for member in 0..4 {
             let mut setup = Setup::new(4, 1);

@@ -263,7 +263,7 @@ fn a_partition_loses_the_messages_across_it_and_ends_in_a_reorganization() {
 }
 
 #[test]
-fn the_text_has_the_chosen_period_and_heartbeats_on_request() {
+fn the_text_trace_covers_the_chosen_period_and_shows_heartbeats_on_request() {
     let text = |options: &[&str]| {
         let options = [&["--trace", "--from", "3s", "--until", "4s"], options].concat();
         replay("raft nodes=3: 3500ms silence leader; 4s heal", &options)
@@ -294,7 +294,7 @@ fn the_text_has_the_chosen_period_and_heartbeats_on_request() {
 }
 
 #[test]
-fn the_page_holds_the_trace_of_a_failing_run_and_requests_nothing() {
+fn the_html_page_embeds_the_trace_of_a_failing_run_and_loads_no_external_resources() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("run.html");
     let options = ["--trace", "--html", path.to_str().expect("UTF-8")];

@@ -231,7 +231,7 @@ impl CoinStatsIndex {
             let Some((first, _)) = blocks.first() else {
                 break;
             };
-            // A reorganisation may have come between the two reads.
+            // A reorganization may have come between the two reads.
             if first.header().previous_block_hash == at.hash {
                 let states = off_runtime(move || connect_all(at, &blocks)).await?;
                 states.iter().for_each(|it| self.remember(it));

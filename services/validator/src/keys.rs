@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_digest_has_one_signature_and_it_is_the_keys() {
+    fn signatures_are_deterministic_and_verify_under_the_public_key() {
         let key = SealingKey::from_secrets(&[7; 64], 10).expect("a key");
         let signature = key.sign(&[5; 32]);
         assert_eq!(signature, key.sign(&[5; 32]));
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn reveals_lead_down_from_the_anchor_until_none_is_left() {
+    fn reveals_walk_the_hash_chain_from_the_anchor_until_it_is_exhausted() {
         let key = SealingKey::from_secrets(&[7; 64], 2).expect("a key");
         let first = key.reveal_after(&key.anchor()).expect("the first");
         let second = key.reveal_after(&first).expect("the second");
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_quarter_of_the_reveals_is_counted_down() {
+    fn remaining_reveals_are_reported_in_the_last_quarter_of_the_hash_chain() {
         let key = SealingKey::from_secrets(&[7; 64], 8).expect("a key");
         let reveals =
             std::iter::successors(key.reveal_after(&key.anchor()), |it| key.reveal_after(it));
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_that_are_none_are_refused_and_never_shown() {
+    fn invalid_secrets_are_refused_and_debug_output_omits_secrets() {
         assert!(SealingKey::from_secrets(&[0; 64], 10).is_none());
         assert!(SealingKey::from_secrets(&[0xff; 64], 10).is_none());
         assert!(SealingKey::from_secrets(&[7; 64], 0).is_none());

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_line_says_what_the_validator_does() {
+    fn the_status_line_shows_the_validator_phase() {
         let state = State::new([1; 32], "local".to_owned(), Vec::new());
         assert!(line(&state.report()).starts_with("waiting for a node · 0 keys · nodes 0/0"));
         state.progress().phase = ValidatorPhase::Watching;

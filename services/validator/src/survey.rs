@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_in_transit_or_a_common_rollback_is_no_defect() {
+    fn a_block_in_transit_or_a_shared_rollback_does_not_mark_a_node_unhealthy() {
         let previous = survey([(5, 9), (5, 10)]);
         assert_eq!(
             defects(&previous, &survey([(5, 10), (8, 11)])),
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn finality_counts_before_height() {
+    fn nodes_are_ranked_by_finalized_height_before_tip_height() {
         let samples = survey([(5, 30), (8, 12)]);
         assert_eq!(defects(&samples, &samples), [Some(Defect::Behind), None]);
     }

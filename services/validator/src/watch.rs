@@ -15,7 +15,7 @@ use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::Block;
 use synod_seal::{Mode, Seal, SealedHeader, find_seal};
 
-/// Blocks that are read at the start, and at the most after a reorganisation.
+/// Blocks that are read at the start, and at the most after a reorganization.
 const LOOK_BACK: usize = 64;
 /// Blocks that are remembered as read.
 const REMEMBERED: usize = 4 * LOOK_BACK;

@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_precedes_the_section_which_precedes_the_top_level() {
+    fn the_command_line_overrides_the_section_which_overrides_the_top_level() {
         let file = "a=top\nb=top\nc = top # first\r\nc=second\nrpcport=8332\ntest.d=1\nregtest.e=5\n[main]\nd=1\n[regtest]\na=own\nb=own";
         let options = options("-a=1 --a=2", file);
         let values = ["a", "b", "c", "d", "e", "rpcport"].map(|it| options.text(it));
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn any_text_is_read_or_refused_and_a_single_value_is_among_the_list() {
+    fn arbitrary_input_never_panics_and_the_effective_value_is_in_the_value_list() {
         let parts = [
             "a", "no", "=", "-", ".", "regtest", "[", "]", "#", "\n", " ", "é", "0", "\na=",
             "\nnoa=",

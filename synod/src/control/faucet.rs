@@ -273,7 +273,7 @@ mod tests {
     use super::TypedAmount;
 
     #[test]
-    fn an_amount_without_a_unit_gets_the_answer_what_to_type() {
+    fn an_amount_without_a_unit_gets_a_hint_with_explicit_units() {
         for (text, note) in [
             ("0.1", Some("write 0.1btc or 10000000sat")),
             (" 2 ", Some("write 2btc or 200000000sat")),

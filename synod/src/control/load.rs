@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_load_has_one_payment_at_least_and_three_million_at_most() {
+    fn a_load_test_has_between_one_and_three_million_payments() {
         let count = |tps, duration_ms| {
             count(SendLoad {
                 tps,

@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_network_of_the_user_is_found_from_within_and_from_below() {
+    fn the_nearest_network_is_found_by_searching_upward_and_must_belong_to_the_user() {
         let root = tempfile::tempdir().expect("a folder");
         let outer = root.path().join(DEFAULT_DATA);
         let inner = root.path().join("shop").join(DEFAULT_DATA);

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_are_read_and_what_is_wrong_is_named() {
+    fn scenario_files_are_parsed_and_errors_name_the_cause() {
         let scenario = Scenario::parse("[wallets]\nshop = \"0.1btc\"\n[[step]]\nrun = \"mine 2\"");
         let scenario = scenario.expect("a scenario");
         assert_eq!(scenario.funds(), Ok(vec![("shop", 10_000_000)]));

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_earlier_answers_are_filled_in() {
+    fn placeholders_are_replaced_with_values_from_earlier_results() {
         let known = json!({"a": "b", "mined": {"blocks": ["x", "y"], "height": 7}});
         let known = known.as_object().expect("an object");
         let filled = fill_in("wait {mined.blocks.1} {mined.height} {a}", known);
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_may_have_more_than_is_expected() {
+    fn a_result_may_have_more_fields_than_expected() {
         let answer = json!({"height": 7, "tip": {"hash": "x"}, "more": []});
         let check = |expected: Value| difference(expected.as_object()?, &answer);
         assert_eq!(check(json!({"height": 7, "tip": {"hash": "x"}})), None);

@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_terminal_scrolls_and_a_network_that_is_gone_is_told() {
+    fn a_small_terminal_scrolls_and_a_stopped_network_is_reported() {
         let mut page = page();
         page.update(Err(Failure::new(Exit::NotRunning, "stopped", "it is gone")));
         page.scroll(KeyCode::PageDown);

@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn each_default_for_tests_is_replaced_by_its_own_option_alone() {
+    fn each_test_default_is_overridden_only_by_its_own_option() {
         use clap::FromArgMatches as _;
         let read = |line: &str| {
             let command = UpArgs::augment_args(clap::Command::new("up"));
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn times_have_units_and_limits() {
+    fn durations_are_parsed_with_units_and_limits() {
         assert_eq!(parse_duration("5"), Ok(Duration::from_secs(5)));
         assert_eq!(parse_duration("500ms"), Ok(Duration::from_millis(500)));
         assert_eq!(parse_duration("5m"), Ok(Duration::from_secs(300)));

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_file_system_in_memory_the_data_directory_is_used_and_left_as_it_was() {
+    fn without_tmpfs_the_data_directory_is_used_and_cleaned_up() {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path();
         fs::write(data.join("notes"), "mine").expect("written");

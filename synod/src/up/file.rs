@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_options_and_what_is_typed_goes_before_them() {
+    fn config_keys_map_to_options_and_the_command_line_overrides_them() {
         let text = "nodes = 5\nminers = 2\nblock_time = \"2s\"\nfull-speed = true\ntime = 2026-02-01\nseed = 7\n\
                     labels = \"names.jsonl\"\n[wallets]\nshop = \"1btc\"\n[unlock]\nold = \"pass\"";
         let args = read(text, "--nodes 2").expect("a network");
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn config_file_errors_name_the_cause() {
         for (text, fault) in [
             ("nodes = ", "line 1"),
             ("knots = 3", "there is no option knots"),

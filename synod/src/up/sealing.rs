@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn the_keys_of_a_network_follow_from_its_seed_and_no_other() {
+    fn validator_keys_are_derived_from_the_network_seed_and_another_seed_is_refused() {
         let spec = new_spec(engine("pos"), &choices(), &[1; 32]).expect("a spec");
         let keys = Sealing::open(&spec, &[1; 32]).expect("the same seed");
         assert_eq!(keys.validators.len(), 4);
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn epochs_are_for_proof_of_stake() {
+    fn epoch_slots_is_accepted_for_pos_and_refused_for_dpos() {
         let with_epochs = Choices {
             epoch_slots: Some(4),
             ..choices()

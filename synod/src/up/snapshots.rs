@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_revert_that_breaks_off_at_any_move_is_finished_by_the_next_start() {
+    fn a_revert_interrupted_at_any_rename_is_completed_by_the_next_start() {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path();
         write(data, "nodes/1/node.sqlite", "old");
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn the_signing_history_goes_back_only_on_request() {
+    fn the_signing_history_is_reverted_only_on_request() {
         let folder = tempfile::tempdir().expect("a folder");
         let (data, history) = (folder.path(), "validators/1/protection.sqlite");
         write(data, history, "old");
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lightning_node_goes_back_together_with_its_witness() {
+    fn a_lightning_node_is_reverted_together_with_its_rollback_detection_file() {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path();
         let files = [
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn names_stay_in_the_folder_of_snapshots() {
+    fn snapshot_names_cannot_escape_the_snapshot_directory() {
         for bad in [
             "",
             ".",

@@ -14,7 +14,7 @@ fn builder() -> NetworkBuilder {
 }
 
 #[tokio::test]
-async fn a_wallet_pays_and_a_reorganisation_takes_it_back() -> Result<(), NetworkError> {
+async fn a_reorganization_unconfirms_a_wallet_payment() -> Result<(), NetworkError> {
     let network = builder().nodes(3).start().await?;
     let shop = network.funded_wallet("shop", 100_000).await?;
     let wallets = network.wallets()?;
@@ -85,7 +85,7 @@ async fn an_option_keeps_the_other_defaults_and_the_explorer_reports_a_payment()
 }
 
 #[tokio::test]
-async fn nodes_are_parted_stopped_and_asked() -> Result<(), NetworkError> {
+async fn nodes_can_be_partitioned_stopped_and_queried() -> Result<(), NetworkError> {
     let network = builder().nodes(2).start().await?;
     let sides = vec![vec!["node-1".to_owned()], vec!["node-2".to_owned()]];
     network.control().part(&Partition { sides }).await?;
@@ -101,7 +101,7 @@ async fn nodes_are_parted_stopped_and_asked() -> Result<(), NetworkError> {
 }
 
 #[tokio::test]
-async fn nothing_is_left_of_a_network_that_is_dropped() -> Result<(), NetworkError> {
+async fn dropping_a_network_stops_its_node() -> Result<(), NetworkError> {
     let network = builder().engine("raft").start().await?;
     let data = network.endpoints().nodes[0].clone();
     let node = network.node(0)?;
@@ -113,7 +113,7 @@ async fn nothing_is_left_of_a_network_that_is_dropped() -> Result<(), NetworkErr
 }
 
 #[tokio::test]
-async fn what_is_wrong_is_told() {
+async fn startup_errors_report_an_unknown_option_or_a_missing_binary() {
     let wrong = builder().options(["--no-such-option"]).start().await;
     let Err(NetworkError::Start { log }) = wrong else {
         panic!("it must not start");
@@ -157,7 +157,7 @@ async fn the_control_plane_checks_clients_and_runs_a_scenario() -> Result<(), Ne
 }
 
 #[tokio::test]
-async fn a_scenario_over_rest_reaches_nothing_but_its_network() -> Result<(), NetworkError> {
+async fn a_scenario_over_rest_refuses_commands_outside_its_network() -> Result<(), NetworkError> {
     let network = builder().start().await?;
     let before = network.node(0)?.chain().await?.height;
     for line in [

@@ -30,7 +30,7 @@ fn the_faucet_says_how_to_start_a_network_where_there_is_none() {
 }
 
 #[test]
-fn a_service_that_does_not_answer_is_not_ready() {
+fn an_unreachable_service_is_reported_as_not_ready() {
     // Bound and dropped: nobody listens there.
     let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let url = format!("http://{}", free.local_addr().expect("an address"));

@@ -303,7 +303,7 @@ fn fill(template: Template, names: &[&str]) -> Contract {
 }
 
 #[tokio::test]
-async fn an_escrow_opens_to_any_two_and_to_nobody_alone() {
+async fn an_escrow_is_spendable_by_any_two_parties_but_not_by_one() {
     let folder = tempfile::tempdir().expect("a folder");
     let network = start(folder.path());
     let node = &network.nodes()[0];
@@ -330,7 +330,7 @@ async fn an_escrow_opens_to_any_two_and_to_nobody_alone() {
 }
 
 #[tokio::test]
-async fn a_delayed_key_opens_a_vault_and_an_inheritance_late_and_the_other_at_any_time() {
+async fn vault_and_inheritance_contracts_timelock_one_key_but_not_the_other() {
     let folder = tempfile::tempdir().expect("a folder");
     let network = start(folder.path());
     let node = &network.nodes()[0];
@@ -357,7 +357,7 @@ async fn a_delayed_key_opens_a_vault_and_an_inheritance_late_and_the_other_at_an
 }
 
 #[tokio::test]
-async fn a_swap_opens_to_the_receiver_with_the_secret_and_to_the_sender_late() {
+async fn a_swap_pays_the_receiver_with_the_preimage_or_the_sender_after_the_timelock() {
     let folder = tempfile::tempdir().expect("a folder");
     let network = start(folder.path());
     let node = &network.nodes()[0];
@@ -380,7 +380,7 @@ async fn a_swap_opens_to_the_receiver_with_the_secret_and_to_the_sender_late() {
 }
 
 #[tokio::test]
-async fn a_policy_of_ones_own_opens_at_its_height() {
+async fn a_timelocked_branch_of_a_custom_policy_is_spendable_at_its_height() {
     let folder = tempfile::tempdir().expect("a folder");
     let network = start(folder.path());
     let node = &network.nodes()[0];

@@ -14,7 +14,7 @@ const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 const QUIET: [&str; 2] = ["--preset=regtest", "--block-time=86400s"];
 
 #[tokio::test]
-async fn a_payment_is_made_mined_and_waited_for_from_below_the_networks_folder() {
+async fn faucet_mine_and_wait_work_from_a_subdirectory() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path().join("src");
     std::fs::create_dir(&here).expect("made");
@@ -70,7 +70,7 @@ async fn a_payment_is_made_mined_and_waited_for_from_below_the_networks_folder()
 }
 
 #[test]
-fn what_cannot_be_done_has_its_exit_code_and_a_sentence() {
+fn failed_commands_return_their_exit_code_and_an_error_message() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let txid = "00".repeat(32);
@@ -130,7 +130,7 @@ fn what_cannot_be_done_has_its_exit_code_and_a_sentence() {
 }
 
 #[test]
-fn of_two_networks_the_named_one_is_meant_then_the_variables_then_the_nearest() {
+fn the_network_is_selected_by_flag_then_environment_then_nearest_directory() {
     let folder = tempfile::tempdir().expect("a folder");
     let (one, two) = (folder.path().join("one"), folder.path().join("two"));
     let networks = [&one, &two].map(|place| {

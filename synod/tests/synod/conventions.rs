@@ -131,7 +131,7 @@ async fn ok(request: RequestBuilder) -> Value {
 }
 
 #[tokio::test]
-async fn one_token_works_beside_those_that_services_had_before() {
+async fn the_network_token_works_alongside_existing_per_service_tokens() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path().join("it's $HOME `id`");
     let data = here.join(".synod");
@@ -177,7 +177,7 @@ async fn one_token_works_beside_those_that_services_had_before() {
 }
 
 #[tokio::test]
-async fn the_services_of_a_network_share_the_conventions() {
+async fn all_services_follow_the_same_rest_conventions() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let file = here.join("network.toml");

@@ -55,7 +55,7 @@ fn service(status: &Value, name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_file_gives_the_same_network_each_time_and_its_wallets_are_paid_once() {
+async fn a_config_file_gives_a_deterministic_network_and_funds_its_wallets_once() {
     let folders = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
     let (here, there) = (folders[0].path(), folders[1].path());
     let (network, other) = (start_file(here), start_file(there));
@@ -97,7 +97,7 @@ async fn a_file_gives_the_same_network_each_time_and_its_wallets_are_paid_once()
 }
 
 #[test]
-fn what_cannot_be_brought_up_is_told_also_as_json_from_the_background() {
+fn detached_startup_errors_are_also_reported_as_json() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     fs::write(here.join("typo.toml"), "nodes = 2\nengin = \"pos\"").expect("written");
@@ -123,7 +123,7 @@ fn what_cannot_be_brought_up_is_told_also_as_json_from_the_background() {
 }
 
 #[test]
-fn a_node_that_is_added_has_the_chain_until_a_revert_to_before_it() {
+fn an_added_node_syncs_and_is_removed_by_reverting_to_an_earlier_snapshot() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, &["--preset=regtest", "--nodes=1", "--mine=manual"]);
@@ -146,7 +146,7 @@ fn a_node_that_is_added_has_the_chain_until_a_revert_to_before_it() {
 }
 
 #[test]
-fn a_node_that_is_added_follows_validators_and_members() {
+fn an_added_node_syncs_under_pos_and_raft() {
     for engine in [&["--engine=pos", "--slot-time=1s"][..], &["--engine=raft"]] {
         let folder = tempfile::tempdir().expect("a folder");
         let here = folder.path();
@@ -165,7 +165,7 @@ fn a_node_that_is_added_follows_validators_and_members() {
 }
 
 #[test]
-fn a_load_needs_no_blocks_and_says_what_was_refused() {
+fn a_load_test_needs_no_blocks_and_reports_refused_payments() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, &["--preset=regtest", "--nodes=2", "--mine=manual"]);

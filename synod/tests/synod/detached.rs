@@ -52,7 +52,7 @@ fn synod_wallet_uses_the_network_of_its_directory() {
 }
 
 #[tokio::test]
-async fn a_network_stays_up_logs_to_its_directory_and_is_stopped_in_order() {
+async fn a_detached_network_keeps_running_logs_to_its_directory_and_stops_cleanly() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let _end = StopAtEnd(here);
@@ -93,7 +93,7 @@ async fn a_network_stays_up_logs_to_its_directory_and_is_stopped_in_order() {
 }
 
 #[tokio::test]
-async fn the_time_is_set_for_blocks_and_outlives_a_restart() {
+async fn mock_time_applies_to_blocks_and_survives_a_restart() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let _end = StopAtEnd(here);

@@ -12,7 +12,7 @@ use crate::support::cli::{REFUSED, ask, refused, type_in};
 const UNREACHABLE: i32 = 7;
 
 #[test]
-fn every_client_works_with_the_explorer_and_a_service_without_the_api_is_named() {
+fn doctor_passes_the_explorer_and_reports_a_service_without_the_esplora_api() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let arguments = ["--nodes=1", "--preset=regtest", "--block-time=86400s"];
@@ -67,7 +67,7 @@ fn answer(path: &str) -> Option<String> {
 }
 
 #[test]
-fn clients_that_would_fail_are_named_with_the_reason() {
+fn doctor_reports_incompatible_clients_with_the_reason() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));
     std::thread::spawn(move || {

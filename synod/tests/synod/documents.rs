@@ -136,7 +136,7 @@ impl<'a> Operation<'a> {
 }
 
 #[test]
-fn every_document_follows_the_conventions() {
+fn every_openapi_document_follows_the_rest_conventions() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../openapi");
     let (mut checked, mut violations) = (0, Vec::new());
     for file in std::fs::read_dir(folder).expect("the documents") {

@@ -114,7 +114,7 @@ async fn nothing_of_a_killed_ephemeral_network_is_resumed_and_a_durable_one_is_n
 }
 
 #[tokio::test]
-async fn many_blocks_at_once_are_those_that_the_miner_makes_one_by_one() {
+async fn bulk_mining_produces_the_same_blocks_as_the_miner() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let options = [

@@ -30,7 +30,7 @@ async fn tip(node: &NodeClient) -> Value {
 }
 
 #[tokio::test]
-async fn faucet_miner_and_explorer_use_another_node_while_theirs_is_away() {
+async fn faucet_miner_and_explorer_fail_over_while_their_node_is_down() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, MANUAL);
@@ -80,7 +80,7 @@ fn payments_are_confirmed_without_the_first_node_under_signed_engines() {
 }
 
 #[tokio::test]
-async fn without_any_node_commands_say_so_and_nothing_is_paid() {
+async fn commands_report_that_no_node_is_running_and_nothing_is_paid() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, &format!("{MANUAL} --nodes=1"));
@@ -157,7 +157,7 @@ async fn wait_names_the_nodes_that_it_left_out() {
 }
 
 #[test]
-fn without_a_quorum_commands_fail_with_the_numbers() {
+fn without_a_quorum_commands_report_the_reachable_and_required_member_counts() {
     for (engine, fault, numbers) in [
         (
             "bft",
@@ -205,7 +205,7 @@ fn without_a_quorum_commands_fail_with_the_numbers() {
 }
 
 #[test]
-fn a_forced_change_halts_the_network_and_status_says_why() {
+fn a_forced_membership_change_halts_the_network_and_status_reports_why() {
     // The x coordinate of the generator: a valid key that no node has.
     let absent = "79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798";
     let folder = tempfile::tempdir().expect("a folder");
@@ -242,7 +242,7 @@ fn a_forced_change_halts_the_network_and_status_says_why() {
 }
 
 #[tokio::test]
-async fn blocks_differ_between_sides_and_after_invalidate_although_the_clock_stands() {
+async fn blocks_differ_across_a_partition_and_after_invalidate_with_a_frozen_clock() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(
@@ -274,7 +274,7 @@ async fn blocks_differ_between_sides_and_after_invalidate_although_the_clock_sta
 }
 
 #[tokio::test]
-async fn where_blocks_are_signed_dev_routes_change_neither_clock_nor_chain() {
+async fn under_bft_and_pos_setting_time_is_refused_and_invalidation_requires_the_token() {
     for options in [
         "--engine=bft --nodes=1",
         "--engine=pos --nodes=1 --validators=1",

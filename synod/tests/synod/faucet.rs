@@ -55,7 +55,7 @@ async fn coins_can_be_spent_as_soon_as_wait_returns_under_every_engine() {
 }
 
 #[test]
-fn with_manual_mining_wait_says_what_to_do() {
+fn with_manual_mining_wait_suggests_synod_mine() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--preset=regtest --nodes=1 --mine=manual");
@@ -104,7 +104,7 @@ async fn a_thousand_payments_need_no_block() {
 }
 
 #[tokio::test]
-async fn a_faucet_whose_coins_all_wait_for_a_block_says_so() {
+async fn a_faucet_at_the_mempool_chain_limit_suggests_mining_a_block() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--nodes=1 --mine=manual --seed=s --time=2026-02-01");

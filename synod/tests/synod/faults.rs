@@ -89,7 +89,7 @@ async fn both_sides_of_a_partition_mine_and_agree_when_it_ends() {
 }
 
 #[tokio::test]
-async fn a_node_that_hears_late_and_loses_messages_gets_every_block_all_the_same() {
+async fn a_node_receives_every_block_despite_latency_and_message_loss() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here);
@@ -126,7 +126,7 @@ async fn a_node_that_hears_late_and_loses_messages_gets_every_block_all_the_same
 }
 
 #[tokio::test]
-async fn a_node_that_was_away_catches_up_from_its_own_files() {
+async fn a_stopped_paused_or_killed_node_catches_up_when_it_returns() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here);
@@ -153,7 +153,7 @@ async fn a_node_that_was_away_catches_up_from_its_own_files() {
 }
 
 #[tokio::test]
-async fn a_snapshot_brings_back_chain_mempool_index_and_wallets() {
+async fn a_snapshot_restores_chain_mempool_index_and_wallets() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here);

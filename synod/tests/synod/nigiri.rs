@@ -91,7 +91,8 @@ async fn the_faucet_pays_and_each_payment_gets_a_block() -> Result<(), NetworkEr
 }
 
 #[tokio::test]
-async fn only_scripts_and_local_pages_get_addresses_and_coins() -> Result<(), NetworkError> {
+async fn faucet_and_broadcast_requests_from_non_local_origins_are_forbidden()
+-> Result<(), NetworkError> {
     // Under pos the response waits for a validator's block.
     let options = "--compat=nigiri --engine=pos --slot-time=1s --validators=1 --nodes=1";
     let network = Network::builder().program(env!("CARGO_BIN_EXE_synod"));

@@ -8,7 +8,7 @@ fn openapi_document_is_committed() {
 }
 
 #[test]
-fn every_write_the_log_and_the_doctor_want_the_token() {
+fn writes_logs_and_doctor_require_the_token() {
     let document = serde_json::to_value(synod::rest::openapi()).expect("json");
     for (path, methods) in document["paths"].as_object().expect("paths") {
         for (method, operation) in methods.as_object().expect("methods") {

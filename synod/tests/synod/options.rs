@@ -18,7 +18,7 @@ fn policy(here: &Path) -> Value {
 }
 
 #[test]
-fn the_next_start_has_the_options_of_the_last_until_others_are_given() {
+fn options_persist_across_restarts_until_overridden() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let _end = StopAtEnd(here);
@@ -46,7 +46,7 @@ fn the_next_start_has_the_options_of_the_last_until_others_are_given() {
 }
 
 #[tokio::test]
-async fn of_a_flag_and_a_policy_set_over_rest_the_later_one_holds() {
+async fn the_latest_mining_policy_wins_whether_set_by_flag_or_over_rest() {
     let folder = tempfile::tempdir().expect("a folder");
     let data = folder.path();
     let network = Network::start(data, &["--preset=regtest", "--nodes=1", "--mine=manual"]);

@@ -171,7 +171,7 @@ macro_rules! under {
 under!(pow, pos, dpos, bft, raft, paxos);
 
 #[tokio::test]
-async fn writes_are_ordinary_transactions_that_payments_leave_alone() {
+async fn record_writes_are_ordinary_transactions_and_payments_do_not_spend_their_marker() {
     let registry = Registry::start(&["--nodes=1"]).await;
     let wallets = registry.network.wallets();
 
@@ -260,7 +260,7 @@ async fn writes_are_ordinary_transactions_that_payments_leave_alone() {
 }
 
 #[tokio::test]
-async fn a_write_does_not_overtake_the_change_that_allows_it() {
+async fn a_write_waits_for_its_permission_grant_to_confirm() {
     let registry = Registry::start(&["--nodes=1"]).await;
     let wallets = registry.network.wallets();
     let writers = SetWriters {
@@ -281,7 +281,7 @@ async fn a_write_does_not_overtake_the_change_that_allows_it() {
 }
 
 #[tokio::test]
-async fn of_concurrent_swaps_one_wins_and_more_writes_than_a_mempool_chain_all_succeed() {
+async fn one_concurrent_compare_and_swap_wins_and_writes_over_the_chain_limit_all_succeed() {
     let registry = Registry::start(&["--engine=raft", "--mine=auto"]).await;
     let mut version = None;
     for round in 0..3 {
@@ -340,7 +340,7 @@ async fn the_examples_run_on_regtest_and_a_large_value_names_the_setting() {
 }
 
 #[test]
-fn the_command_line_keeps_a_files_text_and_an_undecided_write_is_made_once() {
+fn the_cli_preserves_file_contents_and_applies_a_retried_write_once() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let _stop = StopAtEnd(here);

@@ -88,7 +88,7 @@ async fn all_nodes_and_the_explorer_change_to_the_branch_with_more_work() {
 }
 
 #[tokio::test]
-async fn a_devnets_blocks_are_replaced_with_the_work_that_they_cost() {
+async fn a_devnet_reorganization_mines_a_longer_replacement_branch() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = Network::start(&here.join(".synod"), &["--nodes=1"]);
@@ -107,7 +107,7 @@ async fn a_devnets_blocks_are_replaced_with_the_work_that_they_cost() {
 }
 
 #[test]
-fn where_blocks_are_final_nothing_is_replaced() {
+fn a_reorganization_of_final_blocks_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     // Without slots the tip stays the last bootstrap block, which is final.

@@ -55,7 +55,7 @@ fn a_partition_a_delay_and_a_killed_node_give_the_same_blocks_each_time() {
 }
 
 #[test]
-fn a_payment_is_followed_and_a_wrong_step_ends_the_run() {
+fn a_scenario_tracks_a_payment_and_stops_at_the_first_failed_step() {
     let here = tempfile::tempdir().expect("a folder");
     let text = r#"
 [wallets]

@@ -47,7 +47,7 @@ async fn assert_nobody_was_caught(network: &Network) {
 }
 
 #[tokio::test]
-async fn validators_seal_on_both_sides_of_a_partition_and_finish_one_branch_after_it() {
+async fn validators_seal_on_both_sides_of_a_partition_and_finalize_after_it_heals() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--engine=pos --epoch-slots=2");
@@ -92,7 +92,7 @@ async fn after_a_revert_validators_seal_and_finalize_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_an_outside_peer_neither_the_clock_nor_the_signing_history_moves() {
+async fn revert_mine_and_time_advance_are_refused_with_an_external_peer() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--engine=dpos --mine=manual");

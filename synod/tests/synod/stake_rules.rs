@@ -191,7 +191,7 @@ impl Made {
 }
 
 #[test]
-fn the_ledger_takes_every_stake_transaction_that_the_wallet_makes() {
+fn the_ledger_accepts_every_stake_transaction_that_the_wallet_builds() {
     let amount = Amount::from_sat(BOND);
     let actions = [
         (
@@ -254,7 +254,7 @@ fn the_ledger_takes_every_stake_transaction_that_the_wallet_makes() {
 }
 
 #[test]
-fn unbonding_stake_is_free_at_its_block_and_refused_one_block_before() {
+fn unbonding_stake_is_spendable_at_its_unlock_height_and_not_one_block_before() {
     for engine in ["pos", "dpos"] {
         let coins = vec![
             stake_coin(0, StakeKind::Unbonding),
@@ -271,7 +271,7 @@ fn unbonding_stake_is_free_at_its_block_and_refused_one_block_before() {
 }
 
 #[test]
-fn scripts_hashes_and_registrations_are_the_ledgers() {
+fn wallet_stake_scripts_hashes_and_registrations_match_the_ledger() {
     for (kind, theirs) in [
         (StakeKind::Bonded, synod_seal::StakeKind::Bonded),
         (StakeKind::Unbonding, synod_seal::StakeKind::Unbonding),

@@ -13,7 +13,7 @@ const SHOP: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 const THIEF: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
 
 #[tokio::test]
-async fn each_step_is_a_command_and_a_step_of_a_scenario() {
+async fn transaction_fee_and_load_controls_work_as_commands_or_scenario_steps() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = Network::start(&here.join(".synod"), &["--test", "--nodes=1"]);
@@ -76,7 +76,7 @@ async fn each_step_is_a_command_and_a_step_of_a_scenario() {
 }
 
 #[test]
-fn validators_that_follow_the_clock_seal_on_request_too_and_keep_the_time_over_a_restart() {
+fn clock_driven_validators_seal_on_request_and_the_time_offset_survives_a_restart() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let _end = StopAtEnd(here);
@@ -123,7 +123,7 @@ fn a_reorg_that_no_delegate_may_seal_leaves_the_chain_as_it_was() {
 }
 
 #[tokio::test]
-async fn concurrent_reorgs_take_turns() {
+async fn concurrent_reorganizations_are_serialized() {
     let folder = tempfile::tempdir().expect("a folder");
     let network = Network::start(&folder.path().join(".synod"), &["--test", "--nodes=1"]);
     let (control, node) = (network.control(), network.nodes().remove(0));

@@ -15,7 +15,7 @@ fn write(here: &Path, name: &str, text: &str) {
 }
 
 #[test]
-fn a_taken_name_is_reported_and_nothing_is_written() {
+fn a_file_name_collision_is_reported_and_nothing_is_written() {
     for (file, taken) in [
         ("options.json", "options.json"),
         ("endpoints.json", "endpoints.json"),
@@ -37,7 +37,7 @@ fn a_taken_name_is_reported_and_nothing_is_written() {
 }
 
 #[test]
-fn a_taken_name_is_reported_beside_a_provided_seed_and_spec() {
+fn a_file_name_collision_is_reported_even_with_a_provided_seed_and_spec() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let _end = StopAtEnd(here);

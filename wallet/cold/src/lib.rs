@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_never_a_value_of_the_command_line() {
+    fn a_password_is_not_accepted_as_a_command_line_argument() {
         assert!(Cli::try_parse_from(["x", "list", "--password", "secret"]).is_err());
     }
 }

@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_words_are_named() {
+    fn wrong_word_count_bad_checksum_and_unknown_word_have_distinct_errors() {
         let code = |text: &str| SeedWords::parse(text).map_err(|e| e.code());
         assert_eq!(code("abandon about"), Err("seed-word-count"));
         assert_eq!(

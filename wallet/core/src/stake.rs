@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_survive_their_scripts_and_addresses() {
+    fn stake_programs_round_trip_through_scripts_and_addresses() {
         for (kind, start) in [
             (StakeKind::Bonded, "bcrt1z"),
             (StakeKind::Unbonding, "bcrt1r"),
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delegate_is_a_hash_or_the_key_that_has_it() {
+    fn a_delegate_is_parsed_from_a_public_key_or_its_hash() {
         // BIP341's generator point: HASH160 of the compressed key of secret 1.
         let key = "79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798";
         let hash = "751e76e8199196d454941c45d1b3a323f1433bd6";

@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn estimates_become_rates_and_nonsense_does_not() {
+    fn fee_estimates_convert_to_rates_and_invalid_ones_fall_back_to_the_minimum() {
         assert_eq!(fee_rate_of(1.5).to_sat_per_kwu(), 375);
         assert_eq!(fee_rate_of(f32::NAN), FeeRate::BROADCAST_MIN);
         assert_eq!(fee_rate_of(-3.0), FeeRate::BROADCAST_MIN);

@@ -1,13 +1,13 @@
 //! What must hold for the workspace as a whole.
 
 #[test]
-fn arrows_between_crates_point_down_and_every_permitted_one_is_used() {
+fn crate_dependencies_follow_the_layers_and_every_permitted_one_is_used() {
     let violations = xtask::layers::violations().expect("cargo metadata");
     assert!(violations.is_empty(), "{violations:#?}");
 }
 
 #[test]
-fn everything_linked_has_a_licence_that_goes_with_ours() {
+fn every_linked_dependency_has_a_compatible_licence() {
     let violations = xtask::licences::violations().expect("cargo metadata");
     assert!(violations.is_empty(), "{violations:#?}");
 }

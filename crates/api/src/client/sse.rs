@@ -1,6 +1,6 @@
 //! The text format of server-sent events, as the HTML standard defines it (section 9.2.6).
 
-/// The most bytes of one event; a reorganisation names many blocks.
+/// The most bytes of one event; a reorganization names many blocks.
 pub(super) const MAX_EVENT_BYTES: usize = 8 * 1024 * 1024;
 
 /// One event of a stream.

@@ -103,7 +103,7 @@ pub enum RemovalReason {
     Expired,
     /// The mempool was full.
     SizeLimit,
-    /// A reorganisation made it invalid.
+    /// A reorganization made it invalid.
     Reorg,
     /// The node was started again and did not have it any more.
     Restart,
@@ -113,7 +113,7 @@ pub enum RemovalReason {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Topic {
-    /// Blocks connected and disconnected, reorganisations.
+    /// Blocks connected and disconnected, reorganizations.
     Blocks,
     /// Transactions in and out of the mempool.
     Transactions,

@@ -149,7 +149,7 @@ pub enum WalletEventKind {
         /// The block's height.
         height: u32,
     },
-    /// A reorganisation took a payment out of its block; it waits again.
+    /// A reorganization took a payment out of its block; it waits again.
     Unconfirmed {
         /// The transaction's id.
         txid: HashHex,

@@ -7,7 +7,7 @@ use sample::{Bytes, SchnorrSample};
 use synod_sigcheck::{disable_batch_verifier, uses_batch_verifier, verify_batch};
 
 #[test]
-fn batches_name_their_first_failure_without_the_batch_verifier() {
+fn batches_report_their_first_failure_without_the_batch_verifier() {
     disable_batch_verifier();
     assert!(!uses_batch_verifier());
     let mut bytes = Bytes::new(1);

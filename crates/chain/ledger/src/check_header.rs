@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn c12_a_block_too_new_is_valid_when_the_clock_has_passed() {
+    fn c12_a_time_too_new_header_becomes_valid_when_the_clock_catches_up() {
         let early = header(4, 27_201);
         let error = check_header(&early, &CONTEXT, &Rules::regtest()).expect_err("too new");
         assert!(error.is_transient() && !HeaderError::TimeTooOld.is_transient());

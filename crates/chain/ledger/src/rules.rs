@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn regtest_is_the_preset_of_that_name() {
+    fn regtest_rules_match_the_regtest_preset() {
         let preset = synod_registry::preset("regtest").expect("a preset");
         assert_eq!(Rules::from(&preset), Rules::regtest());
     }
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subsidy_of_64_bits_is_not_shifted_around() {
+    fn the_subsidy_stays_zero_after_64_halvings() {
         let rules = Rules {
             subsidy_initial: Amount::from_sat(i64::MAX),
             halving_interval: 1,

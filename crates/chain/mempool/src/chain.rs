@@ -28,7 +28,7 @@ struct DetachedEntry {
 impl Mempool {
     /// Drops what a block confirms, and what conflicts with it; `now` in seconds since 1970.
     ///
-    /// Called for every block that joins the active chain, also within a reorganisation.
+    /// Called for every block that joins the active chain, also within a reorganization.
     pub fn remove_for_block(&mut self, block: &Block, now: u64) {
         let hash = block.hash();
         for transaction in block.transactions() {
@@ -94,7 +94,7 @@ impl Mempool {
         wanted.into_iter().collect()
     }
 
-    /// Ends a reorganisation: takes back the transactions of disconnected blocks that the new
+    /// Ends a reorganization: takes back the transactions of disconnected blocks that the new
     /// branch does not hold, then drops what is immature, not final or without inputs on the
     /// new tip, and enforces the limits. `fork` is the last block that both branches have.
     ///
@@ -106,7 +106,7 @@ impl Mempool {
         self.finish_reorg_with(context, fork, verify_here);
     }
 
-    /// Ends a reorganisation as [`Mempool::finish_reorg`] does; scripts are verified by
+    /// Ends a reorganization as [`Mempool::finish_reorg`] does; scripts are verified by
     /// `verify`, which may do it on several threads and gives the results in any order.
     pub fn finish_reorg_with(
         &mut self,
@@ -278,7 +278,7 @@ pub(crate) fn verify_here(prepared: Vec<Prepared>) -> Vec<Result<Verified, Rejec
     Prepared::verify_together(prepared)
 }
 
-/// Returns whether an entry's coins may be others after a reorganisation from `fork` on, or its
+/// Returns whether an entry's coins may be others after a reorganization from `fork` on, or its
 /// relative lock times have to be counted again.
 fn needs_coins(entry: &Entry, fork: Height) -> bool {
     let facts = &entry.content.facts;

@@ -73,7 +73,7 @@ impl Disconnected {
         self.places.contains_key(txid)
     }
 
-    /// Ends the reorganisation: gives the transactions in the order of the chain, and the ids
+    /// Ends the reorganization: gives the transactions in the order of the chain, and the ids
     /// of those that are lost.
     pub(crate) fn take(&mut self) -> (Vec<Transaction>, BTreeSet<Txid>) {
         let taken = std::mem::take(self);

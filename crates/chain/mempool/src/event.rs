@@ -54,7 +54,7 @@ pub enum Removal {
     Evicted,
     /// It waited too long.
     Expired,
-    /// A reorganisation made it immature, not final, or took away what it spends.
+    /// A reorganization made it immature, not final, or took away what it spends.
     Reorg,
 }
 

@@ -7,7 +7,7 @@
 //!   ([`Shared`]).
 //! * [`Mempool::remove_for_block`] drops what a block confirmed and what it made impossible;
 //!   [`Mempool::add_disconnected`] and [`Mempool::finish_reorg`] take back what a
-//!   reorganisation dropped.
+//!   reorganization dropped.
 //! * [`Mempool::next_block`] chooses what to mine and keeps it, so that a change costs what comes
 //!   after it; [`Mempool::projected_blocks`] is what the next blocks would hold, from which
 //!   [`Mempool::fee_estimates`] follow.

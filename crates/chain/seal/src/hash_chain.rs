@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reveals_follow_each_other_over_all_marks_down_to_the_secret() {
+    fn each_reveal_is_the_preimage_of_the_previous_one_down_to_the_secret() {
         for length in [1, 2, 1024, 2055] {
             let chain = HashChain::new([7; 32], length).expect("in range");
             let mut before = chain.anchor();

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_a_change_gives_the_table_back_whole() {
+    fn undoing_a_change_restores_the_stake_table() {
         let mut table = StakeTable::default();
         let first = StakeChange {
             created: vec![(outpoint(1), coin(1, 5)), (outpoint(2), coin(2, 6))],
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_another_chain_changes_nothing() {
+    fn a_mismatched_stake_change_is_rejected_without_side_effects() {
         let mut table = StakeTable::default();
         let make = |seed| StakeChange {
             created: vec![(outpoint(seed), coin(1, 5))],

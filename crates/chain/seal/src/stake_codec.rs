@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_reads_back_and_nothing_cut_off_does() {
+    fn the_stake_table_round_trips_and_truncated_encodings_are_rejected() {
         let outpoint = |byte| OutPoint::new(Txid::from_bytes([byte; 32]), byte.into());
         let mut table = StakeTable::default();
         let change = StakeChange {

@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_proposes_in_turn() {
+    fn proposers_rotate_round_robin() {
         let set = set(4, FaultModel::Byzantine);
         let turns: Vec<_> = (0..4).map(|round| set.proposer(Height(7), round)).collect();
         let expected = [3, 0, 1, 2].map(|it: usize| Some(set.keys()[it]));
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_that_cannot_be_is_refused() {
+    fn invalid_membership_changes_are_rejected() {
         let set = set(3, FaultModel::Crash);
         // The x coordinate of the generator.
         let point = "79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798";

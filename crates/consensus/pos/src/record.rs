@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_read_back() {
+    fn finality_and_last_signed_records_round_trip() {
         let block = FinalBlock {
             height: Height(7),
             hash: BlockHash::from_bytes([3; 32]),

@@ -18,7 +18,7 @@ fn the_genesis_block_is_bitcoins_regtest_genesis() {
 }
 
 #[test]
-fn every_preset_reads_back_from_its_own_text() {
+fn every_preset_round_trips_through_text() {
     for name in ChainSpec::PRESETS {
         let spec = preset(name).expect("a preset");
         assert_eq!(parse_spec(&spec.format()), Ok(spec));
@@ -27,7 +27,7 @@ fn every_preset_reads_back_from_its_own_text() {
 }
 
 #[test]
-fn a_preset_with_its_own_engine_is_the_preset() {
+fn selecting_a_presets_default_engine_leaves_it_unchanged() {
     for name in ChainSpec::PRESETS {
         let spec = preset(name).expect("a preset");
         assert_eq!(preset_with(name, spec.consensus.engine.kind()), Ok(spec));
@@ -35,7 +35,7 @@ fn a_preset_with_its_own_engine_is_the_preset() {
 }
 
 #[test]
-fn a_further_engine_of_miners_has_its_table_in_their_presets_alone() {
+fn an_additional_pow_engine_is_selectable_and_leaves_the_presets_unchanged() {
     const OTHER: EngineKind = EngineKind {
         name: "other",
         preset: "[other]\nlimit = \"2000ffff\"\nretarget = false\ninterval = 2\nspacing_s = 1\ntimewarp_rule = false\n",
@@ -50,7 +50,7 @@ fn a_further_engine_of_miners_has_its_table_in_their_presets_alone() {
 }
 
 #[test]
-fn chain_ids_are_frozen() {
+fn chain_ids_match_fixed_vectors() {
     let id = |name| preset(name).map(|spec| spec.chain_id().to_string());
     assert_eq!(
         id("regtest").as_deref(),
@@ -63,7 +63,7 @@ fn chain_ids_are_frozen() {
 }
 
 #[test]
-fn the_sealed_presets_ids_are_frozen_under_both_engines() {
+fn sealed_preset_chain_ids_match_fixed_vectors_under_pos_and_dpos() {
     let pos = preset("sealed").expect("a preset");
     assert_eq!(
         pos.chain_id().to_string(),
@@ -78,7 +78,7 @@ fn the_sealed_presets_ids_are_frozen_under_both_engines() {
 }
 
 #[test]
-fn every_engine_that_is_listed_is_found_by_its_name_and_reads_back() {
+fn every_registered_engine_opens_and_its_spec_round_trips() {
     for kind in ALL {
         let base = if kind.is_sealed() { "sealed" } else { "devnet" };
         let spec = preset_with(base, kind).expect(kind.name);
@@ -229,7 +229,7 @@ fn the_chain_id_covers_consensus_and_nothing_else() {
 }
 
 #[test]
-fn a_file_on_a_base_says_only_what_differs() {
+fn a_spec_file_inherits_omitted_values_from_its_base() {
     let text = "base = \"devnet\"\nname = \"ours\"\n[bootstrap]\ntime = 1800000000\n";
     let spec = parse_spec(text).expect("a spec");
     assert_eq!(
@@ -243,7 +243,7 @@ fn a_file_on_a_base_says_only_what_differs() {
 }
 
 #[test]
-fn a_spec_file_has_a_version_and_a_newer_one_is_named() {
+fn spec_files_are_versioned_and_a_newer_version_is_rejected() {
     let spec = preset("devnet").expect("a preset");
     let text = spec.format();
     assert!(text.starts_with("version = 1\n"), "{text}");
@@ -288,7 +288,7 @@ fn activations_are_overridden_by_name_and_height() {
 }
 
 #[test]
-fn a_trusted_snapshot_is_read_from_the_file_and_written_again() {
+fn trusted_snapshots_round_trip_through_the_spec_file() {
     let snapshot = Snapshot {
         height: Height(120),
         hash: BlockHash::from_bytes([7; 32]),
@@ -320,7 +320,7 @@ fn a_spec_is_written_in_the_order_of_its_preset() {
 }
 
 #[test]
-fn a_mistake_names_its_table_also_where_that_engine_is_not_in_force() {
+fn a_parse_error_names_its_table_even_for_an_inactive_engine() {
     let spec = |text: &str| parse_spec(&format!("base = \"sealed\"\n{text}"));
     let refused = |text| spec(text).expect_err(text).to_string();
     assert!(refused("[pos]\nslot_s = \"2\"\n").contains("in `pos.slot_s`"));

@@ -294,7 +294,7 @@ pub(crate) fn verify_all(
     chain.threads().pool.install(|| verified().collect())
 }
 
-/// A mempool that a reorganisation is worked out on while readers see the one before.
+/// A mempool that a reorganization is worked out on while readers see the one before.
 pub(crate) fn copy_of(mempool: &std::sync::RwLock<Mempool>) -> Mempool {
     read(mempool).clone()
 }

@@ -45,7 +45,7 @@ fn run_and_measure(network: &mut Network, blocks: u32) -> [usize; 2] {
 }
 
 #[test]
-fn a_bft_member_holds_nothing_for_each_block_but_its_coins() {
+fn bft_member_memory_grows_only_with_the_utxo_set() {
     let members = u8::try_from(setting("SYNOD_HEAP_MEMBERS", 2)).expect("few members");
     let seeds: Vec<u8> = (1..=members).collect();
     let mut setup = Setup::new(members, 1);

@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_go_first_and_only_the_newest_wait() {
+    fn blocks_are_due_immediately_and_only_the_newest_stay_queued() {
         let mut outbox = Outbox::default();
         assert_eq!(outbox.next_due(), None);
         outbox.push_transaction(id(1));
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_peer_has_is_not_told_back() {
+    fn inventory_known_to_the_peer_is_not_announced() {
         let mut outbox = Outbox::default();
         outbox.push_block(&block(1));
         outbox.mark_block_known(block(1).hash);
@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_is_offered_again_in_time_and_not_for_ever() {
+    fn transaction_announcement_retries_are_delayed_and_bounded() {
         let mut outbox = Outbox::default();
         outbox.push_transaction(id(1));
         let mut now = 0;

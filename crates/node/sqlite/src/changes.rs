@@ -16,7 +16,7 @@ pub struct TransactionLocation {
 
 /// Changes to the transaction index, after which it is up to date with `tip`.
 ///
-/// Deletes are applied first, so a transaction that is in both branches of a reorganisation may be
+/// Deletes are applied first, so a transaction that is in both branches of a reorganization may be
 /// in both lists.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionsFlush {

@@ -105,7 +105,7 @@ impl KeyedTable {
         Ok(())
     }
 
-    /// Inserts rows of which some exist already; this is rare and follows a reorganisation.
+    /// Inserts rows of which some exist already; this is rare and follows a reorganization.
     async fn replace(
         &'static self,
         connection: &mut SqliteConnection,

@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_slot_leaves_the_mark_before_it() {
+    fn a_torn_write_falls_back_to_the_previous_tip_mark() {
         let dir = tempfile::tempdir().expect("a directory");
         assert_eq!(newest(dir.path()), None);
         let mut file = MarkFile::create(dir.path(), &mark(0)).expect("created");
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_of_a_newer_program_is_named_and_a_damaged_version_is_none() {
+    fn a_newer_tip_mark_version_is_an_error_and_a_corrupt_one_is_skipped() {
         let dir = tempfile::tempdir().expect("a directory");
         MarkFile::create(dir.path(), &mark(3)).expect("created");
         let path = dir.path().join(FILE);
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn after_reopening_a_torn_write_still_leaves_the_mark_before_it() {
+    fn a_torn_write_after_reopening_falls_back_to_the_previous_tip_mark() {
         let dir = tempfile::tempdir().expect("a directory");
         let mut file = MarkFile::create(dir.path(), &mark(0)).expect("created");
         for commits in [1, 4, 5, 9, 10] {

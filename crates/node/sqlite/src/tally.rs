@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn adding_and_removing_in_any_order_ends_where_it_started() {
+    fn removing_all_added_keys_restores_empty_tallies() {
         let mut tallies = Tallies::empty(0);
         let keys: Vec<[u8; 36]> = (0..50u8).map(|i| [i.wrapping_mul(37); 36]).collect();
         for key in &keys {

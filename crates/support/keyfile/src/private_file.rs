@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_are_private_and_replaced_only_where_that_is_asked_for() {
+    fn files_are_owner_only_and_overwritten_only_on_request() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("a.key");
         create_private_file(&path, b"one").expect("created");

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn steps_that_are_missing_are_applied_once() {
+    async fn missing_migrations_are_applied_once() {
         let mut db = database().await;
         let old = Schema::new("test database", &[FIRST]);
         let new = Schema::new("test database", &[FIRST, SECOND]);
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_newer_schema_is_refused_in_one_sentence() {
+    async fn a_newer_schema_is_refused_with_both_versions_in_the_error() {
         let mut db = database().await;
         let new = Schema::new("test database", &[FIRST, SECOND]);
         new.update(&mut db).await.expect("updated");
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_step_that_fails_changes_nothing() {
+    async fn a_failed_migration_does_not_advance_the_schema_version() {
         let mut db = database().await;
         let broken = Schema::new(
             "test database",
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_durable_connection_syncs_down_to_the_disk_itself() {
+    async fn a_durable_connection_sets_synchronous_full_and_fullfsync() {
         let options = durable(SqliteConnectOptions::new().in_memory(true));
         let mut db = options.connect().await.expect("opened");
         for (setting, value) in [

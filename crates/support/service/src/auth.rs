@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_whole_token_as_bearer_passes() {
+    fn only_the_exact_bearer_token_is_accepted() {
         let token = Token::generate().expect("randomness");
         let secret = token.reveal();
         let good = format!("Bearer {secret}");
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_token_is_accepted_beside_the_own_one_until_another_is_shared() {
+    fn the_original_token_and_only_the_latest_shared_token_are_accepted() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("token");
         let [first, second, third] = [(); 3].map(|()| Token::generate().expect("randomness"));
@@ -338,7 +338,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn the_token_file_is_for_its_owner_alone() {
+    fn the_token_file_has_mode_0600_and_wider_permissions_are_refused() {
         use std::os::unix::fs::PermissionsExt;
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("token");

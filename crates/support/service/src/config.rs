@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_goes_before_the_environment_before_the_file() {
+    fn flags_override_the_environment_which_overrides_the_file() {
         let file = "listen = 'file'\nthreads = 2\n[limits]\ngrace_ms = 5";
         let settings = load(file, &[], "").expect("valid");
         assert_eq!((settings.listen.as_str(), settings.threads), ("file", 2));
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_is_read_as_what_its_setting_is() {
+    fn an_environment_variable_is_parsed_as_the_type_of_its_setting() {
         let variables = [
             ("SYNOD_TEST_LISTEN", "12"),
             ("SYNOD_TEST_LIMITS__IS_FAST", "true"),
@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_the_program_can_judge_is_refused_with_its_place_too() {
+    fn a_validation_error_after_loading_names_the_file_and_line() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("settings.toml");
         std::fs::write(&path, "threads = 1\nlisten = 'nowhere'").expect("written");

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_user_is_refused_until_the_first_is_gone() {
+    fn a_data_directory_is_locked_until_its_handle_is_dropped() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("deep/data");
         let first = DataDir::open(&path).expect("free");
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_in_the_way_is_one_sentence() {
+    fn opening_a_file_as_the_data_directory_is_an_io_error() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("file");
         std::fs::write(&path, "").expect("written");

@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn two_files_hold_at_least_the_last_lines() {
+    fn rotation_keeps_the_latest_lines_in_two_files() {
         let folder = tempfile::tempdir().expect("a folder");
         let (mut journal, lines) = Journal::open(folder.path()).expect("new");
         assert!(lines.is_empty());
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_a_version_goes_on_and_one_of_a_newer_program_is_refused() {
+    fn an_unversioned_journal_is_accepted_and_a_newer_version_is_refused() {
         let folder = tempfile::tempdir().expect("a folder");
         let current = folder.path().join(CURRENT);
         let old = encode(&line(1)) + &encode(&line(2));
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_of_one_write_are_lines_of_their_own() {
+    fn lines_appended_in_one_batch_are_read_back_separately() {
         let folder = tempfile::tempdir().expect("a folder");
         let (mut journal, _) = Journal::open(folder.path()).expect("new");
         let lines: Vec<Line> = (1..=9).map(line).collect();
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_end_is_cut_off_and_written_over() {
+    fn a_torn_last_line_is_truncated_and_overwritten() {
         let folder = tempfile::tempdir().expect("a folder");
         let (mut journal, _) = Journal::open(folder.path()).expect("new");
         append(&mut journal, 1..=3);

@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_key_is_kept_for_its_lifetime_or_until_it_is_forgotten() {
+    async fn a_key_is_kept_until_it_expires_or_the_keys_are_cleared() {
         let (keys, now) = (IdempotencyKeys::default(), Instant::now());
         assert!(!send(&keys, "a", now).await);
         assert!(send(&keys, "a", now + LIFETIME - Duration::from_secs(1)).await);

@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_position_is_gone_once_the_entry_after_it_is_dropped() {
+    fn a_feed_position_expires_when_the_next_entry_is_evicted() {
         let tip = Tip {
             height: 0,
             hash: BlockHash::ZERO,

@@ -202,7 +202,7 @@ mod tests {
         {\"type\":\"output\",\"ref\":\"00ff:1\",\"spendable\":false}\n";
 
     #[test]
-    fn labels_of_other_wallets_are_read_and_a_bad_line_is_named() {
+    fn wallet_labels_are_parsed_and_an_error_names_the_invalid_line() {
         let names = Names::default();
         names.set_given(parse(FILE).expect("labels"));
         assert_eq!(names.of("bcrt1qx").as_deref(), Some("Treasury"));
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_given_goes_before_the_file_and_is_written_as_it_was_read() {
+    fn labels_set_at_runtime_override_the_file_and_round_trip() {
         let names = Names {
             file: by_reference(parse(FILE).expect("labels")),
             ..Names::default()

@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_gives_back_height_and_position() {
+    fn a_tx_number_round_trips_height_and_position() {
         for (height, position) in [(0, 0), (0, (1 << 20) - 1), (u32::MAX, 7)] {
             let number = TxNumber::new(height, position);
             assert_eq!((number.height(), number.position()), (height, position));

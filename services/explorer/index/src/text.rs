@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn only_whole_text_is_readable() {
+    fn only_printable_text_is_extracted_from_bytes_and_coinbase_scripts() {
         assert_eq!(readable("héllo".as_bytes()), Some("héllo"));
         assert_eq!(readable(b"\x00abc"), None);
         assert_eq!(readable(b"\xff"), None);

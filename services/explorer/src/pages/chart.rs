@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_drawn_from_two_values_on() {
+    fn a_line_chart_needs_at_least_two_values() {
         let t = Language::English.texts();
         let draw = |values: &[(i64, f64)]| {
             line("Size", values, (None, t), |value| format!("{value} B")).to_string()

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn the_query_goes_before_the_cookie_before_the_browser() {
+    fn language_precedence_is_query_then_cookie_then_accept_language() {
         let browser = ("accept-language", "zh-CN");
         assert_eq!(visit("/", &[]).language, Language::English);
         assert_eq!(visit("/", &[browser]).language, Language::Chinese);
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_theme_is_the_systems() {
+    fn an_unknown_theme_falls_back_to_the_system_theme() {
         assert_eq!(visit("/", &[("cookie", "theme=dark")]).theme, Theme::Dark);
         assert_eq!(visit("/", &[("cookie", "theme=<x>")]).theme, Theme::Auto);
     }

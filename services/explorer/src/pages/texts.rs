@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_known_language_is_taken() {
+    fn the_first_supported_language_is_selected() {
         for (text, expected) in [
             ("zh-CN,zh;q=0.9,en;q=0.8", Some(Language::Chinese)),
             ("fr, en-GB;q=0.7", Some(Language::English)),

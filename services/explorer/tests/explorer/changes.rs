@@ -26,7 +26,7 @@ fn all(page: &Value, list: &str) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_feed_has_every_transaction_once_and_ends_with_its_run() {
+async fn the_feed_has_every_transaction_once_and_a_restart_expires_its_positions() {
     let (node, data) = (
         RealNode::start().await,
         tempfile::tempdir().expect("a folder"),

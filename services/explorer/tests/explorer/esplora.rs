@@ -566,7 +566,7 @@ async fn browsers_of_other_sites_get_their_preflight_answered() {
 }
 
 #[tokio::test]
-async fn what_a_reorganisation_can_change_is_asked_for_again() {
+async fn what_a_reorganization_can_change_is_asked_for_again() {
     let node = network().await;
     let explorer = start(&node).await;
     let tip = node.chain().tip().hash();

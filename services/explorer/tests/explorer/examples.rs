@@ -93,7 +93,7 @@ async fn example(explorer: &Running, path: &str, operation: &Value) -> Option<Va
 }
 
 #[tokio::test]
-async fn the_examples_of_the_openapi_document_are_answers() {
+async fn the_openapi_examples_match_actual_responses() {
     let (_node, explorer) = explorer().await;
     let channels = Channels::start().await;
     let document = serde_json::to_value(synod_explorer::openapi()).expect("json");

@@ -11,7 +11,7 @@ fn scripthash(tag: u8) -> String {
 }
 
 #[tokio::test]
-async fn a_reorganisation_is_one_step_and_its_losers_are_kept() {
+async fn a_reorganization_is_one_step_and_its_losers_are_kept() {
     let mut base = Chain::genesis();
     base.mine_many(10, &p2wpkh(1));
     let (kept, lost) = (

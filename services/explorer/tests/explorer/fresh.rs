@@ -142,7 +142,7 @@ async fn read_beside(explorer: &Running, least: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_read_shows_what_the_node_has_answered_before() {
+async fn every_read_reflects_what_the_node_has_already_acknowledged() {
     let node = RealNode::start().await;
     let (explorer, _data) = explorer_of(&node.url, TIMEOUT).await;
     let first = node.mine(1, &payout(1)).await;

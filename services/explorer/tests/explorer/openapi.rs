@@ -3,12 +3,12 @@
 use synod_service_testing::openapi::assert_committed;
 
 #[test]
-fn the_openapi_document_is_committed_as_the_routes_give_it() {
+fn the_committed_openapi_document_matches_the_routes() {
     assert_committed("explorer", &synod_explorer::openapi());
 }
 
 #[test]
-fn every_operation_has_a_name_of_its_own_and_a_text() {
+fn every_operation_has_a_unique_id_a_summary_and_response_descriptions() {
     let document = serde_json::to_value(synod_explorer::openapi()).expect("json");
     let mut names = Vec::new();
     for (path, methods) in document["paths"].as_object().expect("paths") {

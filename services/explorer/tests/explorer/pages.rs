@@ -62,7 +62,7 @@ fn words(html: &str) -> String {
 }
 
 #[tokio::test]
-async fn every_page_is_whole_on_a_chain_of_block_0_alone() {
+async fn every_page_renders_with_only_the_genesis_block() {
     let node = FakeNode::serve(Chain::genesis()).await;
     let explorer = start(&node).await;
     let genesis = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206";
@@ -100,7 +100,7 @@ async fn every_page_is_whole_on_a_chain_of_block_0_alone() {
 }
 
 #[tokio::test]
-async fn text_of_strangers_is_never_markup() {
+async fn untrusted_text_is_html_escaped() {
     let mut chain = Chain::genesis();
     chain.mine_many(2, &p2wpkh(1));
     let mut script = vec![0x6a, u8::try_from(EVIL.len()).expect("short")];
@@ -139,7 +139,7 @@ async fn text_of_strangers_is_never_markup() {
 }
 
 #[tokio::test]
-async fn a_search_with_one_answer_leads_there() {
+async fn a_search_with_one_result_redirects_to_it() {
     let mut chain = Chain::genesis();
     chain.mine_many(3, &p2wpkh(1));
     let node = FakeNode::serve(chain.clone()).await;
@@ -186,7 +186,7 @@ async fn a_search_with_one_answer_leads_there() {
 }
 
 #[tokio::test]
-async fn pages_speak_the_readers_language_and_remember_a_choice() {
+async fn pages_use_the_requested_language_and_store_preferences_in_a_cookie() {
     let node = FakeNode::serve(Chain::genesis()).await;
     let explorer = start(&node).await;
     let request = explorer
@@ -232,7 +232,7 @@ async fn pages_speak_the_readers_language_and_remember_a_choice() {
 }
 
 #[tokio::test]
-async fn a_stale_block_says_what_replaced_it_and_a_lost_payment_what_spent_its_coins() {
+async fn pages_of_a_stale_block_and_a_double_spent_payment_show_their_replacements() {
     let mut base = Chain::genesis();
     base.mine_many(4, &p2wpkh(1));
     let mut old = base.clone();
@@ -263,7 +263,7 @@ async fn a_stale_block_says_what_replaced_it_and_a_lost_payment_what_spent_its_c
 }
 
 #[tokio::test]
-async fn inputs_and_outputs_past_the_50th_are_on_pages_of_their_own() {
+async fn inputs_and_outputs_are_paginated_by_50() {
     let mut chain = Chain::genesis();
     chain.mine_many(2, &p2wpkh(1));
     let outputs = vec![(p2wpkh(2), 1000); 51];
@@ -298,7 +298,7 @@ async fn inputs_and_outputs_past_the_50th_are_on_pages_of_their_own() {
 }
 
 #[tokio::test]
-async fn a_question_that_cannot_be_read_is_answered_with_a_page() {
+async fn a_malformed_query_parameter_gets_a_400_error_page() {
     let node = FakeNode::serve(Chain::genesis()).await;
     let explorer = start(&node).await;
     let coinbase = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b";
@@ -556,7 +556,7 @@ async fn without_a_faucet_there_is_a_404_problem() {
 }
 
 #[tokio::test]
-async fn pages_hear_of_a_new_block_by_events() {
+async fn a_new_block_emits_a_tip_event_on_the_event_stream() {
     let mut chain = Chain::genesis();
     chain.mine_many(2, &p2wpkh(1));
     let node = FakeNode::serve(chain).await;

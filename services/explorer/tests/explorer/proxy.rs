@@ -168,7 +168,7 @@ async fn event_streams_ask_not_to_be_buffered() {
 }
 
 #[tokio::test]
-async fn forwarded_visitors_change_nothing_unless_the_operator_allows_it() {
+async fn proxied_requests_to_operator_routes_are_refused_unless_editing_is_enabled() {
     let node = FakeNode::serve(Chain::genesis()).await;
     for is_editable in [None, Some(true)] {
         let data = tempfile::tempdir().expect("a folder");

@@ -121,7 +121,7 @@ async fn contents(snapshots: &Snapshots, chain: &Chain) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn reorganisations_leave_nothing_behind_whatever_parts_they_cross() {
+async fn the_index_after_random_reorganizations_equals_a_fresh_index() {
     let mut random = Random::new(7);
     let mut chain = Chain::genesis();
     let mut moving = open(7).await;

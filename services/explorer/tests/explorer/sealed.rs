@@ -286,7 +286,7 @@ async fn a_sealed_block_shows_its_seal() {
 }
 
 #[tokio::test]
-async fn names_from_strangers_are_never_markup() {
+async fn untrusted_validator_names_cannot_inject_html() {
     let node = FakeNode::serve(Chain::genesis()).await;
     let evil = "<script>alert(1)</script>";
     node.set_stake(stake(

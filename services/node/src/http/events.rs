@@ -23,7 +23,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
 #[utoipa::path(
     get, path = "/v1/events", tag = "events", operation_id = "streamEvents",
     summary = "Follow events",
-    description = "Server-sent events: blocks connected and disconnected, reorganisations, \
+    description = "Server-sent events: blocks connected and disconnected, reorganizations, \
                    transactions. `Last-Event-ID` resumes the stream, also after a restart of the \
                    node. A client that is too far behind gets `resync` and has to read the chain \
                    and the mempool again.",

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_added_is_there_after_the_end_of_the_process() {
+    fn appended_records_are_recovered_after_reopening() {
         let folder = tempfile::tempdir().expect("a folder");
         assert!(recovered(folder.path()).is_empty());
         journal_of(folder.path(), &[1, 2]);
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_end_costs_itself_alone_and_is_written_over() {
+    fn only_a_torn_last_record_is_discarded_and_overwritten() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join(JOURNAL_FILE);
         journal_of(folder.path(), &[1]);
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn another_version_is_not_used() {
+    fn a_journal_with_an_unknown_version_is_ignored() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join(JOURNAL_FILE);
         journal_of(folder.path(), &[1]);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_saved_is_forgotten_and_what_came_since_is_not() {
+    fn compaction_removes_saved_records_and_keeps_later_ones() {
         let folder = tempfile::tempdir().expect("a folder");
         let journal = journal_of(folder.path(), &[1, 2]);
         let end = journal.end();
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_journal_takes_nothing_until_it_is_forgotten() {
+    fn a_full_journal_refuses_appends_until_it_is_compacted() {
         let folder = tempfile::tempdir().expect("a folder");
         let journal = journal_of(folder.path(), &[1]);
         journal.lock().end = MAX_BYTES;

@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_key_is_drawn_once_and_read_by_its_owner_alone() {
+    fn the_member_key_is_generated_once_with_mode_0600() {
         let folder = tempfile::tempdir().expect("a directory");
         let data = folder.path().join("data");
         let drawn = own_member_key(&data).expect("drawn");
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_of_members_needs_this_node_and_no_list_is_an_open_network() {
+    fn a_member_list_must_include_this_node_and_no_list_means_permissionless() {
         let folder = tempfile::tempdir().expect("a directory");
         let mut config = NodeConfig::new(folder.path().to_owned());
         let spec = synod_registry::preset("devnet").expect("a preset");

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_swapped_or_changed_ends_a_message() {
+    fn a_message_with_a_missing_foreign_or_modified_part_is_not_reassembled() {
         let parts = parts_of(&[7; 200_000]);
         let other = parts_of(&[8; 200_000]);
         let changed: Bytes = [&parts[3][..], &[0]].concat().into();
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn many_peers_hold_little_memory() {
+    fn the_number_of_incomplete_messages_is_bounded_across_peers() {
         let parts = parts_of(&[7; 200_000]);
         let messages = Reassembly::default();
         for peer in 0..1000 {

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn unbonding_stake_is_found_until_it_is_spent_and_a_left_branch_leaves_nothing() {
+    fn unbonding_stake_is_found_until_it_is_spent_or_its_block_is_disconnected() {
         let mut unbonding = UnbondingStake::default();
         let made = block(OutPoint::NULL, program(2).script());
         unbonding.connect(&made, Height(5));

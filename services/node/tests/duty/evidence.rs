@@ -161,7 +161,7 @@ async fn a_planted_equivocator_is_slashed_by_the_next_block_and_never_seals_agai
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_delegate_that_seals_twice_is_expelled_and_evidence_outlives_a_start() {
+async fn an_equivocating_delegate_is_slashed_and_evidence_survives_a_restart() {
     let network = Network::new("dpos", &[1, 2, 3, 4], DPOS).await;
     let node = network.node("node").await;
     let mut validators = Vec::new();

@@ -15,7 +15,7 @@ async fn final_height(client: &NodeClient) -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_a_third_of_the_stake_away_the_chain_goes_on_without_finality_and_recovers() {
+async fn with_a_third_of_the_stake_offline_the_chain_grows_without_finality_and_recovers() {
     let network = Network::new("pos", &[1, 2, 3], POS).await;
     let node = network.node("node").await;
     let one = network.validator(1, &[&node]).await;

@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use crate::support::{GENESIS, Rpc};
 
 #[tokio::test]
-async fn both_dialects_have_the_statuses_and_members_of_core() {
+async fn json_rpc_1_and_2_responses_match_the_status_codes_and_fields_of_core() {
     let rpc = Rpc::start().await;
     let error = |code, message| format!(r#""error":{{"code":{code},"message":"{message}"}}"#);
     let old =
@@ -199,7 +199,7 @@ async fn oversized_batches_and_bodies_are_refused() {
 }
 
 #[tokio::test]
-async fn health_metrics_and_calls_follow_the_node() {
+async fn health_metrics_and_calls_reflect_whether_the_node_is_running() {
     let rpc = Rpc::start().await;
     let (http, url) = (&rpc.http, &rpc.service.url);
     let get = |path| http.get(format!("{url}{path}")).send();

@@ -150,7 +150,7 @@ async fn transactions_and_tips_are_published_as_by_core() {
 }
 
 #[tokio::test]
-async fn sequence_numbers_count_what_happened_without_a_subscriber() {
+async fn sequence_numbers_advance_without_a_subscriber() {
     let (rpc, address) = Subscriber::publish(|_| ()).await;
     let coin = &rpc.coinbases(1).await[0];
     rpc.send(&spend(coin, 1_000)).await;

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_file_opens_with_its_passphrase_only_and_is_its_owners_alone() {
+    fn a_key_file_requires_its_passphrase_and_owner_only_permissions() {
         let (folder, path, key) = created();
         let mode = fs::metadata(&path).expect("a file").permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_or_shorter_key_file_is_refused() {
+    fn a_modified_or_truncated_key_file_is_refused() {
         let (_folder, path, _) = created();
         let bytes = fs::read(&path).expect("a file");
         for length in 0..bytes.len() - 96 {
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_file_of_a_newer_program_is_named() {
+    fn a_newer_key_file_version_is_reported_as_unsupported() {
         let (_folder, path, _) = created();
         let mut bytes = fs::read(&path).expect("a file");
         assert_eq!(bytes[..8], *b"SYNDKEY\x01");
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn links_and_other_files_are_not_followed() {
+    fn symlinks_are_refused_and_non_key_files_are_ignored() {
         let (folder, path, _) = created();
         let link = folder.path().join("link.key");
         std::os::unix::fs::symlink(&path, &link).expect("a link");

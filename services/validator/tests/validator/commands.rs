@@ -89,7 +89,7 @@ fn a_founders_key_is_protected_once_it_is_activated() {
 }
 
 #[test]
-fn protection_moves_to_another_directory() {
+fn slashing_protection_is_exported_and_imported_into_another_directory() {
     let folder = with_key();
     let at = folder.path();
     success(at, &["protection", "export", "--data=v", "out.json"]);
@@ -108,7 +108,7 @@ fn protection_moves_to_another_directory() {
 }
 
 #[test]
-fn refusals_are_sentences_that_say_what_to_do() {
+fn error_messages_explain_the_problem_or_its_fix() {
     let folder = with_key();
     let at = folder.path();
     let start = &[
@@ -139,7 +139,7 @@ fn refusals_are_sentences_that_say_what_to_do() {
 }
 
 #[test]
-fn commands_that_read_make_nothing_and_name_what_is_missing() {
+fn read_only_commands_report_a_missing_data_directory_and_create_nothing() {
     let folder = tempfile::tempdir().expect("a folder");
     for words in [
         &["key", "list", "--data=typo"][..],
@@ -156,7 +156,7 @@ fn commands_that_read_make_nothing_and_name_what_is_missing() {
 }
 
 #[test]
-fn what_a_newer_program_wrote_is_named_and_never_taken_for_damage() {
+fn newer_file_versions_are_reported_as_unsupported_rather_than_corrupt() {
     let newer = "this build supports versions up to 1: use the newer program that wrote it";
     let folder = with_key();
     let keys = folder.path().join("v/keys");

@@ -90,7 +90,7 @@ async fn s01_two_blocks_for_one_slot_get_one_seal() {
 }
 
 #[tokio::test]
-async fn s06_somebody_else_with_our_key_ends_the_validator_before_it_signs() {
+async fn s06_a_doppelganger_stops_the_validator_before_it_signs() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, key) = (FakeNode::new(), sealing_key(1));
     let address = node.start().await;
@@ -190,7 +190,7 @@ async fn the_first_healthy_node_gives_duties_and_all_get_the_block() {
 }
 
 #[tokio::test]
-async fn a_cut_off_node_is_left_until_it_has_caught_up() {
+async fn the_validator_fails_over_from_a_lagging_node_until_it_catches_up() {
     let folder = tempfile::tempdir().expect("a folder");
     let (cut_off, healthy) = (FakeNode::new(), FakeNode::new());
     let addresses = [cut_off.start().await, healthy.start().await];
@@ -259,7 +259,7 @@ async fn duties_do_not_wait_for_a_paused_node() {
 }
 
 #[tokio::test]
-async fn an_operator_pauses_and_goes_on_with_the_token_only() {
+async fn pausing_requires_the_token_and_suspends_signing_until_resumed() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, key) = (FakeNode::new(), sealing_key(1));
     let address = node.start().await;
@@ -283,7 +283,7 @@ async fn an_operator_pauses_and_goes_on_with_the_token_only() {
 }
 
 #[tokio::test]
-async fn the_reason_is_told_when_a_node_gives_no_duties() {
+async fn the_status_reports_why_a_node_provides_no_duties() {
     let folder = tempfile::tempdir().expect("a folder");
     let (guarded, foreign) = (FakeNode::new(), FakeNode::new());
     guarded.chain().token = Some("secret".to_owned());
@@ -310,7 +310,7 @@ async fn the_reason_is_told_when_a_node_gives_no_duties() {
 }
 
 #[tokio::test]
-async fn blocks_pay_another_address_from_a_height_on() {
+async fn the_payout_address_changes_at_the_configured_height() {
     let folder = tempfile::tempdir().expect("a folder");
     let node = FakeNode::new();
     let address = node.start().await;

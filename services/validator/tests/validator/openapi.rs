@@ -8,7 +8,7 @@ fn openapi_document_is_committed() {
 }
 
 #[test]
-fn every_operation_is_described_and_all_but_public_reads_want_the_token() {
+fn every_operation_is_described_and_all_but_public_reads_require_the_token() {
     assert_operations(&synod_validator::openapi(), |method, path| {
         method != "get" || path == "/v1/keys"
     });

@@ -48,7 +48,7 @@ fn history(number: u8, blocks: &str, votes: &str) -> String {
 }
 
 #[tokio::test]
-async fn s01_a_second_seal_for_a_slot_is_refused_and_a_repeat_is_the_first() {
+async fn s01_a_double_seal_is_refused_and_a_repeat_returns_the_stored_signature() {
     let folder = tempfile::tempdir().expect("a folder");
     let protection = fresh(folder.path()).await;
     assert_eq!(seals(&protection, 10, 1).await, "signed");
@@ -62,7 +62,7 @@ async fn s01_a_second_seal_for_a_slot_is_refused_and_a_repeat_is_the_first() {
 }
 
 #[tokio::test]
-async fn s02_double_votes_and_votes_around_each_other_are_refused() {
+async fn s02_double_votes_and_surround_votes_are_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let protection = fresh(folder.path()).await;
     assert_eq!(votes(&protection, 2, 5, 1).await, "signed");
@@ -94,7 +94,7 @@ async fn s02_the_first_vote_may_start_from_epoch_zero() {
 /// `single_validator_import_only`, `single_validator_multiple_blocks_and_attestations`: what was
 /// imported is below a watermark, also a repeat of it, since its signature is elsewhere.
 #[tokio::test]
-async fn s02_an_import_leaves_nothing_at_or_below_it_to_sign() {
+async fn s02_nothing_at_or_below_imported_watermarks_is_signed() {
     let folder = tempfile::tempdir().expect("a folder");
     let protection = fresh(folder.path()).await;
     let root = "01".repeat(32);
@@ -191,7 +191,7 @@ async fn s02_keys_have_their_own_watermarks() {
 
 /// `wrong_genesis_validators_root`: the whole document is refused.
 #[tokio::test]
-async fn s02_documents_of_another_chain_format_or_shape_change_nothing() {
+async fn s02_malformed_wrong_chain_or_wrong_version_interchange_files_are_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let protection = fresh(folder.path()).await;
     let data = history(1, r#"{"slot": "40"}"#, "");
@@ -349,7 +349,7 @@ async fn s05_an_older_copy_of_the_database_is_refused() {
 }
 
 #[tokio::test]
-async fn s05_a_database_whose_log_is_cut_short_is_refused() {
+async fn s05_a_database_with_a_truncated_wal_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     // Not closed, as after a crash: the last changes are in the log.
     let protection = fresh(folder.path()).await;
@@ -406,7 +406,7 @@ async fn s05_another_chains_database_is_refused() {
 }
 
 #[tokio::test]
-async fn s05_without_its_second_place_a_database_is_refused() {
+async fn s05_a_database_with_a_missing_or_corrupt_high_water_file_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     signed_up_to(folder.path(), 5).await;
     let mark = paths(folder.path()).high_water;
@@ -421,7 +421,7 @@ async fn s05_without_its_second_place_a_database_is_refused() {
 }
 
 #[tokio::test]
-async fn s05_a_changed_row_is_noticed() {
+async fn s05_a_modified_database_row_is_detected_as_corruption() {
     use sqlx::ConnectOptions as _;
     let statements = [
         "UPDATE marks SET slot = 2",
@@ -487,7 +487,7 @@ async fn s07_no_slot_at_or_before_the_last_is_ever_signed() {
 }
 
 #[tokio::test]
-async fn keys_end_at_their_limit_and_are_registered_once() {
+async fn registration_refuses_duplicate_keys_and_more_than_64_keys() {
     let folder = tempfile::tempdir().expect("a folder");
     let protection = open(folder.path()).await.expect("opens");
     for number in 0..64 {
@@ -504,7 +504,7 @@ async fn keys_end_at_their_limit_and_are_registered_once() {
 }
 
 #[tokio::test]
-async fn what_is_pruned_stays_below_the_watermark() {
+async fn pruned_slots_stay_protected_by_the_low_watermark() {
     let folder = tempfile::tempdir().expect("a folder");
     let protection = fresh(folder.path()).await;
     for slot in 1..=330 {

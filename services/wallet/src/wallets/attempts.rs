@@ -21,7 +21,7 @@ mod tests {
 
     /// K21: however long an attacker guesses, the owner waits a minute at most, and guesses stay few.
     #[test]
-    fn k21_five_wrong_passphrases_a_minute_are_tried_and_never_more() {
+    fn k21_passphrase_attempts_are_limited_to_five_per_minute() {
         let mut attempts = RateLimiter::new(PASSPHRASE_ATTEMPTS);
         let start = Instant::now();
         let (mut tried, mut free_at) = (0, start);

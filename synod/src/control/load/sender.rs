@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_percentile_is_the_wait_of_the_payment_at_its_rank() {
+    fn latency_percentiles_use_the_nearest_rank() {
         let mut tally = Tally::default();
         assert_eq!(tally.percentile_ms(50), 0.0);
         tally.waits = (1..=200_u8).rev().map(f32::from).collect();

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn bytes_arrive_in_order_and_later_by_the_delay_of_both_directions() {
+    async fn bytes_arrive_in_order_after_the_round_trip_delay() {
         let (_link, address) = open(30, 0).await;
         let mut stream = TcpStream::connect(address).await.expect("connected");
         let started = Instant::now();
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_link_ends_with_its_connections() {
+    async fn dropping_a_link_closes_its_connections() {
         let (link, address) = open(0, 0).await;
         let mut stream = TcpStream::connect(address).await.expect("connected");
         stream.write_all(b"a").await.expect("sent");

@@ -21,7 +21,7 @@ fn interfaces(folder: &Folder) -> (CompatEndpoints, Rpc) {
 }
 
 #[tokio::test]
-async fn wallets_work_under_a_sealed_engine_and_stay_loaded() {
+async fn wallets_work_under_raft_and_stay_loaded_after_a_restart() {
     let folder = Folder::new();
     let network = Network::start(folder.path(), &["--engine=raft", "--nodes=1"]);
     let (before, node) = interfaces(&folder);

@@ -47,7 +47,7 @@ fn links_are_replaced_and_other_files_are_not() {
 }
 
 #[test]
-fn other_networks_and_options_without_their_effect_are_refused() {
+fn other_networks_and_unsupported_or_invalid_options_are_refused() {
     let folder = Folder::new();
     let cases = [
         ("", "", "only regtest"),
@@ -92,7 +92,7 @@ impl Drop for Daemon<'_> {
 }
 
 #[tokio::test]
-async fn a_script_drives_a_daemon_that_a_file_configures() {
+async fn bitcoin_cli_controls_a_daemon_configured_by_bitcoin_conf() {
     let folder = Folder::new();
     let conf = "# regtest\r\nregtest=1\ndaemon=1\nserver = 1\ntxindex=1 # always\nprune=0\nrpcssl=0\n\
         includeconf=more.conf\n[main]\nprune=550\n[regtest]\nrpcport=0\nrpcuser=alice\nrpcpassword=se=cret\n";

@@ -135,7 +135,7 @@ impl History {
 }
 
 #[tokio::test]
-async fn a_lost_removal_is_not_linearizable() {
+async fn a_lost_write_access_revocation_is_not_linearizable() {
     let put = Operation::Put { site: 1, new: 0 };
     for (operation, outcome, is_linearizable) in [
         (put, Outcome::Unauthorized, true),

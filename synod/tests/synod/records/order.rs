@@ -86,7 +86,7 @@ async fn a_write_takes_effect_after_the_pending_writes_of_other_wallets() {
 }
 
 #[tokio::test]
-async fn no_change_of_writers_undoes_an_overlapping_one() {
+async fn concurrent_changes_to_the_writer_list_lose_no_update() {
     let registry = Registry::start(&["--nodes=1"]).await;
     let (bob, eve) = (registry.address("bob").await, registry.address("eve").await);
     let change = |body| registry.change_writers(body, None);

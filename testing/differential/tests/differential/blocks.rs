@@ -93,7 +93,7 @@ fn facts(block: &Block) -> core::BlockFacts {
 }
 
 #[test]
-fn commitments_and_doubled_transactions_are_found_where_core_finds_them() {
+fn witness_commitment_and_merkle_mutation_detection_match_core() {
     let signer = Signer::default();
     let mut random = Random::new(62);
     let (mut committed, mut mutated) = (0, 0);
@@ -132,7 +132,7 @@ fn commitments_and_doubled_transactions_are_found_where_core_finds_them() {
 }
 
 #[test]
-fn transactions_by_themselves_have_cores_reject_reason() {
+fn context_free_transaction_reject_reasons_match_core() {
     let signer = Signer::default();
     let mut random = Random::new(63);
     let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
@@ -189,7 +189,7 @@ fn transactions_by_themselves_have_cores_reject_reason() {
 }
 
 #[test]
-fn bits_are_a_target_where_they_are_for_core() {
+fn compact_target_decoding_matches_core() {
     let mut random = Random::new(64);
     let count = rounds(200_000);
     let mut targets = 0;

@@ -44,7 +44,7 @@ fn theirs(case: &Case) -> (bitcoin::Transaction, Vec<bitcoin::TxOut>) {
 }
 
 #[test]
-fn bytes_are_a_transaction_where_they_are_for_core() {
+fn transaction_decoding_matches_core() {
     let signer = Signer::default();
     let mut random = Random::new(20);
     let (mut read, mut refused, mut also) = (0, 0, 0);

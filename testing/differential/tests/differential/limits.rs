@@ -14,7 +14,7 @@ use synod_script::{
 const VERSIONS: [Version; 3] = [Version::Base, Version::V0, Version::Tap];
 
 #[test]
-fn sizes_and_counts() {
+fn script_push_and_number_size_limits_and_opcode_counts_match_core() {
     let mut bench = Bench::new(4);
     for version in VERSIONS {
         for nops in [200, 201, 202, 1000] {
@@ -119,7 +119,7 @@ fn stacks() {
 }
 
 #[test]
-fn keys_of_multisig() {
+fn multisig_key_count_limits_match_core() {
     let mut bench = Bench::new(6);
     for version in VERSIONS {
         for keys in [0, 1, 15, 16, 19, 20, 21] {
@@ -156,7 +156,7 @@ fn keys_of_multisig() {
 }
 
 #[test]
-fn the_budget_of_tapscript() {
+fn the_tapscript_sigops_budget_matches_core() {
     let mut bench = Bench::new(7);
     let budget = "Too much signature validation relative to witness weight";
     let key = bench.signer.x_only(3).to_vec();

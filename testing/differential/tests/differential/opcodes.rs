@@ -102,7 +102,7 @@ fn every_opcode_does_what_it_does_in_core() {
 }
 
 #[test]
-fn random_scripts_have_the_verdict_of_core() {
+fn validation_of_random_scripts_matches_core() {
     let mut builder = CaseBuilder::new(3);
     for version in VERSIONS {
         let mut tally = Tally::default();

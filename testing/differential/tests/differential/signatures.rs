@@ -31,7 +31,7 @@ fn high_s() {
 
 /// A signature that is in the script which it signs, in several ways.
 #[test]
-fn signatures_inside_their_script() {
+fn find_and_delete_of_signatures_matches_core() {
     let mut bench = Bench::new(11);
     let key = bench.signer.key(1, KeyForm::Compressed);
     let check = ScriptBuilder::new()
@@ -82,7 +82,7 @@ fn signatures_inside_their_script() {
 
 /// A check in the unlocking script, whose verdict the locking script may turn around.
 #[test]
-fn checks_in_the_unlocking_script() {
+fn checksig_in_script_sig_matches_core() {
     let mut bench = Bench::new(12);
     let key = bench.signer.key(1, KeyForm::Compressed);
     let locks: [&[u8]; 7] = [

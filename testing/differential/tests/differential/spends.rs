@@ -7,7 +7,7 @@ use synod_differential::signer::Signer;
 use synod_differential::{rounds, spend};
 
 #[test]
-fn spends_of_every_form_have_the_verdict_of_core() {
+fn validation_of_every_spend_type_matches_core() {
     let signer = Signer::default();
     let mut random = Random::new(1);
     let mut tally = Tally::default();

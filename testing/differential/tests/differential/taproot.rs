@@ -141,7 +141,7 @@ fn keys_of_every_length_in_tapscript() {
 }
 
 #[test]
-fn opcodes_that_succeed_wherever_they_stand() {
+fn op_success_in_any_position_matches_core() {
     let mut bench = Bench::new(53);
     for opcode in 0x50..=0xff_u8 {
         let scripts: [&[u8]; 8] = [

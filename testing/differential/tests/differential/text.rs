@@ -47,7 +47,7 @@ fn script(random: &mut Random) -> Vec<u8> {
 }
 
 #[test]
-fn scripts_are_at_first_sight_what_they_are_for_core() {
+fn script_classification_and_sigop_counts_match_core() {
     let mut random = Random::new(30);
     let count = rounds(200_000);
     let mut programs = 0;
@@ -121,7 +121,7 @@ fn scripts_have_the_address_that_rust_bitcoin_gives_them() {
 }
 
 #[test]
-fn text_is_an_address_where_it_is_for_rust_bitcoin() {
+fn address_parsing_matches_rust_bitcoin() {
     let mut random = Random::new(33);
     let (mut read, mut refused) = (0, 0);
     for _ in 0..rounds(50_000) {

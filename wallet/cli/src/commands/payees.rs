@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_damaged_or_ambiguous_is_refused_with_its_line() {
+    fn malformed_or_ambiguous_rows_are_refused_with_their_line_number() {
         for (text, line, reason) in [
             ("@x,50000\n@,50000", 1, "typing error"),
             ("oops,50000\n@,50000", 1, "no address"),

@@ -200,7 +200,7 @@ mod tests {
     const ADDRESS: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 
     #[test]
-    fn recipients_are_typed_or_come_from_payment_links() {
+    fn recipients_are_parsed_from_plain_text_or_bip21_uris() {
         let amount = |text: String, everything| {
             let payment = PaymentText::parse(&text).expect("a payment");
             let recipient = recipient(&payment, everything).map_err(|e| e.code().to_owned());
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn the_label_of_a_link_is_kept_within_its_limit() {
+    fn the_label_of_a_bip21_uri_is_truncated_to_the_limit() {
         let parse = |text: &str| PaymentText::parse(text).expect("a payment");
         let link = |label: &str| parse(&format!("bitcoin:{ADDRESS}?amount=1&label={label}"));
         assert_eq!(label(&[link("Rent%20May")]).as_deref(), Some("Rent May"));

@@ -162,7 +162,7 @@ async fn frozen_coins_stay_out_of_payments_in_every_process() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payment_of_coins_that_their_sender_takes_back_is_reported() {
+async fn a_payment_is_reported_as_failed_when_its_unconfirmed_parent_disappears() {
     let test = TestWallet::new(&[10_000]).await;
     let address = test.address().await;
     let incoming = test.mock.pay(&address, &[500_000]);
@@ -184,7 +184,7 @@ async fn a_payment_of_coins_that_their_sender_takes_back_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn recipients_bear_the_fee_where_that_is_wanted() {
+async fn fee_from_amount_splits_the_fee_among_the_recipients() {
     let test = TestWallet::new(&[100_000, 200_000, 300_000]).await;
     let funding = Funding {
         fee_from_amount: true,
@@ -217,7 +217,7 @@ async fn recipients_bear_the_fee_where_that_is_wanted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_fee_of_a_payment_of_everything_comes_from_its_amount() {
+async fn bumping_a_sweep_subtracts_the_fee_from_its_amount() {
     let test = TestWallet::new(&[100_000]).await;
     let first = test.pay(&[None], Funding::default()).await;
     let bump = amend(Amendment::Bump, first.txid, Some(10));
@@ -242,7 +242,7 @@ async fn the_fee_of_a_payment_of_everything_comes_from_its_amount() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exact_payment_gets_less_only_when_that_is_allowed() {
+async fn bumping_a_changeless_payment_reduces_its_amount_only_when_allowed() {
     let test = TestWallet::new(&[100_000]).await;
     let exact = test.pay(&[Some(99_700)], Funding::default()).await;
     assert_eq!(exact.transaction.output.len(), 1, "no change");
@@ -300,7 +300,7 @@ async fn a_cancelled_payment_comes_back_less_the_fee() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_is_answered_with_the_payment_that_it_became() {
+async fn a_repeated_request_returns_the_latest_fee_bump_of_its_payment() {
     let test = TestWallet::new(&[1_000_000]).await;
     let mut wanted = request(&[Some(300_000)], Funding::default());
     wanted.request_id = Some("order-1".to_owned());
@@ -314,7 +314,7 @@ async fn a_request_is_answered_with_the_payment_that_it_became() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replacement_that_arrives_late_ends_the_payment_too() {
+async fn a_payment_is_marked_replaced_once_a_sync_finds_its_unacknowledged_replacement() {
     let test = TestWallet::new(&[1_000_000]).await;
     let first = test.pay(&[Some(300_000)], Funding::default()).await;
     test.mock.chain().silent_posts = true;
@@ -334,7 +334,7 @@ async fn a_replacement_that_arrives_late_ends_the_payment_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_child_lifts_all_that_it_builds_on_to_the_rate() {
+async fn cpfp_raises_the_ancestor_package_to_the_target_fee_rate() {
     let test = TestWallet::new(&[5_000]).await;
     let address = test.address().await;
     // A payment from others whose parent is unconfirmed too, and that the wallet cannot reckon.
@@ -375,7 +375,7 @@ async fn a_child_lifts_all_that_it_builds_on_to_the_rate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_small_coin_is_lifted_with_the_help_of_others() {
+async fn cpfp_of_a_small_output_adds_another_input() {
     let test = TestWallet::new(&[100_000]).await;
     let address = test.address().await;
     let incoming = test.mock.pay(&address, &[600]);
@@ -387,7 +387,7 @@ async fn a_small_coin_is_lifted_with_the_help_of_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_signed_elsewhere_ends_the_payment_that_it_replaces() {
+async fn an_externally_signed_replacement_marks_the_original_payment_replaced() {
     for amendment in [Amendment::Bump, Amendment::Cancel] {
         let test = TestWallet::new(&[1_000_000, 50_000]).await;
         let first = test.pay(&[Some(300_000)], Funding::default()).await;
@@ -415,7 +415,7 @@ async fn what_is_signed_elsewhere_ends_the_payment_that_it_replaces() {
 }
 
 #[test]
-fn a_watch_only_wallet_has_its_payments_mended_by_the_cold_one() {
+fn a_watch_only_wallet_does_rbf_cpfp_and_cancellation_with_a_cold_signer() {
     let program = HotProgram::new();
     program.ok(&["create", "vault"]);
     program.ok(&["export", "watch-only", "-w", "vault", "-o", "watch.json"]);

@@ -81,7 +81,7 @@ fn a_wrong_password_a_changed_file_and_a_taken_name_restore_nothing() {
 }
 
 #[test]
-fn an_unsent_payment_of_a_backup_is_named_and_can_be_dropped_before_it_is_sent() {
+fn restoring_a_backup_warns_of_an_unsent_payment_which_can_be_dropped() {
     let program = HotProgram::funded(&[500_000]);
     program.ok(&["sync"]);
     program

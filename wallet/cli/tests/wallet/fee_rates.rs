@@ -25,7 +25,7 @@ fn assert_rate(program: &HotProgram, package: &[Txid], rate: u64) {
 }
 
 #[test]
-fn a_payment_pays_what_its_parent_lacks() {
+fn a_payment_covers_the_fee_deficit_of_its_unconfirmed_parent() {
     for payee in ["@:200000", "@:200000 --fee-from-amount", "@ --max"] {
         let program = HotProgram::funded(&[900_000]);
         let parent = submit(&program, "send --to @:100000 --fee-rate 1");

@@ -146,7 +146,7 @@ async fn chained_payments_beyond_the_mempool_limit_survive_a_reorganization() {
         }
         wallet.refresh(&explorer).await.expect("syncs");
         let paid = std::mem::take(&mut mock.chain().posted);
-        mock.reorganise(3);
+        mock.reorganize(3);
         mock.lose_mempool();
         for _ in 0..3 {
             wallet.refresh(&explorer).await.expect("syncs");
@@ -180,7 +180,7 @@ async fn a_payment_waits_for_a_deposit_that_a_reorganization_removed() {
     let deposit = test
         .mock
         .transaction(paid.transaction.input[0].previous_output.txid);
-    test.mock.reorganise(1);
+    test.mock.reorganize(1);
     test.mock.lose_mempool();
     test.sync().await;
     assert_eq!(test.wallet.balance().await.expect("a balance").total_sat, 0);
@@ -206,7 +206,7 @@ async fn an_original_that_beat_its_fee_bump_survives_a_reorganization() {
         .expect("accepted");
     test.mock.mine();
     test.sync().await;
-    test.mock.reorganise(1);
+    test.mock.reorganize(1);
     test.mock.lose_mempool();
     test.sync().await;
     assert!(test.mock.chain().has(paid.txid));

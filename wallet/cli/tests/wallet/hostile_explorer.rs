@@ -20,7 +20,7 @@ use crate::support::ELSEWHERE;
 
 /// K20: an answer without an end.
 #[test]
-fn k20_an_answer_without_an_end_is_not_read_to_the_end() {
+fn k20_an_endless_explorer_response_is_rejected() {
     let program = HotProgram::funded(&[100_000]);
     program.ok(&["sync"]);
     program.mock.chain().floods = true;
@@ -47,7 +47,7 @@ fn k20_made_up_coins_are_shown_and_a_payment_of_them_is_refused() {
 
 /// K13: somebody sends dust in a transaction that pays an address like one of the owner's recipients too.
 #[test]
-fn k13_addresses_of_others_are_not_offered_to_be_copied() {
+fn k13_an_address_poisoning_attackers_address_is_never_displayed() {
     let program = HotProgram::funded(&[100_000]);
     let own = program.new_address("shop");
     let other = AccountKeys::from_seed(&[9; 32], ScriptKind::Wpkh, 0).expect("keys");

@@ -121,7 +121,7 @@ async fn a_bond_is_found_unbonded_and_withdrawn_into_the_wallet() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_seed_alone_brings_stake_back() {
+async fn stake_is_recovered_from_the_seed_alone() {
     let directory = tempfile::tempdir().expect("directory");
     let test = Staker::start(directory.path(), &[5_000_000]).await;
     test.bond().await;
@@ -143,7 +143,7 @@ async fn the_seed_alone_brings_stake_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn slashed_stake_and_what_is_left_of_it_are_told() {
+async fn slashed_stake_and_its_remainder_are_reported() {
     let directory = tempfile::tempdir().expect("directory");
     let test = Staker::start(directory.path(), &[5_000_000]).await;
     let bond = test.bond().await;
@@ -181,7 +181,7 @@ async fn slashed_stake_and_what_is_left_of_it_are_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draft_of_stake_holds_the_wallets_coins_only_until_it_is_used() {
+async fn a_delegation_draft_reserves_its_coins_until_it_is_released() {
     let directory = tempfile::tempdir().expect("directory");
     let test = Staker::start(directory.path(), &[5_000_000]).await;
     let action = StakeAction::Delegate {

@@ -77,7 +77,7 @@ async fn a_payment_is_made_seen_and_confirmed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everything_is_there_after_opening_again() {
+async fn balance_history_and_address_index_persist_after_reopening() {
     let (mock, directory) = (
         MockExplorer::start(),
         tempfile::tempdir().expect("directory"),
@@ -214,7 +214,7 @@ async fn a_payment_whose_answer_was_lost_is_sent_again_and_not_paid_twice() {
 
 /// K17: nothing reached the network; the next sync delivers the kept payment.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_kept_payment_is_delivered_by_the_next_sync() {
+async fn an_unsent_payment_is_broadcast_by_the_next_sync() {
     let (mock, directory) = (
         MockExplorer::start(),
         tempfile::tempdir().expect("directory"),
@@ -325,7 +325,7 @@ async fn a_bump_replaces_the_payment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draft_holds_its_coins_until_it_is_released_or_used() {
+async fn a_draft_reserves_its_coins_until_it_is_released() {
     let (mock, directory) = (
         MockExplorer::start(),
         tempfile::tempdir().expect("directory"),
@@ -354,9 +354,9 @@ async fn a_draft_holds_its_coins_until_it_is_released_or_used() {
         .expect("paid");
 }
 
-/// K19: a reorganisation takes a receipt back and brings it again.
+/// K19: a reorganization takes a receipt back and brings it again.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reorganisation_moves_a_receipt_back_to_pending() {
+async fn a_reorganization_moves_a_deposit_back_to_pending() {
     for mock in [MockExplorer::start(), MockExplorer::start_plain()] {
         let directory = tempfile::tempdir().expect("directory");
         let wallet = funded(&mock, directory.path(), &[1_000_000]).await;
@@ -366,7 +366,7 @@ async fn a_reorganisation_moves_a_receipt_back_to_pending() {
             wallet.balance().await.expect("balance").confirmed_sat,
             1_000_000
         );
-        mock.reorganise(2);
+        mock.reorganize(2);
         wallet.refresh(&explorer(&mock)).await.expect("syncs");
         let balance = wallet.balance().await.expect("balance");
         assert_eq!((balance.confirmed_sat, balance.pending_sat), (0, 1_000_000));

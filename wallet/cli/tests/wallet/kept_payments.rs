@@ -53,7 +53,7 @@ async fn pay(wallet: &HotWallet, explorer: Option<&Explorer>, sat: u64) -> Paid 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_shown_is_paid_unless_the_wallet_has_changed_since() {
+async fn a_previewed_transaction_is_sent_unless_the_wallet_has_changed_since() {
     let test = TestWallet::new(&[1_000_000]).await;
     let (wallet, keys) = (&test.wallet, keys(1));
     let wanted = request(foreign(9), Some(100_000));
@@ -117,7 +117,7 @@ async fn a_bump_names_the_later_payments_that_it_would_cancel() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replacement_pays_for_all_that_it_takes_away() {
+async fn a_replacement_must_cover_the_fees_of_the_descendants_it_evicts() {
     let test = TestWallet::new(&[1_000_000]).await;
     let first = pay_online(&test, 100_000).await;
     let mut dear = request(foreign(9), Some(200_000));
@@ -135,7 +135,7 @@ async fn a_replacement_pays_for_all_that_it_takes_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_kept_payment_is_shown_and_can_be_given_up() {
+async fn an_unsent_payment_is_listed_and_can_be_abandoned() {
     let test = TestWallet::new(&[1_000_000]).await;
     let wallet = &test.wallet;
     test.mock.chain().broken = Some(502);
@@ -248,7 +248,7 @@ async fn a_payment_that_cannot_be_sent_any_more_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_chain_that_gets_shorter_is_followed_back() {
+async fn sync_rolls_back_to_a_shorter_chain() {
     let test = TestWallet::new(&[1_000_000]).await;
     test.mock.mine();
     test.sync().await;
@@ -261,7 +261,7 @@ async fn a_chain_that_gets_shorter_is_followed_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_network_that_was_started_anew_takes_one_command() {
+async fn a_recreated_network_requires_an_explicit_new_network_sync() {
     let test = TestWallet::new(&[1_000_000]).await;
     for _ in 0..150 {
         test.mock.mine();
@@ -313,7 +313,7 @@ async fn long_histories_come_in_pages() {
 
 /// Another copy of the keys gave out addresses that this one had only looked ahead to.
 #[tokio::test(flavor = "multi_thread")]
-async fn addresses_that_another_copy_used_are_found_with_their_past() {
+async fn sync_extends_the_lookahead_and_finds_earlier_deposits_to_the_new_addresses() {
     let test = TestWallet::new(&[1_000]).await;
     let at = |index| {
         let address = keys(1)
@@ -332,7 +332,7 @@ async fn addresses_that_another_copy_used_are_found_with_their_past() {
 
 /// Whatever happens, balance, coins, history, the largest possible payment and the explorer agree.
 #[tokio::test(flavor = "multi_thread")]
-async fn all_that_a_wallet_shows_agrees_after_random_payments_replacements_and_reorganisations() {
+async fn wallet_views_are_consistent_after_random_payments_replacements_and_reorganizations() {
     let seeds = synod_harness::sweep_size("SYNOD_SEEDS", 3);
     for seed in 0..seeds {
         let test = TestWallet::new(&[400_000, 300_000, 200_000]).await;
@@ -386,8 +386,8 @@ async fn step(test: &TestWallet, random: &mut Random) -> &'static str {
         9 => {
             let most = test.mock.chain().tip().min(3);
             let depth = usize::try_from(random.below(u64::from(most) + 1)).expect("small");
-            test.mock.reorganise(depth);
-            "reorganise"
+            test.mock.reorganize(depth);
+            "reorganize"
         }
         10 | 11 => amend_any(test, random, &[Amendment::Cancel, Amendment::Cpfp]).await,
         12 | 13 => {

@@ -230,7 +230,7 @@ fn k16_a_keystore_opens_when_its_process_is_killed_at_any_write() {
 }
 
 #[test]
-fn a_payment_stands_once_when_the_process_that_replaces_it_is_killed_at_any_write() {
+fn a_fee_bump_killed_at_any_write_leaves_exactly_one_pending_transaction() {
     let prepared = Prepared::new();
     prepared.reset();
     assert!(prepared.send().status().expect("runs").success());

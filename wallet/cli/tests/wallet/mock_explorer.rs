@@ -512,7 +512,7 @@ impl MockExplorer {
     }
 
     /// Replaces the last `depth` blocks by one more of another branch; their transactions are unconfirmed again.
-    pub(crate) fn reorganise(&self, depth: usize) {
+    pub(crate) fn reorganize(&self, depth: usize) {
         let mut chain = self.chain();
         let keep = chain.blocks.len() - depth;
         chain.blocks.truncate(keep);

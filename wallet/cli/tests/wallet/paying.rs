@@ -106,7 +106,7 @@ async fn a_lack_of_funds_names_unconfirmed_incoming_coins_over_rest() {
 }
 
 #[test]
-fn coins_that_cost_more_than_they_hold_are_left_alone() {
+fn coins_with_negative_effective_value_are_not_selected() {
     let program = HotProgram::funded(&[&[10_000_000][..], &[300; 30], &[2_000; 30]].concat());
     let inputs = |words: &[&str]| {
         let review = program.ok(&[&["send", "--dry-run", "--fee-rate", "20"], words].concat());
@@ -154,7 +154,7 @@ fn an_oversized_payment_is_refused_with_a_way_to_split_it_that_works() {
 }
 
 #[test]
-fn a_psbt_that_signers_could_not_read_is_refused_and_holds_no_coins() {
+fn a_psbt_too_large_for_signers_is_refused_and_reserves_no_coins() {
     // Each of the 400 inputs carries the same previous transaction of 12 kB.
     let program = HotProgram::funded(&[20_000; 400]);
     let all = ["psbt", "create", "--max", "--to", ELSEWHERE];
@@ -245,7 +245,7 @@ fn whichever_write_fails_a_payment_that_is_made_is_reported_with_its_txid() {
 }
 
 #[test]
-fn a_failed_sync_of_the_payment_is_not_reported_as_unpaid() {
+fn a_payment_whose_fsync_fails_is_not_reported_as_unpaid() {
     let program = HotProgram::funded(&[900_000]);
     program.ok(&["sync"]);
     let Some(disk) = FaultyDisk::build() else {
@@ -265,7 +265,7 @@ fn a_failed_sync_of_the_payment_is_not_reported_as_unpaid() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failed_sync_over_rest_is_uncertain_and_its_retry_pays_once() {
+async fn a_rest_payment_whose_fsync_fails_is_uncertain_and_its_retry_pays_once() {
     let Some(disk) = FaultyDisk::build() else {
         return;
     };

@@ -144,7 +144,7 @@ async fn concurrent_and_repeated_requests_fill_one_batch_with_an_output_each() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_batch_skips_what_it_cannot_pay_and_outlasts_a_full_chain() {
+async fn a_batch_skips_unaffordable_payouts_and_is_resent_after_the_mempool_chain_limit() {
     let (running, client) = start(&[100_000], 1000).await;
     assert_eq!(
         code(client.create_payout("faucet", &request(293), None).await),
@@ -182,7 +182,7 @@ async fn a_batch_skips_what_it_cannot_pay_and_outlasts_a_full_chain() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_abandoned_psbt_excludes_its_retry_and_still_counts_if_it_is_sent() {
+async fn an_abandoned_psbt_conflicts_with_its_retry_and_pays_the_payout_if_broadcast() {
     let running = Running::start().await;
     let (client, descriptors) = (running.client(), keys(1).descriptors());
     let watched = CreateWallet {
@@ -319,7 +319,7 @@ fn a_batch_whose_deposit_was_double_spent_can_be_retried() {
     let deposit = program.mock.fund(&own, &[900_000]);
     add(&program, 50_000);
     program.ok(&["payout", "flush"]);
-    program.mock.reorganise(1);
+    program.mock.reorganize(1);
     program.mock.take_back(deposit);
     program.mock.fund(&own, &[800_000]);
     assert_eq!(

@@ -92,7 +92,7 @@ fn a_private_proof_holds_for_its_challenge_and_block() {
     ] {
         assert!(shown.contains(part), "{shown}");
     }
-    mock.reorganise(2);
+    mock.reorganize(2);
     let (exit, result) = program.run(program.command(&verify));
     assert_eq!(exit, 10);
     assert_eq!(result["error"]["code"], "proof-block-inactive");

@@ -232,7 +232,7 @@ fn ctrl_c_at_a_secret_prompt_restores_the_terminal() {
 }
 
 #[test]
-fn a_psbt_holds_coins_only_if_it_was_written() {
+fn a_psbt_reserves_coins_only_if_it_was_written() {
     let program = HotProgram::funded(&[900_000]);
     for (redirection, exit, held) in [
         (">/dev/full 2>log", 1, 0),

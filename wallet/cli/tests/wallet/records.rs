@@ -110,7 +110,7 @@ fn an_address_past_the_gap_of_other_wallets_is_warned_about() {
 }
 
 #[test]
-fn labels_are_shown_beside_what_they_name() {
+fn labels_are_shown_in_address_utxo_and_history_listings() {
     let program = HotProgram::funded(&[1_000_000]);
     let address = program.ok(&["address", "list"])[0]["address"]
         .as_str()
@@ -206,7 +206,7 @@ fn labels_move_to_another_wallet_of_the_same_keys_and_foreign_ones_are_counted()
 }
 
 #[test]
-fn labels_of_older_keystores_come_over_once() {
+fn labels_of_older_keystores_are_migrated_once() {
     let program = HotProgram::new();
     program.ok(&["create", "shop", "--type", "tr"]);
     let path = program.path("wallets/shop.wallet");
@@ -238,7 +238,7 @@ fn labels_of_older_keystores_come_over_once() {
 }
 
 #[test]
-fn the_history_has_dates_an_order_and_a_period() {
+fn history_has_dates_and_can_be_sorted_and_filtered_by_date() {
     let program = HotProgram::funded(&[1_000_000]);
     program.mock.fund(&program.new_address("shop"), &[5]);
     let amounts = |words: &[&str]| {
@@ -273,7 +273,7 @@ fn the_history_has_dates_an_order_and_a_period() {
 }
 
 #[test]
-fn a_wallet_is_renamed_with_all_it_knows_and_deleted_only_when_that_is_confirmed() {
+fn renaming_a_wallet_keeps_its_state_and_deleting_requires_confirmation() {
     let program = HotProgram::funded(&[1_000_000]);
     program.ok(&["balance"]);
     program.ok(&["create", "other"]);
@@ -329,7 +329,7 @@ async fn a_wallet_that_another_program_has_open_is_not_moved() {
 }
 
 #[test]
-fn what_needs_no_secret_works_with_a_wrong_password() {
+fn commands_that_need_no_private_key_work_with_a_wrong_password() {
     let program = HotProgram::funded(&[1_000_000]);
     fs::write(program.path("password"), "wrong").expect("file");
     let address = program.new_address("shop").to_string();

@@ -8,7 +8,7 @@ use crate::running::{Running, code};
 use crate::support::address;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_others_sign_too_is_the_same_each_time_while_the_chain_goes_on() {
+async fn a_repeated_multisig_spend_returns_the_same_psbt_as_the_chain_advances() {
     let running = Running::start().await;
     let client = running.client();
     let escrow = CompileContract {
@@ -55,7 +55,7 @@ async fn what_others_sign_too_is_the_same_each_time_while_the_chain_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_one_signs_alone_is_sent_once_and_its_secret_is_not_kept() {
+async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored() {
     let running = Running::start().await;
     let client = running.client();
     let secret = [0xa7; 32];
@@ -91,7 +91,7 @@ async fn what_one_signs_alone_is_sent_once_and_its_secret_is_not_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refused_request_is_made_anew_under_its_key() {
+async fn a_refused_request_does_not_consume_its_idempotency_key() {
     let running = Running::start().await;
     let client = running.client();
     let keys = parties(&running, &["hot", "recovery"]).await;

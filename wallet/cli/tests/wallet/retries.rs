@@ -56,7 +56,7 @@ async fn a_repeat_returns_a_psbt_fee_bump_from_a_locked_wallet_without_its_explo
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_with_other_options_or_another_kind_of_spend_gets_409() {
+async fn an_idempotency_key_reused_with_other_options_or_another_kind_of_spend_gets_409() {
     let running = Running::start().await;
     running.faucet(&[900_000]).await;
     let order = json!(payment(50_000));
@@ -117,7 +117,7 @@ fn sweeps_and_unbondings_are_sent_again_after_a_reorganization() {
     ];
     program.mock.mine();
     program.ok(&["sync"]);
-    program.mock.reorganise(1);
+    program.mock.reorganize(1);
     program.mock.lose_mempool();
     program.ok(&["sync"]);
     assert_eq!(
@@ -127,7 +127,7 @@ fn sweeps_and_unbondings_are_sent_again_after_a_reorganization() {
 }
 
 #[test]
-fn a_failed_psbt_holds_no_coins_and_a_lack_of_funds_names_what_does() {
+fn a_failed_psbt_reserves_no_coins_and_insufficient_funds_reports_reservations() {
     let program = HotProgram::funded(&[900_000]);
     let to = format!("{ELSEWHERE}:50000");
     program.write("old.psbt", "yesterday");
@@ -176,7 +176,7 @@ async fn pages_skip_no_entry_when_blocks_reorder_the_transactions() {
             running.mock.fund(&address(&own.address), &[1_000]);
         }
         let merge_blocks = async {
-            running.mock.reorganise(12);
+            running.mock.reorganize(12);
             running.mock.mine();
         };
         assert_eq!(
@@ -227,7 +227,7 @@ fn a_sweep_whose_source_has_left_the_network_is_not_in_the_balance() {
             let (coin, to) = (format!("{}:0", txid(&last)), format!("{ELSEWHERE}:50000"));
             last = program.ok(&["send", "--from", &coin, "--to", &to]);
         }
-        program.mock.reorganise(2);
+        program.mock.reorganize(2);
         program.mock.lose_mempool();
         assert_eq!(program.ok(&["balance"])["total_sat"], 1_000);
         program.mock.chain().accept(source).expect("accepted");

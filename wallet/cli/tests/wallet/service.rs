@@ -32,7 +32,7 @@ fn payment(sat: u64) -> CreatePayment {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wallet_of_a_seed_pays_once_per_key() {
+async fn a_seeded_wallet_pays_once_per_idempotency_key() {
     let running = Running::start().await;
     running.faucet(&[1_000_000, 1_000_000]).await;
     let client = running.client();
@@ -75,7 +75,7 @@ async fn a_wallet_of_a_seed_pays_once_per_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hot_wallets_are_made_with_a_passphrase_and_stay_sealed() {
+async fn a_hot_wallet_is_created_with_a_passphrase_and_stored_in_a_keystore() {
     let running = Running::start().await;
     let client = running.client();
     let wanted = CreateWallet {
@@ -247,7 +247,7 @@ async fn coins_are_chosen_and_frozen() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unconfirmed_payments_are_mended() {
+async fn unconfirmed_payments_are_fee_bumped_and_cancelled_over_rest() {
     let running = Running::start().await;
     running.faucet(&[1_000_000]).await;
     let client = running.client();

@@ -70,7 +70,7 @@ async fn a_shop_follows_an_incoming_payment_through_a_reorganization_and_a_doubl
         ),
         (State::Confirmed, Some(height), 2, false)
     );
-    mock.reorganise(2);
+    mock.reorganize(2);
     let back = look(&client, txid).await;
     assert_eq!(
         (back.state, back.height, back.confirmations),

@@ -22,7 +22,7 @@ fn wanted(name: &str) -> CreateWallet {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn seed_words_are_shown_once_and_bring_a_wallet_back() {
+async fn seed_words_are_shown_once_and_recover_the_wallet() {
     let running = Running::start().await;
     let client = running.client();
     let made = client
@@ -124,7 +124,7 @@ async fn the_21st_address_in_a_row_without_a_payment_has_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_history_is_a_table_in_which_text_stays_text() {
+async fn history_is_exported_as_csv_with_formulas_escaped() {
     let running = Running::start().await;
     running.faucet(&[100_000]).await;
     running.faucet(&[200_000]).await;
@@ -209,7 +209,7 @@ async fn a_renamed_wallet_stays_unlocked_and_a_deleted_one_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_needs_no_secret_works_while_the_wallet_is_locked() {
+async fn requests_that_need_no_private_key_work_while_the_wallet_is_locked() {
     let running = Running::start().await;
     let directory = running.directory.path().join("wallets");
     std::fs::create_dir_all(&directory).expect("directory");
@@ -293,7 +293,7 @@ impl Stream {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_listener_hears_of_payments_and_resumes() {
+async fn the_event_stream_reports_payments_and_resumes_from_an_event_id() {
     let running = Running::start().await;
     running.faucet(&[100_000]).await;
     let client = running.client();
@@ -351,7 +351,7 @@ async fn a_payment_that_is_first_seen_in_a_block_is_also_confirmed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_listener_hears_of_a_payment_though_nobody_asks_and_no_round_is_due() {
+async fn the_event_stream_reports_a_payment_without_a_request_or_a_periodic_sync() {
     let running =
         Running::start_with(|config| config.sync_interval = std::time::Duration::from_hours(1))
             .await;

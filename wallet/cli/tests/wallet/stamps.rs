@@ -156,7 +156,7 @@ fn a_receipt_follows_fee_bumps_and_reorganizations() {
     let height = program.mock.mine();
     assert_eq!(proven(&program, "a")["txid"], second);
 
-    program.mock.reorganise(1);
+    program.mock.reorganize(1);
     assert_eq!(unproven(&program, &["a"]), (9, "stamp-pending".into()));
     program.mock.lose_mempool();
     assert_eq!(unproven(&program, &["a"]), (3, "stamp-unknown".into()));
@@ -284,7 +284,7 @@ fn lists_may_have_crlf_and_a_byte_order_mark() {
 }
 
 #[test]
-fn a_wildcard_skips_the_receipts_that_again_has_kept() {
+fn receipts_and_their_numbered_backups_are_skipped_among_file_arguments() {
     let program = with_files(&["a", "a.1"]);
     program.ok(&["stamp", "a"]);
     program.write("a", "edited");

@@ -159,7 +159,7 @@ fn every_kind_of_failure_has_its_exit_code() {
 }
 
 #[test]
-fn without_a_password_source_and_terminal_it_ends_at_once() {
+fn a_command_fails_immediately_without_a_password_source_or_terminal() {
     let program = ColdProgram::with_wallet("wpkh");
     let run = program
         .bare(&["address", "new"])
@@ -207,7 +207,7 @@ fn a_high_fee_needs_its_own_flag_and_not_yes() {
 }
 
 #[test]
-fn a_second_version_of_a_payment_is_refused_until_it_is_named() {
+fn signing_a_conflicting_payment_requires_allow_replacement() {
     let program = ColdProgram::with_wallet("wpkh");
     let first = write_payment(&program, "first.psbt", (400_000, 2));
     let second = write_payment(&program, "second.psbt", (400_000, 5));
@@ -221,7 +221,7 @@ fn a_second_version_of_a_payment_is_refused_until_it_is_named() {
 }
 
 #[test]
-fn a_changed_psbt_is_noticed_on_return() {
+fn verify_and_combine_reject_a_psbt_that_differs_from_the_original() {
     let program = ColdProgram::with_wallet("wpkh");
     let pay = write_payment(&program, "pay.psbt", (400_000, 2));
     let other = write_payment(&program, "other.psbt", (400_001, 2));

@@ -44,7 +44,7 @@ fn k22_a_file_of_a_gigabyte_is_refused_at_once() {
 
 /// K22: a name that leads out of the wallet directory.
 #[test]
-fn k22_a_wallets_name_is_no_path() {
+fn k22_a_wallet_name_that_is_a_path_is_rejected() {
     let program = ColdProgram::new();
     for name in ["../out", "/tmp/out", "a/b", "..", "a\u{1b}[2J"] {
         let words = ["create", name, "--recover", "--seed-file", "seed"];

@@ -109,7 +109,7 @@ fn the_source_of_both_crates_names_no_socket() {
 
 /// K03: keys come from the operating system's randomness; a generator that starts from a small seed is nowhere to be had.
 #[test]
-fn k03_the_source_of_both_crates_names_no_generator_with_a_seed() {
+fn k03_the_source_of_both_crates_uses_no_seedable_rng() {
     assert_source_lacks(&[" rand::", "SeedableRng", "StdRng", "SmallRng", "thread_rng"]);
 }
 

@@ -32,7 +32,7 @@ fn long_psbt() -> Vec<u8> {
 }
 
 #[test]
-fn codes_of_other_programs_are_read() {
+fn ur_and_bbqr_codes_from_other_implementations_are_decoded() {
     let psbt = Vec::<u8>::from_hex(PSBT).expect("hex");
     assert_eq!(read(&BBQR.join("\n")), Ok(psbt));
     let read_back = read(UR).expect("readable");
@@ -41,7 +41,7 @@ fn codes_of_other_programs_are_read() {
 }
 
 #[test]
-fn a_psbt_survives_its_codes_in_any_order_case_and_number() {
+fn a_psbt_round_trips_through_reordered_duplicated_and_lowercase_qr_parts() {
     let psbt = long_psbt();
     for format in FORMATS {
         let mut parts = write(&psbt, format).expect("written");
@@ -56,7 +56,7 @@ fn a_psbt_survives_its_codes_in_any_order_case_and_number() {
 }
 
 #[test]
-fn long_documents_get_denser_codes_up_to_the_limit() {
+fn large_payloads_get_denser_qr_codes_up_to_the_size_limit() {
     // What cannot be compressed.
     let noise = |length: usize| -> Vec<u8> {
         let blocks = (0..length.div_ceil(32)).map(|n| sha256::Hash::hash(&n.to_le_bytes()));
@@ -82,7 +82,7 @@ fn long_documents_get_denser_codes_up_to_the_limit() {
 }
 
 #[test]
-fn what_is_missing_is_named() {
+fn the_error_lists_the_missing_qr_parts() {
     for format in FORMATS {
         let mut parts = write(&long_psbt(), format).expect("written");
         let total = parts.len();
@@ -103,7 +103,7 @@ fn what_is_missing_is_named() {
 }
 
 #[test]
-fn mixtures_stand_in_for_missed_parts() {
+fn fountain_parts_recover_missed_fragments() {
     let psbt = long_psbt();
     let fountain = Fountain::new(&psbt).expect("begins");
     let count = fountain.parts();
@@ -112,7 +112,7 @@ fn mixtures_stand_in_for_missed_parts() {
 }
 
 #[test]
-fn the_sequence_of_parts_and_mixtures_is_that_of_other_programs() {
+fn the_fountain_sequence_matches_the_ur_crate() {
     let document: Vec<u8> = (0..1000u32).map(|n| (n * n % 251) as u8).collect();
     let parts: Vec<String> = Fountain::new(&document)
         .expect("begins")
@@ -127,7 +127,7 @@ fn the_sequence_of_parts_and_mixtures_is_that_of_other_programs() {
 }
 
 #[test]
-fn documents_are_not_mixed() {
+fn qr_parts_of_different_payloads_are_rejected() {
     let other = psbt::encode_binary(&payment(ScriptKind::Tr));
     for format in FORMATS {
         let (one, two) = (write(&long_psbt(), format), write(&other, format));
@@ -145,7 +145,7 @@ fn documents_are_not_mixed() {
 }
 
 #[test]
-fn damaged_and_boundless_codes_are_refused() {
+fn malformed_and_non_psbt_qr_codes_are_rejected() {
     for (text, code) in [
         ("ur:crypto-psbt/abc", "codes-damaged"),
         (
@@ -164,7 +164,7 @@ fn damaged_and_boundless_codes_are_refused() {
 }
 
 #[test]
-fn a_part_cannot_claim_boundless_work() {
+fn a_ur_part_with_an_excessive_count_or_invalid_header_is_rejected() {
     let numbered = |number: u32, count: u32, length: u32| {
         let data = minicbor::bytes::ByteArray::from([0]);
         let part = minicbor::to_vec((number, count, length, 1, data)).expect("encoded");
@@ -237,7 +237,7 @@ fn picture(texts: &[String]) -> Vec<u8> {
 }
 
 #[test]
-fn codes_are_read_from_images() {
+fn qr_codes_are_read_from_images() {
     let psbt = long_psbt();
     for format in FORMATS {
         let parts = write(&psbt, format).expect("written");

@@ -112,7 +112,7 @@ fn finish(mut psbt: Psbt, signers: &[u8]) -> Result<Transaction, PsbtError> {
 type Branches<'t> = &'t [(&'t str, &'t [u8])];
 
 #[test]
-fn every_branch_of_every_template_opens_with_its_signers_and_not_without_one() {
+fn every_branch_of_every_template_is_spendable_with_its_signers_and_not_one_fewer() {
     let all: [(Template, &[&str], Branches<'_>); 4] = [
         (
             Template::Escrow,
@@ -158,7 +158,7 @@ fn every_branch_of_every_template_opens_with_its_signers_and_not_without_one() {
 }
 
 #[test]
-fn a_swap_does_not_open_to_the_receiver_without_the_secret() {
+fn the_receiver_cannot_spend_a_swap_without_the_preimage() {
     let contract = template(Template::Swap, &["receiver", "sender"]);
     let finished = finish(unsigned(&contract, "receiver", &[]), &[1]);
     assert_eq!(
@@ -168,7 +168,7 @@ fn a_swap_does_not_open_to_the_receiver_without_the_secret() {
 }
 
 #[test]
-fn the_needs_of_a_branch_are_said_in_words() {
+fn the_spending_conditions_of_a_branch_are_described_in_words() {
     let needs = |contract: Contract| -> Vec<String> {
         contract.branches().iter().map(Branch::needs).collect()
     };
@@ -222,7 +222,7 @@ fn a_signer_sees_what_the_script_asks_for_without_the_contract_file() {
 }
 
 #[test]
-fn nothing_is_signed_for_a_script_that_cannot_be_explained_or_is_not_the_coins() {
+fn an_unparsable_or_mismatched_witness_script_is_not_signed() {
     let contract = template(Template::Vault, &["hot", "recovery"]);
     let refused = |psbt: Psbt| finish(psbt, &[1]).map_err(|error| error.code());
     let mut hidden = unsigned(&contract, "hot", &[]);
@@ -250,7 +250,7 @@ fn nothing_is_signed_for_a_script_that_cannot_be_explained_or_is_not_the_coins()
 }
 
 #[test]
-fn a_stranger_among_the_inputs_is_warned_about() {
+fn a_foreign_input_causes_a_warning() {
     let contract = template(Template::Vault, &["hot", "recovery"]);
     let mut psbt = unsigned(&contract, "hot", &[]);
     let mut foreign = psbt.inputs[0].clone();
@@ -327,7 +327,7 @@ fn contracts_that_are_not_sane_are_refused_with_the_cause() {
 }
 
 #[test]
-fn a_private_key_is_refused_and_not_repeated() {
+fn a_private_key_is_refused_and_not_echoed_in_the_error() {
     let wif = "cMahea7zqjxrtgAbB7LSGbcQUr1uX1ojuat9jZodMN87JcbXMTcA";
     let extended = "tprv8ZgxMBicQKsPd9TeAdPADNnSyH9SSUUbTVeFszDE23Ki6TBB5nCefAdHkK8Fm3qMQR6sHwA56zqRmKmxnHk37JkiFzvncDqoKmPWubu7hDF";
     for private in [wif, extended] {
@@ -343,7 +343,7 @@ fn a_private_key_is_refused_and_not_repeated() {
 }
 
 #[test]
-fn keys_are_read_as_they_are_written() {
+fn public_keys_are_parsed_in_common_notations_and_malformed_ones_rejected() {
     let plain = key(1).to_string();
     let bare = plain.rsplit(']').next().expect("a key");
     for text in [
@@ -389,7 +389,7 @@ fn keys_are_read_as_they_are_written() {
 }
 
 #[test]
-fn files_of_version_1_are_read_and_written_to_the_byte() {
+fn version_1_contract_files_round_trip_byte_for_byte() {
     let golden = include_str!("../../tests/golden/contract-v1.json");
     let made = ContractFile {
         contract: template(Template::Swap, &["receiver", "sender"]),
@@ -401,7 +401,7 @@ fn files_of_version_1_are_read_and_written_to_the_byte() {
 }
 
 #[test]
-fn files_that_do_not_fit_together_are_refused() {
+fn inconsistent_or_unsupported_contract_files_are_rejected() {
     let contract = template(Template::Vault, &["hot", "recovery"]);
     let file = ContractFile {
         contract,
@@ -429,7 +429,7 @@ fn files_that_do_not_fit_together_are_refused() {
 }
 
 #[test]
-fn delays_end_at_the_block_that_can_take_the_transaction() {
+fn timelocks_expire_when_the_next_block_can_include_the_spend() {
     let contract = template(Template::Vault, &["hot", "recovery"]);
     let hot = contract.branch("hot").expect("a branch");
     let at = |height| Clock {

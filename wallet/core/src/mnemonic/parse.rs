@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_by_its_place() {
+    fn parse_errors_report_the_cause_and_the_position_of_an_unknown_word() {
         let whole = WORDS.join(" ");
         let wrong = |old: &str, new: &str| read_back(&whole.replace(old, new));
         assert_eq!(

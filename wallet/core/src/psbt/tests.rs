@@ -130,7 +130,7 @@ fn all_three_encodings_are_read() {
 }
 
 #[test]
-fn what_is_no_psbt_is_refused_by_name() {
+fn invalid_psbt_data_is_rejected_with_a_specific_error_code() {
     let binary = encode_binary(&payment(ScriptKind::Wpkh));
     let code = |bytes: &[u8]| decode(bytes).map(|_| ()).map_err(|e| e.code());
     assert_eq!(code(b""), Err("psbt-no-magic"));
@@ -151,7 +151,7 @@ fn what_is_no_psbt_is_refused_by_name() {
 
 /// K07: two PSBTs with the same inputs and different claimed amounts (CVE-2020-14199).
 #[test]
-fn a_lying_amount_is_never_signed() {
+fn a_falsified_segwit_v0_input_amount_is_never_signed() {
     for kind in [ScriptKind::Wpkh, ScriptKind::ShWpkh] {
         let mut psbt = payment(kind);
         let coin = psbt.inputs[0].witness_utxo.as_mut().expect("short form");
@@ -171,7 +171,7 @@ fn a_lying_amount_is_never_signed() {
 
 /// K07 for taproot: the amount needs no proof, because the signature covers it and is void when it lies.
 #[test]
-fn a_lying_taproot_amount_makes_the_signature_worthless() {
+fn a_falsified_taproot_input_amount_makes_the_signature_invalid() {
     let honest = payment(ScriptKind::Tr);
     let mut lying = honest.clone();
     lying.inputs[0].non_witness_utxo = None;
@@ -210,7 +210,7 @@ fn previous_transactions_are_hashed_against_the_outpoint() {
 
 /// K08: a PSBT in which any field stands twice, with the same value or with another.
 #[test]
-fn k08_a_field_that_stands_twice_is_refused_wherever_it_is() {
+fn k08_a_duplicate_key_is_rejected_in_every_psbt_map() {
     let binary = encode_binary(&payment(ScriptKind::Wpkh));
     let size = |at: usize| match binary[at] {
         0xfd => (u16::from_le_bytes([binary[at + 1], binary[at + 2]]), 3),
@@ -320,7 +320,7 @@ fn change_claims_outside_the_account_count_as_payments() {
 
 /// K09: change at an index that no scan would reach.
 #[test]
-fn far_change_is_refused_one_past_the_limit() {
+fn a_change_index_past_the_lookahead_limit_is_refused() {
     let descriptors = keys(ScriptKind::Wpkh).descriptors();
     for (index, refused) in [
         (MAX_INDEX_AHEAD - 1, false),
@@ -358,7 +358,7 @@ fn raise_fee_to(psbt: &mut Psbt, fee_sat: u64) {
 
 /// K10: ransom by fee; at the limit and one past it.
 #[test]
-fn fees_are_refused_one_past_their_share() {
+fn a_fee_above_the_percentage_limits_causes_a_warning_then_a_refusal() {
     for (fee, expected) in [
         (15_000, None),
         (15_001, Some(Severity::Warning)),
@@ -475,7 +475,7 @@ fn foreign_inputs_are_never_signed() {
 }
 
 #[test]
-fn a_wallet_without_a_coin_in_it_signs_nothing() {
+fn a_wallet_that_owns_no_input_signs_nothing() {
     let psbt = payment(ScriptKind::Wpkh);
     let other = AccountKeys::from_seed(&[1; 32], ScriptKind::Wpkh, 0)
         .expect("keys")
@@ -492,7 +492,7 @@ fn a_wallet_without_a_coin_in_it_signs_nothing() {
 }
 
 #[test]
-fn a_second_version_of_a_signed_payment_is_flagged() {
+fn a_conflicting_or_duplicate_version_of_a_signed_payment_is_flagged() {
     let psbt = payment(ScriptKind::Wpkh);
     let kind = ScriptKind::Wpkh;
     let record = reviewed(&psbt, kind, &[])
@@ -538,7 +538,7 @@ fn a_second_version_of_a_signed_payment_is_flagged() {
 }
 
 #[test]
-fn a_changed_transaction_is_noticed_on_return() {
+fn compare_and_combine_detect_a_modified_transaction() {
     let psbt = payment(ScriptKind::Wpkh);
     let mut signed = sign_with(&psbt, &keys(ScriptKind::Wpkh));
     signed.unsigned_tx.output.push(TxOut {
@@ -578,7 +578,7 @@ fn a_signature_that_does_not_verify_is_not_complete() {
 }
 
 #[test]
-fn signatures_of_several_copies_are_joined() {
+fn combining_signed_and_unsigned_copies_gives_a_finalizable_psbt() {
     let psbt = payment(ScriptKind::Wpkh);
     let signed = sign_with(&psbt, &keys(ScriptKind::Wpkh));
     let joined = combine(psbt.clone(), [psbt, signed]).expect("same transaction");

@@ -129,7 +129,7 @@ mod tests {
     const ANCHOR: &str = "81a70ffd5be8649fe1fa95bb2716e720ed3587eedc916ca97b2f2292f5676efa";
 
     #[test]
-    fn registrations_survive_their_scripts() {
+    fn registrations_round_trip_through_scripts() {
         for name in [None, Some("a"), Some("validator-1.example")] {
             let made = Registration::parse(Delegate([3; 20]), ANCHOR, name).expect("valid");
             let script = made.script();
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_anchors_are_taken_at_their_limits_and_refused_past_them() {
+    fn names_and_anchors_are_accepted_at_their_limits_and_refused_past_them() {
         let with = |anchor: &str, name: &str| {
             let made = Registration::parse(Delegate([3; 20]), anchor, Some(name));
             made.map(|_| ())

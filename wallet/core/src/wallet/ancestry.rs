@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_not_mined_by_itself_needs_a_child() {
+    fn only_packages_below_the_target_fee_rate_need_cpfp() {
         let rate = FeeRate::from_sat_per_vb_u32(10);
         let underpaying_ones = |package: &[(u8, TransactionCost)]| -> Vec<Txid> {
             let package = package.iter().map(|(n, cost)| (txid(*n), cost.clone()));

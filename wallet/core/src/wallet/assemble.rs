@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seeded_wallet_leaves_a_full_chain_for_a_smaller_coin() {
+    fn a_seeded_wallet_switches_to_a_confirmed_coin_at_the_mempool_chain_limit() {
         let mut wallet = funded(ScriptKind::Wpkh, &[9_000_000, 100_000]);
         for count in 0..=25 {
             let transaction = wallet

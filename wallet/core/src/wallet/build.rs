@@ -435,7 +435,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn m11_nine_of_ten_payments_are_locked_to_the_tip_and_none_above_it() {
+    fn m11_the_lock_time_is_the_tip_height_nine_times_in_ten_and_never_above_it() {
         let mut back = 0;
         for chance in 0..=u8::MAX {
             let heights = (0..=u8::MAX).map(|it| lock_height(1000, [chance, it]));

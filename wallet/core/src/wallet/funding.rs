@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fee_is_shared_equally_and_the_first_bears_the_rest() {
+    fn a_fee_is_split_equally_and_the_first_output_pays_the_remainder() {
         let script = crate::wallet::tests::foreign_address(9).script_pubkey();
         let mut outputs = vec![output(Amount::from_sat(1000), script); 3];
         take_shares(&mut outputs, Amount::from_sat(200)).expect("enough");

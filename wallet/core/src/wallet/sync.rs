@@ -301,7 +301,7 @@ impl Wallet {
             return self.check_blocks(run, news.common);
         }
         if run.page.is_some() && news.common != run.page {
-            // The chain was reorganised between two responses.
+            // The chain was reorganized between two responses.
             run.restart_queries();
             return Ok(());
         }
@@ -315,7 +315,7 @@ impl Wallet {
         if run.page.is_none() {
             let common = news.common.ok_or(WalletError::CannotConnect)?.height;
             match run.common {
-                None => self.follow_reorganisation(run, common)?,
+                None => self.follow_reorganization(run, common)?,
                 Some(first) if common < first => {
                     run.restart_queries();
                     return Ok(());
@@ -427,7 +427,7 @@ impl Wallet {
     }
 
     /// Goes back to the highest block that the explorer's chain shares with the known one.
-    fn follow_reorganisation(&mut self, run: &SyncRun, common: u32) -> Result<(), WalletError> {
+    fn follow_reorganization(&mut self, run: &SyncRun, common: u32) -> Result<(), WalletError> {
         let synced = self.position.height.unwrap_or(0);
         if common < synced && !run.takes_new_network {
             let settled = synced.saturating_sub(MAX_REORGANISATION);

@@ -102,7 +102,7 @@ pub(crate) fn pay(wallet: &mut Wallet, sat: u64) -> Result<bdk_wallet::bitcoin::
 }
 
 #[test]
-fn a_wallet_survives_its_change_sets() {
+fn a_wallet_round_trips_through_its_change_set() {
     let descriptors = keys(ScriptKind::Wpkh).descriptors();
     let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
     let stored = wallet.take_changes().expect("changes");
@@ -115,7 +115,7 @@ fn a_wallet_survives_its_change_sets() {
 }
 
 #[test]
-fn loading_and_asking_for_news_change_nothing() {
+fn loading_and_building_a_sync_query_stage_no_changes() {
     let descriptors = keys(ScriptKind::Wpkh).descriptors();
     let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
     let mut run = SyncRun::new();
@@ -139,7 +139,7 @@ fn stored_state_of_other_descriptors_is_refused() {
 }
 
 #[test]
-fn unused_gives_one_address_until_it_is_used() {
+fn unused_address_returns_the_same_address_until_it_is_used() {
     let mut wallet = Wallet::create(&keys(ScriptKind::Wpkh).descriptors()).expect("wallet");
     let first = wallet.unused_address();
     assert_eq!(wallet.unused_address(), first);
@@ -154,7 +154,7 @@ fn unused_gives_one_address_until_it_is_used() {
 }
 
 #[test]
-fn a_reorganisation_takes_a_confirmation_back() {
+fn a_reorganization_unconfirms_a_transaction() {
     let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
     let other = BlockId {
         height: 10,
@@ -242,7 +242,7 @@ fn a_coinbase_is_spendable_from_its_hundredth_confirmation_on() {
 }
 
 #[test]
-fn coinbase_outputs_mature_as_the_network_says() {
+fn coinbase_maturity_follows_the_network_parameter() {
     for (maturity, tip, is_mature) in [(2, 10, false), (2, 11, true), (120, 128, false)] {
         let mut wallet = Wallet::create(&keys(ScriptKind::Wpkh).descriptors()).expect("wallet");
         let script = wallet.new_address().address.script_pubkey();
@@ -307,7 +307,7 @@ fn everything_can_be_sent_without_change() {
 }
 
 #[test]
-fn refusals_to_build_have_codes() {
+fn dust_and_empty_payments_fail_with_specific_error_codes() {
     let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
     assert_eq!(
         pay(&mut wallet, 293).map(|_| ()).map_err(|e| e.code()),
@@ -361,7 +361,7 @@ fn a_replacement_pays_more_and_spends_the_same_coin() {
 }
 
 #[test]
-fn m11_a_payment_is_locked_to_the_tip_or_a_little_below() {
+fn m11_a_payment_has_an_enabled_lock_time_at_or_below_the_tip_height() {
     let mut wallet = funded(ScriptKind::Wpkh, &[50_000]);
     for _ in 0..20 {
         let psbt = pay(&mut wallet, 10_000).expect("a payment");

@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_may_hold_any_character() {
+    fn special_characters_in_a_sync_state_are_percent_encoded() {
         assert_eq!(escape("3-ab:7/x y&é"), "3-ab%3A7%2Fx%20y%26%C3%A9");
     }
 }

@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_network_is_found_from_within_its_directory_and_only_by_its_private_file() {
+    fn the_endpoints_file_is_found_from_a_subdirectory_and_ignored_unless_private() {
         let network = tempfile::tempdir().expect("temporary directory");
         let below = network.path().join("node-1");
         fs::create_dir(&below).expect("directory");

@@ -26,7 +26,7 @@ impl Explorer {
         for _ in 0..MAX_ATTEMPTS {
             match self.unspent_at_once(&scripts).await? {
                 Lookup::Coins(height, coins) => return Ok((height, coins)),
-                Lookup::Reorganised => {}
+                Lookup::Reorganized => {}
                 Lookup::NoRoute => return self.unspent_by_script(scripts).await,
             }
         }
@@ -48,7 +48,7 @@ impl Explorer {
                 return Ok(Lookup::NoRoute);
             };
             if news.common != query.known_blocks.first().copied() {
-                return Ok(Lookup::Reorganised);
+                return Ok(Lookup::Reorganized);
             }
             for (transaction, _) in &news.confirmed {
                 coins.extend(paid_to(transaction, &wanted));
@@ -95,7 +95,7 @@ impl Explorer {
 
 enum Lookup {
     Coins(u32, Coins),
-    Reorganised,
+    Reorganized,
     NoRoute,
 }
 

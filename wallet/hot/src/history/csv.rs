@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_text_becomes_a_formula() {
+    fn cells_are_escaped_against_formula_injection() {
         for text in [
             "=1+1",
             "+1",

@@ -293,7 +293,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_tell_what_they_replace_and_whether_they_send_everything() {
+    fn the_replaced_txid_and_send_max_flag_are_parsed_from_stored_requests() {
         let txid = "11".repeat(32);
         let bump = format!(r#"{{"bump":"{txid}","max":true}}"#);
         assert_eq!(

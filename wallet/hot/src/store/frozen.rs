@@ -32,7 +32,7 @@ impl Store {
         .await
     }
 
-    /// Returns the frozen coins, spent ones too: a reorganisation may bring them back.
+    /// Returns the frozen coins, spent ones too: a reorganization may bring them back.
     ///
     /// # Errors
     /// When a row is broken or SQLite fails.

@@ -92,7 +92,7 @@ fn change_sets() -> Vec<ChangeSet> {
 }
 
 #[tokio::test]
-async fn what_was_saved_in_parts_is_loaded_as_their_sum() {
+async fn incrementally_saved_change_sets_are_loaded_merged() {
     let (_directory, store) = store().await;
     assert_eq!(store.load(&descriptors(1)).await.expect("readable"), None);
     let mut expected = ChangeSet::default();
@@ -133,7 +133,7 @@ async fn the_loaded_descriptors_are_the_wallets_own() {
 }
 
 #[tokio::test]
-async fn an_address_number_never_falls() {
+async fn the_last_revealed_address_index_never_decreases() {
     let (_directory, store) = store().await;
     let sets = change_sets();
     store.save(Some(&sets[0])).await.expect("saved");
@@ -159,7 +159,7 @@ async fn an_address_number_never_falls() {
 }
 
 #[tokio::test]
-async fn a_label_makes_no_program_load_the_wallet_again() {
+async fn setting_a_label_does_not_change_the_store_revision() {
     let (_directory, store) = store().await;
     let before = store.revision().await.expect("readable");
     let coin = format!("{}:0", "0a".repeat(32));
@@ -190,7 +190,7 @@ fn draft(n: u8, coins: &[u32], request_id: Option<&str>) -> NewPayment {
 }
 
 #[tokio::test]
-async fn one_coin_is_held_by_one_payment_and_a_refused_one_leaves_nothing() {
+async fn a_coin_is_reserved_by_one_payment_and_a_conflicting_insert_is_rolled_back() {
     let (_directory, store) = store().await;
     let (first, _) = store
         .insert_payment(&draft(1, &[0, 1], Some("a")), None)
@@ -246,7 +246,7 @@ async fn payments_are_listed_newest_first_by_pages() {
 }
 
 #[tokio::test]
-async fn a_broken_row_is_named_and_never_read_as_something_else() {
+async fn a_corrupt_row_is_an_error_that_names_its_table_and_column() {
     let (_directory, store) = store().await;
     for changes in change_sets() {
         store.save(Some(&changes)).await.expect("saved");
@@ -335,7 +335,7 @@ async fn the_status_reports_reservations_and_open_payments() {
 }
 
 #[tokio::test]
-async fn the_earliest_first_sight_and_the_latest_other_times_are_kept() {
+async fn the_earliest_first_seen_and_the_latest_last_seen_and_last_evicted_are_kept() {
     let (_directory, store) = store().await;
     store.save(change_sets().first()).await.expect("saved");
     let txid = Txid::hash(b"seen");

@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_crash_interrupted_is_finished_from_any_point() {
+    fn a_rename_or_deletion_interrupted_by_a_crash_is_completed() {
         for done in 0..=3 {
             let (_directory, home) = home_with(&FILES);
             fs::write(home.dir().join(".shop.rename"), "till").expect("note");
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_worked_on_is_held() {
+    fn a_wallet_name_is_locked_until_its_guard_is_dropped() {
         let (_directory, home) = home_with(&FILES);
         let held = home.hold(&name("shop")).expect("held");
         let path = home.dir().join(".shop.wallet.lock");

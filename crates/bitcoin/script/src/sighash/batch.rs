@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn hashes_of_key_spends_are_those_of_each() {
+    fn batched_p2wpkh_sighashes_match_individual_ones() {
         let key = [2; 33];
         let signature = [&[7; 70][..], &[ALL]].concat();
         let witness = Witness::from_items(&[&signature[..], &key]);
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn unusual_key_spends_share_nothing() {
+    fn only_p2wpkh_spends_with_sighash_all_get_a_precomputed_sighash() {
         let key = [2; 33];
         let of_type = |kind: u8| [&[7; 70][..], &[kind]].concat();
         let witness = |items: &[&[u8]]| Witness::from_items(items);
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn hashes_of_many_transactions_are_those_of_each() {
+    fn sighashes_batched_across_transactions_match_individual_ones() {
         let forms = [
             template::p2wpkh(&[1; 20]),
             template::p2tr(&[2; 32]),

@@ -126,7 +126,7 @@ fn p2wsh(script: &[u8]) -> Spend {
 }
 
 #[test]
-fn a_checksig_that_ends_the_last_script_is_judged_later() {
+fn a_checksig_that_ends_the_last_script_is_deferred() {
     let script = with_key(&[0xac]);
     bare(pushes(&[&SIGNATURE]), script.clone()).is_judged_later();
     p2sh(&script).is_judged_later();
@@ -136,7 +136,7 @@ fn a_checksig_that_ends_the_last_script_is_judged_later() {
 }
 
 #[test]
-fn key_hash_and_key_path_are_judged_later() {
+fn p2wpkh_and_taproot_key_path_signature_checks_are_deferred() {
     let p2wpkh = Spend {
         script_sig: Script::default(),
         script_pubkey: template::p2wpkh(&hash160(&key())),
@@ -152,7 +152,7 @@ fn key_hash_and_key_path_are_judged_later() {
 }
 
 #[test]
-fn checksigverify_is_judged_later_wherever_it_stands() {
+fn checksigverify_is_deferred_at_any_position() {
     let script = with_key(&[0xad, 0x51]);
     bare(pushes(&[&SIGNATURE]), script.clone()).is_judged_later();
     p2sh(&script).is_judged_later();
@@ -165,7 +165,7 @@ fn checksigverify_is_judged_later_wherever_it_stands() {
 }
 
 #[test]
-fn a_checksig_that_something_follows_is_judged_at_once() {
+fn a_checksig_followed_by_more_opcodes_is_verified_immediately() {
     for after in [
         &[0xac, 0x61][..],
         &[0xac, 0x91],
@@ -187,7 +187,7 @@ fn a_checksig_that_something_follows_is_judged_at_once() {
 }
 
 #[test]
-fn trials_of_multisig_are_judged_at_once() {
+fn multisig_signatures_are_verified_immediately() {
     for opcodes in [&[0x51, 0xae][..], &[0x51, 0xaf, 0x51]] {
         let script = [&[0x51], &with_key(opcodes)[..]].concat();
         bare(pushes(&[&[], &SIGNATURE]), script).is_judged_at_once();
@@ -195,7 +195,7 @@ fn trials_of_multisig_are_judged_at_once() {
 }
 
 #[test]
-fn a_signature_that_cannot_be_read_is_false_at_once() {
+fn a_malformed_key_or_empty_signature_fails_without_a_signature_check() {
     // Its key is none, so it is no check at all.
     let script = ScriptBuilder::new()
         .push(&[5; 33])
@@ -238,7 +238,7 @@ fn generator_plus(tweak: &[u8; 32]) -> Option<([u8; 32], bool)> {
 }
 
 #[test]
-fn every_signature_of_a_tapscript_is_judged_later() {
+fn every_non_empty_tapscript_signature_is_deferred() {
     let signature = [1; 64];
     let key = ScriptBuilder::new().push(&GENERATOR).into_bytes();
     for script in [

@@ -29,7 +29,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_input_has_a_verdict_and_deferring_keeps_it(
+    fn deferred_and_immediate_verification_agree_on_arbitrary_inputs(
         script_sig in script(),
         script_pubkey in locking(),
         items in vec(script(), 0..6),
@@ -56,7 +56,7 @@ proptest! {
     }
 
     #[test]
-    fn every_script_can_be_read(bytes in script()) {
+    fn parsing_arbitrary_scripts_never_panics(bytes in script()) {
         let _ = solve(&bytes);
         let _ = Asm(&bytes).to_string();
         prop_assert!(count_sigops(&bytes, true) <= count_sigops(&bytes, false));
@@ -67,7 +67,7 @@ proptest! {
     }
 
     #[test]
-    fn every_text_is_an_address_or_not(text in "\\PC{0,100}") {
+    fn parsing_arbitrary_text_as_an_address_never_panics(text in "\\PC{0,100}") {
         let _ = Address::parse(&text, Network::Regtest);
     }
 }

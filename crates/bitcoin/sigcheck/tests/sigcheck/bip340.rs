@@ -58,7 +58,7 @@ fn rows(text: &str) -> Vec<Row> {
 }
 
 #[test]
-fn every_official_row_has_its_verdict() {
+fn verification_matches_bip340_vectors() {
     let Some(text) = vector_text() else { return };
     let rows = rows(&text);
     assert!(
@@ -97,7 +97,7 @@ fn messages_of_any_length_are_verified() {
 }
 
 #[test]
-fn a_message_of_32_bytes_is_the_same_check_either_way() {
+fn both_schnorr_constructors_agree_on_a_32_byte_message() {
     let (key, signature, message) = ([2; 32], [3; 64], [4; 32]);
     let fixed = Check::schnorr(&key, &signature, message);
     assert!(fixed.is_some());
@@ -106,7 +106,7 @@ fn a_message_of_32_bytes_is_the_same_check_either_way() {
 }
 
 #[test]
-fn batches_of_official_rows_name_the_first_failure() {
+fn batches_of_bip340_vectors_report_the_first_failure() {
     let Some(text) = vector_text() else { return };
     let (valid, invalid): (Vec<Row>, Vec<Row>) =
         rows(&text).into_iter().partition(|row| row.is_valid);

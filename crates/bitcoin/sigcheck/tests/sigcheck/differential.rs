@@ -16,7 +16,7 @@ fn flip(bytes: &mut [u8], bit: usize) {
 }
 
 #[test]
-fn random_ecdsa_signatures_are_valid_and_altered_ones_are_judged_as_by_the_reference() {
+fn ecdsa_verification_matches_the_reference_on_random_and_mutated_signatures() {
     let mut bytes = Bytes::new(1);
     for round in 0..rounds() {
         let valid = EcdsaSample::random(&mut bytes);
@@ -46,7 +46,7 @@ fn random_ecdsa_signatures_are_valid_and_altered_ones_are_judged_as_by_the_refer
 }
 
 #[test]
-fn random_schnorr_signatures_are_valid_and_altered_ones_are_judged_as_by_the_reference() {
+fn schnorr_verification_matches_the_reference_on_random_and_mutated_signatures() {
     let mut bytes = Bytes::new(2);
     for round in 0..rounds() {
         let valid = SchnorrSample::random(&mut bytes);
@@ -115,7 +115,7 @@ fn batches_of_every_small_length_accept() {
 }
 
 #[test]
-fn batches_name_the_first_of_several_failures_at_every_position() {
+fn batches_report_the_first_of_several_failures_at_every_position() {
     let mut bytes = Bytes::new(4);
     let checks = mixed(40, &mut bytes);
     for position in 0..checks.len() {

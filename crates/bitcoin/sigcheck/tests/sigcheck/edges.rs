@@ -67,7 +67,7 @@ fn ecdsa_with_multipliers(secret: &Scalar, u1: &Scalar, u2: &Scalar) -> Option<(
 }
 
 #[test]
-fn special_multipliers_on_special_keys_are_exact() {
+fn ecdsa_is_correct_for_edge_case_scalars_and_keys() {
     let secrets = [
         Scalar::ONE,
         -Scalar::ONE,
@@ -99,7 +99,7 @@ fn special_multipliers_on_special_keys_are_exact() {
 }
 
 #[test]
-fn equal_and_opposite_summands_are_exact() {
+fn ecdsa_is_correct_when_adding_equal_or_endomorphism_related_points() {
     // u1 * G = u2 * P: the last addition is a doubling. Their lambda multiples too.
     let mut bytes = Bytes::new(11);
     let mut batch = Vec::new();
@@ -169,7 +169,7 @@ fn ecdsa_r_and_s_out_of_range_are_invalid() {
 }
 
 #[test]
-fn ecdsa_r_plus_order_is_not_r() {
+fn ecdsa_r_wider_than_256_bits_is_invalid() {
     // A valid r with the order added no longer fits 256 bits, save for r < 2^256 - n: then the
     // integer is read, is not below the order, and is refused.
     let mut bytes = Bytes::new(14);
@@ -293,7 +293,7 @@ fn tagged_challenge(r: &[u8; 32], key: &[u8; 32], message: &[u8; 32]) -> Scalar 
 }
 
 #[test]
-fn schnorr_edges_are_invalid() {
+fn schnorr_nonce_point_must_be_finite_have_even_y_and_match_r() {
     let mut bytes = Bytes::new(18);
     let generator = AffinePoint::GENERATOR.to_sec1_point(true);
     let x: [u8; 32] = generator.as_bytes()[1..].try_into().expect("32 bytes");
@@ -331,7 +331,7 @@ fn schnorr_s_must_be_below_the_order() {
 }
 
 #[test]
-fn wrong_lengths_make_no_check() {
+fn schnorr_keys_and_signatures_of_the_wrong_length_are_rejected() {
     let key = [1; 33];
     for length in 0..40 {
         let made = Check::schnorr(&key[..length.min(33)], &[1; 64], [0; 32]);

@@ -1,4 +1,4 @@
-//! Disconnecting blocks, and reorganisations.
+//! Disconnecting blocks, and reorganizations.
 
 use synod_fixtures::{Payment, Spendable, TestChain, free};
 use synod_ledger::{BlockUndo, DisconnectError, Rules, disconnect_block};
@@ -54,7 +54,7 @@ fn c14_a_branch_with_a_bad_block_at_its_end_rolls_back_to_the_same_coins() {
 }
 
 #[test]
-fn a_reorganisation_of_300_blocks_leads_to_the_same_coins() {
+fn a_reorganization_of_300_blocks_leads_to_the_same_coins() {
     let (mut chain, coins) = TestChain::with_mature_coins(1);
     let (before, start) = (chain.coins(), chain.blocks.len());
     let mut coin = coins[0].clone();

@@ -219,7 +219,7 @@ impl AdmissionContext<'_> {
         facts.locks = sequence_locks(transaction, &coins, self.context.times);
         if let Some(stake) = &self.context.rules.stake {
             // A withdrawal waits for a height like a relative lock time, also after a
-            // reorganisation.
+            // reorganization.
             let last = stake_lock(transaction, &coins, stake);
             facts.locks.height = facts.locks.height.max(last);
             let (height, times) = (self.context.next_height, self.context.times);

@@ -51,7 +51,7 @@ pub(super) fn check_single(
     }
 }
 
-/// After a reorganisation an entry may have more relatives than the rules allow; then it is not
+/// After a reorganization an entry may have more relatives than the rules allow; then it is not
 /// clear which of them should go.
 fn only_child(mempool: &Mempool, parent: &Entry) -> Option<Slot> {
     let [child] = parent.children.as_slice() else {

@@ -81,7 +81,7 @@ fn children_are_found_the_oldest_first() {
 }
 
 #[test]
-fn m08_an_orphan_flood_from_one_peer_pushes_out_only_its_own() {
+fn m08_an_orphan_flood_from_one_peer_evicts_only_its_own_orphans() {
     let mut pool = pool();
     let honest = orphan(0, 20);
     assert!(pool.add(&honest, PeerId(0), NOW));
@@ -98,7 +98,7 @@ fn m08_an_orphan_flood_from_one_peer_pushes_out_only_its_own() {
 }
 
 #[test]
-fn m08_an_orphan_flood_from_100_peers_pushes_out_no_honest_one() {
+fn m08_an_orphan_flood_from_100_peers_evicts_no_honest_orphan() {
     let mut pool = pool();
     let honest = orphan(0, 20);
     assert!(pool.add(&honest, PeerId(0), NOW));
@@ -166,7 +166,7 @@ fn an_orphan_that_two_peers_have_stays_when_one_leaves() {
 }
 
 #[test]
-fn only_so_many_announcers_are_remembered() {
+fn announcers_per_orphan_are_capped() {
     let mut pool = pool();
     let tx = orphan(1, 20);
     for peer in 0..100 {

@@ -1,5 +1,5 @@
 //! The mempool from outside: admission, replacement, packages, chains, limits, blocks and
-//! reorganisations, templates. Rows of the attack catalogue carry their number (`m01_`).
+//! reorganizations, templates. Rows of the attack catalogue carry their number (`m01_`).
 
 mod admission;
 mod chains;

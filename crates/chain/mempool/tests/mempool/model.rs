@@ -35,7 +35,7 @@ enum Step {
     /// A block of something else that spends what an entry spends.
     MineConflict { with: usize },
     /// Some blocks go, as many and one more come, which hold some of what was there.
-    Reorganise { depth: usize, share: usize },
+    Reorganize { depth: usize, share: usize },
     /// Hours pass.
     Wait { hours: u64 },
     /// An operator changes a fee.
@@ -59,7 +59,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (0..20_usize).prop_map(|share| Step::Mine { share }),
         1 => any.clone().prop_map(|with| Step::MineConflict { with }),
         2 => (1..4_usize, 0..10_usize)
-            .prop_map(|(depth, share)| Step::Reorganise { depth, share }),
+            .prop_map(|(depth, share)| Step::Reorganize { depth, share }),
         1 => (0..200_u64).prop_map(|hours| Step::Wait { hours }),
         1 => (any.clone(), -20_000..20_000_i64)
             .prop_map(|(which, delta)| Step::Prioritise { which, delta }),
@@ -177,7 +177,7 @@ impl World {
                 self.mine(&block);
             }
             Step::MineConflict { with } => self.mine_conflict(with),
-            Step::Reorganise { depth, share } => self.reorganise(depth, share),
+            Step::Reorganize { depth, share } => self.reorganize(depth, share),
             Step::Wait { hours } => {
                 self.chain.now += hours * 3_600;
                 self.pool.enforce_limits(self.chain.now);
@@ -247,7 +247,7 @@ impl World {
         self.note(&payment);
     }
 
-    fn reorganise(&mut self, depth: usize, share: usize) {
+    fn reorganize(&mut self, depth: usize, share: usize) {
         let depth = depth.min(self.chain.blocks.len());
         let mut dropped = Vec::new();
         for _ in 0..depth {

@@ -1,4 +1,4 @@
-//! Blocks, and reorganisations.
+//! Blocks, and reorganizations.
 
 use synod_ledger::SignatureCache;
 use synod_mempool::{Mempool, Policy};
@@ -230,7 +230,7 @@ fn transactions_of_blocks_come_back_whatever_their_fee() {
 }
 
 #[test]
-fn limits_hold_after_a_reorganisation() {
+fn limits_hold_after_a_reorganization() {
     let mut chain = Chain::new();
     let payments: Vec<_> = (0..50).map(|_| pay(chain.fund(), COIN, 1_000)).collect();
     let mut probe = pool();
@@ -273,7 +273,7 @@ fn m13_chains_that_are_too_long_lose_their_end() {
 }
 
 #[test]
-fn m13_a_reorganisation_of_100_blocks_brings_their_transactions_back() {
+fn m13_a_reorganization_of_100_blocks_brings_their_transactions_back() {
     let mut chain = Chain::new();
     let mut pool = pool();
     for _ in 0..100 {
@@ -297,7 +297,7 @@ fn m13_a_reorganisation_of_100_blocks_brings_their_transactions_back() {
 }
 
 #[test]
-fn the_coins_that_a_reorganisation_needs_are_named() {
+fn the_coins_that_a_reorganization_needs_are_named() {
     let mut chain = Chain::new();
     let mut pool = pool();
     let (confirmed_coin, late_coin) = (chain.fund(), chain.fund());

@@ -132,7 +132,7 @@ fn a_registration_without_its_anchor_is_refused() {
 }
 
 #[test]
-fn a_withdrawal_waits_for_its_height_and_leaves_when_a_reorganisation_takes_it_back() {
+fn a_withdrawal_waits_for_its_height_and_leaves_when_a_reorganization_takes_it_back() {
     let mut chain = sealed();
     let mut pool = pool();
     // The next block is START + 1.

@@ -59,7 +59,7 @@ fn shares_are_summed_by_owner_and_rounded_down() {
 }
 
 #[test]
-fn lots_converge_to_the_shares_within_the_output_limits() {
+fn lottery_payouts_converge_to_stake_shares_within_the_output_limits() {
     // Owner n has n of 1,000 units, and the validator the other 180.
     let delegators = (1..=40).map(|owner| (owner, i64::from(owner)));
     let table = table([(0, 180)].into_iter().chain(delegators), 0);

@@ -65,7 +65,7 @@ fn the_jail_term_ends_after_its_rounds_and_a_renewed_registration_and_not_by_one
 }
 
 #[test]
-fn misses_above_the_last_final_block_jail_nobody_until_they_are_final() {
+fn missed_slots_count_toward_jailing_only_once_finalized() {
     let mut jail = Jail::default();
     for round in 1..40 {
         play(&mut jail, round, 0, &[(1, false), (2, true)]);
@@ -77,7 +77,7 @@ fn misses_above_the_last_final_block_jail_nobody_until_they_are_final() {
 }
 
 #[test]
-fn turns_left_over_from_before_the_jail_term_do_not_count_again() {
+fn missed_slots_scheduled_before_jailing_do_not_count_after_release() {
     let mut jail = Jail::default();
     for round in 0..7 {
         play(&mut jail, round, round, &[(1, false)]);

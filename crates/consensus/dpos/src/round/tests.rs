@@ -57,7 +57,7 @@ fn slots_and_rounds_follow_from_the_end_of_the_bootstrap() {
 }
 
 #[test]
-fn every_seat_has_exactly_one_turn_in_a_round() {
+fn every_active_delegate_has_exactly_one_slot_per_round() {
     let settings = settings(21);
     for number in 0..50 {
         let number = Epoch(number);
@@ -73,7 +73,7 @@ fn every_seat_has_exactly_one_turn_in_a_round() {
 }
 
 #[test]
-fn fewer_delegates_than_slots_take_turns_and_none_at_all_leaves_slots_empty() {
+fn a_small_delegate_set_rotates_and_an_empty_one_has_no_leader() {
     let settings = settings(7);
     let round = Round::new(&settings, Epoch(1), seats(3), &[5; 32]);
     let leader = |slot| round.leader(Slot(slot)).expect("a seat").delegate;
@@ -96,7 +96,7 @@ fn a_quorum_is_more_than_two_thirds() {
 
 /// The order is part of consensus: another one forks the network.
 #[test]
-fn orders_are_frozen() {
+fn the_shuffle_matches_fixed_vectors() {
     let settings = settings(7);
     let seed = |round, mix| seed(&settings, Epoch(round), mix);
     // Computed with another program.
@@ -135,7 +135,7 @@ fn reference_shuffle(seed: &[u8; 32], count: u8) -> Vec<u8> {
 
 /// 20 degrees of freedom: chance passes 45.31 once in a thousand times.
 #[test]
-fn over_many_rounds_a_seat_is_equally_often_on_every_place() {
+fn the_shuffle_distributes_delegates_uniformly() {
     const ROUNDS: u32 = 4_200;
     for place in [0, 10, 20] {
         let mut counts = [0u64; 21];
@@ -155,7 +155,7 @@ fn over_many_rounds_a_seat_is_equally_often_on_every_place() {
 /// can bend is the order, by one bit for each of its places at the end of a round, and each
 /// withheld block costs it that block.
 #[test]
-fn s10_withholding_blocks_bends_the_order_by_one_bit_and_never_gains_a_turn() {
+fn s10_withholding_blocks_biases_the_shuffle_by_one_bit_and_never_gains_a_slot() {
     const ROUNDS: u32 = 100_000;
     const SEATS: u8 = 6;
     let is_attackers = |order: &[u8]| order.last().is_some_and(|seat| *seat < SEATS);

@@ -55,7 +55,7 @@ fn ranking(tally: &Tally) -> Vec<(u8, u128)> {
 }
 
 #[test]
-fn candidates_rank_by_votes_and_of_equal_votes_the_smaller_hash_is_first() {
+fn candidates_rank_by_votes_with_ties_broken_by_the_smaller_hash() {
     let mut tally = Tally::default();
     let created = vec![
         registration(1, 3, 50),
@@ -78,7 +78,7 @@ fn candidates_rank_by_votes_and_of_equal_votes_the_smaller_hash_is_first() {
 }
 
 #[test]
-fn the_oldest_registration_counts_so_that_nobody_takes_a_delegates_anchor_over() {
+fn a_later_registration_cannot_override_a_delegates_anchor() {
     let mut tally = Tally::default();
     tally
         .apply(&change(vec![registration(5, 1, 50)], &[]))
@@ -126,7 +126,7 @@ fn evidence_expels_a_candidate_and_undoing_it_brings_the_candidate_back() {
 }
 
 #[test]
-fn a_change_of_another_chain_changes_nothing() {
+fn a_mismatched_stake_change_is_rejected_without_side_effects() {
     let mut tally = Tally::default();
     tally
         .apply(&change(vec![registration(1, 1, 50)], &[]))

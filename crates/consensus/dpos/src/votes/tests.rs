@@ -68,7 +68,7 @@ fn shuffled(slots: u32, standby: u32, rounds: u32) -> Chain {
 }
 
 #[test]
-fn in_a_fixed_order_a_block_is_final_under_two_quorums_less_one() {
+fn in_a_fixed_order_finality_lags_by_twice_the_quorum_minus_one() {
     for (delegates, lag) in [(1, 1), (4, 5), (7, 9), (21, 29), (101, 135)] {
         let mut chain = Chain::new(delegates, delegates);
         for turn in 0..delegates * 8 {
@@ -97,7 +97,7 @@ fn in_shuffled_orders_no_block_is_final_sooner_than_the_formula_says() {
 /// LIP-0014 prints for 101 active and 2 standby delegates: 135 blocks in the best case, 155 on
 /// average for the first block of a round.
 #[test]
-fn lisks_published_numbers_come_out_for_101_active_and_2_standby_delegates() {
+fn finality_lag_matches_lisks_figures_for_101_active_and_2_standby_delegates() {
     let chain = shuffled(103, 2, 80);
     let lags = chain.lags();
     assert_eq!((68 - 1) + 68, 135);
@@ -126,7 +126,7 @@ fn lisks_published_numbers_come_out_for_101_active_and_2_standby_delegates() {
 }
 
 #[test]
-fn without_a_quorum_nothing_becomes_final_and_with_one_it_goes_on() {
+fn finality_stalls_without_a_quorum_and_resumes_with_one() {
     // 14 of 21 are one short of the quorum of 15.
     let mut chain = Chain::new(21, 21);
     for turn in 0..21 * 10 {
@@ -148,7 +148,7 @@ fn without_a_quorum_nothing_becomes_final_and_with_one_it_goes_on() {
 }
 
 #[test]
-fn a_block_of_one_who_sealed_higher_elsewhere_is_no_vote() {
+fn a_block_implies_no_vote_if_its_delegate_already_signed_at_that_height() {
     let vote = |previously_sealed| BlockVote {
         delegate: delegate(1),
         previously_sealed: Height(previously_sealed),
@@ -164,7 +164,7 @@ fn a_block_of_one_who_sealed_higher_elsewhere_is_no_vote() {
 }
 
 #[test]
-fn a_run_that_another_branch_broke_gives_no_precommits_below() {
+fn a_delegate_does_not_precommit_below_a_height_it_signed_on_another_branch() {
     // Four delegates; the first has sealed height 3 elsewhere, where this chain has another's
     // block, so it may have precommitted something else there.
     let vote = |index, previously_sealed| BlockVote {
@@ -192,7 +192,7 @@ fn a_run_that_another_branch_broke_gives_no_precommits_below() {
 }
 
 #[test]
-fn a_vote_starts_where_its_maker_got_its_seat_and_reaches_back_no_further_than_three_rounds() {
+fn a_vote_covers_at_most_three_rounds_and_no_height_before_the_delegate_was_active() {
     let vote = |since| BlockVote {
         delegate: delegate(1),
         previously_sealed: Height(0),
@@ -224,7 +224,7 @@ fn a_vote_starts_where_its_maker_got_its_seat_and_reaches_back_no_further_than_t
 }
 
 #[test]
-fn undoing_blocks_gives_every_count_back() {
+fn undoing_blocks_restores_all_vote_counts() {
     let mut chain = Chain::new(7, 7);
     let mut before = Vec::new();
     let mut state = 7u64;
@@ -244,7 +244,7 @@ fn undoing_blocks_gives_every_count_back() {
 }
 
 #[test]
-fn what_no_vote_can_reach_any_more_is_forgotten_and_changes_nothing() {
+fn pruning_old_vote_counts_bounds_memory_and_does_not_affect_finality() {
     let mut pruned = Chain::new(7, 7);
     let mut whole = Chain::new(7, 7);
     for turn in 0..700 {

@@ -17,7 +17,7 @@ use crate::kit::{
 use crate::stake::{renewal, report};
 
 #[test]
-fn with_a_third_away_the_chain_goes_on_nothing_is_final_and_it_recovers() {
+fn with_a_third_offline_blocks_continue_and_finality_stalls_until_they_return() {
     let mut network = network(21, 21, 21);
     network.run_to_slot(3 * 21);
     let (height, last) = (network.height(0), network.settled_height(0));
@@ -128,7 +128,7 @@ fn a_partition_longer_than_the_jail_term_makes_no_side_final_on_its_own() {
 }
 
 #[test]
-fn s15_a_delegate_that_stays_away_is_jailed_a_standby_takes_its_seat_and_renewal_brings_it_back() {
+fn s15_an_offline_delegate_is_jailed_and_replaced_by_a_standby_until_it_renews() {
     // The first stays the best when its bond has paid for the renewal.
     let bonds = [
         BOND,
@@ -211,7 +211,7 @@ fn an_equivocator_yields_evidence_and_is_expelled() {
 
 /// S15: a delegate that keeps its blocks back and shows them later has only lost its turns.
 #[test]
-fn s15_a_block_withheld_and_shown_late_moves_no_tip_and_leaves_an_empty_slot() {
+fn s15_a_withheld_block_released_late_causes_no_reorganization_and_counts_as_missed() {
     let mut network = network(7, 7, 17);
     order(&mut network, "withhold 3");
     network.run_to_slot(7 * 2);
@@ -258,7 +258,7 @@ fn s15_a_block_withheld_and_shown_late_moves_no_tip_and_leaves_an_empty_slot() {
 /// S08: of two branches that are equally good a delegate extends the one that it follows, with
 /// one block a slot, and its blocks on both are evidence.
 #[test]
-fn s08_a_delegate_that_is_shown_two_equal_forks_seals_on_one_of_them() {
+fn s08_an_honest_delegate_builds_on_only_one_of_two_equal_forks() {
     let mut network = network(4, 4, 19);
     network.run_to_slot(8);
     let slot = 9;
@@ -333,7 +333,7 @@ fn uninvited(network: &Network, at: u32, slot: u64, signer: &Signer, payout: u8)
 }
 
 #[test]
-fn a_guilty_delegates_block_is_refused_in_the_seat_that_it_still_has() {
+fn a_slashed_delegates_block_is_rejected_in_its_remaining_slots() {
     let mut network = network(4, 4, 29);
     order(&mut network, "equivocate 0");
     network.run_to_slot(7);

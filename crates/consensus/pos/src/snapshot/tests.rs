@@ -72,7 +72,7 @@ fn weight(state: &ChainState, epoch: u64, delegate: u8) -> u128 {
 }
 
 #[test]
-fn only_registered_delegates_that_are_not_guilty_are_validators() {
+fn only_registered_unslashed_delegates_are_validators() {
     let mut state = state(vec![
         bond(1, 1, 10, true),
         bond(2, 1, 5, false),
@@ -113,7 +113,7 @@ fn the_earliest_registration_counts() {
 }
 
 #[test]
-fn the_greatest_amounts_are_validators_and_of_equal_ones_the_smaller_hash() {
+fn validators_are_the_largest_stakes_with_ties_broken_by_the_smaller_hash() {
     let bonds = (1..=130).map(|it| bond(it, it, if it == 130 { 11 } else { 10 }, true));
     let snapshot = take(&state(bonds.collect()), 0);
     assert_eq!(snapshot.validators.len(), 128);
@@ -123,7 +123,7 @@ fn the_greatest_amounts_are_validators_and_of_equal_ones_the_smaller_hash() {
 }
 
 #[test]
-fn age_counts_from_the_least_to_twice_that_and_is_used_up_by_a_block() {
+fn coin_age_is_capped_at_twice_the_minimum_and_reset_by_proposing() {
     let mut state = state(vec![bond(1, 1, 1, true), bond(2, 2, 1, true)]);
     // Bonds of the bootstrap count as aged to the minimum, 4 epochs, and grow to 8.
     assert_eq!(weight(&state, 0, 1), 4);
@@ -143,7 +143,7 @@ fn age_counts_from_the_least_to_twice_that_and_is_used_up_by_a_block() {
 }
 
 #[test]
-fn when_nobodys_bond_is_old_enough_amounts_alone_decide() {
+fn weights_ignore_coin_age_when_no_bond_is_old_enough() {
     let mut state = state(vec![bond(1, 1, 3, true)]);
     state.bonded_in.insert(outpoint(1), Some(Epoch(10)));
     assert_eq!(weight(&state, 11, 1), 3);
@@ -193,7 +193,7 @@ fn early_seeds_follow_from_the_chain_and_later_ones_from_reveals() {
 proptest! {
     /// Whoever hoards age gains at most twice its share: 2b / (1 + b) of the slots for a share b.
     #[test]
-    fn hoarded_age_gains_a_factor_of_two_at_the_most(mine in 1..1000i64, theirs in 1..1000i64, wait in 0..1000u64) {
+    fn accumulated_coin_age_at_most_doubles_the_weight(mine in 1..1000i64, theirs in 1..1000i64, wait in 0..1000u64) {
         let mut state = state(vec![bond(1, 1, mine, true), bond(2, 2, theirs, true)]);
         let epoch = 2000;
         state.bonded_in.insert(outpoint(1), Some(Epoch(epoch - wait.max(4))));

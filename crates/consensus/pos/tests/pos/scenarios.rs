@@ -108,7 +108,7 @@ fn a_validator_that_was_cut_off_comes_back_to_the_final_branch() {
 }
 
 #[test]
-fn with_a_third_away_the_chain_goes_on_without_finality_and_recovers() {
+fn with_a_third_offline_the_chain_grows_without_finality_and_recovers() {
     let mut network = network(&[20, 20, 20], 6);
     run_epochs(&mut network, 4);
     let (before, height) = (finals(&network), network.height(0));

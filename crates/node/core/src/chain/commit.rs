@@ -81,7 +81,7 @@ impl Chain {
     }
 
     /// Writes blocks and undo data before the change of the active chain that needs them:
-    /// a huge reorganisation must not hold them all in memory.
+    /// a huge reorganization must not hold them all in memory.
     pub(super) fn write_blocks(&mut self) -> Result<(), StorageError> {
         self.storage.retry()?;
         let batch = Batch {

@@ -7,7 +7,7 @@ use super::{Chain, EntryId};
 use crate::verdict::{Blame, Refusal};
 
 /// The number of blocks, the tip included, whose bytes and undo data are always kept (Core's
-/// `MIN_BLOCKS_TO_KEEP`): a reorganisation up to this depth stays possible.
+/// `MIN_BLOCKS_TO_KEEP`): a reorganization up to this depth stays possible.
 pub const MIN_BLOCKS_KEPT: u32 = 288;
 
 impl Chain {

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_of_messages_keeps_within_both_limits_and_the_newest_stay() {
+    fn a_message_flood_stays_within_count_and_byte_limits_by_evicting_the_oldest() {
         let mut messages = MessageQueue::default();
         for number in 0..10_000 {
             messages.push(&message(number, 200));
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_from_the_peer_is_not_told_back_and_what_waits_waits_once() {
+    fn messages_are_not_echoed_to_their_sender_or_queued_twice() {
         let mut messages = MessageQueue::default();
         messages.mark_known(&message(1, 10));
         messages.push(&message(1, 10));

@@ -93,7 +93,7 @@ fn flush(tip: BlockHash, inserts: &[(u8, i64)], deletes: &[u8]) -> CoinsFlush {
 }
 
 #[test]
-fn what_a_deferred_commit_brings_is_seen_by_every_later_read() {
+fn a_deferred_commit_is_visible_to_later_reads() {
     let mut fixture = Fixture::new();
     let (first, batch_of_first) = batch(1, 1000);
     let coins = Some(flush(first, &[(1, 10), (2, 20)], &[]));
@@ -114,7 +114,7 @@ fn what_a_deferred_commit_brings_is_seen_by_every_later_read() {
 }
 
 #[test]
-fn deferred_commits_without_room_are_kept_in_order_and_reported_by_the_next() {
+fn deferred_commits_on_a_full_disk_stay_queued_and_the_next_commit_reports_the_error() {
     let mut fixture = Fixture::new();
     let (first, batch_of_first) = batch(1, 1000);
     let coins = Some(flush(first, &[(1, 10), (2, 20), (3, 30)], &[]));

@@ -117,7 +117,7 @@ async fn a_committed_chain_is_read_back_after_reopening() {
 }
 
 #[tokio::test]
-async fn absent_coins_and_transactions_are_absent_for_certain() {
+async fn plain_and_verified_lookups_find_no_unknown_coins_or_transactions() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     connect(&blocks(3, 3), 0).save(&mut store).await;
@@ -153,7 +153,7 @@ async fn absent_coins_and_transactions_are_absent_for_certain() {
 }
 
 #[tokio::test]
-async fn a_reorganisation_replaces_the_upper_part_of_the_chain() {
+async fn a_reorganization_replaces_the_upper_part_of_the_chain() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let old = blocks(10, 2);
@@ -207,7 +207,7 @@ async fn a_reorganisation_replaces_the_upper_part_of_the_chain() {
 }
 
 #[tokio::test]
-async fn a_connection_that_has_read_coins_holds_up_no_checkpoint() {
+async fn an_idle_coin_reader_does_not_block_a_wal_checkpoint() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let chain = blocks(2, 4);
@@ -289,7 +289,7 @@ async fn commit_coins(store: &mut synod_sqlite::Store, flush: CoinsFlush) {
 }
 
 #[tokio::test]
-async fn a_batch_that_does_not_fit_leaves_nothing_behind() {
+async fn an_inconsistent_batch_is_rejected_and_rolled_back() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let chain = blocks(4, 2);
@@ -488,7 +488,7 @@ async fn set_records(
 }
 
 #[tokio::test]
-async fn a_transaction_in_both_lists_of_the_index_moves_to_its_new_block() {
+async fn a_transaction_deleted_and_inserted_in_one_flush_is_indexed_at_its_new_block() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let chain = blocks(2, 2);

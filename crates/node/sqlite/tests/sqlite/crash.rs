@@ -245,7 +245,7 @@ async fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
 }
 
 #[tokio::test]
-async fn a_disk_whose_syncs_do_nothing_loses_commits_so_the_sweep_can_fail() {
+async fn the_power_cut_test_detects_lost_commits_when_fsync_is_a_no_op() {
     let Some(shim) = FaultyDisk::build() else {
         return;
     };
@@ -256,7 +256,7 @@ async fn a_disk_whose_syncs_do_nothing_loses_commits_so_the_sweep_can_fail() {
 }
 
 #[tokio::test]
-async fn an_error_of_the_disk_is_no_full_disk() {
+async fn io_errors_are_distinguished_from_a_full_disk() {
     let Some(shim) = FaultyDisk::build() else {
         return;
     };

@@ -251,7 +251,7 @@ async fn verification_finds_a_flipped_bit_in_every_kind_of_row() {
 }
 
 #[tokio::test]
-async fn rows_that_vanish_are_missed() {
+async fn missing_rows_are_detected_by_reads_and_verification() {
     use sqlx::{ConnectOptions as _, Connection as _};
     let dir = tempfile::tempdir().expect("a directory");
     let expected = fill(dir.path()).await;

@@ -80,7 +80,7 @@ fn a_block_takes_one_commit_and_its_transactions_are_found_at_once() {
 }
 
 #[test]
-fn a_reorganisation_takes_transactions_out_of_both_parts() {
+fn a_reorganization_removes_transactions_from_the_memory_and_disk_indexes() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut node = Node::start(directory.path());
     let old = blocks(6, 3);
@@ -95,7 +95,7 @@ fn a_reorganisation_takes_transactions_out_of_both_parts() {
 }
 
 #[test]
-fn what_was_only_in_memory_is_found_again_at_the_next_start() {
+fn unflushed_index_entries_are_rebuilt_at_startup() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut node = Node::start(&directory.path().join("node"));
     let chain = blocks(5, 3);

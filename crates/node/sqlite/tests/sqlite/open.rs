@@ -137,7 +137,7 @@ async fn a_newer_schema_is_refused_and_not_touched() {
 }
 
 #[tokio::test]
-async fn files_of_others_are_refused_and_not_touched() {
+async fn files_that_are_not_node_databases_are_rejected_and_left_unchanged() {
     let dir = tempfile::tempdir().expect("a directory");
     execute(
         dir.path(),
@@ -236,7 +236,7 @@ async fn a_commit_that_is_dropped_midway_leaves_nothing() {
 }
 
 #[tokio::test]
-async fn a_log_that_was_cut_off_behind_an_acknowledged_commit_is_noticed() {
+async fn a_truncated_wal_that_lost_an_acknowledged_commit_is_detected() {
     let from = tempfile::tempdir().expect("a directory");
     let chain = blocks(30, 2);
     let mut store = open(from.path()).await;
@@ -273,7 +273,7 @@ async fn a_log_that_was_cut_off_behind_an_acknowledged_commit_is_noticed() {
 }
 
 #[tokio::test]
-async fn a_missing_or_foreign_mark_is_noticed() {
+async fn a_missing_corrupt_or_mismatched_tip_mark_is_detected() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let chain = blocks(1, 1);
@@ -398,7 +398,7 @@ async fn checkpoints_move_the_log_into_the_database_and_keep_it_bounded() {
 }
 
 #[tokio::test]
-async fn a_full_database_refuses_commits_and_goes_on_when_there_is_room() {
+async fn a_full_database_rejects_commits_until_space_is_freed() {
     let dir = tempfile::tempdir().expect("a directory");
     let options = Options {
         size_limit: 3 << 20,
@@ -527,7 +527,7 @@ async fn an_even_older_copy_is_noticed_after_an_older_one_was_accepted() {
 }
 
 #[tokio::test]
-async fn whoever_only_reads_makes_nothing_and_learns_the_network() {
+async fn read_only_access_creates_no_files_and_returns_the_stored_network() {
     let dir = tempfile::tempdir().expect("a directory");
     let absent = dir.path().join("typo");
     for refused in [
@@ -604,7 +604,7 @@ async fn a_database_of_every_earlier_schema_is_opened() {
 }
 
 #[tokio::test]
-async fn an_installation_that_a_crash_interrupted_is_finished_when_the_store_opens() {
+async fn an_interrupted_swap_to_a_rebuilt_database_is_completed_on_open() {
     let chain = blocks(6, 2);
     // Which of the files had moved when the process died.
     for moved in [&[][..], &["tip.mark"], &["tip.mark", DATABASE_FILE]] {
@@ -637,7 +637,7 @@ async fn an_installation_that_a_crash_interrupted_is_finished_when_the_store_ope
 }
 
 #[tokio::test]
-async fn a_database_whose_migration_was_interrupted_is_brought_up() {
+async fn an_uncommitted_migration_is_rerun_and_a_half_applied_one_is_rejected() {
     let whole = tempfile::tempdir().expect("a directory");
     open(whole.path()).await.close().await.expect("closed");
     // What a process leaves that died before its first migration was committed: sqlx's own
@@ -723,7 +723,7 @@ async fn an_empty_file_is_a_new_database_only_where_nothing_was_acknowledged() {
 }
 
 #[tokio::test]
-async fn a_log_of_another_database_or_none_is_noticed() {
+async fn a_missing_or_mismatched_wal_is_detected() {
     let chain = blocks(4, 2);
     let other_chain = crate::chain::extend(chain[..1].to_vec(), 4, 9, 2);
     let mut stores = Vec::new();
@@ -782,7 +782,7 @@ async fn a_flipped_bit_of_the_log_is_noticed_before_anything_is_served() {
 }
 
 #[tokio::test]
-async fn a_read_only_directory_is_refused_with_a_sentence() {
+async fn a_read_only_lock_file_fails_with_a_clear_error() {
     use std::os::unix::fs::PermissionsExt as _;
     let dir = tempfile::tempdir().expect("a directory");
     open(dir.path()).await.close().await.expect("closed");
@@ -828,7 +828,7 @@ async fn a_copy_is_made_while_another_connection_writes() {
 }
 
 #[tokio::test]
-async fn blocks_are_read_out_of_a_database_that_does_not_open() {
+async fn blocks_are_salvaged_from_a_database_that_does_not_open() {
     use synod_sqlite::Salvage;
     let dir = tempfile::tempdir().expect("a directory");
     let chain = blocks(5, 2);
@@ -858,7 +858,7 @@ async fn blocks_are_read_out_of_a_database_that_does_not_open() {
 }
 
 #[tokio::test]
-async fn a_long_reader_holds_the_log_only_as_long_as_it_reads() {
+async fn a_long_read_transaction_blocks_wal_truncation_only_until_it_ends() {
     let dir = tempfile::tempdir().expect("a directory");
     let limit = 1 << 20;
     let options = Options {

@@ -22,7 +22,7 @@ fn report(what: &str, rows: usize, start: Instant) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "prints figures, checks nothing"]
-async fn coins_by_the_quarter_million() {
+async fn benchmark_coin_flushes_lookups_and_scans() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let chain = blocks(0, 1);
@@ -82,7 +82,7 @@ async fn coins_by_the_quarter_million() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "prints figures, checks nothing"]
-async fn blocks_and_headers() {
+async fn benchmark_block_and_header_writes_and_reads() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut store = open(dir.path()).await;
     let chain = blocks(100_000, 1);

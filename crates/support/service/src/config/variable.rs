@@ -79,7 +79,7 @@ fn parse_toml(text: &str) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn only_the_variables_of_kubernetes_are_removed() {
+    fn only_kubernetes_service_link_variables_are_removed() {
         let all = [
             ("PORT", "9330"),
             ("PEER", "http://127.0.0.1:9330"),

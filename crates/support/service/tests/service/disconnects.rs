@@ -53,7 +53,7 @@ async fn wait_stopped(server: Server) {
 }
 
 #[tokio::test]
-async fn a_change_keeps_running_and_holds_its_slot() {
+async fn a_mutating_request_keeps_running_and_holds_its_slot_after_a_disconnect() {
     for method in ["POST", "PUT", "PATCH", "DELETE"] {
         let (server, release) = abandon(&format!("{method} /request")).await;
         assert_eq!(server.get("/request").await.status, 503, "{method}");
@@ -70,7 +70,7 @@ async fn reads_and_long_polls_are_cancelled() {
 }
 
 #[tokio::test]
-async fn a_shutdown_waits_for_the_change() {
+async fn a_shutdown_waits_for_an_abandoned_mutating_request() {
     let (server, release) = abandon("POST /request").await;
     server.shutdown.begin();
     // The runtime has one thread, so the server runs as far as it can.
@@ -102,7 +102,7 @@ async fn a_shutdown_answers_the_first_request_of_an_accepted_connection() {
 }
 
 #[tokio::test]
-async fn a_forced_shutdown_drops_the_change() {
+async fn a_forced_shutdown_cancels_an_abandoned_mutating_request() {
     let (server, release) = abandon("POST /request").await;
     server.shutdown.force();
     wait_stopped(server).await;

@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_decide_where_blocks_are_sealed_without_stake() {
+    fn a_network_with_sealed_blocks_and_no_stake_is_permissioned() {
         for (engine, is_sealed, has_members) in [
             ("pow", false, false),
             ("pos", true, false),

@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_event_of_a_transaction_counts() {
+    fn the_last_event_of_a_transaction_supersedes_earlier_ones() {
         let [back, mined, new, gone] = [1, 2, 3, 4].map(|tag| Txid::from_bytes([tag; 32]));
         let mut updates = MempoolUpdates::default();
         for (txid, change) in [

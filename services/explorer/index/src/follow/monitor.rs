@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_block_that_is_missing_for_the_whole_window_is_a_lag() {
+    fn lag_is_reported_only_if_a_block_is_missing_for_the_whole_window() {
         let heights = VecDeque::from([Some(5), Some(6), Some(9), None]);
         assert_eq!(lag(4, &heights), Some(Lag { served: 4, node: 9 }));
         assert_eq!(lag(5, &heights), None);

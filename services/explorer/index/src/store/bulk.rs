@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_are_cut_into_sizes_that_repeat_and_none_is_lost() {
+    fn rows_are_split_into_batches_of_fixed_sizes_and_none_is_lost() {
         for count in [0, 1, 3, 4, 31, 33, 255, 256, 257, 1000] {
             let values: Vec<usize> = (0..3 * count).collect();
             let runs = cut(&values, 3);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn of_items_with_one_key_the_last_is_kept() {
+    fn deduplication_keeps_the_last_item_of_each_key() {
         let items = [(1, 'a'), (2, 'b'), (1, 'c')];
         assert_eq!(last_of_each(&items, |it| it.0), [&(2, 'b'), &(1, 'c')]);
     }

@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named_without_the_password() {
+    fn parse_errors_name_the_cause_and_omit_the_password() {
         for (text, expected) in [
             ("mysql://a:hunter2@db/d?x=1", "expected postgres://"),
             ("password='hunter2", "expected postgres://"),

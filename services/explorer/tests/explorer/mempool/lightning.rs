@@ -26,7 +26,7 @@ fn column(list: &Value, name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_channel_has_its_money_and_dates_from_the_chain_and_its_fees_from_the_graph() {
+async fn a_channel_has_capacity_and_dates_from_the_chain_and_fees_from_the_graph() {
     let Channels { node, explorer, .. } = Channels::start().await;
     let channel = ask(&explorer, "channels/3298534948864").await;
     assert_eq!(channel, ask(&explorer, "channels/3x1x0").await);
@@ -48,7 +48,7 @@ async fn a_channel_has_its_money_and_dates_from_the_chain_and_its_fees_from_the_
 }
 
 #[tokio::test]
-async fn a_closing_is_told_with_its_kind_until_a_reorganisation_takes_it_back() {
+async fn a_channel_close_is_reported_with_its_reason_until_a_reorganization_reverts_it() {
     let Channels { node, explorer, .. } = Channels::start().await;
     let chain = node.chain();
     let closings = &chain.blocks[5].transactions()[1..];
@@ -76,7 +76,7 @@ async fn a_closing_is_told_with_its_kind_until_a_reorganisation_takes_it_back() 
 }
 
 #[tokio::test]
-async fn the_network_is_summed_now_and_by_day() {
+async fn network_statistics_report_current_and_daily_totals() {
     let explorer = Channels::start().await.explorer;
     let sums = ask(&explorer, "statistics/latest").await;
     let counts = "channel_count node_count total_capacity tor_nodes clearnet_nodes";
@@ -155,7 +155,7 @@ async fn the_channels_of_a_node_are_listed_by_their_state() {
 }
 
 #[tokio::test]
-async fn the_lightning_node_is_asked_on_demand_and_once_a_second_at_most() {
+async fn the_lightning_node_is_queried_on_demand_and_at_most_once_a_second() {
     const PATH: &str = "/api/v1/lightning/nodes/rankings/age";
     let channels = Channels::start().await;
     let explorer = &channels.explorer;

@@ -7,7 +7,7 @@ use synod_script::{Address, Network};
 use crate::support::{Chain, FakeNode, p2wpkh, pay, start};
 
 #[tokio::test]
-async fn a_slash_at_the_end_changes_nothing() {
+async fn trailing_slashes_in_a_path_are_ignored() {
     let mut chain = Chain::genesis();
     chain.mine_many(3, &p2wpkh(1));
     let node = FakeNode::serve(chain).await;
@@ -30,7 +30,7 @@ async fn a_slash_at_the_end_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_confirmed_transaction_that_is_sent_again_gets_cores_answer() {
+async fn rebroadcasting_a_confirmed_transaction_returns_the_bitcoin_core_error() {
     let mut chain = Chain::genesis();
     chain.mine_many(3, &p2wpkh(1));
     let node = FakeNode::serve(chain).await;
@@ -46,7 +46,7 @@ async fn a_confirmed_transaction_that_is_sent_again_gets_cores_answer() {
 }
 
 #[tokio::test]
-async fn addresses_are_found_by_how_they_begin() {
+async fn addresses_are_found_by_prefix() {
     let mut chain = Chain::genesis();
     (1..=12).for_each(|tag| chain.mine_many(1, &p2wpkh(tag)));
     let old = Address::P2pkh([7; 20]);

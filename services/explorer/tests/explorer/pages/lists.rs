@@ -39,7 +39,7 @@ async fn busy() -> (Chain, FakeNode, Running) {
 }
 
 #[tokio::test]
-async fn every_list_is_a_table_too() {
+async fn lists_are_exported_as_csv() {
     let (chain, _node, explorer) = busy().await;
     let block = chain.hash(13);
     let txid = chain.blocks[13].transactions()[1].txid();
@@ -66,7 +66,7 @@ async fn every_list_is_a_table_too() {
 }
 
 #[tokio::test]
-async fn pictures_lead_to_what_they_show() {
+async fn block_maps_link_to_their_transactions_and_charts_render() {
     let (chain, _node, explorer) = busy().await;
     let (_, html) = page(&explorer, "/block/13").await;
     assert_eq!(
@@ -96,7 +96,7 @@ async fn pictures_lead_to_what_they_show() {
 }
 
 #[tokio::test]
-async fn a_payment_shows_what_it_depends_on_and_the_rate_that_counts() {
+async fn a_transaction_page_shows_descendants_and_the_effective_fee_rate() {
     let (chain, node, explorer) = busy().await;
     let waiting = pay(&[chain.coin(9)], &[(p2wpkh(3), 4_999_000_000)]);
     let child = pay(&[waiting.outpoint(0)], &[(p2wpkh(4), 4_990_000_000)]);
@@ -114,7 +114,7 @@ async fn a_payment_shows_what_it_depends_on_and_the_rate_that_counts() {
 }
 
 #[tokio::test]
-async fn a_block_is_held_against_what_the_mempool_would_have_made() {
+async fn a_block_is_audited_against_the_projected_template() {
     let (chain, node, explorer) = busy().await;
     let waiting = pay(&[chain.coin(9)], &[(p2wpkh(3), 4_999_000_000)]);
     let stranger = pay(&[chain.coin(10)], &[(p2wpkh(5), 1_000)]);
@@ -145,7 +145,7 @@ async fn a_block_is_held_against_what_the_mempool_would_have_made() {
 }
 
 #[tokio::test]
-async fn the_tree_and_the_page_of_a_reorganisation_lead_to_lost_blocks_and_their_coinbases() {
+async fn reorganization_pages_link_to_stale_blocks_whose_coinbases_keep_their_pages() {
     let mut old = Chain::genesis();
     old.mine_many(4, &p2wpkh(1));
     let lost: Vec<_> = (1..=2)

@@ -16,7 +16,7 @@ async fn receiver(explorer: &Running, tx: &str, output: usize) -> String {
 }
 
 #[tokio::test]
-async fn a_transaction_is_one_true_sentence() {
+async fn a_transaction_summary_states_amounts_recipients_fee_and_status() {
     let mut chain = Chain::genesis();
     chain.mine_many(4, &p2wpkh(1));
     let coin = 5_000_000_000;
@@ -81,7 +81,7 @@ async fn a_transaction_is_one_true_sentence() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_pays_nobody_says_so() {
+async fn an_op_return_only_transaction_is_summarized_as_data_without_a_payment() {
     let mut chain = Chain::genesis();
     chain.mine_many(1, &p2wpkh(1));
     let data = pay(&[chain.coin(1)], &[(Script::new(vec![0x6a, 1, 65]), 0)]);
@@ -94,7 +94,7 @@ async fn a_transaction_that_pays_nobody_says_so() {
 }
 
 #[tokio::test]
-async fn an_address_tells_confirmed_coins_from_unconfirmed_ones() {
+async fn an_address_page_separates_confirmed_and_unconfirmed_balances() {
     let mut chain = Chain::genesis();
     chain.mine_many(2, &p2wpkh(1));
     let paid = pay(&[chain.coin(1)], &[(p2wpkh(2), 30_000_000)]);
@@ -216,7 +216,7 @@ async fn every_unspent_output_can_be_reached() {
 }
 
 #[tokio::test]
-async fn names_of_a_file_of_labels_stand_for_addresses() {
+async fn address_labels_from_a_file_are_shown_html_escaped() {
     let mut chain = Chain::genesis();
     chain.mine_many(1, &p2wpkh(1));
     let node = FakeNode::serve(chain.clone()).await;
@@ -243,7 +243,7 @@ async fn names_of_a_file_of_labels_stand_for_addresses() {
 }
 
 #[tokio::test]
-async fn lists_of_an_address_are_tables_too() {
+async fn address_history_and_utxos_are_exported_as_csv() {
     let mut chain = Chain::genesis();
     chain.mine_many(2, &p2wpkh(1));
     let paid = pay(&[chain.coin(1)], &[(p2wpkh(1), 1_000)]);

@@ -54,7 +54,7 @@ fn a_sender_waits_while_the_channel_is_full_and_loses_nothing() {
 }
 
 #[tokio::test]
-async fn a_new_tip_ends_the_pause_and_events_of_the_mempool_do_not() {
+async fn a_new_tip_ends_the_batching_delay_and_mempool_events_do_not() {
     let (sender, mut receiver) = event_channel();
     sender.send(batch_at(1), false);
     assert!(receiver.next().await.is_some());
@@ -68,7 +68,7 @@ async fn a_new_tip_ends_the_pause_and_events_of_the_mempool_do_not() {
 }
 
 #[tokio::test]
-async fn a_change_is_seen_before_anybody_is_woken() {
+async fn an_update_is_visible_before_watchers_are_notified() {
     let (watched, mut watcher) = Watched::<u64>::new();
     let seen = watcher.clone();
     let mut changed = Box::pin(watcher.changed());
@@ -104,7 +104,7 @@ async fn delivery_is_complete_only_when_all_published_events_were_delivered() {
 }
 
 #[tokio::test]
-async fn a_reader_ends_the_pause_only_if_it_has_to_wait() {
+async fn a_reader_ends_the_batching_delay_only_if_events_are_undelivered() {
     let (sender, receiver) = event_channel();
     let progress = receiver.progress();
     progress.completed().await;

@@ -39,7 +39,7 @@ pub(crate) async fn get_block_at(
     if wants_raw(&headers) {
         let hash = located.record.hash;
         let raw = load::raw(&state, hash).await?;
-        // A reorganisation can bring another block to this height.
+        // A reorganization can bring another block to this height.
         return Ok(cache::revalidated(&headers, &format!("\"{hash}\""), || {
             binary(raw)
         }));

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_record_is_read_once() {
+    async fn the_stored_fee_rate_is_loaded_once_and_cached() {
         let cache = CachedFeeLevel::default();
         for stored in [None, Some(2.0)] {
             let rate = cache.get_or_load(async { Ok(stored) }).await;

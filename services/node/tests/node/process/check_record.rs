@@ -159,7 +159,7 @@ fn valid(signers: &[u8]) -> (Authored, Authored, Value) {
 }
 
 #[test]
-fn a_valid_proof_says_what_it_does_not_show() {
+fn the_output_for_a_valid_proof_lists_what_is_not_proven() {
     let (code, text) = check(&valid(QUORUM).2);
     assert!(code == 0 && text.starts_with("verified"), "{text}");
     assert!(text.contains("is the latest") && text.contains("was not removed"));

@@ -14,7 +14,7 @@ fn part<'f>(file: &'f str, name: &str) -> Vec<&'f str> {
 }
 
 #[test]
-fn every_service_has_time_to_save_what_it_holds() {
+fn every_service_has_a_sufficient_stop_grace_period() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docker-compose.yml");
     let file = std::fs::read_to_string(path).expect("the file");
     let shared = part(&file, "x-service: &service");

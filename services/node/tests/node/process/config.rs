@@ -3,7 +3,7 @@
 use crate::process::support::{Data, program, stderr};
 
 #[test]
-fn flags_go_before_the_environment_before_the_file_and_config_prints_the_result() {
+fn config_prints_settings_with_precedence_flags_then_environment_then_file() {
     let data = Data::new();
     std::fs::create_dir_all(data.path()).expect("a directory");
     let file = data.path().join("node.toml");
@@ -107,7 +107,7 @@ fn peers_are_taken_from_one_variable_and_separated_by_commas() {
 }
 
 #[test]
-fn a_wrong_setting_is_refused_with_the_place_where_it_stands() {
+fn an_invalid_setting_is_refused_with_its_file_line_variable_or_flag() {
     let data = Data::new();
     std::fs::create_dir_all(data.path()).expect("a directory");
     let file = data.path().join("node.toml");

@@ -90,7 +90,7 @@ async fn every_metric_of_the_dashboard_is_exported_by_the_node_and_used_as_its_k
             "{name} is not among {known:?}"
         );
     }
-    // These two take every fall for a restart: what can fall, as after a reorganisation, has delta.
+    // These two take every fall for a restart: what can fall, as after a reorganization, has delta.
     let types = exported
         .lines()
         .filter_map(|line| line.strip_prefix("# TYPE "));
@@ -107,7 +107,7 @@ async fn every_metric_of_the_dashboard_is_exported_by_the_node_and_used_as_its_k
 }
 
 #[test]
-fn names_are_read_out_of_queries() {
+fn metric_names_are_extracted_from_promql_queries() {
     let query = "sum by (status) (rate(http_requests_total{job=~\"$job\"}[5m])) / synod_x";
     let expected = ["http_requests_total", "synod_x"].map(str::to_owned);
     assert_eq!(names(query), BTreeSet::from(expected));

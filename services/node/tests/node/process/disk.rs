@@ -63,7 +63,7 @@ async fn expect_resumed(node: &Process, height: u32, block: &Bytes, hash: HashHe
 }
 
 #[tokio::test]
-async fn a_full_disk_stops_acceptance_until_there_is_room() {
+async fn a_full_disk_stops_block_acceptance_until_space_is_freed() {
     let Some(shim) = FaultyDisk::build() else {
         return;
     };
@@ -163,7 +163,7 @@ async fn a_disk_of_a_few_megabytes_fills_up_and_is_freed() {
 }
 
 #[tokio::test]
-async fn an_error_of_the_disk_stops_the_node_with_a_sentence() {
+async fn a_disk_io_error_stops_the_node_with_an_error_message() {
     let Some(shim) = FaultyDisk::build() else {
         return;
     };

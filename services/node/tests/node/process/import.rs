@@ -83,7 +83,7 @@ fn with_wrong_signature(raw: &Bytes, height: u32) -> Bytes {
 }
 
 #[test]
-fn a_bad_block_ends_the_import_at_its_place_on_any_number_of_threads() {
+fn an_import_stops_at_the_invalid_block_with_any_number_of_threads() {
     let mut blocks = blocks();
     let place = blocks.len() - 3;
     let height = u32::try_from(place + 1).expect("a short chain");
@@ -110,7 +110,7 @@ fn a_bad_block_ends_the_import_at_its_place_on_any_number_of_threads() {
 }
 
 #[test]
-fn an_import_that_is_killed_anywhere_goes_on_where_it_stood() {
+fn an_import_that_is_killed_repeatedly_stays_consistent_and_completes() {
     let blocks = blocks();
     let tip = Block::decode(&blocks[blocks.len() - 1]).expect("a block");
     let data = Data::new();
@@ -141,7 +141,7 @@ fn an_import_that_is_killed_anywhere_goes_on_where_it_stood() {
 }
 
 #[test]
-fn a_file_that_was_cut_off_gives_what_it_has_and_says_so() {
+fn complete_blocks_of_a_truncated_file_are_imported_and_the_truncation_is_reported() {
     let blocks = blocks();
     let data = Data::new();
     let file = data.beside("blk00000.dat");
@@ -168,7 +168,7 @@ fn a_file_that_was_cut_off_gives_what_it_has_and_says_so() {
 }
 
 #[test]
-fn what_holds_no_block_of_the_network_is_named_and_leaves_no_trace() {
+fn input_without_blocks_of_the_network_is_refused_and_creates_no_data_directory() {
     let blocks = blocks();
     let data = Data::new();
     let core = data.beside("core/blocks");

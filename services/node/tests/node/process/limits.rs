@@ -15,7 +15,7 @@ use synod_harness::{Random, sweep_size};
 use crate::process::support::{Data, PAYOUT, Process, program_on, run};
 
 #[tokio::test]
-async fn sixty_four_writers_at_once_all_get_their_answer() {
+async fn sixty_four_concurrent_writes_all_succeed_and_are_durable() {
     let data = Data::new();
     let node = Process::start(&data.path());
     let writers = (0..64).map(|_| node.client.dev_mine(1, PAYOUT));
@@ -34,7 +34,7 @@ async fn sixty_four_writers_at_once_all_get_their_answer() {
 }
 
 #[tokio::test]
-async fn strangers_cannot_fill_the_log() {
+async fn invalid_requests_cannot_flood_the_log() {
     let data = Data::new();
     let node = Process::start(&data.path());
     let before = node.log().lines().count();
@@ -65,7 +65,7 @@ async fn strangers_cannot_fill_the_log() {
 }
 
 #[tokio::test]
-async fn peers_that_come_to_be_dropped_cannot_fill_the_log() {
+async fn misbehaving_peers_cannot_flood_the_log() {
     let data = Data::new();
     let node = Process::start(&data.path());
     let chain = node.client.chain().await.expect("the chain");
@@ -107,7 +107,7 @@ async fn peers_that_come_to_be_dropped_cannot_fill_the_log() {
 }
 
 #[tokio::test]
-async fn a_node_without_free_files_lives_and_answers_again() {
+async fn a_node_recovers_from_file_descriptor_exhaustion() {
     let data = Data::new();
     let program = run(&data.path(), &[]);
     let mut command = Command::new("sh");
@@ -169,7 +169,7 @@ fn address_space(pid: u32) -> u64 {
 }
 
 #[tokio::test]
-async fn a_node_that_gets_no_memory_and_no_threads_loses_nothing_that_it_answered() {
+async fn a_node_that_runs_out_of_address_space_loses_no_acknowledged_block() {
     let data = Data::new();
     let mut node = Process::start(&data.path());
     node.mine(3).await;
@@ -282,7 +282,7 @@ async fn no_flipped_bit_is_served_over_rest() {
 }
 
 #[test]
-fn a_node_whose_log_nobody_reads_any_more_still_stops_when_it_is_asked() {
+fn a_node_with_a_closed_stderr_pipe_still_stops_on_sigterm() {
     let data = Data::new();
     let mut command = program_on(&data.path(), &["run", "--listen", "127.0.0.1:0"]);
     let child = command.stderr(Stdio::piped()).stdout(Stdio::null()).spawn();

@@ -77,7 +77,7 @@ async fn reindexing_rebuilds_the_same_chain_and_coins_from_the_blocks() {
 }
 
 #[tokio::test]
-async fn a_reindex_that_was_killed_goes_on_where_it_was() {
+async fn a_killed_reindex_leaves_the_same_utxo_set_after_a_restart() {
     let Some(shim) = synod_faults::FaultyDisk::build() else {
         return;
     };
@@ -147,7 +147,7 @@ async fn a_damaged_block_is_never_served_and_the_levels_of_verify_find_it() {
 }
 
 #[tokio::test]
-async fn a_pruned_node_keeps_288_blocks_and_says_what_it_has() {
+async fn a_pruned_node_keeps_288_blocks_and_reports_its_prune_height() {
     let data = Data::new();
     let node = Process::start_with(&data.path(), &["--prune", "0"]);
     let first = node.mine(100).await;
@@ -224,7 +224,7 @@ async fn a_pruned_node_keeps_288_blocks_and_says_what_it_has() {
 }
 
 #[tokio::test]
-async fn a_backup_of_a_running_node_is_a_node_of_its_own() {
+async fn a_backup_of_a_running_node_starts_as_an_independent_node() {
     let data = Data::new();
     let node = Process::start(&data.path());
     let mined = node.mine(30).await;
@@ -280,7 +280,7 @@ async fn the_node_stops_at_the_height_that_it_was_given() {
 }
 
 #[tokio::test]
-async fn tools_find_the_network_in_the_directory_and_make_none() {
+async fn tools_use_the_network_of_the_data_directory_and_never_create_one() {
     let data = Data::new();
     let file = data.beside("file");
     let file = file.to_str().expect("UTF-8");

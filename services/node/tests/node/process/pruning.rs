@@ -38,7 +38,7 @@ fn chain(count: u32) -> Vec<Bytes> {
 }
 
 #[tokio::test]
-async fn the_disk_stops_growing_at_the_size_that_is_set() {
+async fn pruning_bounds_the_database_size() {
     let data = Data::new();
     // 12 MB hold 400 of these blocks; unpruned, 1,000 of them take 30 MB.
     let node = Process::start_with(&data.path(), &["--prune", "12"]);

@@ -11,7 +11,7 @@ fn lines_with(node: &Process, text: &str) -> usize {
 }
 
 #[tokio::test]
-async fn a_peer_of_another_chain_is_named_once_on_both_sides() {
+async fn a_peer_on_another_chain_is_logged_once_on_both_sides() {
     let (data, other_data) = (Data::new(), Data::new());
     let arguments = ["run", "--listen", "127.0.0.1:0", "--network", "devnet"];
     let other = Process::spawn(&mut program_on(&other_data.path(), &arguments));
@@ -40,7 +40,7 @@ async fn a_peer_of_another_chain_is_named_once_on_both_sides() {
 }
 
 #[tokio::test]
-async fn a_wrong_token_and_a_wrong_payout_address_are_named_once() {
+async fn a_wrong_token_and_a_wrong_payout_address_are_logged_once() {
     let data = Data::new();
     let node = Process::start(&data.path());
     let wrong = PAYOUT.replace("bcrt1", "bc1");

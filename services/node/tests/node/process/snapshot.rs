@@ -49,7 +49,7 @@ async fn with_snapshot(data: &Data) -> (String, String, Value) {
 }
 
 #[tokio::test]
-async fn a_node_serves_from_a_trusted_snapshot_and_checks_the_past_behind_it() {
+async fn a_node_serves_from_a_trusted_snapshot_and_validates_history_in_the_background() {
     let data = Data::new();
     let (file, trust, state) = with_snapshot(&data).await;
     let network = spec_that_trusts(&data, "trusting.toml", &trust);
@@ -131,7 +131,7 @@ fn falsify(file: &str, to: &Path) -> Snapshot {
 }
 
 #[tokio::test]
-async fn a_false_snapshot_is_refused_and_a_trusted_false_one_is_found_out() {
+async fn a_corrupt_snapshot_is_refused_and_a_trusted_forgery_fails_background_validation() {
     let data = Data::new();
     let (file, trust, _) = with_snapshot(&data).await;
     let network = spec_that_trusts(&data, "trusting.toml", &trust);
@@ -182,7 +182,7 @@ fn flipped(bytes: &[u8], at: usize) -> Vec<u8> {
 
 /// A file for an engine with stake, byte by byte; version 1 is what the tests above read.
 #[test]
-fn the_second_version_of_the_file_is_frozen_and_a_third_is_named() {
+fn snapshot_format_version_2_is_stable_and_version_3_is_reported_as_unsupported() {
     let data = Data::new();
     let path = data.beside("sealed.snapshot");
     let header = Header::decode(&[7; Header::SIZE]);

@@ -8,7 +8,7 @@ fn openapi_document_is_committed() {
 }
 
 #[test]
-fn every_operation_is_described_and_the_operators_want_the_token() {
+fn every_operation_is_described_and_operator_routes_require_the_token() {
     let guarded = [
         "/v1/peers",
         "/v1/outputs/scan",

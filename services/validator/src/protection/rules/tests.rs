@@ -31,7 +31,7 @@ fn code(result: Result<Decision, Refusal>) -> &'static str {
 }
 
 #[test]
-fn a_slot_is_sealed_once_and_the_next_is_free() {
+fn a_slot_is_sealed_once_and_only_later_slots_can_follow() {
     let first = seal(Mode::Pos, 5, 3, 1);
     let marks = Marks::default().after_seal(&first);
     let signed = Signed {
@@ -55,7 +55,7 @@ fn a_slot_is_sealed_once_and_the_next_is_free() {
 }
 
 #[test]
-fn only_seals_of_slots_are_signed() {
+fn bootstrap_bft_raft_and_paxos_seals_are_refused() {
     for mode in [Mode::Bootstrap, Mode::Bft, Mode::Raft, Mode::Paxos] {
         let asked = seal(mode, 5, 3, 1);
         assert_eq!(
@@ -81,7 +81,7 @@ fn nothing_at_a_low_watermark_is_signed_and_one_above_is() {
 }
 
 #[test]
-fn a_delegate_never_forgets_a_height_it_sealed() {
+fn a_delegate_seal_that_contradicts_the_previous_height_or_prevotes_is_refused() {
     let first = SealRecord {
         previously_sealed: 4,
         prevoted: 2,
@@ -109,7 +109,7 @@ fn a_delegate_never_forgets_a_height_it_sealed() {
 }
 
 #[test]
-fn votes_neither_double_nor_surround_nor_fall_back() {
+fn double_surround_and_regressing_votes_are_refused() {
     let marks = Marks::default().after_vote(&vote(2, 5));
     let signed = Signed {
         digest: [7; 32],

@@ -266,7 +266,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(41), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_claim_survives_formatting_and_no_other_length_parses(
+    fn any_claim_round_trips_and_no_other_length_parses(
         block: [u8; 32],
         amount: u64,
         coins in prop::collection::vec(any::<([u8; 32], [u8; 32], u32)>(), 2..6),

@@ -206,7 +206,7 @@ fn fees_of_unbonding_come_out_of_the_stake_up_to_the_cap() {
 }
 
 #[test]
-fn stake_is_refused_below_what_the_network_counts() {
+fn stake_below_the_network_minimum_is_refused() {
     for (engine, least, is_bond) in [("pos", BOND, true), ("dpos", BOND / 10, false)] {
         let with = |sat| {
             let amount = Amount::from_sat(sat);
@@ -268,7 +268,7 @@ fn tampered(change: impl FnOnce(&mut Psbt)) -> Vec<&'static str> {
 }
 
 #[test]
-fn unbonded_stake_that_does_not_come_back_is_not_signed() {
+fn an_unbonding_that_does_not_return_the_stake_to_its_owner_is_not_signed() {
     let foreign = StakeProgram {
         owner: [9; 20],
         ..program(StakeKind::Unbonding, delegate(2))
@@ -313,7 +313,7 @@ fn a_tag_that_is_missing_unknown_or_of_another_kind_is_not_signed() {
 }
 
 #[test]
-fn stake_is_signed_for_with_proven_amounts_and_the_hash_type_all_only() {
+fn signing_a_stake_input_requires_the_previous_transaction_and_sighash_all() {
     let codes = tampered(|it| it.inputs[0].non_witness_utxo = None);
     assert_eq!(codes, ["missing-previous-transaction"]);
     let codes = tampered(|it| {
@@ -323,7 +323,7 @@ fn stake_is_signed_for_with_proven_amounts_and_the_hash_type_all_only() {
 }
 
 #[test]
-fn coins_are_not_locked_for_somebody_elses_key_or_for_nobody() {
+fn a_bond_with_a_foreign_owner_null_delegate_or_wrong_registration_is_refused() {
     let bond = |change: &dyn Fn(&mut Vec<TxOut>)| {
         let (action, engine) = all_actions().remove(0);
         let mut psbt = built(action, engine).expect("built");
@@ -396,7 +396,7 @@ fn every_stake_transaction_is_built_again_at_a_higher_fee() {
 }
 
 #[test]
-fn a_transaction_with_stake_is_not_replaced_in_another_order() {
+fn an_ordinary_fee_bump_refuses_a_stake_transaction() {
     let mut wallet = funded(ScriptKind::Wpkh, &[60_000_000, 70_000_000]);
     let (action, engine) = all_actions().remove(0);
     let psbt = wallet.build_stake(&plan(action, engine)).expect("built");

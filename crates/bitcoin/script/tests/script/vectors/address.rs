@@ -87,7 +87,7 @@ fn invalid_addresses_and_keys_are_refused_on_every_network() {
 }
 
 #[test]
-fn base58_reads_and_writes_as_core() {
+fn base58_matches_core_vectors() {
     let Some(rows) = files::rows("base58_encode_decode.json") else {
         return;
     };

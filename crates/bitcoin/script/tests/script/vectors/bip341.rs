@@ -73,7 +73,7 @@ fn check_script_pubkey(vector: &Value) -> usize {
 }
 
 #[test]
-fn output_keys_and_control_blocks_are_those_of_bip341() {
+fn output_keys_and_control_blocks_match_bip341_vectors() {
     let Some(vectors) = files::read("bip341_wallet_vectors.json") else {
         return;
     };

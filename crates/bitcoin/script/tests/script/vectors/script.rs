@@ -83,7 +83,7 @@ fn is_valid_deferred(context: &SpendContext<'_>, flags: Flags) -> bool {
 }
 
 #[test]
-fn scripts_end_with_the_error_that_core_names() {
+fn script_results_match_core_vectors() {
     let Some(rows) = files::rows("script_tests.json") else {
         return;
     };

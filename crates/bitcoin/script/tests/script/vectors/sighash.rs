@@ -6,7 +6,7 @@ use synod_script::{SpendContext, legacy_sighash};
 use crate::vectors::files::{self, bytes, text};
 
 #[test]
-fn legacy_signature_hashes_are_those_of_core() {
+fn legacy_sighashes_match_core_vectors() {
     let Some(rows) = files::rows("sighash.json") else {
         return;
     };

@@ -156,7 +156,7 @@ fn preset_program(kind: StakeKind) -> StakeProgram {
 }
 
 #[test]
-fn the_bootstrap_makes_the_specs_bond_and_the_table_shows_it() {
+fn the_bootstrap_adds_the_specs_bond_to_the_stake_table() {
     let chain = Chain::bootstrapped();
     let coins: Vec<_> = chain.table.coins().collect();
     let [(outpoint, coin)] = coins[..] else {
@@ -172,7 +172,7 @@ fn the_bootstrap_makes_the_specs_bond_and_the_table_shows_it() {
 }
 
 #[test]
-fn a_bootstrap_coinbase_makes_its_bond_and_no_other() {
+fn a_bootstrap_coinbase_must_create_exactly_the_specified_bond() {
     let mut chain = Chain::new();
     let mut draft = chain.draft();
     draft.outputs.swap(0, 1);
@@ -195,7 +195,7 @@ fn a_bootstrap_coinbase_makes_its_bond_and_no_other() {
 }
 
 #[test]
-fn sealed_blocks_are_in_their_slot_and_mode() {
+fn a_seal_with_the_wrong_slot_or_mode_is_rejected() {
     let mut chain = Chain::new();
     let wrong = Draft {
         slot: Slot(2),
@@ -299,7 +299,7 @@ fn stake_is_unbonded_and_withdrawn_and_disconnecting_restores_it() {
 }
 
 #[test]
-fn a_slashed_bond_is_gone_and_its_delegate_is_guilty_for_ever() {
+fn slashing_removes_the_bond_marks_the_delegate_and_cannot_be_repeated() {
     let mut chain = Chain::bootstrapped();
     let delegate = Delegate::of_text("synod/sealed/validator/1");
     let evidence = delegate.double_vote(&chain.stake().chain_id);

@@ -32,7 +32,7 @@ fn anchor(delegate: u8) -> Anchor {
 }
 
 #[test]
-fn a_registration_has_its_delegates_anchor_before_it_and_the_least_bond() {
+fn a_registration_requires_a_preceding_anchor_output_and_the_minimum_bond() {
     let with = |before: Script, sat| verdict(vec![output(before, 0), stake(bonded(2), sat)]);
     let named = Candidacy::new(anchor(2), "alice").expect("a name");
     assert_eq!(with(anchor(2).script(), LEAST), Ok(()));
@@ -53,7 +53,7 @@ fn a_registration_has_its_delegates_anchor_before_it_and_the_least_bond() {
 }
 
 #[test]
-fn delegations_stand_anywhere_else_with_any_amount() {
+fn delegations_of_any_amount_are_valid_outside_the_registration_index() {
     assert_eq!(verdict(vec![stake(bonded(2), 1)]), Ok(()));
     assert_eq!(
         verdict(vec![payment(1), payment(1), stake(bonded(2), 1)]),
@@ -68,7 +68,7 @@ fn delegations_stand_anywhere_else_with_any_amount() {
 }
 
 #[test]
-fn a_bond_for_nobody_is_refused_and_unbonding_for_nobody_is_not() {
+fn a_zero_delegate_hash_is_rejected_for_bonds_but_allowed_for_unbonding() {
     let nobody = StakeProgram {
         delegate: DelegateHash::ZERO,
         ..bonded(2)

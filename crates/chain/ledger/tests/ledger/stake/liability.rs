@@ -78,7 +78,7 @@ fn a_vote_becomes_slashable_unbonding_stake_only_under_rules_version_1() {
 }
 
 #[test]
-fn a_past_offense_outdates_one_a_quarter_of_the_unbonding_period_before() {
+fn a_past_offense_supersedes_one_a_quarter_of_the_unbonding_period_older() {
     let rules = rules("pos");
     let times = HalfEmpty(&rules);
     let offense = |epoch| {

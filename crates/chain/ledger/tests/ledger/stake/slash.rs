@@ -37,7 +37,7 @@ fn slash(amount: i64, outputs: Vec<TxOut>) -> Result<Vec<DelegateHash>, StakeErr
 }
 
 #[test]
-fn a_penalty_is_burned_the_rest_kept_and_the_reward_is_what_remains() {
+fn slashing_splits_a_bond_into_burn_remainder_and_reporter_reward() {
     for amount in [0, 1, 2, 3, 127, 128, 129, BOND, Amount::MAX_MONEY.sat()] {
         let (burned, rest) = shares(amount);
         let reward = amount - burned - rest;
@@ -67,7 +67,7 @@ fn a_penalty_is_burned_the_rest_kept_and_the_reward_is_what_remains() {
 }
 
 #[test]
-fn a_guilty_bond_cannot_be_laundered_into_fees_or_its_own_program() {
+fn slashed_stake_cannot_be_diverted_to_fees_or_other_outputs() {
     let (burned, rest) = shares(BOND);
     assert_eq!(slash(BOND, vec![payment(1)]), Err(StakeError::Burn));
     let own = stake(bonded().unbonding(), rest);
@@ -89,7 +89,7 @@ fn a_guilty_bond_cannot_be_laundered_into_fees_or_its_own_program() {
 }
 
 #[test]
-fn what_is_left_of_slashed_stake_is_not_slashed_with_the_same_evidence() {
+fn the_remainder_of_slashed_stake_cannot_be_slashed_again() {
     let rest = bonded().slashed();
     let spend = Spend {
         coins: vec![coin(1, &stake(rest, BOND))],
@@ -140,7 +140,7 @@ fn many_bonds_of_one_delegate_are_slashed_at_once_and_each_in_full() {
 }
 
 #[test]
-fn votes_of_others_are_not_slashed_and_registrations_are_in_full() {
+fn dpos_slashes_registrations_in_full_and_never_delegations() {
     let evidence = Delegate::new(2).double_vote(&rules("dpos").chain_id);
     let slash = |vout, burned| {
         let spend = Spend {
@@ -167,7 +167,7 @@ fn judge(statements: &[Vec<u8>; 2]) -> Result<Vec<DelegateHash>, StakeError> {
 }
 
 #[test]
-fn forged_repeated_and_foreign_evidence_proves_nothing() {
+fn forged_duplicate_wrong_chain_and_wrong_delegate_evidence_is_rejected() {
     let guilty = Ok(vec![Delegate::new(2).hash()]);
     let [first, second] = evidence();
     assert_eq!(judge(&[first.clone(), second.clone()]), guilty);
@@ -220,7 +220,7 @@ fn statement(sealed: SealedHeader) -> Vec<u8> {
 }
 
 #[test]
-fn two_blocks_for_one_slot_are_punished_and_blocks_of_two_slots_are_not() {
+fn two_blocks_are_slashable_only_if_they_share_a_slot() {
     let delegate = Delegate::new(2);
     let block = |slot, salt| statement(sealed_block(&delegate, slot, salt));
     assert_eq!(

@@ -72,7 +72,7 @@ fn a_bond_cannot_be_drained_through_fees_or_into_other_outputs() {
 }
 
 #[test]
-fn the_fee_cap_is_one_for_all_bonds_of_a_transaction() {
+fn the_fee_cap_is_shared_by_all_bonds_of_a_transaction() {
     let (owner, a, b) = (Owner::new(1), Delegate::new(2), Delegate::new(3));
     let bonds = [&a, &b].map(|it| stake(program(StakeKind::Bonded, &owner, it), BOND));
     let lose = |from_a: i64, from_b: i64| {
@@ -113,7 +113,7 @@ fn one_output_does_not_pay_for_two_bonds_of_a_program() {
 }
 
 #[test]
-fn other_inputs_pay_fees_and_others_as_they_like() {
+fn non_stake_inputs_are_exempt_from_the_fee_cap_and_output_rules() {
     let mut spend = one(
         1,
         StakeKind::Bonded,
@@ -124,7 +124,7 @@ fn other_inputs_pay_fees_and_others_as_they_like() {
 }
 
 #[test]
-fn unbonding_stake_is_withdrawn_when_its_time_is_over_and_not_a_block_before() {
+fn stake_is_withdrawable_exactly_when_the_unbonding_period_ends() {
     let spend = one(0, StakeKind::Unbonding, vec![payment(1)]);
     let transaction = spend.signed(&Owner::new(1), StakeTag::Withdraw);
     let at = |height| spend.check(&transaction, height, &rules("pos")).map(|_| ());
@@ -252,7 +252,7 @@ fn a_transaction_spends_stake_in_one_way_only() {
 }
 
 #[test]
-fn only_the_owners_strict_signature_over_all_of_it_counts() {
+fn unbonding_requires_the_owners_canonical_sighash_all_signature() {
     let owner = Owner::new(1);
     let spend = one(1, StakeKind::Bonded, vec![own(StakeKind::Unbonding, BOND)]);
     let check = |signature: Vec<u8>, key: Vec<u8>| {

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_reads_back_and_nothing_cut_off_does() {
+    fn engine_records_round_trip_and_truncated_encodings_are_rejected() {
         let mut kept = EngineRecords::default();
         let record = |key, value: &'static [u8]| Record {
             key: RecordKey(key),

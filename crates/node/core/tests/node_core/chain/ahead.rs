@@ -83,7 +83,7 @@ fn said(verdicts: &[Result<String, Refusal>]) -> Vec<Said> {
 }
 
 #[test]
-fn blocks_above_one_whose_script_fails_are_refused_for_their_parent_and_leave_nothing() {
+fn descendants_of_a_block_with_an_invalid_script_are_rejected_and_not_stored() {
     let disk = Disk::default();
     let (mut node, blocks, payment) = node_and_blocks(&disk);
     let branch = invalid_branch(&blocks, &payment);
@@ -138,7 +138,7 @@ fn blocks_above_one_whose_script_fails_are_refused_for_their_parent_and_leave_no
 }
 
 #[test]
-fn one_call_or_many_give_each_block_the_same_verdict_where_headers_came_first() {
+fn batched_and_single_block_submission_give_the_same_results_after_header_sync() {
     let (one, many) = (Disk::default(), Disk::default());
     let (mut at_once, blocks, payment) = node_and_blocks(&one);
     let (mut one_by_one, ..) = node_and_blocks(&many);
@@ -160,7 +160,7 @@ fn one_call_or_many_give_each_block_the_same_verdict_where_headers_came_first() 
 }
 
 #[test]
-fn a_block_twice_in_one_call_is_judged_before_it_counts_as_known() {
+fn a_block_repeated_in_a_batch_is_validated_before_it_counts_as_known() {
     let (mut node, blocks, payment) = node_and_blocks(&Disk::default());
     let branch = invalid_branch(&blocks, &payment);
     let twice = [
@@ -187,7 +187,7 @@ fn a_block_twice_in_one_call_is_judged_before_it_counts_as_known() {
 }
 
 #[test]
-fn an_honest_branch_in_the_same_call_takes_over_from_one_whose_script_fails() {
+fn a_valid_branch_replaces_one_with_an_invalid_script_in_the_same_batch() {
     let disk = Disk::default();
     let (mut node, blocks, payment) = node_and_blocks(&disk);
     let branch = invalid_branch(&blocks, &payment);
@@ -210,7 +210,7 @@ fn an_honest_branch_in_the_same_call_takes_over_from_one_whose_script_fails() {
 }
 
 #[test]
-fn of_two_invalid_blocks_in_one_call_the_lower_one_is_the_cause() {
+fn the_lower_of_two_invalid_blocks_in_a_batch_is_reported_as_the_cause() {
     let (mut node, blocks, payment) = node_and_blocks(&Disk::default());
     let mut branch = invalid_branch(&blocks, &payment);
     // The third block spends what the second has spent, which its own rules forbid.
@@ -228,7 +228,7 @@ fn of_two_invalid_blocks_in_one_call_the_lower_one_is_the_cause() {
 }
 
 #[test]
-fn a_row_gives_each_block_its_verdict_in_order_and_writes_only_what_is_verified() {
+fn bulk_import_returns_results_in_order_and_stores_only_verified_blocks() {
     let disk = Disk::default();
     let (mut node, blocks, payment) = node_and_blocks(&disk);
     let branch = invalid_branch(&blocks, &payment);
@@ -281,7 +281,7 @@ fn a_row_gives_each_block_its_verdict_in_order_and_writes_only_what_is_verified(
 }
 
 #[test]
-fn a_row_that_is_dropped_leaves_a_verified_tip() {
+fn a_dropped_bulk_import_leaves_a_verified_tip() {
     let disk = Disk::default();
     let (mut node, blocks, payment) = node_and_blocks(&disk);
     let branch = invalid_branch(&blocks, &payment);
@@ -300,7 +300,7 @@ fn a_row_that_is_dropped_leaves_a_verified_tip() {
 }
 
 #[test]
-fn a_row_shows_and_writes_only_what_is_verified_while_the_tip_runs_ahead() {
+fn bulk_import_exposes_and_stores_only_verified_blocks_while_scripts_are_pending() {
     let disk = Disk::default();
     let (mut node, blocks, payment) = node_and_blocks(&disk);
     let before = node.view();
@@ -346,7 +346,7 @@ fn a_row_shows_and_writes_only_what_is_verified_while_the_tip_runs_ahead() {
 }
 
 #[test]
-fn a_branch_that_takes_over_within_a_row_has_its_verdict_when_its_own_scripts_have() {
+fn bulk_import_reports_a_competing_branch_only_after_verifying_its_scripts() {
     let (mut node, blocks, payment) = node_and_blocks(&Disk::default());
     let first = invalid_branch(&blocks, &payment);
     // The other branch is shorter and fails as well.

@@ -8,7 +8,7 @@ use synod_primitives::{
 use crate::chain::kit::*;
 
 #[test]
-fn a_branch_with_more_work_takes_over_and_the_coins_are_its_own() {
+fn a_reorganization_to_more_work_yields_the_new_branchs_utxo_set() {
     let (disk, other_disk) = (Disk::default(), Disk::default());
     let (mut node, mut other) = (open(&disk), open(&other_disk));
     let common = mine_many(&mut node, 1, 3);
@@ -48,7 +48,7 @@ fn a_branch_with_more_work_takes_over_and_the_coins_are_its_own() {
 }
 
 #[test]
-fn blocks_before_their_parent_wait_and_join_with_it() {
+fn orphan_blocks_connect_when_their_parent_arrives() {
     let mut source = open(&Disk::default());
     let blocks = mine_many(&mut source, 1, 4);
     let mut node = open(&Disk::default());
@@ -61,7 +61,7 @@ fn blocks_before_their_parent_wait_and_join_with_it() {
 }
 
 #[test]
-fn a_block_that_pays_too_much_is_refused_for_ever_with_all_that_build_on_it() {
+fn a_block_with_an_excessive_coinbase_stays_invalid_with_its_descendants() {
     let mut node = open(&Disk::default());
     mine_many(&mut node, 1, 2);
     let honest = search(&node.template(free(1), NOW));
@@ -89,7 +89,7 @@ fn a_block_that_pays_too_much_is_refused_for_ever_with_all_that_build_on_it() {
 }
 
 #[test]
-fn an_invalid_block_inside_a_longer_branch_is_named_and_the_tip_stays() {
+fn an_invalid_block_in_a_longer_branch_is_reported_and_the_tip_is_unchanged() {
     let mut node = open(&Disk::default());
     let stay = mine_many(&mut node, 1, 2);
     let mut other = open(&Disk::default());
@@ -128,7 +128,7 @@ fn an_invalid_block_inside_a_longer_branch_is_named_and_the_tip_stays() {
 }
 
 #[test]
-fn an_operator_takes_a_block_out_and_in_again() {
+fn invalidate_disconnects_a_block_and_reconsider_restores_it() {
     let mut node = open(&Disk::default());
     let blocks = mine_many(&mut node, 1, 4);
     let tip = node.view();

@@ -5,9 +5,9 @@ use synod_node_core::{BlockStatus, Durability};
 
 use crate::chain::kit::*;
 
-/// Plays a history with reorganisations, and opens the storage as it was after every commit.
+/// Plays a history with reorganizations, and opens the storage as it was after every commit.
 #[test]
-fn at_every_commit_the_storage_is_one_state_of_the_chain() {
+fn storage_holds_a_consistent_chain_state_after_every_commit() {
     let disk = Disk::default();
     // So small that coins are flushed in the middle of things.
     let mut node = open_with(&disk, 1);
@@ -53,7 +53,7 @@ fn at_every_commit_the_storage_is_one_state_of_the_chain() {
 }
 
 #[test]
-fn a_reorganisation_of_1200_blocks_is_one_change() {
+fn a_reorganization_of_1200_blocks_is_one_storage_commit() {
     let disk = Disk::default();
     let mut node = open(&disk);
     mine_many(&mut node, 1, 1200);

@@ -1,4 +1,4 @@
-//! A reorganisation of 1,200 blocks that is cut off at each of its commits.
+//! A reorganization of 1,200 blocks that is cut off at each of its commits.
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
@@ -19,7 +19,7 @@ const COMMON: u32 = 110;
 /// Blocks of the branch that is left; the one that wins has one more.
 const LOST: u32 = 1_200;
 /// What each winning block carries beside its transactions: the branch is then more than waits
-/// for one commit, so the reorganisation takes several.
+/// for one commit, so the reorganization takes several.
 const PADDING: usize = MAX_UNCOMMITTED_BYTES / LOST as usize + 1_000;
 
 /// Storage that ends at one of its commits, of which nothing is written. To end after one that is
@@ -182,7 +182,7 @@ fn run(storage: &Fragile, raws: &[Bytes]) -> Result<(), StorageError> {
 }
 
 #[test]
-fn a_reorganisation_of_1200_blocks_that_is_cut_off_anywhere_leaves_one_chain_with_its_coins() {
+fn a_reorganization_of_1200_blocks_is_atomic_under_a_crash_at_any_commit() {
     let disk = Fragile::lasting(MemoryStorage::new());
     let mut node = start(&disk);
     let mut lost: Vec<Block> = (0..COMMON)

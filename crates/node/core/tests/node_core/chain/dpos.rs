@@ -50,7 +50,7 @@ fn the_bootstrap_is_final_and_so_is_every_block_but_the_last_of_a_sole_delegate(
 }
 
 #[test]
-fn a_start_from_any_commit_knows_what_was_final_and_uses_no_slot_twice() {
+fn a_restart_preserves_finality_and_never_reuses_a_slot() {
     let (author, disk) = (author(), Disk::default());
     let mut node = bootstrapped(&author, &disk);
     for slot in 1..=9 {
@@ -77,7 +77,7 @@ fn a_start_from_any_commit_knows_what_was_final_and_uses_no_slot_twice() {
 }
 
 #[test]
-fn a_second_block_for_a_slot_is_stored_beside_the_first_and_a_stranger_s_is_not() {
+fn a_leaders_second_block_for_a_slot_is_stored_and_a_non_delegates_is_rejected() {
     let (author, disk) = (author(), Disk::default());
     let mut node = bootstrapped(&author, &disk);
     let now = author.slot_time(1);
@@ -99,7 +99,7 @@ fn a_second_block_for_a_slot_is_stored_beside_the_first_and_a_stranger_s_is_not(
 }
 
 #[test]
-fn a_branch_below_the_final_block_is_refused_however_it_is_shown() {
+fn a_fork_below_the_final_block_is_rejected_as_blocks_and_as_headers() {
     let (author, disk) = (author(), Disk::default());
     let mut node = bootstrapped(&author, &disk);
     let mut copy = open_spec(&author.spec, &Disk::of(disk.lock().clone()));

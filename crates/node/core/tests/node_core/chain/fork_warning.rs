@@ -45,7 +45,7 @@ fn warned_of(node: &Node) -> Option<(BlockHash, BlockHash, u32, String)> {
 }
 
 #[test]
-fn an_invalid_chain_of_more_than_six_blocks_more_is_warned_of() {
+fn an_invalid_chain_more_than_six_blocks_ahead_raises_a_warning() {
     let disk = Disk::default();
     let mut node = open(&disk);
     mine_many(&mut node, 1, 10);
@@ -64,7 +64,7 @@ fn an_invalid_chain_of_more_than_six_blocks_more_is_warned_of() {
 }
 
 #[test]
-fn an_invalid_chain_of_six_blocks_more_is_not_warned_of() {
+fn an_invalid_chain_six_blocks_ahead_raises_no_warning() {
     let mut node = open(&Disk::default());
     mine_many(&mut node, 1, 10);
     let bad = greedy(&node);
@@ -74,7 +74,7 @@ fn an_invalid_chain_of_six_blocks_more_is_not_warned_of() {
 }
 
 #[test]
-fn what_an_operator_takes_back_is_warned_of_until_it_is_reconsidered() {
+fn an_invalidated_chain_raises_a_warning_until_it_is_reconsidered() {
     let mut node = open(&Disk::default());
     let blocks = mine_many(&mut node, 1, 10);
     node.invalidate(blocks[4].hash(), NOW)

@@ -100,7 +100,7 @@ fn judge(
 }
 
 #[test]
-fn p01_low_work_headers_leave_nothing_and_cost_bits() {
+fn p01_low_work_headers_are_not_stored_and_presync_uses_at_most_64_bytes() {
     let mut node = hard_node();
     let known = node.chain().tree().len();
     let mut sync = HeaderSync::default();
@@ -123,7 +123,7 @@ fn p01_low_work_headers_leave_nothing_and_cost_bits() {
 }
 
 #[test]
-fn p01_a_hundred_peers_with_low_work_headers_cost_a_hundred_times_a_few_bits() {
+fn p01_low_work_headers_from_100_peers_use_at_most_64_bytes_per_peer() {
     let mut node = hard_node();
     let known = node.chain().tree().len();
     let mut easy = Easy::from_genesis();
@@ -174,7 +174,7 @@ fn resident_bytes() -> usize {
 }
 
 #[test]
-fn a_long_chain_that_becomes_worth_it_is_read_twice_and_then_kept() {
+fn headers_are_redownloaded_and_stored_once_presync_finds_enough_work() {
     let mut node = open("regtest");
     mine_to(&mut node, 144 + 30_000 / 100);
     let mut easy = Easy::from_genesis();
@@ -209,7 +209,7 @@ fn a_long_chain_that_becomes_worth_it_is_read_twice_and_then_kept() {
 }
 
 #[test]
-fn a_second_reading_of_another_chain_is_given_up_before_anything_is_kept() {
+fn a_redownload_that_differs_from_presync_is_aborted_before_storing_headers() {
     let mut node = hard_node();
     let known = node.chain().tree().len();
     let mut sync = HeaderSync::default();
@@ -242,7 +242,7 @@ fn a_second_reading_of_another_chain_is_given_up_before_anything_is_kept() {
 }
 
 #[test]
-fn a_second_reading_that_breaks_a_rule_blames_the_peer() {
+fn an_invalid_header_during_redownload_is_blamed_on_the_peer() {
     let mut node = hard_node();
     let mut sync = HeaderSync::default();
     let chain = node.chain_mut();

@@ -1,4 +1,4 @@
-//! The mempool of a node: orphans, refusals that are remembered, reorganisations, and what comes
+//! The mempool of a node: orphans, refusals that are remembered, reorganizations, and what comes
 //! back after a start.
 
 use synod_mempool::{FeeRate, Options, Policy, Rejected};
@@ -126,7 +126,7 @@ fn with_coin() -> (Node, OutPoint) {
 }
 
 #[test]
-fn m08_an_orphan_of_a_peer_joins_with_its_last_parent() {
+fn m08_an_orphan_is_accepted_when_its_last_parent_arrives() {
     let (mut node, coin) = with_coin();
     let root = pay(coin, SUBSIDY, 2, 1000);
     let half = (SUBSIDY - 1000) / 2;
@@ -164,7 +164,7 @@ fn m08_an_orphan_of_a_peer_joins_with_its_last_parent() {
 }
 
 #[test]
-fn m08_an_orphan_joins_when_a_block_brings_its_parent() {
+fn m08_an_orphan_is_accepted_when_its_parent_confirms() {
     let (mut node, coin) = with_coin();
     let (mut other, _) = with_coin();
     let parent = pay(coin, SUBSIDY, 1, 1000);
@@ -177,7 +177,7 @@ fn m08_an_orphan_joins_when_a_block_brings_its_parent() {
 }
 
 #[test]
-fn m08_a_flood_of_one_peer_leaves_the_orphan_of_another() {
+fn m08_an_orphan_flood_does_not_evict_another_peers_orphan() {
     let (mut node, coin) = with_coin();
     let parent = pay(coin, SUBSIDY, 1, 1000);
     let honest = pay(parent.outpoint(0), SUBSIDY - 1000, 1, 1000);
@@ -195,7 +195,7 @@ fn m08_a_flood_of_one_peer_leaves_the_orphan_of_another() {
 
 /// As in the advisory of July 2024: many orphans hang on many outputs of one parent.
 #[test]
-fn m08_a_hundred_orphans_of_one_parent_are_settled_when_it_comes() {
+fn m08_96_conflicting_orphans_are_resolved_when_their_parent_arrives() {
     let (mut node, coin) = with_coin();
     let parent = pay(coin, SUBSIDY, 24, 100_000);
     let value = parent.outputs()[0].value.sat();
@@ -259,7 +259,7 @@ fn m15_scripts_that_failed_are_remembered_until_the_tip_changes() {
 }
 
 #[test]
-fn a_parent_that_pays_too_little_joins_with_the_child_that_pays_for_it_in_either_order() {
+fn a_low_fee_parent_and_its_cpfp_child_are_accepted_in_either_order() {
     for parent_first in [true, false] {
         let (mut node, coin) = with_coin();
         let parent = version_3(&pay(coin, SUBSIDY, 1, 0));
@@ -278,7 +278,7 @@ fn a_parent_that_pays_too_little_joins_with_the_child_that_pays_for_it_in_either
 }
 
 #[test]
-fn a_client_that_posts_a_parent_that_pays_too_little_gets_what_core_answers() {
+fn a_local_low_fee_parent_is_rejected_as_in_core_unless_submitted_as_a_package() {
     let (mut node, coin) = with_coin();
     let parent = version_3(&pay(coin, SUBSIDY, 1, 0));
     let child = version_3(&pay(parent.outpoint(0), SUBSIDY, 1, 10_000));
@@ -300,7 +300,7 @@ fn a_client_that_posts_a_parent_that_pays_too_little_gets_what_core_answers() {
 /// Attack catalogue M13, with the same shape in less: chains of payments over 100 blocks, of
 /// which a part conflicts with the branch that wins.
 #[test]
-fn m13_a_reorganisation_of_100_blocks_gives_back_what_the_new_branch_leaves_possible() {
+fn m13_a_reorganization_of_100_blocks_returns_still_valid_transactions_to_the_mempool() {
     let (mut node, _) = with_coin();
     let (mut other, _) = with_coin();
     let common: Vec<Block> = mine_many(&mut node, 1, 30);
@@ -346,11 +346,11 @@ fn m13_a_reorganisation_of_100_blocks_gives_back_what_the_new_branch_leaves_poss
         assert_eq!(is_here(&node, payment), *place != 0, "a payment of {place}");
     }
     assert_eq!(count(&node), 23 * 25);
-    let reorganised = |event: &Event| matches!(event, Event::Reorganized { .. });
+    let reorganized = |event: &Event| matches!(event, Event::Reorganized { .. });
     assert_eq!(
         node.take_events()
             .iter()
-            .filter(|it| reorganised(it))
+            .filter(|it| reorganized(it))
             .count(),
         1
     );
@@ -367,7 +367,7 @@ fn m13_a_reorganisation_of_100_blocks_gives_back_what_the_new_branch_leaves_poss
 }
 
 #[test]
-fn m12_a_saved_mempool_is_verified_anew_part_by_part() {
+fn m12_a_saved_mempool_is_revalidated_in_chunks() {
     let (mut node, coin) = with_coin();
     let mut chain = vec![pay(coin, SUBSIDY, 1, 1000)];
     for step in 1..20 {

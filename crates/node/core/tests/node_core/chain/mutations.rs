@@ -9,7 +9,7 @@ use synod_primitives::{Block, Transaction, Witness};
 use crate::chain::kit::*;
 
 #[test]
-fn a_block_from_the_future_is_welcome_when_its_time_has_come() {
+fn a_time_too_new_block_is_accepted_when_the_clock_catches_up() {
     let mut node = open(&Disk::default());
     let early = search(&node.template(free(1), NOW + 7201));
     assert_eq!(submit(&mut node, &early), Err("time-too-new".to_owned()));
@@ -45,7 +45,7 @@ fn honest_block(node: &mut Node) -> Block {
 }
 
 #[test]
-fn c04_cve_2012_2459_a_thousand_doubled_blocks_do_not_keep_the_honest_one_out() {
+fn c04_cve_2012_2459_duplicated_transactions_do_not_invalidate_the_original_block() {
     let mut node = open(&Disk::default());
     let honest = honest_block(&mut node);
     let mut transactions = honest.transactions().to_vec();
@@ -64,7 +64,7 @@ fn c04_cve_2012_2459_a_thousand_doubled_blocks_do_not_keep_the_honest_one_out() 
 }
 
 #[test]
-fn c05_blocks_with_other_witnesses_do_not_keep_the_honest_one_out() {
+fn c05_mutated_witnesses_do_not_invalidate_the_original_block() {
     let mut node = open(&Disk::default());
     mine_many(&mut node, 1, 3);
     let honest = search(&node.template(free(1), NOW));

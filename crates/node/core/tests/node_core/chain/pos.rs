@@ -68,7 +68,7 @@ pub(crate) fn finalized(node: &Node) -> (u32, BlockHash) {
 }
 
 #[test]
-fn the_bootstrap_is_final_and_every_epoch_after_it() {
+fn the_bootstrap_is_final_and_finality_advances_every_epoch() {
     let (author, disk) = (author(), Disk::default());
     let mut node = bootstrapped(&author, &disk);
     assert_eq!(finalized(&node).0, 3);
@@ -91,7 +91,7 @@ fn the_bootstrap_is_final_and_every_epoch_after_it() {
 }
 
 #[test]
-fn a_start_from_any_commit_knows_what_was_final_and_goes_on() {
+fn a_restart_preserves_finality_and_resumes_block_production() {
     let (author, disk) = (author(), Disk::default());
     let mut node = bootstrapped(&author, &disk);
     for slot in 1..=3 * EPOCH {
@@ -181,7 +181,7 @@ fn bootstrap_templates_make_the_specs_bonds() {
 
 /// What a start needs when the state at the final block was kept: the blocks above it.
 #[test]
-fn a_start_goes_on_from_the_kept_state_without_the_blocks_below() {
+fn a_restart_resumes_from_saved_engine_state_without_the_pruned_blocks() {
     for author in [author(), crate::chain::dpos::author()] {
         let disk = Disk::default();
         let mut node = bootstrapped(&author, &disk);
@@ -205,7 +205,7 @@ fn a_start_goes_on_from_the_kept_state_without_the_blocks_below() {
 }
 
 #[test]
-fn a_kept_state_that_cannot_be_used_costs_time_and_nothing_else() {
+fn unusable_saved_engine_state_is_rebuilt_at_startup() {
     let (author, disk) = (author(), Disk::default());
     let mut node = bootstrapped(&author, &disk);
     for slot in 1..=4 * EPOCH {

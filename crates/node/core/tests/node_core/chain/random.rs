@@ -232,7 +232,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
     #[test]
-    fn c27_the_coins_are_those_of_the_longest_allowed_chain_after_any_history(
+    fn c27_the_utxo_set_matches_the_longest_valid_chain_after_any_history(
         steps in prop::collection::vec(step(), 1..40),
     ) {
         let mut world = World::new();

@@ -129,7 +129,7 @@ fn penalty_outputs(amount: i64, is_whole: bool) -> Vec<TxOut> {
 }
 
 #[test]
-fn a_planted_equivocator_is_slashed_within_an_epoch_its_reporter_paid_and_its_key_out() {
+fn an_equivocator_is_slashed_within_an_epoch_and_expelled_and_the_reporter_is_paid() {
     for engine in ["pos", "dpos"] {
         let mut chain = Chain::start(author(engine, QUICK));
         chain.run(3);
@@ -183,7 +183,7 @@ fn a_planted_equivocator_is_slashed_within_an_epoch_its_reporter_paid_and_its_ke
 }
 
 #[test]
-fn s17_who_unbonds_signs_no_more_is_slashed_within_its_window_and_free_after_it() {
+fn s17_an_unbonding_validator_cannot_propose_is_slashable_and_withdraws_after_the_delay() {
     let mut chain = Chain::start(author("pos", QUICK));
     chain.run(2);
     let evidence = chain.equivocate();

@@ -6,7 +6,7 @@ use synod_primitives::Height;
 use super::kit::{Disk, NOW, free, mine, mine_many, open, search, submit};
 
 #[test]
-fn a_block_that_met_a_full_disk_is_there_when_there_is_room() {
+fn a_block_submitted_on_a_full_disk_is_stored_once_space_is_freed() {
     let disk = Disk::default();
     let mut node = open(&disk);
     mine_many(&mut node, 1, 3);
@@ -88,7 +88,7 @@ fn pruning_keeps_the_last_288_blocks_and_refuses_branches_below() {
 }
 
 #[test]
-fn the_last_blocks_are_connected_once_more() {
+fn recheck_revalidates_recent_blocks_without_moving_the_tip() {
     let disk = Disk::default();
     let mut node = open(&disk);
     mine_many(&mut node, 1, 20);

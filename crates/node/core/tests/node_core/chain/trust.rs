@@ -95,7 +95,7 @@ fn final_time(away: &Away, node: &Node) -> u64 {
 }
 
 #[test]
-fn s09_a_node_that_was_away_too_long_follows_nobody_and_says_why() {
+fn s09_a_node_offline_past_the_weak_subjectivity_period_asks_for_a_checkpoint() {
     for away in [Away::pos(), Away::dpos()] {
         let spec = away.author.spec.clone();
         let at = {
@@ -185,7 +185,7 @@ fn s09_an_old_key_long_range_branch_is_refused_and_the_trusted_one_is_followed()
 }
 
 #[test]
-fn a_trusted_block_below_the_tip_that_is_another_one_takes_the_tip_back_or_is_refused() {
+fn a_conflicting_checkpoint_rewinds_the_tip_but_never_a_final_block() {
     let away = Away::pos();
     let mut history = open_spec(&away.author.spec, &Disk::of(away.disk.lock().clone()));
     let tip = history.view();
@@ -206,7 +206,7 @@ fn a_trusted_block_below_the_tip_that_is_another_one_takes_the_tip_back_or_is_re
 }
 
 #[test]
-fn a_new_node_of_an_old_network_needs_trust_and_takes_in_the_bootstrap_before() {
+fn a_new_node_on_an_old_network_accepts_only_bootstrap_blocks_without_a_checkpoint() {
     let author = crate::chain::pos::author();
     let disk = Disk::default();
     let mut source = open_spec(&author.spec, &Disk::default());

@@ -92,7 +92,7 @@ fn the_test_deployment_is_known_until_it_is_active() {
 }
 
 #[test]
-fn a_branch_without_the_signals_takes_the_warning_back_and_a_restart_keeps_it() {
+fn the_warning_survives_a_restart_and_a_reorganization_without_signals_clears_it() {
     let disk = Disk::default();
     let mut node = open(&disk);
     let first = mine_versions(&mut node, SIGNAL_PERIOD - 1, signals(0));

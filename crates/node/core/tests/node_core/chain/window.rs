@@ -176,7 +176,7 @@ fn evicted_blocks_stay_known_and_final() {
 }
 
 #[test]
-fn a_time_lock_counts_from_an_evicted_block_and_a_failed_read_condemns_no_block() {
+fn bip68_uses_evicted_headers_and_a_read_error_does_not_invalidate_the_block() {
     let mut long = LongChain::new();
     // BIP68: from the median time before the coin's block, which is the time of block 1.
     let age = (long.node.view().median_time - long.blocks[0].header().time) / 512;

@@ -16,7 +16,7 @@ fn size(engine: &str) -> u8 {
 }
 
 #[test]
-fn members_decide_on_the_same_blocks_again_and_again() {
+fn members_decide_the_same_blocks_and_runs_are_deterministic() {
     for engine in ENGINES {
         let play = || {
             let mut world = world(engine, size(engine), 7);
@@ -44,7 +44,7 @@ fn members_decide_on_the_same_blocks_again_and_again() {
 }
 
 #[test]
-fn lost_repeated_and_late_messages_delay_and_nothing_else() {
+fn consensus_tolerates_lost_duplicated_and_delayed_messages() {
     for engine in ENGINES {
         let mut world = world(engine, size(engine), 11);
         world.set_links(Links::BAD);

@@ -19,7 +19,7 @@ fn grow(world: &mut World, blocks: u32, limit_ms: u64) -> Option<u64> {
 }
 
 #[test]
-fn a_silent_member_delays_and_nothing_else() {
+fn consensus_tolerates_one_crashed_member() {
     for (engine, members) in ENGINES {
         for down in 0..2 {
             let mut world = world(engine, members, 3);
@@ -33,7 +33,7 @@ fn a_silent_member_delays_and_nothing_else() {
 }
 
 #[test]
-fn who_proposes_next_is_named_between_blocks_too() {
+fn the_next_proposer_is_reported_between_blocks() {
     let mut world = world("bft", 4, 1);
     grow(&mut world, 1, 10_000).expect("a block");
     for _ in 0..20 {
@@ -45,7 +45,7 @@ fn who_proposes_next_is_named_between_blocks_too() {
 }
 
 #[test]
-fn a_leader_that_is_killed_is_replaced_within_a_second_or_so() {
+fn a_crashed_leader_is_replaced_within_1500_ms() {
     for engine in ["raft", "paxos"] {
         let mut slowest = 0;
         for seed in 1..=8 {
@@ -69,7 +69,7 @@ fn a_leader_that_is_killed_is_replaced_within_a_second_or_so() {
 }
 
 #[test]
-fn too_few_members_decide_nothing_and_go_on_when_the_others_return() {
+fn consensus_halts_without_a_quorum_and_resumes_when_members_return() {
     for (engine, members) in ENGINES {
         let mut world = world(engine, members, 5);
         world.run(2_000);
@@ -90,7 +90,7 @@ fn too_few_members_decide_nothing_and_go_on_when_the_others_return() {
 }
 
 #[test]
-fn a_minority_that_is_cut_off_decides_nothing_and_catches_up() {
+fn a_partitioned_minority_decides_nothing_and_catches_up_after_healing() {
     for (engine, members) in ENGINES {
         let mut world = world(engine, members, 9);
         world.run(2_000);
@@ -108,7 +108,7 @@ fn a_minority_that_is_cut_off_decides_nothing_and_catches_up() {
 
 /// Kills and starts members again at any moment, on bad links.
 #[test]
-fn members_that_are_killed_again_and_again_never_contradict_themselves() {
+fn repeated_member_crashes_never_cause_conflicting_decisions() {
     let rounds = std::env::var("SYNOD_MEMBER_KILLS").map_or(Ok(2), |it| it.parse());
     let rounds: u64 = rounds.expect("a number");
     for (engine, members) in ENGINES {
@@ -130,7 +130,7 @@ fn members_that_are_killed_again_and_again_never_contradict_themselves() {
 }
 
 #[test]
-fn all_members_end_at_once_and_lose_nothing_that_was_decided() {
+fn stopping_all_members_at_once_loses_no_decided_block() {
     for (engine, members) in ENGINES {
         for seed in 1..=3 {
             let mut world = world(engine, members, seed);
@@ -164,7 +164,7 @@ fn with_a_liar(engine: &str, honest: u8, seed: u64) -> World {
 }
 
 #[test]
-fn one_lying_member_of_four_makes_nothing_contradictory_final_under_bft() {
+fn bft_stays_safe_with_one_byzantine_member_of_four() {
     for seed in 1..=3 {
         let mut world = with_a_liar("bft", 3, seed);
         world.run(20_000);
@@ -176,7 +176,7 @@ fn one_lying_member_of_four_makes_nothing_contradictory_final_under_bft() {
 }
 
 #[test]
-fn one_lying_member_breaks_raft_and_paxos_which_is_why_there_is_bft() {
+fn one_byzantine_member_breaks_raft_and_paxos_safety() {
     for engine in ["raft", "paxos"] {
         let is_broken = (1..=5).any(|seed| {
             let mut world = with_a_liar(engine, 2, seed);

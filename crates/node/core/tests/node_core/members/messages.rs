@@ -29,7 +29,7 @@ fn held(world: &World, at: u32) -> usize {
 }
 
 #[test]
-fn b13_messages_that_are_replayed_changed_or_of_another_chain_change_nothing() {
+fn b13_replayed_tampered_and_wrong_chain_messages_do_not_disrupt_consensus() {
     for (engine, members) in ENGINES {
         let mut world = world(engine, members, 10);
         world.run(2_000);
@@ -59,7 +59,7 @@ fn b13_messages_that_are_replayed_changed_or_of_another_chain_change_nothing() {
 }
 
 #[test]
-fn b14_a_member_that_names_endless_heights_and_rounds_takes_no_memory() {
+fn b14_votes_for_arbitrary_heights_and_rounds_use_bounded_memory() {
     for (engine, members) in ENGINES {
         let mut world = world(engine, members, 10);
         world.run(1_000);
@@ -87,7 +87,7 @@ fn b14_a_member_that_names_endless_heights_and_rounds_takes_no_memory() {
 }
 
 #[test]
-fn b12_a_block_that_is_not_valid_is_found_out_before_anybody_votes() {
+fn b12_test_block_rejects_an_invalid_proposal_without_changing_the_chain() {
     let spec = member_spec("bft", &[1, 2, 3, 4], 10);
     let now = u64::from(MEMBERS_START + MEMBERS_BOOTSTRAP) + 10;
     let mut node = open_in_memory(&spec, now);
@@ -120,7 +120,7 @@ fn b12_a_block_that_is_not_valid_is_found_out_before_anybody_votes() {
 }
 
 #[test]
-fn b05_a_member_that_has_lost_its_disk_promises_nothing_it_may_have_promised_otherwise() {
+fn b05_a_wiped_member_catches_up_and_reports_lost_state_except_under_bft() {
     for (engine, members) in ENGINES {
         let mut world = world(engine, members, 10);
         world.run(5_000);

@@ -25,7 +25,7 @@ fn read(world: &mut World, at: u32, round: u8, seconds: u32) -> Option<u32> {
 }
 
 #[test]
-fn it_takes_a_quorum_and_no_block() {
+fn a_read_barrier_needs_a_quorum_but_no_new_block() {
     for (engine, members) in ENGINES {
         let mut world = World::idle(engine, members);
         world.request_block(1_000);
@@ -43,7 +43,7 @@ fn it_takes_a_quorum_and_no_block() {
 
 /// The others have voted for the block, but none of them has it in its chain, also after their restart.
 #[test]
-fn it_waits_for_a_block_that_only_an_unreachable_member_has_connected() {
+fn a_read_barrier_waits_for_a_block_that_only_an_unreachable_member_has_connected() {
     for (engine, members) in ENGINES {
         for restarts in [false, true] {
             let mut world = World::idle(engine, members);
@@ -66,7 +66,7 @@ fn it_waits_for_a_block_that_only_an_unreachable_member_has_connected() {
 }
 
 #[test]
-fn it_is_current_on_lossy_links_while_members_are_replaced() {
+fn a_read_barrier_is_never_stale_on_lossy_links_during_a_membership_change() {
     for (engine, members) in ENGINES {
         for seed in 0..2 {
             let seeds: Vec<u8> = (1..=members).collect();

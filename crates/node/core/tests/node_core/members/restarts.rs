@@ -69,7 +69,7 @@ fn a_bft_member_whose_backup_lacks_a_vote_abstains_from_that_block() {
 }
 
 #[test]
-fn two_bft_members_from_old_copies_do_not_decide_a_block_again() {
+fn two_bft_members_restored_from_old_backups_do_not_decide_a_conflicting_block() {
     let mut world = World::idle("bft", 4);
     world.request_block(3_000);
     let old = [2, 3].map(|at| (at, world.backup(at)));

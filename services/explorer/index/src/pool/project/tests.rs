@@ -35,7 +35,7 @@ fn an_empty_mempool_makes_no_block() {
 }
 
 #[test]
-fn a_child_that_pays_takes_its_parent_along() {
+fn a_cpfp_child_raises_the_priority_of_its_parent() {
     let mut view = PoolView::default();
     let parent = entry(coin(1), 0, 0);
     let child = entry(parent.transaction.outpoint(0), 1000, 0);
@@ -97,7 +97,7 @@ fn assert_order<const N: usize>(entries: [PoolEntry; N]) -> Projection {
 }
 
 #[test]
-fn all_descendants_are_rated_again_once_a_sibling_has_paid_for_their_ancestor() {
+fn descendant_fee_rates_are_recomputed_after_a_sibling_pays_for_their_ancestor() {
     let parent = entry(coin(1), 0, 0);
     let payer = entry(parent.transaction.outpoint(0), 2000, 0);
     let sibling = entry(parent.transaction.outpoint(1), 0, 0);

@@ -83,7 +83,7 @@ fn prepared() -> (Vec<Block>, Vec<[Transaction; 2]>) {
 }
 
 #[tokio::test]
-async fn every_deployment_holds_from_its_height_on() {
+async fn every_deployment_is_enforced_from_its_activation_height() {
     let names = ["dersig", "cltv", "csv", "segwit", "bip34"];
     let overrides: Vec<String> = names
         .iter()

@@ -1,4 +1,4 @@
-//! A reorganisation of 1,200 blocks, killed at many moments.
+//! A reorganization of 1,200 blocks, killed at many moments.
 
 use std::collections::BTreeMap;
 use std::io::BufWriter;
@@ -103,7 +103,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[tokio::test]
-async fn a_process_killed_in_a_reorganisation_of_1200_blocks_leaves_one_chain_with_its_coins() {
+async fn a_kill_during_a_1200_block_reorganization_leaves_the_old_or_the_new_chainstate() {
     let folder = tempfile::tempdir().expect("a directory");
     let common = chain(COMMON, 1);
     let lost = extend_spending(common.clone(), LOST, 1);

@@ -61,7 +61,7 @@ async fn standing_of(data: &Path, chain: &[Block]) -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_killed_while_it_takes_blocks_of_a_peer_stands_at_one_of_them_with_its_coins() {
+async fn a_node_killed_during_sync_restarts_with_a_utxo_set_that_matches_its_tip() {
     let folder = tempfile::tempdir().expect("a directory");
     let chain = extend_spending(chain(COMMON, 1), PAID, 1);
     let source = Process::start_parallel(&folder.path().join("source"));
@@ -108,7 +108,7 @@ async fn until_full(node: &Process, is_full: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_disk_that_fills_up_amid_the_blocks_of_a_peer_delays_them_and_loses_none() {
+async fn a_full_disk_during_sync_delays_blocks_and_loses_none() {
     let Some(shim) = FaultyDisk::build() else {
         return;
     };

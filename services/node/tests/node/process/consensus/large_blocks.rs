@@ -42,7 +42,7 @@ fn chain_with_a_large_block() -> Vec<Block> {
 }
 
 #[tokio::test]
-async fn c10_a_block_that_touches_61_000_coins_is_valid_with_any_cache_and_can_be_taken_back() {
+async fn c10_a_block_that_touches_61_000_coins_connects_and_disconnects_with_any_cache_size() {
     let blocks = chain_with_a_large_block();
     let large = blocks.last().expect("a block");
     let touched = large.transactions()[1..].iter();

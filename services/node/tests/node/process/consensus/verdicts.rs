@@ -50,7 +50,7 @@ async fn accepted_blocks_get_200_and_their_chain_status() {
 }
 
 #[tokio::test]
-async fn a_broken_rule_is_422_with_cores_code_and_is_known_the_second_time() {
+async fn an_invalid_block_gets_422_with_cores_reject_reason_and_is_cached_as_invalid() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let main = chain(2, 1);
@@ -85,7 +85,7 @@ async fn a_broken_rule_is_422_with_cores_code_and_is_known_the_second_time() {
 }
 
 #[tokio::test]
-async fn an_ancestor_that_fails_when_the_branch_is_tried_is_named_by_at() {
+async fn an_ancestor_that_fails_to_connect_is_reported_in_the_at_field() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let main = chain(2, 1);
@@ -115,8 +115,7 @@ async fn an_ancestor_that_fails_when_the_branch_is_tried_is_named_by_at() {
 }
 
 #[tokio::test]
-async fn c04_cve_2012_2459_a_thousand_doubled_blocks_from_ten_peers_do_not_keep_the_honest_one_out()
-{
+async fn c04_cve_2012_2459_a_thousand_mutated_blocks_do_not_invalidate_the_original() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let main = chain(101, 1);
@@ -140,7 +139,7 @@ async fn c04_cve_2012_2459_a_thousand_doubled_blocks_from_ten_peers_do_not_keep_
 }
 
 #[tokio::test]
-async fn c05_a_block_with_other_witnesses_does_not_keep_the_honest_one_out() {
+async fn c05_a_witness_stripped_block_does_not_invalidate_the_original() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let main = chain(1, 1);
@@ -165,7 +164,7 @@ async fn c05_a_block_with_other_witnesses_does_not_keep_the_honest_one_out() {
 }
 
 #[tokio::test]
-async fn c12_a_block_from_the_future_is_never_remembered() {
+async fn c12_a_block_from_the_future_is_not_cached_as_invalid() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let now = 1_800_000_000;
@@ -184,7 +183,7 @@ async fn c12_a_block_from_the_future_is_never_remembered() {
 }
 
 #[tokio::test]
-async fn c24_bytes_that_are_no_block_are_400_and_too_many_413() {
+async fn c24_a_malformed_block_gets_400_and_an_oversized_one_413() {
     let data = tempfile::tempdir().expect("a directory");
     let node = Process::start_parallel(data.path());
     let main = chain(1, 1);

@@ -59,7 +59,7 @@ async fn begin(node: &Process) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_goes_on_over_a_stop_and_a_kill_without_a_gap_or_a_repetition() {
+async fn the_event_stream_resumes_after_a_stop_and_a_kill_without_gaps_or_duplicates() {
     let data = tempfile::tempdir().expect("a folder");
     let node = start_saving_every(NEVER, data.path());
     let first = begin(&node).await;
@@ -112,7 +112,7 @@ async fn a_reader_goes_on_over_a_stop_and_a_kill_without_a_gap_or_a_repetition()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn payments_in_a_row_are_all_told_in_their_order_before_the_block_that_holds_them() {
+async fn transaction_events_are_emitted_in_order_before_the_event_of_their_block() {
     let data = tempfile::tempdir().expect("a folder");
     let node = start_saving_every(NEVER, data.path());
     let first = begin(&node).await;
@@ -132,7 +132,7 @@ async fn payments_in_a_row_are_all_told_in_their_order_before_the_block_that_hol
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_whose_event_was_not_written_before_a_crash_is_told_after_it() {
+async fn block_events_lost_in_a_crash_are_emitted_after_the_restart() {
     let data = tempfile::tempdir().expect("a folder");
     let node = start_saving_every(NEVER, data.path());
     let first = begin(&node).await;

@@ -37,7 +37,7 @@ fn count_is(count: u64) -> impl Fn(&Value) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn m12_the_mempool_is_back_after_a_stop_with_its_order_and_times() {
+async fn m12_the_mempool_is_restored_after_a_stop_with_its_order_and_entry_times() {
     let data = tempfile::tempdir().expect("a folder");
     let node = Process::start_parallel(data.path());
     let chain = chain_of_three(&node).await;
@@ -66,7 +66,7 @@ async fn m12_the_mempool_is_back_after_a_stop_with_its_order_and_times() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn m12_what_was_saved_at_an_interval_is_back_after_a_kill() {
+async fn m12_a_periodically_saved_mempool_is_restored_after_a_kill() {
     let data = tempfile::tempdir().expect("a folder");
     let node = start_saving_every(1, data.path());
     let chain = chain_of_three(&node).await;
@@ -95,7 +95,7 @@ async fn entries_of(node: &Process, count: usize) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_acknowledged_is_back_after_a_kill_with_packages_and_priorities() {
+async fn acknowledged_transactions_packages_and_priorities_survive_a_kill() {
     let data = tempfile::tempdir().expect("a folder");
     // It is saved right after the start, and then not again.
     let rarely = 100_000;
@@ -129,7 +129,7 @@ async fn what_was_acknowledged_is_back_after_a_kill_with_packages_and_priorities
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn payments_around_savings_are_all_back_after_a_kill() {
+async fn payments_submitted_during_periodic_mempool_saves_survive_a_kill() {
     let data = tempfile::tempdir().expect("a folder");
     let node = start_saving_every(1, data.path());
     let coins = node.mature_coins(300).await;
@@ -210,7 +210,7 @@ async fn a_replaced_transaction_does_not_displace_a_later_payment_after_a_kill()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payment_that_meets_a_full_disk_is_not_acknowledged_before_there_is_room() {
+async fn a_payment_is_not_acknowledged_while_the_disk_is_full() {
     let Some(shim) = FaultyDisk::build() else {
         return;
     };
@@ -234,7 +234,7 @@ async fn a_payment_that_meets_a_full_disk_is_not_acknowledged_before_there_is_ro
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn m12_a_damaged_file_is_no_reason_not_to_start() {
+async fn m12_a_corrupt_mempool_file_does_not_prevent_startup() {
     let data = tempfile::tempdir().expect("a folder");
     let node = Process::start_parallel(data.path());
     let chain = chain_of_three(&node).await;
@@ -314,7 +314,7 @@ async fn m12_transactions_expire_after_336_hours_also_while_the_node_is_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn m08_a_posted_orphan_says_so_and_joins_with_its_parent() {
+async fn m08_a_submitted_orphan_is_reported_and_accepted_when_its_parent_arrives() {
     let data = tempfile::tempdir().expect("a folder");
     let node = Process::start_parallel(data.path());
     let coin = node.mature_coins(1).await[0];
@@ -341,7 +341,7 @@ async fn m08_a_posted_orphan_says_so_and_joins_with_its_parent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn blocks_of_one_request_hold_each_payment_once_and_are_durable_when_they_are_answered() {
+async fn blocks_mined_in_one_request_include_each_payment_once_and_survive_a_kill() {
     const BLOCKS: u32 = 400;
     let data = tempfile::tempdir().expect("a folder");
     let node = Process::start_parallel(data.path());

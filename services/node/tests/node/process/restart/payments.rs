@@ -39,7 +39,7 @@ fn spoilt(payment: &Transaction) -> Transaction {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lone_payment_is_judged_by_its_coins_in_the_database() {
+async fn a_single_payment_is_validated_against_uncached_coins_in_the_database() {
     for kind in [Kind::P2wpkh, Kind::P2tr] {
         let (blocks, payments) = chain_and_payments(kind);
         let data = tempfile::tempdir().expect("a folder");

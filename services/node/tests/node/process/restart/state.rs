@@ -6,7 +6,7 @@ use super::{SUBSIDY, spend};
 use crate::process::support::Process;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_state_is_the_same_at_every_height_whoever_followed_it() {
+async fn the_utxo_set_digest_is_unchanged_by_a_kill_a_restart_or_a_corrupt_digest_file() {
     let data = tempfile::tempdir().expect("a folder");
     let node = Process::start_parallel(data.path());
     let coins = node.mature_coins(3).await;

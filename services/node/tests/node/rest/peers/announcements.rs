@@ -53,7 +53,7 @@ async fn listening(node: &TestNode) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_of_unknown_transactions_is_filled_in() {
+async fn a_compact_block_is_completed_by_requesting_its_missing_transactions() {
     let one = TestNode::start().await;
     let mined = one.mine(102).await;
     let transaction = payment(&one, mined[0], 1000).await;
@@ -95,7 +95,7 @@ async fn a_block_of_unknown_transactions_is_filled_in() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p21_a_compact_block_with_wrong_transactions_poisons_nothing_and_blames_nobody() {
+async fn p21_a_failed_compact_block_falls_back_to_the_full_block_without_a_penalty() {
     let one = TestNode::start().await;
     let mined = one.mine(102).await;
     let honest = payment(&one, mined[0], 1000).await;
@@ -143,7 +143,7 @@ async fn p21_a_compact_block_with_wrong_transactions_poisons_nothing_and_blames_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p04_blocks_and_transactions_that_nobody_asked_for_change_nothing() {
+async fn p04_unsolicited_blocks_and_transactions_are_ignored() {
     let one = TestNode::start().await;
     let mined = one.mine(102).await;
     let two = TestNode::start().await;
@@ -179,7 +179,7 @@ async fn p04_blocks_and_transactions_that_nobody_asked_for_change_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn addresses_are_passed_on_and_kept_for_the_next_start() {
+async fn peer_addresses_are_relayed_and_persist_across_a_restart() {
     let one = TestNode::start().await;
     let two = TestNode::with_peers(&[&one.url]).await;
     // A third node that knows the first only learns of the second and speaks to it. It asks once, and only
@@ -256,7 +256,7 @@ async fn bytes_and_peers_are_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_came_and_is_spoken_to_is_told_once() {
+async fn a_peer_connected_both_inbound_and_outbound_is_sent_each_block_once() {
     let one = TestNode::start().await;
     one.mine(1).await;
     let two = TestNode::with_peers(&[&one.url]).await;
@@ -288,7 +288,7 @@ async fn a_node_that_came_and_is_spoken_to_is_told_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p21_a_peer_that_takes_anothers_name_and_address_silences_nobody() {
+async fn p21_impersonating_a_peer_does_not_suppress_block_relay_to_it() {
     let one = TestNode::start().await;
     one.mine(1).await;
     let two = TestNode::with_peers(&[&one.url]).await;
@@ -330,7 +330,7 @@ async fn p21_a_peer_that_takes_anothers_name_and_address_silences_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_came_from_a_node_in_one_conversation_is_not_told_back_in_the_other() {
+async fn announcements_from_a_peer_are_not_echoed_over_its_other_connection() {
     let one = TestNode::start().await;
     let mined = one.mine(150).await;
     let two = TestNode::with_peers(&[&one.url]).await;

@@ -19,7 +19,7 @@ async fn hidden(data: Option<TempDir>, peer: &[&str]) -> TestNode {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payment_that_nobody_was_told_of_reaches_the_next_peer_that_comes() {
+async fn an_unbroadcast_transaction_is_relayed_to_the_next_inbound_peer() {
     let one = TestNode::start().await;
     let mined = one.mine(103).await;
     let early = pay(&one, mined[0]).await;
@@ -36,7 +36,7 @@ async fn a_payment_that_nobody_was_told_of_reaches_the_next_peer_that_comes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payment_that_nobody_was_told_of_reaches_the_next_peer_that_is_dialled() {
+async fn an_unbroadcast_transaction_is_relayed_to_the_next_outbound_peer() {
     let one = TestNode::start().await;
     let alone = hidden(None, &[]).await;
     let mined = alone.mine(103).await;

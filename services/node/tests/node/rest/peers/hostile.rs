@@ -53,14 +53,14 @@ async fn p18_a_redirect_is_not_followed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p18_an_answer_of_another_kind_is_not_read() {
+async fn p18_a_response_with_the_wrong_content_type_is_rejected() {
     let (why, points) = verdict_on(post(|| async { "<html>" })).await;
     assert!(why.contains("application/octet-stream"), "{why}");
     assert!(points >= 20);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p18_an_answer_without_end_is_cut_off() {
+async fn p18_an_endless_response_is_aborted_at_the_size_limit() {
     let endless = || async {
         let chunk = Bytes::from(vec![0; 1 << 16]);
         let chunks = stream::repeat_with(move || Ok::<_, Infallible>(chunk.clone()));
@@ -75,14 +75,14 @@ async fn p18_an_answer_without_end_is_cut_off() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p18_junk_for_headers_is_misbehaviour() {
+async fn p18_a_malformed_headers_response_is_misbehavior() {
     let junk = || async { ([("content-type", "application/octet-stream")], vec![7; 100]) };
     let (_, points) = verdict_on(post(junk)).await;
     assert!(points >= 20);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p18_an_error_of_a_megabyte_is_cut_short() {
+async fn p18_a_one_megabyte_error_message_is_truncated() {
     let error = || async { (StatusCode::INTERNAL_SERVER_ERROR, "e".repeat(1 << 20)) };
     let (why, points) = verdict_on(post(error)).await;
     assert!(why.len() < 300, "{why}");
@@ -90,7 +90,7 @@ async fn p18_an_error_of_a_megabyte_is_cut_short() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p19_a_node_that_is_told_of_itself_notices() {
+async fn p19_a_connection_to_self_is_detected() {
     let node = TestNode::start().await;
     let itself = json!({ "node_id": "00".repeat(16) });
     let (status, body) = node.handshake(itself).await;
@@ -126,7 +126,7 @@ async fn p19_a_node_that_is_told_of_itself_notices() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p20_clocks_of_peers_are_not_followed() {
+async fn p20_peer_timestamps_do_not_adjust_the_node_clock() {
     let node = TestNode::start().await;
     let before = node.client.chain().await.expect("the chain");
     for time in [0, 1, u64::MAX, i64::MAX.unsigned_abs()] {
@@ -159,7 +159,7 @@ async fn p20_clocks_of_peers_are_not_followed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p24_another_chain_and_another_version_are_refused_at_the_greeting() {
+async fn p24_the_handshake_refuses_another_chain_or_protocol_version() {
     let node = TestNode::start().await;
     let (status, body) = node.handshake(json!({ "chain_id": "11".repeat(32) })).await;
     assert_eq!((status, &body["code"]), (409, &json!("other-chain")));
@@ -255,7 +255,7 @@ async fn p20_a_clock_that_most_peers_disagree_with_is_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p02_a_peer_that_claims_work_without_headers_is_doubted_and_does_not_hold_up_the_node() {
+async fn p02_a_peer_that_claims_work_without_headers_is_penalized_and_does_not_stall_sync() {
     let nothing = || async {
         (
             [("content-type", "application/octet-stream")],
@@ -288,7 +288,7 @@ async fn p02_a_peer_that_claims_work_without_headers_is_doubted_and_does_not_hol
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p05_a_stream_of_announcements_is_looked_at_no_faster_than_an_honest_peer_makes_them() {
+async fn p05_a_flood_of_transaction_announcements_is_rate_limited() {
     let news = |id: u8| StreamMessage::Transactions(vec![Wtxid::from_bytes([id; 32])]).encode();
     // Looked at one by one, the last is a minute and a half away.
     let all: Bytes = [news(1).repeat(2_000), news(2)].concat().into();
@@ -321,7 +321,7 @@ async fn p05_a_stream_of_announcements_is_looked_at_no_faster_than_an_honest_pee
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p05_a_stream_of_blocks_without_known_parents_leads_to_few_questions() {
+async fn p05_header_requests_caused_by_a_flood_of_orphan_blocks_are_rate_limited() {
     let elsewhere = TestNode::start().await;
     let last = elsewhere.mine(2).await[1];
     let raw = elsewhere.client.block_raw(last).await.expect("the block");

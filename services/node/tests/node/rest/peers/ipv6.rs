@@ -49,10 +49,10 @@ fn come_from(node: &mut TestNode, address: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p10_who_misbehaved_is_refused_from_its_whole_network_and_nobody_else_is() {
+async fn p10_a_misbehaving_ipv6_peer_is_refused_across_its_64_bit_prefix_only() {
     if std::env::var_os(INSIDE).is_none() {
         again_inside(
-            "rest::peers::ipv6::p10_who_misbehaved_is_refused_from_its_whole_network_and_nobody_else_is",
+            "rest::peers::ipv6::p10_a_misbehaving_ipv6_peer_is_refused_across_its_64_bit_prefix_only",
         );
         return;
     }

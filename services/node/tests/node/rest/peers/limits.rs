@@ -40,7 +40,7 @@ async fn p06_an_announcement_names_5000_transactions_at_most() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p07_locators_and_requests_have_limits_and_repeats_do_not_spin() {
+async fn p07_locators_and_block_and_transaction_requests_have_size_limits() {
     let node = TestNode::start().await;
     node.mine(3).await;
     let ask = async |route: &str, body: serde_json::Value| {
@@ -79,7 +79,7 @@ async fn p07_locators_and_requests_have_limits_and_repeats_do_not_spin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p23_who_has_no_session_or_anothers_is_refused() {
+async fn p23_a_request_with_an_empty_or_unknown_session_id_is_refused() {
     let node = TestNode::start().await;
     let news = json!({ "transactions": [] });
     for forged in [
@@ -134,7 +134,7 @@ async fn p02_posted_headers_that_break_a_rule_end_the_session() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p22_a_thousand_peers_find_room_for_114() {
+async fn p22_inbound_peers_beyond_the_limit_evict_existing_ones() {
     let node = TestNode::start().await;
     let mut refused = 0;
     for n in 0..300_u32 {
@@ -182,7 +182,7 @@ async fn p25_junk_of_four_megabytes_is_refused_and_the_node_still_serves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p12_a_body_past_the_limit_and_other_kinds_are_refused() {
+async fn p12_oversized_bodies_and_unsupported_content_types_or_encodings_are_refused() {
     let node = TestNode::start().await;
     let session = node.session().await;
     let huge = vec![0; (16 << 20) + 1];
@@ -207,7 +207,7 @@ async fn p12_a_body_past_the_limit_and_other_kinds_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p26_an_address_is_sent_no_more_than_its_share() {
+async fn p26_block_uploads_to_a_peer_address_are_rate_limited() {
     let node = NodeBuilder::new()
         .with(|it| it.peer_upload_bytes_per_s = 1)
         .start()
@@ -238,7 +238,7 @@ async fn p26_an_address_is_sent_no_more_than_its_share() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p17_addresses_that_lead_inside_are_not_asked() {
+async fn p17_gossiped_internal_or_malformed_urls_are_neither_stored_nor_dialed() {
     let (canary, visited) = canary().await;
     let port = canary.rsplit(':').next().expect("a port").to_owned();
     let node = TestNode::start().await;
@@ -263,7 +263,7 @@ async fn p17_addresses_that_lead_inside_are_not_asked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p10_where_a_peer_listens_that_misbehaved_is_forgotten_and_not_learnt_again() {
+async fn p10_the_address_of_a_misbehaving_peer_is_removed_and_not_added_again() {
     let mut broken = headers_on(genesis_block().hash(), 10);
     broken.remove(5);
     let page = encode_headers(&broken);

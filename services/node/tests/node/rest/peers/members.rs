@@ -140,7 +140,7 @@ impl FakeMember {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn members_follow_one_another_and_are_named() {
+async fn members_sync_from_each_other_and_are_identified_in_the_peer_list() {
     let (mut folders, list) = keys(2);
     let two = folders.pop().expect("two");
     let one = member(folders.pop().expect("one"), &list, &[]).await;
@@ -166,7 +166,7 @@ async fn members_follow_one_another_and_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_that_restarts_is_met_again() {
+async fn a_restarted_member_reconnects_and_syncs() {
     let (mut folders, list) = keys(2);
     let two = folders.pop().expect("two");
     let one = member(folders.pop().expect("one"), &list, &[]).await;
@@ -182,7 +182,7 @@ async fn a_member_that_restarts_is_met_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p23_who_is_no_member_is_spoken_to_by_none() {
+async fn p23_members_refuse_connections_to_and_from_non_members() {
     let (mut folders, list) = keys(2);
     let node = member(folders.pop().expect("one"), &list, &[]).await;
     node.mine(3).await;
@@ -224,7 +224,7 @@ async fn p23_who_is_no_member_is_spoken_to_by_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p23_replayed_reordered_and_foreign_requests_have_their_codes_and_are_counted() {
+async fn p23_replayed_reordered_and_forged_requests_get_error_codes_and_are_counted() {
     let (mut folders, list) = keys(3);
     let node = member(folders.remove(0), &list, &[]).await;
     let fake = FakeMember::of(&folders[0], &list, &node).await;
@@ -347,7 +347,7 @@ async fn tampering_proxy(target: &TestNode, route: &'static str, at: usize) -> S
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p23_a_meddler_between_members_changes_nothing_unnoticed() {
+async fn p23_tampering_with_traffic_between_members_is_detected() {
     for (route, at, passes) in [("/headers", 10, false), ("/stream", 6, true)] {
         let (mut folders, list) = keys(2);
         let two = folders.pop().expect("two");

@@ -65,7 +65,7 @@ fn open_stream(news: Vec<u8>) -> impl IntoResponse {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn parents_of_an_orphan_are_asked_of_the_peer_that_posted_it() {
+async fn parents_of_an_orphan_are_requested_from_the_peer_that_posted_it() {
     let node = TestNode::start().await;
     let family = family(&node).await;
     let session = node.session().await;
@@ -87,7 +87,7 @@ async fn parents_of_an_orphan_are_asked_of_the_peer_that_posted_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn parents_of_an_orphan_are_asked_of_the_peer_that_streamed_it() {
+async fn parents_of_an_orphan_are_requested_from_the_peer_that_streamed_it() {
     let node = TestNode::start().await;
     let family = family(&node).await;
     let news = [
@@ -115,7 +115,7 @@ async fn parents_of_an_orphan_are_asked_of_the_peer_that_streamed_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_peer_that_lacks_the_parents_of_what_it_is_sent_gets_them() {
+async fn missing_parents_of_a_relayed_transaction_are_sent_on_request() {
     let node = TestNode::start().await;
     let family = family(&node).await;
     for it in &family {

@@ -120,7 +120,7 @@ async fn start_at(peer: String, threads: usize) -> TestNode {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_asks_in_the_middle_of_a_row_meets_a_verified_tip() {
+async fn reads_during_a_batch_of_blocks_see_only_a_verified_tip() {
     let chain = empty_chain();
     for threads in [1, 2] {
         let (peer, _) = peer_with(&chain).await;
@@ -140,7 +140,7 @@ async fn whoever_asks_in_the_middle_of_a_row_meets_a_verified_tip() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_script_that_fails_in_the_middle_of_a_row_takes_back_what_is_above_and_blames_the_peer() {
+async fn a_script_failure_within_a_batch_rolls_back_later_blocks_and_penalizes_the_peer() {
     let chain = empty_chain();
     let branch = with_invalid_script(&chain);
     for threads in [1, 2] {

@@ -63,7 +63,7 @@ async fn byzantine_peer(page: &[(Header, Bytes)]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sealed_node_that_was_away_catches_up_by_headers_with_their_proofs() {
+async fn a_pos_or_dpos_node_catches_up_using_headers_with_seal_proofs() {
     for engine in [("pos", "epoch_slots = 4"), ("dpos", "seats = 4")] {
         let directory = tempfile::tempdir().expect("a directory");
         let mut sealed = SealedChain::new(engine.0, engine.1, 200);
@@ -115,7 +115,7 @@ async fn a_sealed_node_that_was_away_catches_up_by_headers_with_their_proofs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn forged_missing_and_foreign_proofs_cost_the_peer_and_store_nothing() {
+async fn forged_missing_and_mismatched_proofs_penalize_the_peer_and_are_not_stored() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut sealed = SealedChain::pos(200);
     let network = sealed.network(directory.path());
@@ -162,7 +162,7 @@ async fn forged_missing_and_foreign_proofs_cost_the_peer_and_store_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_announced_without_its_proof_is_refused_and_one_with_it_is_taken_in() {
+async fn an_announced_block_is_accepted_only_with_its_seal_proof() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut sealed = SealedChain::pos(200);
     let network = sealed.network(directory.path());
@@ -230,7 +230,7 @@ async fn final_blocks_cannot_be_invalidated_and_branches_below_them_are_refused(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_was_away_too_long_says_needs_trust_until_it_is_told_whom() {
+async fn a_node_offline_too_long_reports_needs_trust_until_given_a_trusted_checkpoint() {
     let directory = tempfile::tempdir().expect("a directory");
     // The preset's 256 blocks of 2 s are past.
     let mut sealed = SealedChain::pos(1000);

@@ -105,7 +105,7 @@ async fn seal(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_starts_from_a_snapshot_is_one_like_the_others_under_every_engine() {
+async fn a_node_started_from_a_snapshot_seals_syncs_and_writes_snapshots() {
     for engine in ENGINES {
         let mut written = Written::new(engine).await;
         let head = written.head;
@@ -167,7 +167,7 @@ async fn a_node_that_starts_from_a_snapshot_is_one_like_the_others_under_every_e
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trusted_snapshot_with_a_false_state_of_the_engine_is_found_out() {
+async fn a_trusted_snapshot_with_forged_engine_state_fails_background_validation() {
     for engine in ENGINES {
         let mut written = Written::new(engine).await;
         let mut bytes = std::fs::read(&written.file).expect("a file");

@@ -27,7 +27,7 @@ async fn a_node_catches_up_with_a_chain_of_300_blocks_and_follows_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_nobody_can_reach_shows_its_longer_chain() {
+async fn an_outbound_only_node_pushes_its_longer_chain_to_its_peer() {
     let one = TestNode::start().await;
     one.mine(20).await;
     let hidden = NodeBuilder::new().outbound_only().start().await;
@@ -50,7 +50,7 @@ async fn a_node_that_nobody_can_reach_shows_its_longer_chain() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn old_blocks_are_asked_of_peers_that_have_not_pruned_them() {
+async fn old_blocks_are_requested_from_peers_that_have_not_pruned_them() {
     let pruned = NodeBuilder::new()
         .with(|it| it.prune = Some(0))
         .start()
@@ -162,7 +162,7 @@ async fn p05_a_peer_that_never_sends_its_blocks_does_not_hold_up_another() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p02_a_peer_whose_headers_do_not_follow_one_another_is_blamed() {
+async fn p02_a_peer_that_sends_non_continuous_headers_is_penalized() {
     let mut headers = headers_on(synod_chainspec::genesis_block().hash(), 10);
     headers.remove(4);
     let body = encode_headers(&headers);
@@ -184,7 +184,7 @@ async fn p02_a_peer_whose_headers_do_not_follow_one_another_is_blamed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn p05_headers_whose_blocks_nobody_has_leave_the_chain_as_it_was() {
+async fn p05_headers_with_unavailable_blocks_do_not_stall_the_active_chain() {
     let headers = headers_on(synod_chainspec::genesis_block().hash(), 50);
     let body = encode_headers(&headers);
     let answer = move || {

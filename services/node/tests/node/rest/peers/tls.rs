@@ -84,7 +84,7 @@ async fn start(tls: Tls, peer: Option<SocketAddr>) -> TestNode {
 }
 
 #[tokio::test]
-async fn peers_with_certificates_of_one_authority_speak_and_others_do_not() {
+async fn only_peers_that_share_a_certificate_authority_can_connect() {
     let (ours, theirs) = (Authority::new(), Authority::new());
     let first_files = Tls {
         listen: free_address(),

@@ -89,7 +89,7 @@ async fn the_chain_and_its_headers_are_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_nodes_on_one_chain_have_one_state() {
+async fn two_nodes_on_the_same_chain_report_the_same_utxo_set_digest() {
     let (node, other) = (TestNode::start().await, TestNode::start().await);
     let empty = node.json("/v1/state").await;
     assert_eq!(
@@ -144,7 +144,7 @@ async fn stalling_peer(chainwork: u8) -> (String, Arc<Notify>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_catches_up_while_a_peer_claims_more_work_than_it_has() {
+async fn initial_sync_is_reported_while_a_peer_claims_more_work_than_the_local_chain() {
     // Each block of regtest is worth two hashes.
     let (url, asked) = stalling_peer(8).await;
     let node = TestNode::with_peers(&[&url]).await;

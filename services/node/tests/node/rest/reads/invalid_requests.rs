@@ -3,7 +3,7 @@
 use crate::rest::support::{TestNode, UNKNOWN, genesis};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn malformed_questions_are_problems() {
+async fn malformed_requests_return_400_and_unknown_resources_404() {
     let node = TestNode::start().await;
     let upper = genesis().to_string().to_uppercase();
     for path in [
@@ -69,7 +69,7 @@ async fn malformed_questions_are_problems() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn under_proof_of_work_nobody_has_a_stake_and_nothing_is_final() {
+async fn stake_and_finality_routes_return_409_under_proof_of_work() {
     let node = TestNode::start().await;
     for path in ["/v1/validators", "/v1/evidence"] {
         node.problem(path, 409, "engine-without-stake").await;

@@ -130,7 +130,7 @@ async fn crowd(node: &TestNode) -> (Vec<String>, [OutPoint; 2]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_operator_decides_what_comes_first_and_strangers_do_not() {
+async fn only_the_operator_can_prioritize_a_transaction() {
     let node = TestNode::start().await;
     let (txids, _) = crowd(&node).await;
     let before = sorted(txids[2..].iter().cloned());
@@ -180,7 +180,7 @@ async fn the_operator_decides_what_comes_first_and_strangers_do_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_pays_the_estimate_for_the_next_block_is_in_it_and_who_pays_that_for_later_is_not() {
+async fn the_one_block_fee_estimate_enters_the_next_block_and_the_two_block_one_does_not() {
     let node = TestNode::start().await;
     let (txids, coins) = crowd(&node).await;
     assert_eq!(next_block(&node).await, sorted(txids[2..].iter().cloned()));
@@ -209,7 +209,7 @@ async fn who_pays_the_estimate_for_the_next_block_is_in_it_and_who_pays_that_for
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reads_answer_while_the_scripts_of_a_package_are_verified() {
+async fn reads_are_served_while_the_scripts_of_a_package_are_verified() {
     let node = TestNode::start().await;
     let coin = with_mature_coin(&node).await;
     let parent = spend(&[coin], &[SUBSIDY - 1000]);

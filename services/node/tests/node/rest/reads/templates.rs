@@ -28,7 +28,7 @@ fn txids(template: &Value) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_same_work_is_one_template_until_the_mempool_changes() {
+async fn identical_requests_get_the_same_template_until_the_mempool_changes() {
     let node = TestNode::start().await;
     let coin = with_mature_coin(&node).await;
     // The time is part of the work, so the two have to be of one second.

@@ -86,7 +86,7 @@ fn check_child(body: &TransactionBody, parent: &Transaction) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_output_says_who_spends_it() {
+async fn an_output_reports_its_spent_status_and_its_mempool_spender() {
     let node = TestNode::start().await;
     let coin = with_mature_coin(&node).await;
     let coin_id = hex_of(coin.txid);

@@ -46,7 +46,7 @@ fn payments_of_others_cause_no_write() {
 }
 
 #[test]
-fn an_old_change_adds_history_and_does_not_undo_a_replacement() {
+fn a_stale_feed_update_adds_history_and_does_not_undo_a_replacement() {
     let (mut wallet, script, mut change) = synced();
     let (original, replacement) = (deposit(&script, 500), deposit(&script, 400));
     wallet.apply_unconfirmed(replacement.1, NOW);
@@ -60,7 +60,7 @@ fn an_old_change_adds_history_and_does_not_undo_a_replacement() {
 }
 
 #[test]
-fn a_change_after_another_tip_is_refused() {
+fn a_feed_update_with_a_mismatched_previous_tip_is_refused() {
     let (mut wallet, _, mut change) = synced();
     change.previous_tip.height -= 1;
     assert_eq!(wallet.apply_change(&change, NOW), None);
