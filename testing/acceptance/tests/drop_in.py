@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import select
 import signal
 import subprocess
 
@@ -50,6 +51,14 @@ class Client:
         return call
 
 
+def kill(pid):
+    """Returns when the daemon has exited; it holds its directory's lock until then."""
+    with contextlib.suppress(ProcessLookupError), open(os.pidfd_open(pid), "rb", buffering=0) as process:
+        os.kill(pid, signal.SIGKILL)
+        exited, _, _ = select.select([process], [], [], PATIENCE_S)
+        assert exited, f"process {pid} is still running"
+
+
 @contextlib.contextmanager
 def bitcoind(folder, *flags):
     subprocess.run([program("synod"), "compat", "link", folder / "bin"], check=True, capture_output=True)
@@ -62,5 +71,4 @@ def bitcoind(folder, *flags):
         cookie = folder / "regtest/.cookie"
         yield Client(folder, port, cookie.read_text() if cookie.exists() else "user:pass")
     finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
+        kill(pid)
