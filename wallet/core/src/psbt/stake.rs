@@ -3,9 +3,7 @@
 //! Security: the owner's signature covers all outputs but not the tag that selects the operation. The outputs are therefore
 //! checked against the tag before signing: unbonded, redelegated or renewed stake must return to the same owner.
 
-use std::collections::BTreeMap;
-
-use std::cell::LazyCell;
+use std::{cell::LazyCell, collections::BTreeMap};
 
 use bdk_wallet::bitcoin::{
     Psbt, PublicKey, ScriptBuf, TxOut, Witness, ecdsa,

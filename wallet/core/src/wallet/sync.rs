@@ -34,7 +34,7 @@ const MAX_KNOWN: usize = 5_000;
 const NAMED_BLOCKS: usize = 16;
 /// How deep the wallet's confirmed payments may lie when it follows a chain back to before them. A network that has
 /// none of the older ones is not the same one any more.
-const MAX_REORGANISATION: u32 = 100;
+const MAX_REORGANIZATION: u32 = 100;
 
 /// How far a wallet is synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -430,7 +430,7 @@ impl Wallet {
     fn follow_reorganization(&mut self, run: &SyncRun, common: u32) -> Result<(), WalletError> {
         let synced = self.position.height.unwrap_or(0);
         if common < synced && !run.takes_new_network {
-            let settled = synced.saturating_sub(MAX_REORGANISATION);
+            let settled = synced.saturating_sub(MAX_REORGANIZATION);
             let mut confirmed = self.view().transactions.values().filter_map(|it| it.height);
             if confirmed.any(|height| height > common && height <= settled) {
                 return Err(WalletError::CannotConnect);
