@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_loss_ends_the_connection_and_the_next_one_works_again() {
+    async fn a_lost_chunk_closes_its_connection_but_not_the_link() {
         // Every fourth chunk is lost, which here is the echo of the second byte.
         let (_link, address) = open(0, 25).await;
         let mut stream = TcpStream::connect(address).await.expect("connected");

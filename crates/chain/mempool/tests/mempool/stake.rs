@@ -94,7 +94,7 @@ fn stake_unbonds_through_the_mempool_within_the_fee_cap() {
 }
 
 #[test]
-fn a_chain_without_stake_does_not_relay_what_spends_it() {
+fn spending_a_stake_output_is_nonstandard_on_a_chain_without_staking() {
     let mut chain = Chain::new();
     let mut pool = pool();
     let unbond = unbond(&mut chain, 1_000);

@@ -136,7 +136,7 @@ fn with_a_third_offline_the_chain_grows_without_finality_and_recovers() {
 
 /// Killed, ended in good order, or without power: a node goes on where it stood.
 #[test]
-fn nodes_that_start_again_at_any_moment_keep_their_word() {
+fn restarted_nodes_keep_their_tip_and_never_equivocate() {
     let mut network = network(&EQUAL, 7);
     for round in 0..24 {
         network.run_to_slot(round + 1);
