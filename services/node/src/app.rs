@@ -50,16 +50,17 @@ pub fn run(
 
 async fn run_until_stopped(
     config: NodeConfig,
-    opened: OpenedNode,
+    mut opened: OpenedNode,
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<()> {
     let peers = PeerSessions::start(&config, &opened, listener.local_addr()?)?;
+    let listeners = (listener, opened.peer_listener.take());
     let node = share_state(&config, opened, &peers, &shutdown).await?;
     let state = node.state;
     let health = readiness(&state);
     let tasks = Tasks::spawn(&config, &state, node.task_inputs, &health, &shutdown);
-    let served = listeners::serve_all(&config, &state, &health, listener, &shutdown).await;
+    let served = listeners::serve_all(&config, &state, &health, listeners, &shutdown).await;
     peers.stop().await;
     let finished = tasks.finish(&state.chain).await?;
     let chain_ended = join_thread(node.chain_thread).await?;

@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::Result;
+use futures_util::TryFutureExt as _;
 use synod_service::{AccessPolicy, Health, Shutdown, serve};
 use tokio::net::TcpListener;
 
@@ -19,12 +20,12 @@ const PUBLIC_WRITES: [&str; 3] = ["/v1/transactions", "/v1/transactions/test", "
 /// Serves until shutdown begins and open requests have ended.
 ///
 /// # Errors
-/// A listener cannot be bound or served.
+/// A listener cannot be served, which begins the shutdown.
 pub(super) async fn serve_all(
     config: &NodeConfig,
     state: &AppState,
     health: &Health,
-    listener: TcpListener,
+    (listener, peer_listener): (TcpListener, Option<TcpListener>),
     shutdown: &Shutdown,
 ) -> Result<()> {
     let main = serve(
@@ -33,9 +34,13 @@ pub(super) async fn serve_all(
         shutdown.clone(),
         config.limits.of_listener(),
     );
-    let peers = serve_peers(config, state, health, shutdown);
+    let peers = serve_peers(config, state, health, peer_listener, shutdown);
     let watch = stop_with_chain_thread(&state.chain, shutdown);
-    let (main, peers, ()) = tokio::join!(main, peers, watch);
+    let (main, peers, ()) = tokio::join!(
+        main.inspect_err(|_| shutdown.begin()),
+        peers.inspect_err(|_| shutdown.begin()),
+        watch,
+    );
     main?;
     peers
 }
@@ -44,19 +49,19 @@ async fn serve_peers(
     config: &NodeConfig,
     state: &AppState,
     health: &Health,
+    listener: Option<TcpListener>,
     shutdown: &Shutdown,
 ) -> Result<()> {
-    let Some(address) = config.peer_listen else {
+    let Some(listener) = listener else {
         return Ok(());
     };
-    let listener = synod_service::bind(address).await?;
     let mut wiring = wiring(config, state, health);
     let Some(files) = config.tls()? else {
         let router = http::peer_router(state, wiring);
         let limits = config.limits.of_listener();
         return Ok(serve(listener, router, shutdown.clone(), limits).await?);
     };
-    // Who has a certificate has checked this node's name already.
+    // A peer with a certificate has already verified this node's name.
     wiring.access.allowed_hosts = vec!["*".to_owned()];
     let router = http::peer_router(state, wiring);
     let inside = synod_service::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).await?;

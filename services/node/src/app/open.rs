@@ -8,8 +8,9 @@ use synod_api::HashHex;
 use synod_chainspec::{ChainSpec, genesis_block};
 use synod_mempool::Policy;
 use synod_node_core::{ChainSettings, Node, Settings, StorageError};
-use synod_service::{EventLog, ServiceFuture, Token};
+use synod_service::{EventLog, ServiceFuture, Token, bind};
 use synod_sqlite::{Identity, Maintenance, Options, Reader, SqliteStorage, Store};
+use tokio::net::TcpListener;
 
 use crate::chain::{ChainHandle, EventReceiver, Running, spawn};
 use crate::clock;
@@ -40,6 +41,7 @@ pub struct OpenedNode {
     pub(super) reader: Reader,
     pub(super) maintenance: Maintenance,
     pub(super) token: Token,
+    pub(super) peer_listener: Option<TcpListener>,
 }
 
 impl OpenedNode {
@@ -61,16 +63,20 @@ impl OpenedNode {
     }
 }
 
-/// Opens the data directory, restores the mempool and starts the chain thread.
+/// Binds the port for peers, opens the data directory, restores the mempool and starts the chain thread.
 ///
 /// # Errors
-/// The directory is in use, of another network, damaged, or cannot be used.
+/// The port is taken, or the directory is in use, of another network, damaged, or cannot be used.
 pub fn open(config: &NodeConfig) -> ServiceFuture<'_, Result<OpenedNode>> {
     Box::pin(open_all(config))
 }
 
 async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     let spec = config.spec()?;
+    let peer_listener = match config.peer_listen {
+        Some(address) => Some(bind(address).await.context("cannot listen for peers")?),
+        None => None,
+    };
     let (mut node, reader, maintenance) = open_node(config, &spec).await?;
     if let Some(version) = config.block_version {
         node.set_block_version(version);
@@ -112,6 +118,7 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         reader,
         maintenance,
         token,
+        peer_listener,
     })
 }
 
@@ -138,7 +145,7 @@ pub fn identity_of(spec: &ChainSpec) -> Identity {
 /// Opens the store and the node core on top of it.
 ///
 /// # Errors
-/// As [`open`].
+/// The directory is in use, of another network, damaged, or cannot be used.
 pub async fn open_node(
     config: &NodeConfig,
     spec: &ChainSpec,

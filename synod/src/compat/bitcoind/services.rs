@@ -90,10 +90,6 @@ impl Services {
     }
 
     async fn start_node(&mut self, config: NodeConfig) -> Result<NodeClient> {
-        if let Some(address) = config.peer_listen {
-            // The node binds it later, and would report a taken port only when it stops.
-            drop(bind(address).await.context("cannot listen for peers")?);
-        }
         let (listener, url) = free_port().await?;
         let node = synod_node::open(&config).await?;
         let client = NodeClient::new(&url)?.with_token(node.token().reveal())?;
