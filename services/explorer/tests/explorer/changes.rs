@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use synod_explorer::ExplorerConfig;
-use synod_primitives::{Block, hex};
+use synod_primitives::{Amount, Block, Script, Transaction, TxOut, hex};
 
 use crate::fresh::{RealNode, move_on, payout};
 use crate::support::{Running, start_with};
@@ -74,6 +74,16 @@ async fn the_feed_has_every_transaction_once_and_a_restart_expires_its_positions
 /// A shared index keeps its blocks while its node has a chain with less work.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_of_an_indexed_block_is_never_short_lived() {
+    replace_after_disconnecting(None).await;
+    // The index stores no `OP_RETURN` outputs.
+    let data = TxOut {
+        value: Amount::from_sat(0),
+        script_pubkey: Script::new(vec![0x6a, 1, 42]),
+    };
+    replace_after_disconnecting(Some(data)).await;
+}
+
+async fn replace_after_disconnecting(first_output: Option<TxOut>) {
     let node = RealNode::start().await;
     let data = tempfile::tempdir().expect("a folder");
     let first = node.mine(101, &payout(1)).await[0].parse().expect("a hash");
@@ -81,6 +91,12 @@ async fn a_transaction_of_an_indexed_block_is_never_short_lived() {
         Block::decode(&node.client.block_raw(first).await.expect("bytes")).expect("a block");
     let coin = block.transactions()[0].outpoint(0);
     let [mined, replacement] = [1_000, 9_000].map(|fee| move_on(coin, 5_000_000_000 - fee));
+    let outputs = first_output
+        .iter()
+        .chain(mined.outputs())
+        .cloned()
+        .collect();
+    let mined = Transaction::new(2, mined.inputs().to_vec(), outputs, 0);
     node.client
         .submit_transaction(mined.raw().clone())
         .await

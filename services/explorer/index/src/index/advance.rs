@@ -222,14 +222,13 @@ pub(super) fn record_short_lived(
         return Ok(());
     }
     let inputs = update.short_lived.iter().flat_map(Transaction::inputs);
-    let mut wanted = Vec::from_iter(inputs.map(|input| input.prevout));
-    wanted.extend(update.short_lived.iter().map(|it| it.outpoint(0)));
-    let coins = tx.coins(&wanted)?;
+    let coins = tx.coins(&Vec::from_iter(inputs.map(|input| input.prevout)))?;
+    let confirmed = tx.find_transactions(update.short_lived.iter().map(Transaction::txid))?;
     let new = update.short_lived.iter().chain(&update.added);
     let parents: HashMap<Txid, &Transaction> = new.map(|parent| (parent.txid(), parent)).collect();
     for transaction in &update.short_lived {
         // Correctness: the node has disconnected its block, but the index has not, so it is still confirmed here.
-        if coins.contains_key(&transaction.outpoint(0)) {
+        if confirmed.contains_key(&transaction.txid()) {
             continue;
         }
         let prevouts = transaction.inputs().iter().map(|input| {

@@ -151,7 +151,7 @@ impl WriteTx<'_> {
     }
 
     /// Finds the part and the place of transactions, the newest where several have one id.
-    fn find_transactions(
+    pub(crate) fn find_transactions(
         &self,
         txids: impl Iterator<Item = Txid>,
     ) -> Result<HashMap<Txid, (i64, TxNumber)>, StoreError> {
