@@ -99,7 +99,7 @@ pub enum ServiceError {
     #[error(transparent)]
     Explorer(#[from] ExplorerError),
     /// A wallet could not be unlocked.
-    #[error("wallet '{name}': {reason}")]
+    #[error("cannot unlock wallet '{name}': {reason}")]
     Unlock {
         /// The wallet.
         name: String,
@@ -203,7 +203,7 @@ async fn sync_and_serve(
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<(), ServiceError> {
-    std::fs::create_dir_all(&config.data_dir)?;
+    synod_service::atomic_file::private::create_directory(&config.data_dir)?;
     let token = Token::load_or_create(&config.data_dir.join(TOKEN_FILE))?;
     let (health, metrics) = (Health::default(), Metrics::default());
     let explorer = health.check("explorer");

@@ -11,7 +11,7 @@ mod settings;
 mod tip_log;
 
 use std::ffi::OsString;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
@@ -20,6 +20,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use synod_service::Shutdown;
+use synod_service::atomic_file::private;
 use tracing_subscriber::fmt::writer::MakeWriterExt as _;
 
 use super::options::Options;
@@ -124,7 +125,7 @@ fn start_daemon(words: &[OsString]) -> Result<ExitCode> {
 
 /// Logs to a file and to standard output; `-debug` adds what the services report.
 fn start_logging(options: &Options, path: &Path) -> Result<()> {
-    let file = File::options().create(true).append(true).open(path)?;
+    let file = private::append(path)?;
     if file.metadata()?.len() > MAX_LOG_BYTES {
         file.set_len(0)?;
     }

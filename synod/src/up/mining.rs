@@ -31,7 +31,6 @@ pub(super) async fn start(
             0 => context.data.join(FIRST_FOLDER),
             _ => context.data.join(format!("{OTHERS_FOLDER}/{}", index + 1)),
         };
-        std::fs::create_dir_all(&folder)?;
         let token = token::of_service(context.data.path(), &folder.join("token"))?;
         endpoints.push(TokenEndpoint {
             url: url(&listener)?,

@@ -2,7 +2,7 @@
 //! faucet gives them their first coins.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use synod_api::wallet::{CreatePayment, Recipient};
 use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::DataDir;
+use synod_service::atomic_file::private;
 use synod_wallet_core::keys::ScriptKind;
 use synod_wallet_service::Wallets;
 use tokio::time::{sleep, timeout};
@@ -70,11 +71,9 @@ pub(super) async fn open(
         let own = tagged_hash("synod/up/wallet", &[seed, name.as_bytes()]);
         let opened = wallets.open_from_seed(&name, &own, ScriptKind::Wpkh).await;
         opened.with_context(|| format!("the wallet {name}"))?;
-        fs::create_dir_all(&folder)?;
-        File::options()
-            .create(true)
-            .append(true)
-            .open(folder.join(name))?;
+        private::create_directory(&folder)
+            .with_context(|| format!("creating {}", folder.display()))?;
+        private::append(&folder.join(name))?;
     }
     // A wallet that is named twice gets the last amount.
     let funds: BTreeMap<_, _> = args.wallet.iter().cloned().collect();

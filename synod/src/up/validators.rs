@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use synod_api::endpoints::TokenEndpoint;
 use synod_primitives::hex;
 use synod_service::DataDir;
+use synod_service::atomic_file::private;
 use synod_validator::keys::{KeyFile, Passphrase, SealingKey, passphrase};
 use synod_validator::protection::{
     Protection, ProtectionError, ProtectionOptions, ProtectionPaths,
@@ -42,7 +43,7 @@ pub(super) async fn start(
     group: &mut Group,
 ) -> Result<Vec<TokenEndpoint>> {
     let folder = context.data.join(VALIDATORS);
-    std::fs::create_dir_all(&folder)?;
+    private::create_directory(&folder).with_context(|| format!("creating {}", folder.display()))?;
     let passphrase = load_passphrase(&folder.join(PASSPHRASE_FILE))?;
     let at_once = std::thread::available_parallelism().map_or(1, usize::from);
     let permits = Arc::new(Semaphore::new(at_once));

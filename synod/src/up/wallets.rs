@@ -90,7 +90,6 @@ impl WalletService {
         group: &mut Group,
     ) -> Result<TokenEndpoint> {
         let folder = data.join("wallet");
-        std::fs::create_dir_all(&folder)?;
         let token = token::of_service(data.path(), &folder.join(service::TOKEN_FILE))?;
         let url = url(&listener)?;
         let stop = group.stop.clone();

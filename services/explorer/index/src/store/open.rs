@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions};
 use sqlx::{ConnectOptions as _, Executor as _};
 use synod_schema::Schema;
+use synod_service::atomic_file::private;
 
 use super::query::ReadTx;
 use super::writer::Database;
@@ -107,7 +108,6 @@ pub enum IndexLocation<'p> {
 fn options(path: &Path) -> SqliteConnectOptions {
     SqliteConnectOptions::new()
         .filename(path)
-        .create_if_missing(true)
         .page_size(16 * 1024)
         .journal_mode(SqliteJournalMode::Wal)
         .busy_timeout(Duration::from_secs(10))
@@ -144,6 +144,11 @@ impl Store {
                 return Ok((Self { readers }, writer));
             }
         };
+        // Correctness: closing a descriptor of an existing database would release this process's locks on it.
+        if !path.exists() {
+            // Security: it holds the secrets of webhooks. SQLite gives its log the same mode.
+            private::open_or_create(path).map_err(sqlx::Error::Io)?;
+        }
         let mut connection = options(path).connect().await?;
         SCHEMA.update(&mut connection).await?;
         connection.execute(WRITER_SETTINGS).await?;
@@ -166,11 +171,7 @@ impl Store {
                 let rollback = connection.execute("SAVEPOINT released; ROLLBACK");
                 Box::pin(async move { rollback.await.map(|_| true) })
             })
-            .connect_with(
-                options(path)
-                    .create_if_missing(false)
-                    .pragma("query_only", "on"),
-            )
+            .connect_with(options(path).pragma("query_only", "on"))
             .await?;
         let readers = Readers::Sqlite(readers);
         Ok(Self { readers })
