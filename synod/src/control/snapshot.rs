@@ -65,7 +65,8 @@ pub async fn run(command: &SnapshotCommand) -> Result<CommandOutput, Failure> {
         }
         SnapshotCommand::Save(args) => {
             let saved = control.save_snapshot(&args.name).await;
-            let saved = saved.map_err(|error| Failure::of_request("nothing was saved", &error))?;
+            let saved =
+                saved.map_err(|error| Failure::of_request("saving the snapshot", &error))?;
             Ok(CommandOutput::new(
                 json!(saved),
                 format!("saved {}", line(&saved)),
@@ -75,13 +76,14 @@ pub async fn run(command: &SnapshotCommand) -> Result<CommandOutput, Failure> {
             let has_validators = !services.endpoints.validators.is_empty();
             let keeps_history = has_validators && services.outside_peer().await?.is_some();
             let now = control.revert_to_snapshot(&args.name).await;
-            let now = now.map_err(|error| Failure::of_request("the network stays", &error))?;
+            let now =
+                now.map_err(|error| Failure::of_request("reverting to the snapshot", &error))?;
             let output = CommandOutput::new(json!(now), format!("back at {}", line(&now)));
             Ok(output.warn(keeps_history.then(|| NO_MORE_FINALITY.to_owned())))
         }
         SnapshotCommand::Delete(args) => {
             let deleted = control.delete_snapshot(&args.name).await;
-            deleted.map_err(|error| Failure::of_request("nothing was deleted", &error))?;
+            deleted.map_err(|error| Failure::of_request("deleting the snapshot", &error))?;
             let text = format!("deleted {}", args.name);
             Ok(CommandOutput::new(json!({"name": args.name}), text))
         }

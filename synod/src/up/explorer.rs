@@ -15,7 +15,7 @@ use synod_service::DataDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use super::group::{FirstEnded, Group};
+use super::group::Group;
 use super::listeners::url;
 use super::network::Network;
 use super::{members, node_control, sealing, token};
@@ -66,17 +66,15 @@ pub(super) fn start(
     Ok(lightning)
 }
 
-/// Returns a group that stops the explorer's main listener. It stops before the wallet service, which its faucet needs;
+/// Makes the explorer's main listener stop with `group`. It stops before the wallet service, which its faucet needs;
 /// the wallets in turn need the Esplora listener.
-pub(super) fn main_listener(network: &Network, ended: &FirstEnded) -> Group {
-    let mut group = Group::new("explorer's main listener", ended);
+pub(super) fn stop_main_listener_with(network: &Network, group: &mut Group) {
     let (stop, explorer) = (group.stop.clone(), network.memory.explorer.clone());
     group.spawn(async move {
         stop.stopping().await;
         explorer.stop_main_listener().await;
         Ok(())
     });
-    group
 }
 
 /// Reads the label file, and adds the names that the commands use for member nodes, validators and miners.

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 
 use super::bootstrap;
 use super::clock::{fix_clock, pace_slots};
-use super::group::{FirstEnded, Group};
+use super::group::Group;
 use super::memory::Start;
 use super::network::{NODES, Network};
 use super::node_control::{ControlledNode, NodeControl};
@@ -28,7 +28,6 @@ const TRUST_TIP: &str = "tip";
 pub(super) struct Nodes {
     /// URL and token of each.
     pub(super) endpoints: Vec<TokenEndpoint>,
-    pub(super) group: Group,
     pub(super) control: NodeControl,
     /// Whether no node has a block past the first ones.
     pub(super) is_new_chain: bool,
@@ -69,7 +68,7 @@ pub(super) async fn start(
     opened: Vec<(NodeConfig, OpenedNode)>,
     ports: Vec<NodePort>,
     payout: &Payout,
-    ended: &FirstEnded,
+    group: &mut Group,
 ) -> Result<Nodes> {
     let handles: Vec<_> = opened
         .iter()
@@ -83,19 +82,17 @@ pub(super) async fn start(
     let first = network.spec.bootstrap_height();
     let is_new_chain = handles.iter().all(|it| it.view().height <= first);
     drop(handles);
-    let mut group = Group::new("node", ended);
     let (mut endpoints, mut controlled) = (Vec::new(), Vec::new());
     for ((config, node), port) in opened.into_iter().zip(ports) {
         if network.memory.start == Start::AfterRevert {
             node.announce_revert();
         }
-        let (endpoint, node) = serve(config, node, port, &mut group)?;
+        let (endpoint, node) = serve(config, node, port, group)?;
         endpoints.push(endpoint);
         controlled.push(node);
     }
     Ok(Nodes {
         endpoints,
-        group,
         control: NodeControl::new(controlled),
         is_new_chain,
     })

@@ -4,17 +4,26 @@ use anyhow::Result;
 use synod_api::endpoints::TokenEndpoint;
 use tokio::net::TcpListener;
 
-use super::group::{FirstEnded, Group};
+use super::group::Group;
+use super::network::Network;
 use super::producers_context::ProducersContext;
 use super::{mining, validators};
 
 /// Miners or validators that run.
+#[derive(Default)]
 pub(super) struct Producers {
     /// URL and token of each miner; none where blocks are sealed.
     pub(super) miners: Vec<TokenEndpoint>,
     /// URL and token of each validator.
     pub(super) validators: Vec<TokenEndpoint>,
-    pub(super) group: Group,
+}
+
+/// Returns what the producers of a network are called in errors.
+pub(super) fn name(network: &Network) -> &'static str {
+    match network.sealing {
+        Some(_) => "validator",
+        None => "miner",
+    }
 }
 
 /// Starts the validators of a network that has some, else its miners.
@@ -25,29 +34,17 @@ pub(super) async fn start(
     context: &ProducersContext<'_>,
     miners: Vec<TcpListener>,
     validators: Vec<TcpListener>,
-    ended: &FirstEnded,
+    group: &mut Group,
 ) -> Result<Producers> {
+    let mut producers = Producers::default();
     if context.network.spec.consensus.engine.kind().has_members {
         // The nodes themselves decide.
-        return Ok(Producers {
-            miners: Vec::new(),
-            validators: Vec::new(),
-            group: Group::new("members", ended),
-        });
+        return Ok(producers);
     }
     if let Some(sealing) = &context.network.sealing {
-        let mut group = Group::new("validator", ended);
-        let validators = validators::start(context, sealing, validators, &mut group).await?;
-        return Ok(Producers {
-            miners: Vec::new(),
-            validators,
-            group,
-        });
+        producers.validators = validators::start(context, sealing, validators, group).await?;
+    } else {
+        producers.miners = mining::start(context, miners, group).await?;
     }
-    let mut group = Group::new("miner", ended);
-    Ok(Producers {
-        miners: mining::start(context, miners, &mut group).await?,
-        validators: Vec::new(),
-        group,
-    })
+    Ok(producers)
 }

@@ -21,7 +21,7 @@ use super::listeners::{Listeners, url};
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_port::NodePort;
-use super::nodes::{self, Nodes};
+use super::nodes;
 use super::producers;
 use super::producers_context::ProducersContext;
 use super::ready::{READY_POLL, stalled, until_ready};
@@ -60,7 +60,7 @@ impl Services {
     /// Starts everything.
     ///
     /// # Errors
-    /// A data directory cannot be used, or a service cannot start.
+    /// A data directory cannot be used, or a service cannot start; then all services have stopped.
     pub(super) async fn start(
         args: &UpArgs,
         data: &DataDir,
@@ -77,46 +77,64 @@ impl Services {
         let payout = service.open_seeded(args, data, network);
         let (payout, opened) = nodes::open(data, network, &listeners.nodes, payout).await?;
         let ended = FirstEnded::new();
-        let nodes = nodes::start(data, network, opened, listeners.nodes, &payout, &ended);
-        let Nodes {
-            endpoints: nodes,
-            group: node_group,
-            control: node_control,
-            is_new_chain,
-        } = nodes.await.context("nodes")?;
-        tracing::debug!("opened the nodes");
-        let mut wallet_group = Group::new("wallet service", &ended);
-        let wallet = service.start(data, listeners.wallet, &mut wallet_group)?;
-        let mut explorer_group = Group::new("explorer", &ended);
-        let explorer_listeners = (listeners.explorer, listeners.esplora, interfaces.electrum);
-        let place = (data, network, args.labels.as_deref());
-        let shown_lightning = explorer::start(
-            place,
-            (&nodes, node_control.node_for_explorer().await?),
-            &wallet,
-            (console, &payout),
-            explorer_listeners,
-            &mut explorer_group,
-        )?;
-        let pages_group = explorer::main_listener(network, &ended);
-        let mut rpc_group = Group::new(RPC, &ended);
-        let (place, served) = ((data, shutdown), [&nodes[0], &wallet]);
-        interfaces.rpc.start(place, served, &mut rpc_group)?;
-        let context = ProducersContext {
-            args,
-            data,
-            network,
-            nodes: &nodes,
-            explorer_url: &explorer_url,
-            payout: &payout,
-            is_new_chain,
-            node_control: &node_control,
+        let names = [
+            producers::name(network),
+            RPC,
+            "explorer's main listener",
+            "wallet service",
+            "explorer",
+            "node",
+        ];
+        let mut groups = names.map(|name| Group::new(name, &ended));
+        let [
+            producer_group,
+            rpc_group,
+            pages_group,
+            wallet_group,
+            explorer_group,
+            node_group,
+        ] = &mut groups;
+        let starting = async {
+            let nodes = nodes::start(data, network, opened, listeners.nodes, &payout, node_group);
+            let nodes = nodes.await.context("nodes")?;
+            tracing::debug!("opened the nodes");
+            let wallet = service.start(data, listeners.wallet, wallet_group)?;
+            let shown_lightning = explorer::start(
+                (data, network, args.labels.as_deref()),
+                (&nodes.endpoints, nodes.control.node_for_explorer().await?),
+                &wallet,
+                (console, &payout),
+                (listeners.explorer, listeners.esplora, interfaces.electrum),
+                explorer_group,
+            )?;
+            explorer::stop_main_listener_with(network, pages_group);
+            let served = [&nodes.endpoints[0], &wallet];
+            interfaces.rpc.start((data, shutdown), served, rpc_group)?;
+            let context = ProducersContext {
+                args,
+                data,
+                network,
+                nodes: &nodes.endpoints,
+                explorer_url: &explorer_url,
+                payout: &payout,
+                is_new_chain: nodes.is_new_chain,
+                node_control: &nodes.control,
+            };
+            let (miners, validators) = (listeners.miners, listeners.validators);
+            let producers = producers::start(&context, miners, validators, producer_group).await?;
+            anyhow::Ok((nodes, wallet, shown_lightning, producers))
         };
-        let producers = producers::start(&context, listeners.miners, listeners.validators, &ended);
-        let producers = producers.await?;
-        let services = Self {
-            nodes,
-            node_control: Arc::new(node_control),
+        let started = starting.await;
+        force_with(&groups, shutdown);
+        if started.is_err() {
+            // The first error is the one to report.
+            let _ = stop_groups(&mut groups, &wallets).await;
+        }
+        let (nodes, wallet, shown_lightning, producers) = started?;
+        tracing::debug!("started the services");
+        Ok(Self {
+            nodes: nodes.endpoints,
+            node_control: Arc::new(nodes.control),
             miners: producers.miners,
             validators: producers.validators,
             wallet,
@@ -124,33 +142,11 @@ impl Services {
             esplora_url,
             lightning: Vec::new(),
             shown_lightning,
-            groups: vec![
-                producers.group,
-                rpc_group,
-                pages_group,
-                wallet_group,
-                explorer_group,
-                node_group,
-            ],
+            groups: groups.into(),
             ended,
             wallets,
             payout,
-        };
-        tracing::debug!("started the services");
-        services.force_with(shutdown);
-        Ok(services)
-    }
-
-    /// Ends all services at once when the process has to end now.
-    fn force_with(&self, shutdown: &Shutdown) {
-        let stops: Vec<Shutdown> = self.groups.iter().map(|group| group.stop.clone()).collect();
-        let shutdown = shutdown.clone();
-        tokio::spawn(async move {
-            shutdown.forced().await;
-            for stop in stops {
-                stop.force();
-            }
-        });
+        })
     }
 
     /// Waits until every service responds and, at the first start, the faucet's coins can be spent.
@@ -225,14 +221,7 @@ impl Services {
         let started = lightning::start(&context, &mut group).await;
         // They stop after the block producers, and before their dependencies.
         self.groups.insert(1, group);
-        match started {
-            Ok(nodes) => self.lightning = nodes,
-            Err(error) => {
-                // The first error is the one to report.
-                let _ = self.stop().await;
-                return Err(error);
-            }
-        }
+        self.lightning = self.stop_on_error(started).await?;
         // The second one has both channels of a row of three, and learns of all others.
         if let Some(node) = self.lightning.get(1).or(self.lightning.first()) {
             self.shown_lightning.get_or_init(|| node.url.clone());
@@ -306,23 +295,46 @@ impl Services {
         self.suspend().await.map(drop)
     }
 
+    /// Returns `result`, after stopping all services if it is an error.
+    pub(super) async fn stop_on_error<T>(&mut self, result: Result<T>) -> Result<T> {
+        if result.is_err() {
+            // The first error is the one to report.
+            let _ = self.stop().await;
+        }
+        result
+    }
+
     /// As [`Self::stop`], and returns what the wallets need to resume.
     pub(super) async fn suspend(&mut self) -> Result<SuspendedWallets> {
-        let mut failure = Ok(());
-        let (nodes, others) = self
-            .groups
-            .split_last_mut()
-            .context("the nodes stop last")?;
-        for group in others {
-            failure = failure.and(group.end().await);
-        }
-        let closing = async {
-            let suspended = self.wallets.suspend().await;
-            // Correctness: a database that is only dropped merges and deletes its log later, while a snapshot copies it.
-            self.wallets.close().await;
-            suspended
-        };
-        let (stopped, suspended) = tokio::join!(nodes.end(), closing);
-        failure.and(stopped).map(|()| suspended)
+        stop_groups(&mut self.groups, &self.wallets).await
     }
+}
+
+/// Ends all services at once when the process has to end now.
+fn force_with(groups: &[Group], shutdown: &Shutdown) {
+    let stops: Vec<Shutdown> = groups.iter().map(|group| group.stop.clone()).collect();
+    let shutdown = shutdown.clone();
+    tokio::spawn(async move {
+        shutdown.forced().await;
+        for stop in stops {
+            stop.force();
+        }
+    });
+}
+
+/// Stops the groups in order, and closes the wallets while the last one, the nodes, stops.
+async fn stop_groups(groups: &mut [Group], wallets: &Wallets) -> Result<SuspendedWallets> {
+    let mut failure = Ok(());
+    let (nodes, others) = groups.split_last_mut().context("the nodes stop last")?;
+    for group in others {
+        failure = failure.and(group.end().await);
+    }
+    let closing = async {
+        let suspended = wallets.suspend().await;
+        // Correctness: a database that is only dropped merges and deletes its log later, while a snapshot copies it.
+        wallets.close().await;
+        suspended
+    };
+    let (stopped, suspended) = tokio::join!(nodes.end(), closing);
+    failure.and(stopped).map(|()| suspended)
 }

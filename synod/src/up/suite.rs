@@ -65,14 +65,18 @@ impl Suite<'_> {
         self.network.new_time = None;
         let endpoints = self.last.clone().context("they are ready")?;
         let link = self.operator.link(&endpoints.explorer.url);
-        show_endpoints(&self.with_interfaces(endpoints), &link, self.args)?;
+        let shown = show_endpoints(&self.with_interfaces(endpoints), &link, self.args);
+        services.stop_on_error(shown).await?;
         while let Some((order, rewinds_keys, reply)) = self.next_order(&mut services).await? {
             let nodes = services.node_control.list();
             let followed = services.node_control.followed();
             let done = self.execute_order(order, rewinds_keys, services).await?;
-            match self.start(Instant::now()).await? {
-                Some(started) => services = started,
-                None => return Ok(()),
+            match self.start(Instant::now()).await {
+                Ok(Some(started)) => services = started,
+                stopped => {
+                    let _ = reply.send(done.and(Err(not_restarted(stopped.as_ref().err()))));
+                    return stopped.map(drop);
+                }
             }
             let done = match self.network.memory.start {
                 Start::AfterSave => restore_links(&services, nodes, &followed).await.and(done),
@@ -107,16 +111,13 @@ impl Suite<'_> {
             ready = ready => ready,
             () = self.shutdown.stopping() => return services.stop().await.map(|()| None),
         };
-        if let Err(error) = ready {
-            // The first error is the one to report.
-            let _ = services.stop().await;
-            return Err(error);
-        }
+        services.stop_on_error(ready).await?;
         let ready_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
         // A restart keeps all other endpoints, and writing the files costs several syncs.
         let has_same_nodes = last.is_some_and(|last| last.nodes.len() == services.nodes.len());
         if is_first || !has_same_nodes || !services.lightning.is_empty() {
-            self.publish(&services, ready_ms)?;
+            let published = self.publish(&services, ready_ms);
+            services.stop_on_error(published).await?;
         }
         self.control.set_nodes(services.node_control.clone());
         tracing::debug!(ready_ms, "the network is ready");
@@ -261,8 +262,9 @@ impl Suite<'_> {
             socket.announce(false);
         }
         tracing::debug!("stopping the services for a snapshot");
-        services.stop_producers().await?;
-        services.stop_rpc().await?;
+        let stopped = services.stop_producers().await;
+        let stopped = stopped.and(services.stop_rpc().await);
+        services.stop_on_error(stopped).await?;
         let is_revert = matches!(order, SnapshotOperation::Revert(_));
         if !is_revert {
             services.sync_wallets().await;
@@ -302,6 +304,13 @@ impl Suite<'_> {
         }
         Ok(done)
     }
+}
+
+/// Reports that a save or revert has succeeded, and that this error or a shutdown has prevented the restart.
+fn not_restarted(error: Option<&anyhow::Error>) -> Failure {
+    let cause = error.map_or_else(|| "it is stopping".to_owned(), |it| format!("{it:#}"));
+    let message = format!("the operation took effect, but the network did not restart: {cause}");
+    Failure::new(Exit::NotRunning, "stopped", message)
 }
 
 /// Gives restarted nodes the delays and losses that they had, and the explorer its node.
