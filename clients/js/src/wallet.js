@@ -181,8 +181,8 @@ export class Wallet extends WebhookService {
   }
 
   /**
-   * Replaces the settings of its payout queue; those that are left out get their defaults.
-   * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number, paused?: boolean }} [options]
+   * Changes the given settings of its payout queue. A `feeRate` of null selects the network's estimate.
+   * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number | null, paused?: boolean }} [options]
    * @returns {Promise<schemas.PayoutQueue>}
    */
   async configurePayouts(options = {}) {

@@ -763,7 +763,7 @@ export interface components {
             /** @description Its settings. */
             settings: components["schemas"]["PayoutSettings"];
         };
-        /** @description When and how a queue is paid: `PUT /v1/wallets/{name}/payout-queue`. An absent field gets its default. */
+        /** @description When and how a queue is paid. */
         PayoutSettings: {
             /**
              * Format: int64

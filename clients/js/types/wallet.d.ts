@@ -113,14 +113,14 @@ export class Wallet extends WebhookService {
      */
     payoutQueue(): Promise<schemas.PayoutQueue>;
     /**
-     * Replaces the settings of its payout queue; those that are left out get their defaults.
-     * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number, paused?: boolean }} [options]
+     * Changes the given settings of its payout queue. A `feeRate` of null selects the network's estimate.
+     * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number | null, paused?: boolean }} [options]
      * @returns {Promise<schemas.PayoutQueue>}
      */
     configurePayouts(options?: {
         batchSize?: number;
         maxAgeS?: number;
-        feeRate?: number;
+        feeRate?: number | null;
         paused?: boolean;
     }): Promise<schemas.PayoutQueue>;
     /**

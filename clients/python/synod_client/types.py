@@ -151,7 +151,7 @@ class PaymentRecipient(TypedDict):
 
 
 class PayoutSettings(TypedDict):
-    """When and how a queue is paid: `PUT /v1/wallets/{name}/payout-queue`. An absent field gets its default."""
+    """When and how a queue is paid."""
 
     batch_size: NotRequired[int]
     fee_rate_sat_vb: NotRequired[float | None]

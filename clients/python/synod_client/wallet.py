@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import urllib.parse
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 from .events import EventStream
 from .inbox import Inbox
@@ -116,11 +116,16 @@ class Wallet(WebhookService):
         return cast("PayoutQueue", self.call("GET", "/payout-queue"))
 
     def configure_payouts(
-        self, *, batch_size: int | None = None, max_age_s: int | None = None, fee_rate: float | None = None, paused: bool = False
+        self,
+        *,
+        batch_size: int | None = None,
+        max_age_s: int | None = None,
+        fee_rate: float | Literal["estimate"] | None = None,
+        paused: bool | None = None,
     ) -> PayoutQueue:
-        """Replaces the settings of its payout queue; those that are left out get their defaults."""
+        """Changes the given settings of its payout queue."""
         settings = {"batch_size": batch_size, "max_age_s": max_age_s, "fee_rate_sat_vb": fee_rate, "paused": paused}
-        body = {name: value for name, value in settings.items() if value is not None}
+        body = {name: None if value == "estimate" else value for name, value in settings.items() if value is not None}
         return cast("PayoutQueue", self.call("PUT", "/payout-queue", body))
 
     def stake(self) -> WalletStakeReport:

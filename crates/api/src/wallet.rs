@@ -39,7 +39,8 @@ pub use self::payments::{
     PaymentRecipient, WalletPayment, WalletPaymentPage, WalletPaymentState,
 };
 pub use self::payouts::{
-    CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, PayoutSettings, PayoutState,
+    ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, PayoutSettings,
+    PayoutState,
 };
 pub use self::psbts::{
     CombinePsbts, CombinedPsbt, FinalizePsbt, FinalizedPsbt, MAX_COPIES, MultisigBody, SignPsbt,

@@ -112,8 +112,10 @@ pub(crate) fn of_failure(failure: &Failure) -> ApiError {
     let detail = failure.message();
     let error = match failure.exit() {
         // These say nothing about the payment's outcome, so the client must retry.
-        _ if matches!(failure.code(), "wallet-busy" | "payment-undecided") => {
-            ApiError::unavailable(detail)
+        _ if failure.code() == "wallet-busy" => ApiError::unavailable(detail),
+        _ if failure.code() == "payment-undecided" => {
+            ApiError::new(StatusCode::SERVICE_UNAVAILABLE, failure.code(), detail)
+                .with_retry_after(Duration::from_secs(1))
         }
         Exit::Unsent => ApiError::unavailable(detail),
         // This message has the path of the wallet's file.

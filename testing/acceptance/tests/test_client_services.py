@@ -154,9 +154,31 @@ def test_a_writer_whose_records_stay_pending_is_removed_and_blocks_nobody(synod_
 
 
 @pytest.mark.synod("--wallet", "shop=1btc")
+def test_payout_settings_that_are_left_out_keep_their_values(synod_network):
+    shop = synod_network.wallet("shop")
+    settings = {"paused": True, "batch_size": 7, "max_age_s": 99, "fee_rate_sat_vb": 2.5}
+    for name, value in settings.items():
+        shop.call("PUT", "/payout-queue", {name: value})
+    assert shop.call("PUT", "/payout-queue?reconciled=true")["settings"] == settings
+
+
+@pytest.mark.synod("--wallet", "shop=1btc")
+def test_an_early_payout_retry_has_its_own_error_code(synod_network):
+    shop = synod_network.wallet("shop")
+    shop.configure_payouts(paused=True)
+    payout = shop.create_payout(SOMEBODY, 20_000)["id"]
+    shop.cancel(shop.flush_payouts()["payment"]["txid"])
+    with pytest.raises(ControlError) as refused:
+        shop.retry_payout(payout)
+    assert (refused.value.status, refused.value.code) == (503, "payment-undecided")
+
+
+@pytest.mark.synod("--wallet", "shop=1btc")
 def test_payouts_are_paid_in_a_batch_which_a_wallet_webhook_reports(synod_network):
     shop = synod_network.wallet("shop")
-    shop.configure_payouts(paused=True, fee_rate=3)
+    shop.configure_payouts(paused=True, fee_rate=2)
+    assert shop.configure_payouts(fee_rate="estimate")["settings"]["fee_rate_sat_vb"] is None
+    assert shop.configure_payouts(fee_rate=3)["settings"]["paused"]
     kept = shop.create_payout(SOMEBODY, 20_000, idempotency_key="a&b")["id"]
     shop.cancel_payout(shop.create_payout(SOMEBODY, 30_000)["id"])
     assert shop.payout_queue()["queued_sat"] == 20_000

@@ -1,6 +1,6 @@
 //! Payouts: requests that a wallet queues, and pays in batches.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::{FullPaymentBody, PsbtBody};
@@ -99,7 +99,7 @@ pub struct PayoutPage {
     pub next_cursor: Option<String>,
 }
 
-/// When and how a queue is paid: `PUT /v1/wallets/{name}/payout-queue`. An absent field gets its default.
+/// When and how a queue is paid.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
@@ -124,6 +124,37 @@ impl Default for PayoutSettings {
             paused: false,
         }
     }
+}
+
+/// Changes the settings of a queue: `PUT /v1/wallets/{name}/payout-queue`. An absent field keeps its value.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ConfigurePayouts {
+    /// The most payouts in a batch, 1 to 1000.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 1000)]
+    pub batch_size: Option<u32>,
+    /// The seconds after which a smaller batch is paid.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_age_s: Option<u32>,
+    /// The fee rate in sat/vB; null for the network's estimate.
+    #[serde(
+        default,
+        deserialize_with = "present",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub fee_rate_sat_vb: Option<Option<f64>>,
+    /// Pays batches only on request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub paused: Option<bool>,
+}
+
+/// Distinguishes a field that is null from one that is absent.
+fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    field: D,
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(field).map(Some)
 }
 
 /// A wallet's payout queue: `GET /v1/wallets/{name}/payout-queue`.

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use synod_api::wallet::{Payout, PayoutQueue, PayoutState};
+use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
 use synod_wallet_core::{
     bitcoin::Txid, dates::utc, labels::clean, payment_text::PaymentText, wallet::Funding,
 };
@@ -207,14 +207,11 @@ async fn pay(
 async fn queue(wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> {
     let mut queue = wallet.payout_queue().await.map_err(failure)?;
     if *args != QueueArgs::default() {
-        let mut settings = queue.settings;
-        settings.batch_size = args.batch_size.unwrap_or(settings.batch_size);
-        settings.max_age_s = args.max_age.unwrap_or(settings.max_age_s);
-        settings.fee_rate_sat_vb = args
-            .fee_rate
-            .or(settings.fee_rate_sat_vb)
-            .filter(|_| !args.estimate_fee);
-        settings.paused = args.pause || (settings.paused && !args.resume);
+        let mut settings = ConfigurePayouts::default();
+        (settings.batch_size, settings.max_age_s) = (args.batch_size, args.max_age);
+        settings.fee_rate_sat_vb =
+            (args.estimate_fee || args.fee_rate.is_some()).then_some(args.fee_rate);
+        settings.paused = (args.pause || args.resume).then_some(args.pause);
         queue = wallet
             .configure_payouts(settings, args.reconciled)
             .await

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use serde_json::json;
 use synod_api::{
     AmountSat, WalletClient,
-    wallet::{CreatePayout, CreateWallet, Payout, PayoutSettings, PayoutState as State},
+    wallet::{ConfigurePayouts, CreatePayout, CreateWallet, Payout, PayoutState as State},
 };
 use synod_harness::until_some;
 use synod_wallet_core::{
@@ -48,8 +48,8 @@ fn add(program: &HotProgram, sat: u64) {
 async fn start(coins: &[u64], batch_size: u32) -> (Running, WalletClient) {
     let running = Running::start().await;
     running.faucet(coins).await;
-    let (client, mut settings) = (running.client(), PayoutSettings::default());
-    (settings.batch_size, settings.max_age_s) = (batch_size, 3600);
+    let (client, mut settings) = (running.client(), ConfigurePayouts::default());
+    (settings.batch_size, settings.max_age_s) = (Some(batch_size), Some(3600));
     client
         .configure_payouts("faucet", &settings)
         .await

@@ -6,7 +6,7 @@ mod intake;
 mod retry;
 mod status;
 
-use synod_api::wallet::{Payout, PayoutQueue, PayoutSettings, PayoutState};
+use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
 use synod_wallet_core::{
     amount::parse_fee_rate,
     bitcoin::{FeeRate, Txid},
@@ -58,7 +58,7 @@ pub enum PayoutError {
     #[error("the batch size must be 1 to {MAX_RECIPIENTS}")]
     BatchSize,
     /// The fee rate is invalid.
-    #[error("the fee rate must be a positive number of sat/vB")]
+    #[error("the fee rate must be 0.001 to 100000000 sat/vB")]
     FeeRate,
 }
 
@@ -102,18 +102,20 @@ impl HotWallet {
         Ok(queue)
     }
 
-    /// Replaces the settings of the payout queue. A restored queue starts only with `is_reconciled`, because applications
+    /// Changes the given settings of the payout queue. A restored queue starts only with `is_reconciled`, because applications
     /// may set their settings at each start.
     pub async fn configure_payouts(
         &self,
-        settings: PayoutSettings,
+        settings: ConfigurePayouts,
         is_reconciled: bool,
     ) -> Result<PayoutQueue, HotError> {
-        if !(1..=MAX_RECIPIENTS).contains(&(settings.batch_size as usize)) {
+        if let Some(size) = settings.batch_size
+            && !(1..=MAX_RECIPIENTS).contains(&(size as usize))
+        {
             return Err(PayoutError::BatchSize.into());
         }
-        configured_fee_rate(settings)?;
-        self.store.set_payout_settings(settings).await?;
+        configured_fee_rate(settings.fee_rate_sat_vb.flatten())?;
+        self.store.update_payout_settings(settings).await?;
         if is_reconciled {
             self.store.mark_payouts_reconciled().await?;
         }
@@ -148,9 +150,8 @@ impl HotWallet {
     }
 }
 
-fn configured_fee_rate(settings: PayoutSettings) -> Result<Option<FeeRate>, PayoutError> {
-    settings
-        .fee_rate_sat_vb
+fn configured_fee_rate(sat_vb: Option<f64>) -> Result<Option<FeeRate>, PayoutError> {
+    sat_vb
         .map(|rate| parse_fee_rate(&format!("{rate:.3}")).map_err(|_| PayoutError::FeeRate))
         .transpose()
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
 use synod_api::{
     AmountSat,
-    wallet::{PayoutQueue, PayoutSettings},
+    wallet::{ConfigurePayouts, PayoutQueue},
 };
 
 use super::{Store, StoreError, row::unsigned};
@@ -42,12 +42,13 @@ impl Store {
         Ok(queue)
     }
 
-    pub(crate) async fn set_payout_settings(
+    /// Correctness: one statement merges the changes, so a concurrent caller cannot undo a pause.
+    pub(crate) async fn update_payout_settings(
         &self,
-        settings: PayoutSettings,
+        settings: ConfigurePayouts,
     ) -> Result<(), StoreError> {
         let text = json!(settings).to_string();
-        sqlx::query("UPDATE payout_queue SET settings = ?, error = NULL")
+        sqlx::query("UPDATE payout_queue SET settings = json_patch(settings, ?), error = NULL")
             .bind(text)
             .execute(&mut *self.connection().await?)
             .await?;

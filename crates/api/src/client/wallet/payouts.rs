@@ -4,7 +4,7 @@ use reqwest::Method;
 
 use super::{WalletClient, once};
 use crate::client::ClientError;
-use crate::wallet::{CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, PayoutSettings};
+use crate::wallet::{ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue};
 
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error.
@@ -60,11 +60,11 @@ impl WalletClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Replaces the settings of the queue.
+    /// Changes the given settings of the queue.
     pub async fn configure_payouts(
         &self,
         name: &str,
-        settings: &PayoutSettings,
+        settings: &ConfigurePayouts,
     ) -> Result<PayoutQueue, ClientError> {
         let path = ["v1", "wallets", name, "payout-queue"];
         self.http

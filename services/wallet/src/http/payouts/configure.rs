@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::Deserialize;
-use synod_api::wallet::{PayoutQueue, PayoutSettings};
+use synod_api::wallet::{ConfigurePayouts, PayoutQueue};
 use synod_service::{ApiError, Json, Path, Query};
 use utoipa::IntoParams;
 
@@ -18,7 +18,7 @@ pub(crate) struct ConfigureQuery {
 
 /// Configure the payout queue
 ///
-/// Replaces all settings, which are stored with the wallet.
+/// Changes the given settings and keeps the others. They are stored with the wallet.
 #[utoipa::path(
     put,
     path = "/v1/wallets/{name}/payout-queue",
@@ -29,7 +29,7 @@ pub(crate) struct ConfigureQuery {
         ("name" = String, Path, description = "The wallet's name."),
         ConfigureQuery,
     ),
-    request_body = PayoutSettings,
+    request_body = ConfigurePayouts,
     responses(
         (status = 200, description = "The queue.", body = PayoutQueue),
         WalletProblem,
@@ -39,7 +39,7 @@ pub(crate) async fn configure(
     State(state): State<AppState>,
     Path(name): Path<String>,
     Query(query): Query<ConfigureQuery>,
-    Json(settings): Json<PayoutSettings>,
+    Json(settings): Json<ConfigurePayouts>,
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let queue = wallet

@@ -12,7 +12,7 @@ use crate::{
 
 /// Retry the batch of a failed payout
 ///
-/// Pays all payouts of that batch with a transaction that excludes its earlier attempts. The status is 503 while an earlier
+/// Pays all payouts of that batch with a transaction that excludes its earlier attempts. The status is 503 `payment-undecided` while an earlier
 /// attempt can still confirm and none of its coins is available, and 409 `payout-not-failed` in any state but `failed`.
 #[utoipa::path(
     post,

@@ -128,7 +128,7 @@ impl HotWallet {
         if self.store.is_payout_queue_restored().await? {
             return Err(PayoutError::Restored.into());
         }
-        let fee_rate = match (configured_fee_rate(settings)?, explorer) {
+        let fee_rate = match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
             (Some(rate), _) => rate,
             (None, Some(explorer)) => explorer.fee_rate().await?,
             (None, None) => FeeRate::BROADCAST_MIN,
