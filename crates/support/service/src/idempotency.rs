@@ -1,7 +1,7 @@
 //! The header `Idempotency-Key`: a repeated request gets the response of the first one.
 //!
-//! The keys are in memory, and shared by all routes of a service. The wallet does not use this module:
-//! it stores its keys with its payments.
+//! The keys are in memory, and shared by all routes of a service. The wallet's payments do not use this module:
+//! their keys are stored with them.
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
