@@ -61,6 +61,9 @@ impl Failure {
                     None => failure,
                 }
             }
+            ClientError::Problem(problem) if problem.code == "stopped" => {
+                Self::new(Exit::NotRunning, "stopped", message)
+            }
             ClientError::Problem(problem) => Self {
                 hint: problem
                     .hint

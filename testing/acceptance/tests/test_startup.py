@@ -10,11 +10,11 @@ from drop_in import bitcoind
 from network import PATIENCE_S, Network, program
 
 
-def failure_of(name, *arguments):
+def failure_of(name, *arguments, code=1):
     command = [program(name), *arguments]
     environment = os.environ | {"SYNOD_LOG": "error"}
     done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert done.returncode > 0, done.stderr
+    assert done.returncode == code, done.stderr
     [line] = done.stderr.splitlines()
     return line
 
@@ -41,7 +41,7 @@ def test_a_failed_restart_reports_that_the_snapshot_was_saved(tmp_path):
     network, data = Network(tmp_path, "--nodes", "1"), tmp_path / "data"
     try:
         (data / "miner/token").chmod(0o644)
-        error = failure_of("synod", "snapshot", "save", "first", "--data", data)
+        error = failure_of("synod", "snapshot", "save", "first", "--data", data, code=3)
     finally:
         network.stop()
     assert (data / "snapshots/first").is_dir()
