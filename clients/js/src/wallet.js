@@ -187,6 +187,10 @@ export class Wallet extends WebhookService {
    */
   async configurePayouts(options = {}) {
     const { batchSize, maxAgeS, feeRate, paused } = checkOptions(options, 'batchSize', 'maxAgeS', 'feeRate', 'paused');
+    // JSON would turn these into null, which is a valid setting.
+    if ([batchSize, maxAgeS, feeRate].some((value) => typeof value === 'number' && !Number.isFinite(value))) {
+      throw new TypeError('payout settings must be finite numbers');
+    }
     return this.call('PUT', '/payout-queue', { batch_size: batchSize, max_age_s: maxAgeS, fee_rate_sat_vb: feeRate, paused });
   }
 

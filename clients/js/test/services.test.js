@@ -97,6 +97,7 @@ test('payouts are paid in a batch, which a wallet webhook reports', async (t) =>
   const [shop, address] = [network.wallet('shop'), await network.wallet('faucet').newAddress()];
   const inbox = await shop.inbox({ confirmations: 1 });
   await shop.configurePayouts({ paused: true, feeRate: 3 });
+  await assert.rejects(shop.configurePayouts({ feeRate: NaN }), TypeError);
   const { id } = await shop.createPayout(address, 20_000, { idempotencyKey: 'a&b' });
   await shop.cancelPayout((await shop.createPayout(address, 30_000)).id);
   assert.equal((await shop.payoutQueue()).queued_sat, 20_000);

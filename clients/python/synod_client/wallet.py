@@ -125,7 +125,9 @@ class Wallet(WebhookService):
     ) -> PayoutQueue:
         """Changes the given settings of its payout queue."""
         settings = {"batch_size": batch_size, "max_age_s": max_age_s, "fee_rate_sat_vb": fee_rate, "paused": paused}
-        body = {name: None if value == "estimate" else value for name, value in settings.items() if value is not None}
+        body: dict[str, object] = {name: value for name, value in settings.items() if value is not None}
+        if fee_rate == "estimate":
+            body["fee_rate_sat_vb"] = None
         return cast("PayoutQueue", self.call("PUT", "/payout-queue", body))
 
     def stake(self) -> WalletStakeReport:
