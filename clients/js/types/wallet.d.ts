@@ -91,7 +91,7 @@ export class Wallet extends WebhookService {
      */
     payouts(filter?: ListFilter): Promise<schemas.Payout[]>;
     /**
-     * Cancels a payout that is not in a batch yet.
+     * Cancels a payout that is queued, or whose batch can no longer confirm.
      * @param {number} id
      * @returns {Promise<schemas.Payout>}
      */

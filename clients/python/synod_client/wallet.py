@@ -100,7 +100,7 @@ class Wallet(WebhookService):
         return list(self.items("/payouts?" + _query(state=state, request_id=request_id, payment_id=payment_id)))
 
     def cancel_payout(self, payout_id: int) -> Payout:
-        """Cancels a payout that is not in a batch yet."""
+        """Cancels a payout that is queued, or whose batch can no longer confirm."""
         return cast("Payout", self.call("DELETE", f"/payouts/{payout_id}"))
 
     def retry_payout(self, payout_id: int) -> PayoutBatch:

@@ -34,7 +34,7 @@ pub(crate) enum PayoutCommand {
         /// The payout's id
         id: i64,
     },
-    /// Cancel a payout that is not in a batch yet
+    /// Cancel a payout that is queued, or whose batch can no longer confirm
     Cancel {
         /// The payout's id
         id: i64,
@@ -122,7 +122,16 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
         PayoutCommand::Add(args) => add(&wallet, args).await,
         PayoutCommand::List(args) => list(hot, &wallet, args).await,
         PayoutCommand::Show { id } => wallet.payout(id, explorer).await.map(show).map_err(failure),
-        PayoutCommand::Cancel { id } => wallet.cancel_payout(id).await.map(show).map_err(failure),
+        PayoutCommand::Cancel { id } => {
+            if let Some(explorer) = explorer
+                && wallet.is_payout_batched(id).await.map_err(failure)?
+            {
+                wallet.refresh(explorer).await.map_err(failure)?;
+                hot.show_notices(&wallet).await;
+            }
+            let cancelled = wallet.cancel_payout(id, explorer).await;
+            cancelled.map(show).map_err(failure)
+        }
         PayoutCommand::Flush(args) => match wallet
             .next_batch(explorer, funding)
             .await

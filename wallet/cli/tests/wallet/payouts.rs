@@ -276,6 +276,40 @@ fn a_payout_follows_a_fee_bump_and_is_retried_only_after_its_cancellation_is_dee
 }
 
 #[test]
+fn a_failed_payout_is_cancelled_once_its_psbt_cannot_confirm_and_the_retry_omits_it() {
+    let program = HotProgram::funded(&[900_000]);
+    add(&program, 50_000);
+    add(&program, 60_000);
+    let cancel = ["payout", "cancel", "1"];
+    program.ok(&["payout", "flush", "-o", "lost"]);
+    assert_eq!(program.fails(&cancel, 5), "payout-batched");
+    program.ok(&["utxo", "release", "1"]);
+    assert_eq!(program.fails(&cancel, 5), "payout-batched");
+    let own = program.new_address("shop");
+    program.ok(&["send", "--to", &format!("{own}:400000")]);
+    for _ in 0..5 {
+        program.mock.mine();
+    }
+    assert_eq!(program.fails(&cancel, 5), "payout-batched");
+    program.mock.mine();
+    assert_eq!(program.ok(&cancel)["state"], "cancelled");
+
+    assert_eq!(
+        program.fails(&["payout", "retry", "1"], 5),
+        "payout-not-failed"
+    );
+    let retry = txid(&program.ok(&["payout", "retry", "2"]));
+    let mut paid = program.mock.transaction(retry).output;
+    paid.retain(|output| output.script_pubkey == address(ELSEWHERE).script_pubkey());
+    assert_eq!((paid.len(), paid[0].value.to_sat()), (1, 60_000));
+    assert_eq!(program.ok(&cancel)["state"], "cancelled");
+    assert_eq!(
+        program.fails(&["payout", "cancel", "2"], 5),
+        "payout-batched"
+    );
+}
+
+#[test]
 fn a_batch_that_another_program_has_extended_or_reduced_is_not_paid_again() {
     let program = HotProgram::funded(&[900_000, 800_000]);
     add(&program, 50_000);
@@ -307,6 +341,10 @@ fn a_batch_that_another_program_has_extended_or_reduced_is_not_paid_again() {
     }
     assert_eq!(
         program.fails(&["payout", "retry", "1"], 5),
+        "payout-partly-paid"
+    );
+    assert_eq!(
+        program.fails(&["payout", "cancel", "2"], 5),
         "payout-partly-paid"
     );
 }
@@ -384,7 +422,7 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
         .expect("a batch");
     open(test.directory.path())
         .await
-        .cancel_payout(2)
+        .cancel_payout(2, None)
         .await
         .expect("cancelled");
     let posted: Vec<Txid> = test.mock.chain().posted.clone();

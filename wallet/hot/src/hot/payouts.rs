@@ -16,8 +16,12 @@ use synod_wallet_offline::exit::Exit;
 use tokio::sync::Mutex;
 
 pub use self::batch::Batch;
+use self::retry::CONFLICT_CONFIRMATIONS;
 use super::{HotError, HotWallet};
-use crate::store::{MAX_QUEUED_PAYOUTS, PayoutRow};
+use crate::{
+    explorer::Explorer,
+    store::{MAX_QUEUED_PAYOUTS, PayoutRow},
+};
 
 /// Why a request about payouts failed.
 #[derive(Debug, thiserror::Error)]
@@ -37,8 +41,11 @@ pub enum PayoutError {
     /// There is no payout with this id.
     #[error("payout {0} not found")]
     NotFound(i64),
-    /// A payout that was to be cancelled is in a batch.
-    #[error("payout {0} is already in a batch and cannot be cancelled")]
+    /// A payout that was to be cancelled is in a batch that has confirmed or still can.
+    #[error(
+        "payout {0} is in a batch; it can be cancelled only after a transaction that conflicts with the batch is final or has \
+         {CONFLICT_CONFIRMATIONS} confirmations"
+    )]
     Batched(i64),
     /// A payout that was to be retried has not failed.
     #[error("payout {0} has not failed, so there is nothing to retry")]
@@ -127,10 +134,32 @@ impl HotWallet {
         Ok(self.store.set_payout_error(Some(reason)).await?)
     }
 
-    /// Cancels a payout that is not in a batch. Cancelling it again succeeds too.
-    pub async fn cancel_payout(&self, id: i64) -> Result<Payout, HotError> {
+    /// Returns whether a payout is in a batch; then the wallet needs a sync before it is cancelled.
+    pub async fn is_payout_batched(&self, id: i64) -> Result<bool, HotError> {
+        Ok(self.payout_row(id).await?.attempt.is_some())
+    }
+
+    /// Cancels a payout that is queued, or whose batch can no longer confirm. Cancelling it again succeeds too.
+    pub async fn cancel_payout(
+        &self,
+        id: i64,
+        explorer: Option<&Explorer>,
+    ) -> Result<Payout, HotError> {
         let _batching = self.payouts.batching.lock().await;
-        self.store.cancel_payout(id).await?;
+        let row = self.payout_row(id).await?;
+        let attempt = row.attempt;
+        if let Some(attempt) = attempt {
+            let status = self.batch_status(attempt).await?;
+            if status.state != PayoutState::Failed {
+                return Err(PayoutError::Batched(id).into());
+            }
+            self.check_unpaid(&[row], &status.transactions).await?;
+            let exposed = self.exposed_attempts(status.transactions, explorer).await?;
+            if !exposed.is_empty() {
+                return Err(PayoutError::Batched(id).into());
+            }
+        }
+        self.store.cancel_payout(id, attempt).await?;
         let payout = self.payout(id, None).await?;
         if payout.state != PayoutState::Cancelled {
             return Err(PayoutError::Batched(id).into());

@@ -212,10 +212,17 @@ impl Store {
         Ok(txids)
     }
 
-    /// Cancels a payout if it is queued.
-    pub(crate) async fn cancel_payout(&self, id: i64) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payouts SET stage = 'cancelled' WHERE id = ? AND stage = 'queued'")
+    /// Cancels a payout and takes it out of its batch, unless it has got a newer attempt than the given one.
+    pub(crate) async fn cancel_payout(
+        &self,
+        id: i64,
+        attempt: Option<i64>,
+    ) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL \
+             WHERE id = ? AND attempt IS ?";
+        sqlx::query(update)
             .bind(id)
+            .bind(attempt)
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())

@@ -38,7 +38,7 @@ impl WalletClient {
         self.http.json(self.http.get(&path, query)).await
     }
 
-    /// Cancels a queued payout.
+    /// Cancels a payout that is queued, or whose batch can no longer confirm.
     pub async fn cancel_payout(&self, name: &str, id: i64) -> Result<Payout, ClientError> {
         let path = ["v1", "wallets", name, "payouts", &id.to_string()];
         self.http

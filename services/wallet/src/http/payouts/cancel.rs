@@ -6,9 +6,9 @@ use synod_service::{ApiError, Json, Path};
 
 use crate::{AppState, error::of_hot, problems::WalletProblem};
 
-/// Cancel a queued payout
+/// Cancel a payout
 ///
-/// One that is in a signed transaction or a PSBT is refused (409 `payout-batched`).
+/// One that is in a signed transaction or a PSBT is refused (409 `payout-batched`) until that batch can no longer confirm.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/payouts/{payout}",
@@ -29,9 +29,13 @@ pub(crate) async fn cancel(
     Path((name, id)): Path<(String, i64)>,
 ) -> Result<Json<Payout>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
+    let explorer = state.wallets.explorer();
+    if wallet.hot().is_payout_batched(id).await.map_err(of_hot)? {
+        wallet.refresh(explorer).await?;
+    }
     wallet
         .hot()
-        .cancel_payout(id)
+        .cancel_payout(id, Some(explorer))
         .await
         .map(Json)
         .map_err(of_hot)

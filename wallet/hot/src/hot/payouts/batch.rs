@@ -95,7 +95,8 @@ impl HotWallet {
             let terms = self.batch_terms(explorer, settings, funding).await?;
             let payouts = self.store.batch_payouts(payout).await?;
             let status = self.batch_status(attempt).await?;
-            if status.state != PayoutState::Failed {
+            // There are no payouts if another process has just cancelled this one.
+            if payouts.is_empty() || status.state != PayoutState::Failed {
                 return Err(PayoutError::NotFailed(payout).into());
             }
             self.check_unpaid(&payouts, &status.transactions).await?;

@@ -1,4 +1,4 @@
-//! The checks that keep the retry of a failed batch from paying twice.
+//! The checks that keep a failed batch from being paid after its retry, or after a payout of it was cancelled.
 
 use std::collections::HashSet;
 
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
-const CONFLICT_CONFIRMATIONS: u32 = 6;
+pub(super) const CONFLICT_CONFIRMATIONS: u32 = 6;
 
 impl HotWallet {
     /// Fails if another program has replaced an attempt with a transaction that pays one of the recipients.
