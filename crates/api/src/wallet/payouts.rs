@@ -75,7 +75,7 @@ pub enum PayoutState {
     /// Waiting for a batch.
     #[default]
     Queued,
-    /// Removed from the queue; it will never be paid.
+    /// Removed from the queue, or from a batch that can no longer confirm.
     Cancelled,
     /// In a PSBT that is out to be signed.
     Draft,

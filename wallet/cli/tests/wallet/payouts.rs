@@ -1,6 +1,6 @@
 //! The payout queue.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use futures_util::future::join_all;
 use serde_json::json;
@@ -305,6 +305,25 @@ fn a_failed_payout_is_cancelled_once_its_psbt_cannot_confirm_and_the_retry_omits
     assert_eq!(program.ok(&cancel)["state"], "cancelled");
     assert_eq!(
         program.fails(&["payout", "cancel", "2"], 5),
+        "payout-batched"
+    );
+}
+
+#[test]
+fn a_payout_is_not_cancelled_while_an_identical_abandoned_psbt_can_confirm() {
+    // Without change, batches differ only in a lock time that has at most 100 values, so one repeats.
+    let program = HotProgram::funded(&[50_200]);
+    program.ok(&["payout", "queue", "--fee-rate", "1"]);
+    let mut payouts = HashMap::new();
+    let repeated = (1..=101).map(|id| id.to_string()).find_map(|id| {
+        add(&program, 50_000);
+        let batch = program.ok(&["payout", "flush", "-o", &id]);
+        program.ok(&["utxo", "release", &id]);
+        payouts.insert(txid(&batch), id)
+    });
+    let id = repeated.expect("two identical batches");
+    assert_eq!(
+        program.fails(&["payout", "cancel", &id], 5),
         "payout-batched"
     );
 }

@@ -43,12 +43,14 @@ pub enum PayoutError {
     NotFound(i64),
     /// A payout that was to be cancelled is in a batch that has confirmed or still can.
     #[error(
-        "payout {0} is in a batch; it can be cancelled only after a transaction that conflicts with the batch is final or has \
-         {CONFLICT_CONFIRMATIONS} confirmations"
+        "payout {0} is in a batch that has confirmed or still can; a failed payout can be cancelled once the transactions \
+         that conflict with its batch are final or have {CONFLICT_CONFIRMATIONS} confirmations"
     )]
     Batched(i64),
     /// A payout that was to be retried has not failed.
-    #[error("payout {0} has not failed, so there is nothing to retry")]
+    #[error(
+        "payout {0} is not in the state failed; a batch is retried through one of its failed payouts"
+    )]
     NotFailed(i64),
     /// This transaction from another program has replaced a batch, and pays some of its recipients.
     #[error(
@@ -57,7 +59,7 @@ pub enum PayoutError {
     PartlyPaid(Txid),
     /// The queue comes from a backup.
     #[error(
-        "the wallet was restored from a backup, and its payouts may have been paid since; cancel those, then run \
+        "the wallet was restored from a backup, and its payouts may have been paid or cancelled since; cancel those, then run \
          `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
     )]
     Restored,

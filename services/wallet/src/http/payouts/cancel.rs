@@ -20,7 +20,7 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
         ("payout" = i64, Path, description = "The payout's id."),
     ),
     responses(
-        (status = 200, description = "The payout, which will never be paid.", body = Payout),
+        (status = 200, description = "The cancelled payout.", body = Payout),
         WalletProblem,
     ),
 )]

@@ -112,18 +112,21 @@ impl HotWallet {
                 .ok_or_else(|| broken("attempt"))?
                 .earlier;
             attempts.push((newest.id, newest.txid));
-            let mut rows = Vec::new();
+            let (mut rows, mut abandoned) = (Vec::new(), Vec::new());
             for &(number, txid) in &attempts {
                 // After an attempt was abandoned, another request can build the identical transaction, and then owns it.
-                if self
-                    .newest_row(txid)
-                    .await?
-                    .is_some_and(|owner| owner.id == number)
-                {
+                let Some(owner) = self.newest_row(txid).await? else {
+                    continue;
+                };
+                if owner.id == number {
                     rows.push(self.load_attempt(wallet, number).await?);
+                } else if owner.state == PaymentState::Released && !wallet.is_canonical(txid) {
+                    // Correctness: that request was abandoned too, and the transaction can still pay this batch's recipients.
+                    abandoned.extend(self.load_attempt(wallet, number).await?.transaction);
                 }
             }
-            let (paid, transactions) = self.resolve_attempts(wallet, &rows).await?;
+            let (paid, mut transactions) = self.resolve_attempts(wallet, &rows).await?;
+            transactions.extend(abandoned);
             let height = paid
                 .as_ref()
                 .and_then(|paid| wallet.progress(paid.txid, &paid.transaction).height);
