@@ -17,7 +17,7 @@ pub mod mempool_lookup;
 pub mod mining;
 pub mod output;
 pub mod parameters;
-mod peer;
+pub mod peer;
 pub mod status;
 pub mod transaction;
 pub mod validator;
