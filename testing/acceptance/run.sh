@@ -13,6 +13,7 @@ cd "$(dirname "$0")"
 
 # Many images of Python set this. Every client that a test starts would compile all of its libraries again.
 unset PYTHONDONTWRITEBYTECODE
+export SYNOD_SELF_CHECKS=1
 
 venv=${SYNOD_VENV:-.venv}
 # A copy of the list shows what is installed.

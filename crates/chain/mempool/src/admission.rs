@@ -174,7 +174,7 @@ impl Mempool {
         if !mode.bypasses_limits && !mode.trims_later {
             self.enforce_limits(context.now);
         }
-        self.debug_check();
+        self.self_check();
         let is_here = self.graph.find_wtxid(&wtxid).is_some();
         if is_here {
             Ok(accepted)

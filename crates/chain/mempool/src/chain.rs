@@ -48,7 +48,7 @@ impl Mempool {
         self.dropped.clear();
         self.rolling_fee.record_block(now);
         self.touch();
-        self.debug_check();
+        self.self_check();
     }
 
     /// Drops what spends the same as a transaction that is not here.
@@ -124,7 +124,7 @@ impl Mempool {
         self.drop_invalid(context, fork);
         self.enforce_limits(context.now);
         self.touch();
-        self.debug_check();
+        self.self_check();
     }
 
     /// Like [`Mempool::finish_reorg_with`], after an operator invalidated blocks: chains may exceed the policy's limits.

@@ -1,7 +1,7 @@
-//! Recomputes and checks the mempool's invariants (Core: `CTxMemPool::check`), in tests, and in debug builds
-//! while the mempool is small.
+//! Recomputes and checks the mempool's invariants (Core: `CTxMemPool::check`) in tests.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use synod_ledger::{check_inputs, is_final_transaction};
 use synod_primitives::{OutPoint, Txid};
@@ -11,8 +11,12 @@ use crate::entry::{Aggregate, Entry};
 use crate::graph::{Slot, Slots};
 use crate::pool::Mempool;
 
-/// Debug builds check a mempool of up to so many entries after each operation.
-const DEBUG_LIMIT: usize = 40;
+/// The largest mempool that is checked after each operation, in entries.
+const SELF_CHECK_LIMIT: usize = 40;
+
+/// Set by the test commands. It only enables an assertion, so no decision depends on the environment.
+static HAS_SELF_CHECKS: LazyLock<bool> =
+    LazyLock::new(|| std::env::var_os("SYNOD_SELF_CHECKS").is_some_and(|value| value == "1"));
 
 /// An invariant that does not hold, which is a bug of this crate.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -165,11 +169,10 @@ impl Mempool {
         }
     }
 
-    /// Checks the invariants in debug builds, while that is quick.
-    pub(crate) fn debug_check(&self) {
-        if cfg!(debug_assertions) && self.len() <= DEBUG_LIMIT {
-            let checked = self.check_invariants();
-            debug_assert_eq!(checked, Ok(()));
+    /// Checks the invariants under `SYNOD_SELF_CHECKS=1`, while that is quick.
+    pub(crate) fn self_check(&self) {
+        if *HAS_SELF_CHECKS && self.len() <= SELF_CHECK_LIMIT {
+            assert_eq!(self.check_invariants(), Ok(()));
         }
     }
 }

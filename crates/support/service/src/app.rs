@@ -8,7 +8,7 @@ use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::docs::{self, Documents, LazyDocument};
-use crate::documented::DocumentedStatuses;
+use crate::documented::{self, DocumentedStatuses};
 use crate::health::{self, Health};
 use crate::per_address::RequestRates;
 use crate::stack::{Gate, Stack};
@@ -28,6 +28,7 @@ pub struct App {
     health: Health,
     metrics: Metrics,
     idempotency_keys: IdempotencyKeys,
+    checks_statuses: bool,
 }
 
 impl App {
@@ -49,7 +50,15 @@ impl App {
             health: Health::default(),
             metrics: Metrics::default(),
             idempotency_keys: IdempotencyKeys::default(),
+            checks_statuses: documented::is_requested(),
         }
+    }
+
+    /// Sets whether a status that the document does not list becomes 500. It is off unless `SYNOD_SELF_CHECKS=1`.
+    #[must_use]
+    pub fn check_statuses(mut self, is_enabled: bool) -> Self {
+        self.checks_statuses = is_enabled;
+        self
     }
 
     /// Adds ordinary routes, which have a concurrency limit and a timeout.
@@ -136,8 +145,9 @@ impl App {
     }
 
     fn into_router(self, title: &str, document: LazyDocument) -> Router {
-        let documented =
-            cfg!(debug_assertions).then(|| DocumentedStatuses::new(Arc::clone(&document)));
+        let documented = self
+            .checks_statuses
+            .then(|| DocumentedStatuses::new(Arc::clone(&document)));
         let documents = Documents::new(Arc::clone(&document));
         let (own, _) = OpenApiRouter::new()
             .merge(health::routes(self.health))
@@ -204,7 +214,7 @@ mod tests {
     async fn a_deferred_document_is_built_once_when_it_is_read_and_is_complete() {
         static DESCRIBED: AtomicUsize = AtomicUsize::new(0);
         let router = App::deferred(|| {
-            let app = app();
+            let app = app().check_statuses(false);
             let is_described = app.document.paths.paths["/bell"].post.is_some();
             DESCRIBED.fetch_add(is_described.into(), Ordering::Relaxed);
             app
@@ -212,9 +222,7 @@ mod tests {
         assert_eq!(DESCRIBED.load(Ordering::Relaxed), 0);
         assert_eq!(body(&router, "GET", "/bell").await, "silent");
         assert_eq!(body(&router, "POST", "/bell").await, "ding");
-        // Only the debug assertion on response statuses reads the document here.
-        let asserted = usize::from(cfg!(debug_assertions));
-        assert_eq!(DESCRIBED.load(Ordering::Relaxed), asserted);
+        assert_eq!(DESCRIBED.load(Ordering::Relaxed), 0);
         let eager = app().build();
         for path in ["/", "/openapi.json"] {
             let deferred = body(&router, "GET", path).await;

@@ -1,4 +1,4 @@
-//! Checks in debug builds that the service's OpenAPI document lists the status of every response.
+//! Checks in tests that the service's OpenAPI document lists the status of every response.
 
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -9,6 +9,11 @@ use crate::docs::LazyDocument;
 
 /// The code of the response that replaces one with an undocumented status.
 const UNDOCUMENTED_STATUS: &str = "undocumented-status";
+
+/// Returns whether `SYNOD_SELF_CHECKS=1` enables the check for the whole process, as the test commands do.
+pub(crate) fn is_requested() -> bool {
+    std::env::var_os("SYNOD_SELF_CHECKS").is_some_and(|value| value == "1")
+}
 
 /// The statuses that each operation documents.
 #[derive(Clone)]

@@ -47,7 +47,7 @@ pub(crate) struct Stack {
     pub(crate) access: AccessPolicy,
     pub(crate) metrics: Metrics,
     pub(crate) telemetry: Option<Telemetry>,
-    /// What responses are checked against, in debug builds.
+    /// What responses are checked against, in tests.
     pub(crate) documented: Option<DocumentedStatuses>,
     pub(crate) document: LazyDocument,
     pub(crate) idempotency_keys: IdempotencyKeys,

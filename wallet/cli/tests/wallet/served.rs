@@ -37,6 +37,7 @@ impl Served {
         let mut command = Command::new(env!("CARGO_BIN_EXE_synod-wallet"));
         command
             .env_clear()
+            .env("SYNOD_SELF_CHECKS", "1")
             .env("SYNOD_EXPLORER", program.mock.url())
             .env("SYNOD_WALLET_DIR", program.path("wallets"))
             .current_dir(program.directory.path())

@@ -53,7 +53,7 @@ pub fn accept_package(
     pool.write(|mempool| {
         mempool.enforce_limits(context.now);
         error = mempool.mark_evicted(package, &mut results).or(error.take());
-        mempool.debug_check();
+        mempool.self_check();
     });
     PackageResult::of(error, package, &results)
 }

@@ -512,11 +512,15 @@ async fn the_document_has_what_the_layers_answer() {
     );
 }
 
-#[cfg(debug_assertions)]
 #[tokio::test]
-async fn a_status_that_the_document_lacks_is_an_error_in_debug_builds() {
-    let server = server().await;
-    let answer = server.send("POST /gone", &[], b"").await;
+async fn a_status_that_the_document_lacks_is_an_error_only_with_self_checks() {
+    let respond = async |is_checked| {
+        let app = App::new(OpenApi::default(), &Limits::default()).check_statuses(is_checked);
+        let server = start(app.routes(routes()).build(), Limits::default()).await;
+        server.send("POST /gone", &[], b"").await
+    };
+    assert_eq!(respond(false).await.status, 410);
+    let answer = respond(true).await;
     assert_eq!(answer.verdict(), (500, "undocumented-status".to_owned()));
     let detail = answer.problem().detail;
     assert!(detail.starts_with("POST /gone returned 410"), "{detail}");
