@@ -24,7 +24,7 @@ fix:
 
 # Brings up a network: three nodes, miner, explorer, wallet.
 up *ARGS:
-    cargo run --release -- up {{ARGS}}
+    cargo run -- up {{ARGS}}
 
 # Takes the README's screenshots; needs Node.js and Chromium.
 pictures chromium=env_var_or_default("SYNOD_CHROMIUM", "/usr/bin/chromium-headless-shell"):

@@ -18,7 +18,7 @@ UNTYPED = {
 }
 
 # The reader has a stand-in for these, which provides the programs that they would build.
-BUILDS = ("cargo run --release -- ", "cargo build --release")
+BUILDS = ("cargo run -- ", "cargo build")
 
 # Pages that begin with nothing, whose sections go on from each other.
 STORIES = ["README.md", "docs/start.md", "docs/processes.md", *(page for page in PAGES if page.startswith("docs/tutorial-"))]

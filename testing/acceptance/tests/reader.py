@@ -8,7 +8,7 @@ for and no option is added, except:
 * **Placeholders** in capitals stand for what was printed last (`ADDRESS`, `TXID`, `KEY`, ...) or for a file.
 * **Passwords** of wallets are in a file.
 * **Machines.** `cold$` and `hot$` have a home each; files in the working directory travel.
-* **Builds.** A stand-in for `cargo` links the programs under test into `target/release`.
+* **Builds.** A stand-in for `cargo` links the programs under test into `target/debug`, or with `--release` into `target/release`.
 """
 
 import json
@@ -22,15 +22,16 @@ from network import PATIENCE_S, ROOT, SOMEBODY, Services, free_port, get, progra
 from shell import Shell
 
 # Commands that last until Ctrl-C.
-UP = "(synod|cargo run --release --) up"
+UP = "(synod|cargo run --) up"
 LASTING = re.compile(rf"(?!.*&$)({UP}(?!.* --detach)|synod-node run|synod-lightning run|synod-validator (run|signer)|synod-wallet serve)")
 HASH = r"[0-9a-f]{64}"
 CARGO = """#!/bin/sh -e
-mkdir -p target/release
-[ "$1" = run ] || exec ln -sf {programs}/synod {programs}/synod-* target/release
-ln -sf {programs}/synod target/release
-shift 3
-exec target/release/synod "$@"
+case "$2" in --release) built=target/release ;; *) built=target/debug ;; esac
+mkdir -p $built
+[ "$1" = run ] || exec ln -sf {programs}/synod {programs}/synod-* $built
+ln -sf {programs}/synod $built
+shift 2
+exec $built/synod "$@"
 """
 
 

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use xtask::metadata;
 
-/// Returns the packages that tests of a selection use, each with its features.
+/// Returns the packages that a selection uses, each with its features.
 fn resolved_features(selection: &str) -> BTreeSet<(String, String)> {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--locked", "--prefix=none", "--format={p}|{f}"])
@@ -31,6 +31,18 @@ fn testing_one_crate_uses_the_features_of_the_whole_workspace() {
     assert!(
         different.is_empty(),
         "testing/features/Cargo.toml enables too few features of {different:#?}"
+    );
+}
+
+#[test]
+fn the_programs_are_built_with_the_features_of_the_tests() {
+    let tests = resolved_features("--workspace");
+    let programs = resolved_features("--edges=no-dev");
+    assert!(programs.iter().any(|(name, _)| name.starts_with("tokio ")));
+    let different: Vec<_> = programs.difference(&tests).collect();
+    assert!(
+        different.is_empty(),
+        "the [dependencies] of testing/features/Cargo.toml enable too few features of {different:#?}"
     );
 }
 
