@@ -13,6 +13,7 @@ mod http;
 mod lightning;
 mod miner;
 mod node;
+mod proxy;
 mod sse;
 #[cfg(feature = "tls")]
 mod tls;
@@ -33,5 +34,6 @@ pub use http::{ClientOptions, http_builder};
 pub use lightning::LightningClient;
 pub use miner::MinerClient;
 pub use node::NodeClient;
+pub use proxy::{InvalidProxy, http_builder_for};
 pub use validator::ValidatorClient;
 pub use wallet::WalletClient;

@@ -57,10 +57,12 @@ impl Server {
     /// The URL is invalid, or no API is found there.
     pub(super) async fn find(url: &str) -> Result<Self, Failure> {
         let usage = |why: &str| Failure::new(Exit::Usage, "usage", format!("'{url}' {why}"));
-        if !Url::parse(url).is_ok_and(|url| matches!(url.scheme(), "http" | "https")) {
-            return Err(usage("is not a URL such as http://127.0.0.1:9332"));
-        }
-        let http = synod_api::client::http_builder()
+        let parsed = Url::parse(url)
+            .ok()
+            .filter(|url| matches!(url.scheme(), "http" | "https"))
+            .ok_or_else(|| usage("is not a URL such as http://127.0.0.1:9332"))?;
+        let http = synod_api::client::http_builder_for(&parsed)
+            .map_err(|error| Failure::new(Exit::Usage, "usage", error))?
             .timeout(TIMEOUT)
             .redirect(redirect::Policy::limited(2))
             .build()

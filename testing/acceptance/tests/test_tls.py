@@ -23,11 +23,12 @@ pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory):
-    """Two authorities, a certificate of the first for 127.0.0.1, and an empty file and directory of roots."""
+    """Two authorities, a certificate of the first for 127.0.0.1, a self-signed one, and an empty file and directory of roots."""
     folder = tmp_path_factory.mktemp("certificates")
     authority = "-addext basicConstraints=critical,CA:TRUE -addext keyUsage=keyCertSign"
     server = "-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1"
-    for name, options in [("ca", authority), ("other", authority), ("server", server)]:
+    own = "-addext basicConstraints=critical,CA:TRUE -addext subjectAltName=IP:127.0.0.1,DNS:explorer.localhost"
+    for name, options in [("ca", authority), ("other", authority), ("server", server), ("own", own)]:
         command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
         command += f" -subj /CN={name} -keyout {name}.key -out {name}.pem {options}"
         subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
@@ -37,9 +38,9 @@ def certificates(tmp_path_factory):
 
 
 @contextlib.contextmanager
-def serve_tls(certificates, handler, version=ssl.TLSVersion.TLSv1_3):
+def serve_tls(certificates, handler, version=ssl.TLSVersion.TLSv1_3, name="server"):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(certificates / "server.pem", certificates / "server.key")
+    context.load_cert_chain(certificates / f"{name}.pem", certificates / f"{name}.key")
     context.maximum_version = version
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)
@@ -119,6 +120,63 @@ def test_the_wallet_syncs_with_an_explorer_behind_tls(network, explorer, certifi
     assert person.json("balance")["total_sat"] == 70_000
     person.environment["SYNOD_CA_FILE"] = str(certificates / "other.pem")
     assert "UnknownIssuer" in person.hot("sync", "--json", code=7)
+
+
+def test_a_self_signed_certificate_is_trusted_only_if_given_and_for_its_names(network, certificates):
+    with serve_tls(certificates, forward_to(network.pages), name="own") as url:
+        assert health(url, certificates, SYNOD_CA_FILE="own.pem") is None
+        assert "self-signed; to trust this server, set SYNOD_CA_FILE" in health(url, certificates, SYNOD_CA_FILE="ca.pem")
+        assert "not valid for name" in health(url.replace("127.0.0.1", "localhost"), certificates, SYNOD_CA_FILE="own.pem")
+
+
+@contextlib.contextmanager
+def tunnel_to(url):
+    """An HTTP and SOCKS5 proxy that connects every client to one URL; yields its address and the requests."""
+    requests = []
+
+    class Tunnel(forward_to(url)):
+        def handle(self):
+            request, response = self.request.recv(4096), b"HTTP/1.1 200 OK\r\n\r\n"
+            if request[0] == 5:
+                self.request.sendall(bytes([5, 0]))
+                request, response = self.request.recv(4096), bytes([5, 0, 0, 1]) + bytes(6)
+            requests.append(request)
+            self.request.sendall(response)
+            super().handle()
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Tunnel) as server:
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        try:
+            yield f"127.0.0.1:{server.server_port}", requests
+        finally:
+            server.shutdown()
+
+
+@pytest.fixture
+def person(network, tmp_path):
+    person = Person(tmp_path, network)
+    person.environment = {name: value for name, value in person.environment.items() if not name.lower().endswith("_proxy")}
+    return person
+
+
+@pytest.mark.parametrize(("variable", "scheme"), [("HTTPS_PROXY", "http://"), ("https_proxy", ""), ("ALL_PROXY", "socks5h://")])
+def test_the_wallet_uses_the_proxy_or_names_its_variable(network, certificates, person, variable, scheme):
+    person.hot("create", "shop")
+    with serve_tls(certificates, forward_to(network.pages), name="own") as url, tunnel_to(url) as (proxy, requests):
+        explorer = url.replace("127.0.0.1", "explorer.localhost")
+        person.environment |= {"SYNOD_EXPLORER": explorer, "SYNOD_CA_FILE": str(certificates / "own.pem"), variable: scheme + proxy}
+        person.hot("sync")
+        assert b"explorer.localhost" in requests[0]
+        person.environment[variable] = f"ftp://user:secret@{proxy}"
+        error = person.hot("sync", "--json", code=7)
+        assert f"{variable} is not a proxy URL" in error and "secret" not in error
+
+
+def test_doctor_reaches_loopback_without_the_proxy(network, person):
+    with tunnel_to(network.pages) as (proxy, requests):
+        person.environment["http_proxy"] = proxy
+        person.run("synod", "doctor", network.api)
+        assert requests == []
 
 
 def test_a_webhook_is_delivered_over_tls(network, certificates):

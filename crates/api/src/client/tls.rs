@@ -4,10 +4,12 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::verify_server_name;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 use rustls_platform_verifier::Verifier;
 
 /// The variable that names a PEM file with additional certificate authorities.
@@ -40,14 +42,21 @@ pub(super) fn config() -> ClientConfig {
 #[derive(Debug)]
 struct LazyVerifier {
     provider: Arc<CryptoProvider>,
-    loaded: OnceLock<Verifier>,
+    loaded: OnceLock<Trust>,
+}
+
+#[derive(Debug)]
+struct Trust {
+    verifier: Verifier,
+    /// The certificates of `SYNOD_CA_FILE`.
+    extra_roots: Vec<CertificateDer<'static>>,
 }
 
 impl LazyVerifier {
     /// A failure is not cached, so a running service recovers once the file is repaired.
-    fn load(&self) -> Result<&Verifier, Error> {
-        if let Some(verifier) = self.loaded.get() {
-            return Ok(verifier);
+    fn load(&self) -> Result<&Trust, Error> {
+        if let Some(trust) = self.loaded.get() {
+            return Ok(trust);
         }
         let extra_roots = match std::env::var_os(CA_FILE_VARIABLE) {
             Some(path) if !path.is_empty() => read_roots(Path::new(&path)).map_err(|error| {
@@ -58,13 +67,16 @@ impl LazyVerifier {
             })?,
             _ => Vec::new(),
         };
-        let verifier = Verifier::new_with_extra_roots(extra_roots, Arc::clone(&self.provider))
+        let verifier = Verifier::new_with_extra_roots(extra_roots.clone(), Arc::clone(&self.provider))
             .map_err(|error| {
                 Error::General(format!(
                     "cannot load root certificates ({error}); install the system's, or set {CA_FILE_VARIABLE} to a PEM file"
                 ))
             })?;
-        Ok(self.loaded.get_or_init(|| verifier))
+        Ok(self.loaded.get_or_init(|| Trust {
+            verifier,
+            extra_roots,
+        }))
     }
 }
 
@@ -76,6 +88,18 @@ fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, pem::Error> {
     Ok(roots)
 }
 
+/// `openssl req -x509` marks a self-signed certificate as an authority. webpki refuses that for a server, after it has
+/// checked the dates; rustls has no variant for this error.
+fn is_authority_as_server(error: &Error) -> bool {
+    matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == "CaUsedAsEndEntity")
+}
+
+fn untrusted(cause: &str) -> Error {
+    Error::General(format!(
+        "{cause}; to trust this server, set {CA_FILE_VARIABLE} to a PEM file with its authority or its self-signed certificate"
+    ))
+}
+
 impl ServerCertVerifier for LazyVerifier {
     fn verify_server_cert(
         &self,
@@ -85,8 +109,23 @@ impl ServerCertVerifier for LazyVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.load()?
-            .verify_server_cert(certificate, intermediates, name, ocsp_response, now)
+        let Trust {
+            verifier,
+            extra_roots,
+        } = self.load()?;
+        match verifier.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
+            Err(error) if is_authority_as_server(&error) => {
+                if !extra_roots.contains(certificate) {
+                    return Err(untrusted("the certificate is self-signed"));
+                }
+                verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
+                Ok(ServerCertVerified::assertion())
+            }
+            Err(error @ Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
+                Err(untrusted(&error.to_string()))
+            }
+            result => result,
+        }
     }
 
     fn verify_tls12_signature(
@@ -96,6 +135,7 @@ impl ServerCertVerifier for LazyVerifier {
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         self.load()?
+            .verifier
             .verify_tls12_signature(message, certificate, signature)
     }
 
@@ -106,6 +146,7 @@ impl ServerCertVerifier for LazyVerifier {
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         self.load()?
+            .verifier
             .verify_tls13_signature(message, certificate, signature)
     }
 

@@ -2,14 +2,13 @@
 
 use std::{
     error::Error,
-    net::IpAddr,
     str::FromStr,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use reqwest::{
-    Client, NoProxy, Proxy, StatusCode, Url,
+    Client, StatusCode, Url,
     header::{CONTENT_TYPE, LOCATION},
     redirect::Policy,
 };
@@ -61,14 +60,11 @@ impl Http {
             && !url.contains(char::is_whitespace);
         let parsed = Url::parse(url).ok().filter(|_| is_http);
         let parsed = parsed.ok_or_else(invalid)?;
-        let mut client = synod_api::client::http_builder()
+        let client = synod_api::client::http_builder_for(&parsed)
+            .map_err(|error| unreachable(url, &error))?
             .timeout(timeout)
             .redirect(Policy::none())
-            .pool_idle_timeout(POOL_IDLE)
-            .no_proxy();
-        if let Some(proxy) = proxy_for(&parsed) {
-            client = client.proxy(proxy);
-        }
+            .pool_idle_timeout(POOL_IDLE);
         let root = match parsed.path() {
             "/" => OnceLock::new(),
             _ => OnceLock::from(url.to_owned()),
@@ -209,21 +205,6 @@ impl Response {
         let text = String::from_utf8_lossy(self.success()?);
         text.trim().parse().map_err(|error| invalid(&error))
     }
-}
-
-/// Returns the proxy that `http_proxy`, `https_proxy` or `all_proxy` names. A local explorer
-/// and the hosts in `no_proxy` are reached directly.
-fn proxy_for(url: &Url) -> Option<Proxy> {
-    let host = url.host_str()?.trim_matches(['[', ']']);
-    if host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()) {
-        return None;
-    }
-    let for_scheme = format!("{}_proxy", url.scheme());
-    let mut variables = [for_scheme.as_str(), "all_proxy", "ALL_PROXY"].into_iter();
-    let proxy = variables.find_map(|name| std::env::var(name).ok())?;
-    let is_http = proxy.starts_with("http://") || !proxy.contains("://");
-    let proxy = Proxy::all(proxy).ok().filter(|_| is_http)?;
-    Some(proxy.no_proxy(NoProxy::from_env()))
 }
 
 fn redirect_of(response: &reqwest::Response) -> Option<Url> {
