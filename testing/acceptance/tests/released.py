@@ -18,6 +18,7 @@ from network import PATIENCE_S, ROOT
 
 VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
 FOLDERS = {"82bae49": VECTORS / "released" / "82bae49", "7ddf885": VECTORS / "released-7ddf885", "eaeb0ee3": VECTORS / "released-eaeb0ee3"}
+FOLDERS["6e8a08b9"] = VECTORS / "released-6e8a08b9"
 PASSWORD = "fixture passphrase"
 
 

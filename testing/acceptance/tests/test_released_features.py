@@ -1,4 +1,4 @@
-"""The records, proofs, receipt, backup, webhook, Raft snapshot and bitcoind directory of eaeb0ee3 open whole."""
+"""The records, proofs, receipt, backup, webhook, Raft snapshot and bitcoind directory of earlier releases open whole."""
 
 import contextlib
 import http.server
@@ -12,6 +12,8 @@ import pytest
 
 import released
 from network import PATIENCE_S, SOMEBODY, Network, Person, Process, bearer, free_port, get, post
+
+BITCOIND_TOKENS = {"eaeb0ee3": "synod/node/token", "6e8a08b9": "wallets/synod/wallet.token"}
 
 
 @contextlib.contextmanager
@@ -38,10 +40,10 @@ def redirect_webhooks(data, url):
         return [json.loads(body) for [body] in database.execute("SELECT body FROM webhook_messages ORDER BY sequence")]
 
 
-@pytest.fixture(scope="module")
-def stored(tmp_path_factory):
+@pytest.fixture(scope="module", params=["eaeb0ee3", "6e8a08b9"])
+def stored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("features")
-    released.unpack("eaeb0ee3", "features", folder)
+    released.unpack(request.param, "features", folder)
     data = (folder / "net").rename(folder / "data")
     snapshot = data / "snapshots/kept"
     (folder / "wallets").rename(folder / "hot")
@@ -51,6 +53,7 @@ def stored(tmp_path_factory):
         undelivered = redirect_webhooks(data, url)
         network = Network(folder)
         yield types.SimpleNamespace(
+            release=request.param,
             folder=folder,
             network=network,
             person=Person(folder, network, released.PASSWORD),
@@ -116,7 +119,7 @@ def test_the_bitcoind_directory_has_its_chain_mempool_and_wallet(stored):
     programs = stored.folder / "bin"
     stored.person.run("synod", "compat", "link", programs)
     options = ["-regtest", f"-datadir={stored.folder / 'core'}", f"-rpcport={free_port()}"]
-    token = stored.folder / "core/regtest/synod/node/token"
+    token = stored.folder / "core/regtest" / BITCOIND_TOKENS[stored.release]
     secret = token.read_text()
     daemon = Process([programs / "bitcoind", *options, "-listen=0", "-wallet=w"], stored.folder / "bitcoind.log")
     try:
