@@ -3,7 +3,8 @@
 #
 #   ./test.sh                  formatting, lints, all Rust tests, and third-party clients against running networks
 #   ./test.sh --quick          without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
-#   ./test.sh --extended       the rest: Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
+#   ./test.sh --changed [REV]  the tests that the changes since REV (default: HEAD) can affect; see testing/affected.sh
+#   ./test.sh --extended       the rest: earlier releases, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
 #   ./test.sh --lint-separate  formatting and lints of the separate workspaces that --extended tests
 #   ./test.sh --prebuild       builds those workspaces at the lowest priority, and tests nothing
 set -uo pipefail
@@ -13,7 +14,10 @@ source testing/steps.sh
 workspace=(--workspace --locked)
 with_core=("${workspace[@]}" --features synod-differential/bitcoin-core)
 separate=(services/lightning testing/compat testing/fuzz)
+# The oldest first.
+releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9)
 export SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug}
+export SYNOD_SELF_CHECKS=1
 # A short, seeded run shows that every target builds and starts; it needs no optimization.
 fuzzer=(env CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_DEBUG=false FUZZ_OPTIONS="-seed=1 -runs=200" testing/fuzz/run.sh)
 
@@ -49,15 +53,39 @@ acceptance_and_lints() {
     return 0
 }
 
+# A build of the workspace compiles only what has changed; the selection saves the time of the tests.
+changed_tests() {
+    local paths affected packages files
+    paths=$(git diff --name-only --no-renames "$1" -- && git ls-files --others --exclude-standard) || exit 2
+    affected=$(testing/affected.sh <<<"$paths") || exit 2
+    packages=($(sed -n 's/^crate /--package=/p' <<<"$affected"))
+    files=($(sed -n 's/^acceptance //p' <<<"$affected"))
+    echo "Affected by the changes since $1:" && echo "${affected:-nothing}"
+    check "formatting" cargo fmt --all --check
+    [ -n "$affected" ] || return
+    timed "installation" testing/install.sh
+    build "${with_core[@]}"
+    if [ ${#packages[@]} -gt 0 ]; then
+        # `cargo test --doc` needs a library with examples, and synod-client has no other tests.
+        packages+=(--package=synod-features --package=synod-client --locked)
+        [[ $affected != *synod-differential* ]] || packages+=(--features synod-differential/bitcoin-core)
+        workspace_tests "${packages[@]}"
+        check "lints" cargo clippy "${with_core[@]}" --all-targets -- -D warnings
+    fi
+    [ ${#files[@]} -eq 0 ] || suite "acceptance tests" testing/acceptance/run.sh "${files[@]}" -n 2 --durations=10
+    skip "other tests" "./test.sh runs all acceptance tests and PostgreSQL, and --extended the separate workspaces"
+}
+
 case "$*" in
+--changed | "--changed ${2:-}") changed_tests "${2:-HEAD}" ;;
 --quick)
-    testing/install.sh --quick
+    timed "installation" testing/install.sh --quick
     build "${workspace[@]}"
     workspace_tests "${workspace[@]}"
     lints "${workspace[@]}"
     ;;
 "")
-    testing/install.sh
+    timed "installation" testing/install.sh
     build "${with_core[@]}"
     # Both suites spend much of their time waiting for blocks, so they run side by side.
     in_background acceptance_and_lints "acceptance tests"
@@ -85,12 +113,19 @@ case "$*" in
     done
     ;;
 --extended)
-    testing/install.sh
+    timed "installation" testing/install.sh
     build "${with_core[@]}"
     suite "Lightning" services/lightning/test.sh -k "both_sides_close_a_channel and pow or generated_client or test_page"
     in_background suite "container profiles" env SYNOD_PROFILES="dpos bft raft paxos members.yml" \
         testing/acceptance/run.sh tests/test_containers.py -k "profile_of_an_engine or members_run_alone"
     suite "third-party regtest suites" testing/compat/run.sh
+    if git cat-file -e "${releases[0]}" 2>/dev/null; then
+        check "public Rust crates against every release" testing/releases.sh crates "${releases[@]}"
+        suite "acceptance tests of ${releases[-1]}" testing/releases.sh acceptance "${releases[-1]}"
+        suite "Rust client of ${releases[-1]}" testing/releases.sh client "${releases[-1]}"
+    else
+        skip "earlier releases" "this checkout lacks their commits"
+    fi
     check "fuzzer" "${fuzzer[@]}" 10
     check "API documentation" env RUSTDOCFLAGS="-D warnings" cargo doc "${workspace[@]}" --no-deps --keep-going
     ;;
@@ -106,6 +141,6 @@ case "$*" in
     wait
     exit
     ;;
-*) echo "usage: ./test.sh [--quick | --extended | --lint-separate | --prebuild]" >&2 && exit 2 ;;
+*) echo "usage: ./test.sh [--quick | --changed [REV] | --extended | --lint-separate | --prebuild]" >&2 && exit 2 ;;
 esac
 summary

@@ -7,10 +7,26 @@ background=
 heading() { printf '\n=== %s (minute %d) ===\n' "$1" $((SECONDS / 60)); }
 failed() { echo "FAILED: $1" | tee -a "$results/failed-steps"; }
 
+# timed NAME COMMAND...: runs a step, and records its duration for `summary`.
+timed() {
+    heading "$1"
+    local start=$SECONDS status
+    "${@:2}"
+    status=$?
+    printf '%4d:%02d  %s\n' $(((SECONDS - start) / 60)) $(((SECONDS - start) % 60)) "$1" >>"$results/times"
+    return $status
+}
+
+# slowest LOG: the slowest tests that nextest or pytest report. `cargo test` reports no times.
+slowest() {
+    sed -nE -e 's/^ +(PASS|LEAK|FAIL|TIMEOUT) \[ *([0-9.]+)s\] +(\([ 0-9/]+\) )?/\2 /p' \
+        -e 's/^([0-9.]+)s call +/\1 /p' -e 's/^([0-9.]+)s (setup|teardown) +(.*)/\1 \3 (\2)/p' "$1" |
+        LC_ALL=C sort -rn | uniq | LC_ALL=C awk 'NR <= 10 { seconds = $1; $1 = ""; printf "%13.0f s %s\n", seconds, $0 }'
+}
+
 # check NAME COMMAND...: counts as one test, and fails if the command does.
 check() {
-    heading "$1"
-    if "${@:2}"; then
+    if timed "$@"; then
         echo "1 0 0" >>"$results/counts"
     else
         echo "0 1 0" >>"$results/counts"
@@ -28,11 +44,11 @@ skip() {
 # suite NAME COMMAND...: counts the tests that Cargo, nextest or testing/acceptance/run.sh report.
 # A Rust test that skips itself (see testing/prerequisites) is reported as passed, and writes a line to SYNOD_SKIP_LOG.
 suite() {
-    heading "$1"
     local log skips status
     log=$(mktemp "$results/log.XXXXXX") skips=$(mktemp "$results/skips.XXXXXX")
-    CARGO_TERM_COLOR=never SYNOD_SKIP_LOG=$skips "${@:2}" 2>&1 | tee "$log"
+    CARGO_TERM_COLOR=never SYNOD_SKIP_LOG=$skips timed "$@" 2>&1 | tee "$log"
     status=${PIPESTATUS[0]}
+    slowest "$log" >>"$results/times"
     awk -v status="$status" -v skips="$skips" '
         FILENAME == skips { if (/^SKIPPED /) { p--; s++ }; next }
         /^test result:/ { p += $4; f += $6; s += $8 }
@@ -60,12 +76,14 @@ in_background() {
     background=$! background_name=$2
 }
 
-# Repeats skips and failures, prints the totals, and exits: with 1 if a test failed.
+# Prints the times, repeats skips and failures, prints the totals, and exits: with 1 if a test failed.
 summary() {
     if [ -n "$background" ]; then
         wait "$background" || check "$background_name" false
         cat "$results/background"
     fi
+    heading "time of each step (minutes:seconds), and its slowest tests"
+    [ ! -s "$results/times" ] || cat "$results/times"
     heading "result"
     for list in skips failures failed-steps; do
         [ ! -s "$results/$list" ] || head -n 100 "$results/$list"

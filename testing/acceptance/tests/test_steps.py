@@ -1,5 +1,6 @@
 """The steps of test.sh count what each test runner reports, and name a step that fails."""
 
+import re
 import subprocess
 
 import pytest
@@ -30,3 +31,41 @@ def test_summary(script, result):
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.stdout.splitlines()[-len(result) :] == result
     assert done.returncode == (0 if ", 0 failed" in result[-1] else 1)
+
+
+def test_the_summary_has_the_time_of_each_step_and_its_slowest_tests(tmp_path):
+    log = tmp_path / "log"
+    quick = [f"        PASS [   0.{number:03}s] ({number:2}/21) synod-node quick_{number}" for number in range(20)]
+    slow = ["9.20s setup    tests/test_a.py::test_b", "        PASS [ 100.100s] (21/21) synod-node slow"]
+    slow.append("30.00s call     tests/test_a.py::test_c")
+    log.write_text("\n".join(quick + slow))
+    script = f"source testing/steps.sh; long() {{ SECONDS=$((SECONDS + 180)); }}; check build long; suite unit cat {log}; summary"
+    done = subprocess.run(["bash", "-uo", "pipefail", "-c", script], cwd=ROOT, capture_output=True, text=True, check=True)
+    build, unit, *tests = [" ".join(line.split()) for line in done.stdout.split("===")[-3].strip().splitlines()]
+    assert re.fullmatch(r"3:\d\d build", build) and re.fullmatch(r"\d+:\d\d unit", unit)
+    assert tests[:3] == ["100 s synod-node slow", "30 s tests/test_a.py::test_c", "9 s tests/test_a.py::test_b (setup)"]
+    assert len(tests) == 10
+
+
+@pytest.mark.parametrize(
+    "path,selected,spared",
+    [
+        ("crates/chain/ledger/src/deleted/file.rs", "synod-ledger synod-node synod", "synod-primitives synod-wallet-cold"),
+        ("crates/chain/ledger/tests/ledger/blocks.rs", "synod-ledger", "synod-node"),
+        ("services/explorer/templates/base.html", "synod-explorer synod", "synod-explorer-index"),
+        ("migrations/wallet/9999_new.sql", "synod-wallet-hot synod-wallet", "synod-ledger"),
+        ("migrations/node/9999_new.sql", "synod-sqlite synod-node", "synod-ledger"),
+        ("Cargo.lock", "synod-primitives synod-wallet-cold", "tests/test_docs.py"),
+        ("docs/agreement.md", "synod-lab tests/test_docs.py", "synod-node"),
+        ("testing/acceptance/tests/test_up.py", "tests/test_up.py tests/test_lint.py", "tests/test_rpc.py synod"),
+        ("testing/acceptance/tests/network.py", "tests/test_up.py tests/test_rpc.py", "synod"),
+        ("services/lightning/src/main.rs", "xtask", "synod-lightning synod"),
+    ],
+)
+def test_a_change_selects_the_tests_that_it_can_affect(path, selected, spared):
+    if not (ROOT / ".git").exists():
+        pytest.skip("this is not a git checkout")
+    done = subprocess.run([ROOT / "testing/affected.sh"], input=f"{path}\n", capture_output=True, text=True, check=True)
+    names = {line.split()[1] for line in done.stdout.splitlines()}
+    assert names >= set(selected.split())
+    assert not names & set(spared.split())
