@@ -66,6 +66,7 @@ pub async fn run() -> Result<ExitCode> {
             remove,
             keep_members: _,
             renew_keys,
+            resume_finality,
             add,
             file,
         } => {
@@ -75,6 +76,7 @@ pub async fn run() -> Result<ExitCode> {
                     remove,
                     add,
                     renew_keys,
+                    resume_finality,
                 },
                 &file,
             )

@@ -21,7 +21,7 @@ pub struct Recovery {
     pub excluded: Vec<[u8; 20]>,
     /// With stake: whether keys may renew their hash chains from the next block on, as under rules version 2.
     pub renew_keys: bool,
-    /// Under `pos` with rules version 1: an epoch whose checkpoint is that block, and is justified without votes.
+    /// Under `pos`: an epoch whose checkpoint is that block, and is justified without votes.
     pub justified_epoch: Option<u64>,
 }
 
@@ -96,7 +96,7 @@ pub(crate) struct RecoveryFile {
     /// Under `pos` and `dpos` with rules version 1: validator keys no longer expire.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     renew_keys: bool,
-    /// Under `pos`, with `renew_keys`: the epoch from which finality resumes after a halt.
+    /// Under `pos`: the epoch from which finality resumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     justified_epoch: Option<u64>,
 }
@@ -136,10 +136,12 @@ impl RecoveryFile {
                 .is_some_and(|it| self.height < it.blocks),
             "the height of a recovery is at least bootstrap.blocks",
         )?;
+        let resumes_finality = kind.has_checkpoint_votes && self.justified_epoch.is_some();
         refuse(
             self.members.is_empty() == kind.has_members
-                || (self.excluded.is_empty() && !self.renew_keys) != kind.has_members,
-            "a recovery lists `members` under bft, raft and paxos, and `excluded` or `renew_keys` under pos and dpos",
+                || (self.excluded.is_empty() && !self.renew_keys && !resumes_finality)
+                    != kind.has_members,
+            "a recovery lists `members` under bft, raft and paxos, and `excluded` or `renew_keys` under pos and dpos, or `justified_epoch` under pos",
         )?;
         if kind.has_members {
             self.check_members(consensus)?;

@@ -160,6 +160,7 @@ impl DelegatedStake {
             finalized_epoch: None,
             justified: None,
             prevoted: Some(self.prevoted()),
+            unjustified_source: None,
             lag_blocks: quorum.saturating_mul(2).saturating_sub(1),
             slot_s: settings.slot_s,
             links: Vec::new(),

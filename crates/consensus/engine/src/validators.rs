@@ -123,6 +123,8 @@ pub struct Finality {
     pub finalized_epoch: Option<Epoch>,
     /// The highest justified checkpoint of the active chain.
     pub justified: Option<LocatedCheckpoint>,
+    /// A later epoch that validators vote from, although this node lacks the votes that justify it.
+    pub unjustified_source: Option<Epoch>,
     /// The greatest height with a quorum of prevotes.
     pub prevoted: Option<Height>,
     /// The minimum finality lag in blocks, when all validators are online.

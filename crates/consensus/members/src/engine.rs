@@ -408,6 +408,7 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
             finalized_epoch: None,
             justified: None,
             prevoted: None,
+            unjustified_source: None,
             lag_blocks: 0,
             slot_s: 0,
             links: Vec::new(),

@@ -1,5 +1,6 @@
 //! Handles the node's chain events: blocks stored, rejected, connected and disconnected.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use synod_engine::{Connected, FinalBlock, Output, Record, STATE_RECORD, StoredBlock};
@@ -10,7 +11,8 @@ use synod_seal::{
 
 use crate::ProofOfStake;
 use crate::electorate::Electorate;
-use crate::record::{DUTIES, ELECTORATE, FINAL, Finality, decode_duties};
+use crate::justifications::Justifications;
+use crate::record::{DUTIES, ELECTORATE, FINAL, Finality, JUSTIFICATIONS, decode_duties};
 use crate::state::Proposer;
 use crate::tree::Node;
 
@@ -30,31 +32,41 @@ impl ProofOfStake {
             match record.key {
                 FINAL => self.restore_final(Finality::decode(&record.value), records),
                 DUTIES => self.duties.restore(decode_duties(&record.value)),
+                JUSTIFICATIONS => self.justifications = Justifications::decode(&record.value),
                 _ => {}
             }
         }
         self.advance_root();
         self.justify_recovery();
-        vec![self.next_slot_timer()]
+        let finalized = self.checkpoints.finality.map(|finality| finality.epoch);
+        for vote in self.justifications.iter() {
+            if Some(vote.link.target.epoch) > finalized {
+                self.votes.add(*vote);
+            }
+        }
+        let mut outputs = self.evaluate();
+        outputs.push(self.next_slot_timer());
+        outputs
     }
 
     /// Justifies the checkpoint that a recovery at the tip names.
     ///
-    /// Correctness: expired keys keep voting, but no block records those links. Without a later source that all
-    /// nodes share, restarted validators could disagree on it for good, and a new node could justify nothing.
+    /// Where the votes of a link are lost, this gives all nodes a source that is later than any that a key has used.
     fn justify_recovery(&mut self) {
         let hash = self.active.state.tip.hash;
-        if !self.has_handover()
-            && let Some(recovery) = self
-                .rules
-                .recoveries
-                .iter()
-                .find(|recovery| recovery.hash == hash)
+        if let Some(recovery) = self
+            .rules
+            .recoveries
+            .iter()
+            .find(|recovery| recovery.hash == hash)
             && let Some(epoch) = recovery.justified_epoch.map(Epoch)
         {
-            self.checkpoints
-                .justified
-                .insert(Checkpoint { epoch, hash });
+            let checkpoint = Checkpoint { epoch, hash };
+            self.checkpoints.justified.insert(checkpoint);
+            if self.has_handover() {
+                let electorate = Electorate::first(&self.take(epoch));
+                self.checkpoints.electorates.insert(checkpoint, electorate);
+            }
         }
     }
 
@@ -225,23 +237,10 @@ impl ProofOfStake {
         let is_tip = self.active.state.tip.hash == hash;
         if let Some(undo) = self.active.undos.pop_if(|_| is_tip) {
             self.take_voted_snapshots();
-            self.restore_late_votes(&hash);
             self.active.state.disconnect(undo);
             self.recent.disconnect(self.active.state.slot);
         }
         Vec::new()
-    }
-
-    /// Returns the votes for finalized epochs in a disconnected block to the pool, for another block to carry.
-    fn restore_late_votes(&mut self, hash: &BlockHash) {
-        if let Some(finality) = self.checkpoints.finality
-            && let Some(node) = self.tree.find(hash)
-            && let Ok(seal) = find_seal(&node.block.coinbase)
-        {
-            let votes = seal.sections.votes();
-            self.votes
-                .add_late(votes.filter(|vote| vote.link.target.epoch <= finality.epoch));
-        }
     }
 
     /// Keeps the validators that the tip decides for the targets of known votes.
@@ -290,13 +289,21 @@ impl ProofOfStake {
         self.checkpoints
             .electorates
             .retain(|checkpoint, _| checkpoint.epoch >= epoch);
-        let included = &mut self.active.state.included;
-        self.votes
-            .prune(epoch, &self.checkpoints.justified, |vote| {
-                included.contains(&(vote.link, vote.key))
-            });
-        included.retain(|(link, _)| link.target.epoch > epoch);
         self.checkpoints.justified.retain(|it| it.epoch >= epoch);
+        self.prune_votes(epoch);
+    }
+
+    /// Forgets the votes that neither count nor have to be carried any more.
+    fn prune_votes(&mut self, finalized: Epoch) {
+        let undos = self.active.undos.iter();
+        let revertible: BTreeSet<_> = undos.flat_map(|undo| &undo.included).collect();
+        let state = &mut self.active.state;
+        self.justifications
+            .prune(|vote| state.includes(vote) && !revertible.contains(&(vote.link, vote.key)));
+        state
+            .included
+            .retain(|entry| entry.0.target.epoch > finalized || revertible.contains(entry));
+        self.votes.prune(finalized);
     }
 
     /// Returns whether a block is on the active chain.

@@ -1,10 +1,13 @@
 //! The duties of the node's own keys: a block in each slot that they lead, and a vote in every epoch.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synod_engine::{Millis, Output, Proposal, RequestId, TimerId};
 use synod_primitives::{Block, Height};
-use synod_seal::{Checkpoint, Epoch, Mode, Seal, SealKey, Sections, Slot, Vote, VoteLink};
+use synod_seal::{
+    Checkpoint, Epoch, MAX_VOTE_GROUPS, MAX_VOTES_PER_SEAL, Mode, Seal, SealKey, Sections, Slot,
+    Vote, VoteLink,
+};
 
 use crate::ProofOfStake;
 use crate::finality::vote_message;
@@ -29,6 +32,13 @@ impl Duties {
     pub(crate) fn restore(&mut self, last_signed: Option<BTreeMap<SealKey, LastSigned>>) {
         self.is_record_lost = last_signed.is_none();
         self.last_signed = last_signed.unwrap_or_default();
+    }
+
+    /// Iterates over the last links of the keys that sign for this node.
+    pub(crate) fn last_links(&self) -> impl Iterator<Item = VoteLink> {
+        self.keys
+            .iter()
+            .filter_map(|key| self.last_signed(key).link)
     }
 
     fn last_signed(&self, key: &SealKey) -> LastSigned {
@@ -60,7 +70,7 @@ impl ProofOfStake {
         if timer != SLOT_TIMER {
             return Vec::new();
         }
-        let mut outputs = Vec::new();
+        let mut outputs = self.restore_side_votes();
         let slot = self.rules.schedule.slot_at(self.now);
         let may_sign = !self.duties.is_record_lost && self.checkpoints.finality.is_some();
         if slot > Slot(0) && may_sign {
@@ -83,11 +93,9 @@ impl ProofOfStake {
     /// Correctness: after a partition, only this node may have the deciding vote, and an outgoing validator has no
     /// block to put it in. The others would keep voting from an earlier source.
     fn resend_justifying_votes(&self) -> Vec<Output> {
-        let included = &self.active.state.included;
-        self.votes
-            .for_blocks()
-            .filter(|vote| self.checkpoints.justified.contains(&vote.link.target))
-            .filter(|vote| !included.contains(&(vote.link, vote.key)))
+        self.justifications
+            .iter()
+            .filter(|vote| !self.active.state.includes(vote))
             .map(|vote| Output::Broadcast(vote_message(vote)))
             .collect()
     }
@@ -161,11 +169,20 @@ impl ProofOfStake {
         vec![persist, Output::BuildBlock(Box::new(proposal))]
     }
 
-    /// Returns votes that no block of the active chain carries yet.
+    /// Returns votes that no block of the active chain carries yet: justifications in the order in which a syncing
+    /// node needs them, then the newest others.
     fn votes_to_include(&self) -> Sections {
-        let included = &self.active.state.included;
-        let is_new = |vote: &&Vote| !included.contains(&(vote.link, vote.key));
-        let votes: Vec<Vote> = self.votes.for_blocks().filter(is_new).copied().collect();
+        let (mut votes, mut links) = (Vec::new(), BTreeSet::new());
+        for vote in self.justifications.iter().chain(self.votes.iter().rev()) {
+            if self.active.state.includes(vote) || votes.contains(vote) {
+                continue;
+            }
+            links.insert(vote.link);
+            if links.len() > MAX_VOTE_GROUPS || votes.len() == MAX_VOTES_PER_SEAL {
+                break;
+            }
+            votes.push(*vote);
+        }
         Sections::from_votes(&votes)
     }
 
@@ -206,7 +223,10 @@ impl ProofOfStake {
         let Some(link) = self.link_to(epoch, &last_signed) else {
             return Vec::new();
         };
-        if !self.is_voter(&key.delegate_hash(), epoch) {
+        let is_included = |vote: &Vote| self.active.state.includes(vote);
+        if !self.is_voter(&key.delegate_hash(), epoch)
+            || self.justifications.is_backlogged(is_included)
+        {
             return Vec::new();
         }
         let signed_link = Some(link);

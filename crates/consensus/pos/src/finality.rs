@@ -4,7 +4,7 @@ use bytes::Bytes;
 use synod_engine::{Output, Record};
 use synod_primitives::PeerId;
 use synod_seal::{
-    Checkpoint, DelegateHash, Epoch, Evidence, Seal, SealKey, Statement, Vote, VoteLink,
+    Checkpoint, DelegateHash, Epoch, Evidence, Seal, SealKey, Statement, Vote, VoteLink, find_seal,
 };
 
 use crate::ProofOfStake;
@@ -77,23 +77,47 @@ impl ProofOfStake {
     /// Adds the votes of a side branch's block that can make that branch the preferred one. Without them a node would
     /// stay on a longer branch after a partition in which the shorter one was justified.
     pub(crate) fn add_side_votes(&mut self, seal: &Seal) -> Vec<Output> {
-        let justified = self.justified().map(|checkpoint| checkpoint.epoch);
-        let votes: Vec<Vote> = seal
-            .sections
-            .votes()
-            .filter(|vote| Some(vote.link.source.epoch) <= justified)
-            .filter(|vote| self.votes.is_new(vote) && self.could_count(vote))
-            .filter(|vote| vote.is_signed(&self.rules.chain_id))
-            .collect();
-        if votes.is_empty() {
+        let mut votes: Vec<Vote> = seal.sections.votes().collect();
+        // One link may justify the source of the next.
+        votes.sort_by_key(|vote| vote.link.target.epoch);
+        let mut outputs = Vec::new();
+        for of_link in votes.chunk_by(|a, b| a.link == b.link) {
+            let justified = self.justified().map(|checkpoint| checkpoint.epoch);
+            let mut has_new = false;
+            for vote in of_link {
+                if Some(vote.link.source.epoch) <= justified
+                    && self.votes.is_new(vote)
+                    && self.could_count(vote)
+                    && vote.is_signed(&self.rules.chain_id)
+                {
+                    has_new = true;
+                    outputs.extend(self.add_vote(*vote));
+                }
+            }
+            if has_new {
+                outputs.extend(self.evaluate());
+            }
+        }
+        outputs
+    }
+
+    /// Reads the side branches' votes once after a start, which replays those blocks before the active chain.
+    pub(crate) fn restore_side_votes(&mut self) -> Vec<Output> {
+        if std::mem::replace(&mut self.has_read_side_votes, true) {
             return Vec::new();
         }
-        let mut outputs: Vec<Output> = votes
-            .into_iter()
-            .filter_map(|vote| self.add_vote(vote))
+        let tip = self.active.state.tip.hash;
+        let mut seals: Vec<Seal> = self
+            .tree
+            .nodes()
+            .filter(|node| !self.tree.is_ancestor(&node.block.hash, &tip))
+            .filter_map(|node| find_seal(&node.block.coinbase).ok())
             .collect();
-        outputs.extend(self.evaluate());
-        outputs
+        seals.sort_by_key(|seal| seal.slot);
+        seals
+            .iter()
+            .flat_map(|seal| self.add_side_votes(seal))
+            .collect()
     }
 
     /// Adds a vote whose signature holds; one that contradicts another proves its key guilty.
@@ -145,6 +169,7 @@ impl ProofOfStake {
             |it: &&Checkpoint| !before.contains(it) && !self.tree.is_ancestor(&it.hash, &tip);
         let elsewhere = presumed.iter().filter(is_new_elsewhere);
         let connects: Vec<Output> = elsewhere.map(|it| Output::Connect(it.hash)).collect();
+        outputs.extend(self.justifications.persist());
         outputs.extend(connects);
         outputs
     }
@@ -152,6 +177,9 @@ impl ProofOfStake {
     /// Justifies a link's target. Its electorate is that of the source, handed over if the link finalizes the source.
     fn justify(&mut self, link: &VoteLink) {
         let VoteLink { source, target } = *link;
+        let votes = self.votes.of_link(link);
+        self.justifications
+            .insert(*link, votes, |vote| self.active.state.includes(vote));
         if self.checkpoints.justified.insert(target)
             && let Some(electorate) = self.checkpoints.electorates.get(&source)
             && let Some(validators) = self.snapshot(&target.hash, target.epoch)

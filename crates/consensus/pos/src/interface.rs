@@ -15,10 +15,6 @@ use crate::ProofOfStake;
 use crate::finality::{decode_vote, vote_message};
 use crate::votes::MAX_VOTES;
 
-/// How many blocks a branch of headers may lie behind the active tip and still be stored: a
-/// branch with fewer blocks can have the higher checkpoint.
-pub const MAX_BRANCH_LAG: u32 = 1024;
-
 impl Engine for ProofOfStake {
     fn name(&self) -> &'static str {
         "pos"
@@ -30,7 +26,7 @@ impl Engine for ProofOfStake {
     }
 
     fn is_voting_record(&self, key: synod_engine::RecordKey) -> bool {
-        key == crate::record::DUTIES
+        [crate::record::DUTIES, crate::record::JUSTIFICATIONS].contains(&key)
     }
 
     fn has_proofs(&self) -> bool {
@@ -150,10 +146,10 @@ impl Engine for ProofOfStake {
         self.has_final(&candidate.hash) && rank(candidate) > rank(active)
     }
 
-    fn is_worth_storing(&self, end: &BranchEnd, active: &BranchEnd) -> bool {
-        let finality = self.checkpoints.finality;
-        let is_above = finality.is_none_or(|it| end.height > it.block.height);
-        is_above && end.height.0.saturating_add(MAX_BRANCH_LAG) >= active.height.0
+    fn is_worth_storing(&self, end: &BranchEnd, _active: &BranchEnd) -> bool {
+        // However short a branch is, it can have the higher checkpoint.
+        self.finalized()
+            .is_none_or(|block| end.height > block.height)
     }
 
     fn has_finality(&self) -> bool {
@@ -243,7 +239,7 @@ impl Engine for ProofOfStake {
     }
 
     fn held_items(&self) -> usize {
-        self.votes.len()
+        self.votes.iter().count() + self.justifications.iter().count()
     }
 
     fn max_held_items(&self) -> usize {

@@ -26,6 +26,7 @@ mod electorate;
 mod fields;
 mod finality;
 mod interface;
+mod justifications;
 mod overview;
 mod record;
 mod schedule;
@@ -46,6 +47,7 @@ use synod_seal::{Checkpoint, DelegateHash, Epoch, RevealRule, SealKey};
 
 use duties::Duties;
 use electorate::Electorate;
+use justifications::Justifications;
 use record::Finality;
 use schedule::Schedule;
 use snapshot::Snapshot;
@@ -53,7 +55,6 @@ use state::{BlockUndo, ChainState};
 use tree::Tree;
 use votes::Votes;
 
-pub use interface::MAX_BRANCH_LAG;
 pub use spec::{KIND, Pos};
 
 /// Proof of stake under the settings of one chain spec.
@@ -65,6 +66,9 @@ pub struct ProofOfStake {
     active: ActiveChain,
     snapshots: Snapshots,
     votes: Votes,
+    justifications: Justifications,
+    /// Whether the votes in stored side branches were read since the start.
+    has_read_side_votes: bool,
     checkpoints: Checkpoints,
     duties: Duties,
     recent: RecentTurns,
@@ -143,6 +147,8 @@ impl ProofOfStake {
             },
             snapshots: Snapshots::default(),
             votes: Votes::default(),
+            justifications: Justifications::default(),
+            has_read_side_votes: false,
             checkpoints: Checkpoints::default(),
             duties: Duties::default(),
             recent: RecentTurns::default(),

@@ -210,6 +210,7 @@ impl ProofOfStake {
                 is_justified: self.checkpoints.justified.contains(&link.target),
             }
         });
+        let links: Vec<LinkVotes> = links.collect();
         Finality {
             at: self.active.state.tip,
             finalized: finality.map(|it| it.block),
@@ -218,8 +219,26 @@ impl ProofOfStake {
             prevoted: None,
             lag_blocks: schedule.epoch_slots.saturating_add(1),
             slot_s: schedule.slot_s,
-            links: links.collect(),
+            unjustified_source: self.unjustified_source(&links),
+            links,
         }
+    }
+
+    /// Security: only this node's keys, or more than a third of the stake, show that a checkpoint was justified.
+    fn unjustified_source(&self, links: &[LinkVotes]) -> Option<Epoch> {
+        let justified = self.justified()?.epoch;
+        links
+            .iter()
+            .filter(|votes| {
+                votes
+                    .electorate
+                    .is_some_and(|(_, total)| votes.weight_sat > total / 3)
+            })
+            .map(|votes| votes.link)
+            .chain(self.duties.last_links())
+            .map(|link| link.source.epoch)
+            .filter(|source| *source > justified)
+            .min()
     }
 
     pub(crate) fn height_of(&self, checkpoint: &Checkpoint) -> Option<Height> {

@@ -5,6 +5,7 @@
 //! | 1 | the final block: its height in 4 bytes, its hash, its epoch and slot in 8 bytes each; numbers little-endian |
 //! | 2 | what own keys have done: for each the key, the last slot in 8 bytes, 0 or 1, and the last link |
 //! | 3 | from rules version 2 on: the electorate of the final checkpoint |
+//! | 4 | the justifying votes that no final block carries, one after the other |
 
 use std::collections::BTreeMap;
 
@@ -16,6 +17,7 @@ use synod_seal::{Checkpoint, Epoch, SealKey, Slot, VoteLink};
 pub(crate) const FINAL: RecordKey = RecordKey(1);
 pub(crate) const DUTIES: RecordKey = RecordKey(2);
 pub(crate) const ELECTORATE: RecordKey = RecordKey(3);
+pub(crate) const JUSTIFICATIONS: RecordKey = RecordKey(4);
 
 /// The most keys that sign for one node.
 pub(crate) const MAX_KEYS: usize = 128;

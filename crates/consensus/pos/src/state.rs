@@ -6,7 +6,7 @@ use synod_chainspec::Recovery;
 use synod_engine::{Connected, FinalBlock};
 use synod_primitives::{OutPoint, tagged_hash};
 use synod_seal::{
-    DelegateHash, Epoch, Seal, SealKey, Slot, StakeMismatch, StakeTable, StakeUndo, VoteLink,
+    DelegateHash, Epoch, Seal, SealKey, Slot, StakeMismatch, StakeTable, StakeUndo, Vote, VoteLink,
 };
 
 /// The state at the tip.
@@ -36,7 +36,7 @@ pub(crate) struct BlockUndo {
     bonded_in: Vec<(OutPoint, Option<Epoch>)>,
     created: Vec<OutPoint>,
     proposer: Option<ProposerUndo>,
-    included: Vec<(VoteLink, SealKey)>,
+    pub(crate) included: Vec<(VoteLink, SealKey)>,
 }
 
 #[derive(Clone, Debug)]
@@ -73,6 +73,11 @@ impl ChainState {
     /// Returns what the next reveal of a registration has to hash to.
     pub(crate) fn expected_reveal(&self, registration: &OutPoint, anchor: [u8; 32]) -> [u8; 32] {
         self.reveals.get(registration).copied().unwrap_or(anchor)
+    }
+
+    /// Returns whether a recent block carries a vote.
+    pub(crate) fn includes(&self, vote: &Vote) -> bool {
+        self.included.contains(&(vote.link, vote.key))
     }
 
     /// Returns whether a recovery leaves a key out of the validators that are selected at the tip.

@@ -53,6 +53,10 @@ impl Tree {
         self.nodes.get(hash)
     }
 
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.values()
+    }
+
     pub(crate) fn contains(&self, hash: &BlockHash) -> bool {
         *hash == self.root.hash || self.nodes.contains_key(hash)
     }

@@ -1,8 +1,10 @@
 //! The pool of checkpoint votes above the finalized checkpoint.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use synod_seal::{Checkpoint, Epoch, SealKey, Vote, VoteLink, contradicts_votes};
+use synod_seal::{Epoch, SealKey, Vote, VoteLink, contradicts_votes};
+
+use crate::justifications::MAX_JUSTIFICATIONS;
 
 /// The most votes that are kept of one key for one target epoch: one, and one that proves its
 /// key guilty and counts as well, so that all nodes can come to the same sum.
@@ -12,18 +14,14 @@ pub(crate) const MAX_VOTE_EPOCHS: usize = 64;
 /// The most keys whose votes are kept for one target epoch: two full sets of validators, as
 /// branches can differ.
 const MAX_KEYS_PER_EPOCH: usize = 256;
-/// The most votes for finalized epochs that wait for a block.
-const MAX_LATE_VOTES: usize = 4 * MAX_KEYS_PER_EPOCH;
 /// The most votes in memory.
 pub(crate) const MAX_VOTES: usize =
-    MAX_VOTE_EPOCHS * MAX_KEYS_PER_EPOCH * MAX_VOTES_PER_KEY + MAX_LATE_VOTES;
+    (MAX_VOTE_EPOCHS * MAX_VOTES_PER_KEY + MAX_JUSTIFICATIONS) * MAX_KEYS_PER_EPOCH;
 
 /// Votes by target epoch and key.
 #[derive(Debug, Default)]
 pub(crate) struct Votes {
     epochs: BTreeMap<Epoch, BTreeMap<SealKey, Vec<Vote>>>,
-    /// Votes for finalized epochs that no block carried when they were pruned.
-    late: Vec<Vote>,
 }
 
 /// What a vote adds.
@@ -104,40 +102,8 @@ impl Votes {
         self.iter().filter(|it| it.link == *link).copied().collect()
     }
 
-    /// Iterates over the votes that a block may carry.
-    pub(crate) fn for_blocks(&self) -> impl Iterator<Item = &Vote> {
-        self.late.iter().chain(self.iter())
-    }
-
-    /// Stops counting votes whose target is not after an epoch.
-    ///
-    /// Correctness: those for justified checkpoints stay available until a block carries them. A node that syncs later
-    /// has no other source for them, and with one link missing it could never justify another checkpoint.
-    pub(crate) fn prune(
-        &mut self,
-        finalized: Epoch,
-        justified: &BTreeSet<Checkpoint>,
-        is_included: impl Fn(&Vote) -> bool,
-    ) {
-        let pruned: Vec<Vote> = self
-            .iter()
-            .filter(|vote| vote.link.target.epoch <= finalized)
-            .filter(|vote| justified.contains(&vote.link.target) && !is_included(vote))
-            .copied()
-            .collect();
-        self.late.retain(|vote| !is_included(vote));
-        self.add_late(pruned);
+    /// Forgets the votes whose target is not after an epoch.
+    pub(crate) fn prune(&mut self, finalized: Epoch) {
         self.epochs.retain(|epoch, _| *epoch > finalized);
-    }
-
-    /// Keeps votes for finalized epochs until a block carries them; the oldest give way.
-    pub(crate) fn add_late(&mut self, votes: impl IntoIterator<Item = Vote>) {
-        self.late.extend(votes);
-        let surplus = self.late.len().saturating_sub(MAX_LATE_VOTES);
-        self.late.drain(..surplus);
-    }
-
-    pub(crate) fn len(&self) -> usize {
-        self.for_blocks().count()
     }
 }

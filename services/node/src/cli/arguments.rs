@@ -88,7 +88,7 @@ pub(super) enum Command {
         #[command(flatten)]
         node: NodeArgs,
         /// The key of a lost member, or the delegate hash of a lost validator.
-        #[arg(long, value_name = "KEY", required_unless_present_any = ["keep_members", "renew_keys"])]
+        #[arg(long, value_name = "KEY", required_unless_present_any = ["keep_members", "renew_keys", "resume_finality"])]
         remove: Vec<String>,
         /// Remove no member, and only discard the votes: after all members were restored from backups (bft, raft
         /// and paxos).
@@ -97,6 +97,9 @@ pub(super) enum Command {
         /// Let validator keys renew themselves, even if they have already expired (pos and dpos with rules version 1).
         #[arg(long, conflicts_with = "keep_members")]
         renew_keys: bool,
+        /// Justify the tip without votes, when nodes report missing votes (pos). No validator is removed or slashed.
+        #[arg(long, conflicts_with = "keep_members")]
+        resume_finality: bool,
         /// The key of a new member (bft, raft and paxos).
         #[arg(long, value_name = "KEY")]
         add: Vec<String>,

@@ -29,6 +29,8 @@ pub struct Changes {
     pub add: Vec<String>,
     /// Whether validator keys renew their hash chains from now on.
     pub renew_keys: bool,
+    /// Whether the tip becomes a justified checkpoint.
+    pub resume_finality: bool,
 }
 
 /// Writes the chain spec, with a recovery at the tip of the data directory, into a new file; returns a summary.
@@ -46,6 +48,9 @@ pub async fn run(config: &NodeConfig, changes: &Changes, file: &Path) -> Result<
     maintenance.close().await?;
     let recovery = recovery?;
     let outcome = match recovery.members.len() {
+        0 if recovery.excluded.is_empty() && !recovery.renew_keys => {
+            "finality resumes from it".to_owned()
+        }
         0 if recovery.excluded.is_empty() => "validator keys renew themselves".to_owned(),
         0 => format!("excluded validators: {}", recovery.excluded.len()),
         count => format!("members: {count}"),
@@ -116,12 +121,27 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         let has_checkpoints = engine
             .finality()
             .is_some_and(|finality| finality.finalized_epoch.is_some());
-        recovery.justified_epoch =
-            (recovery.renew_keys && is_halted && has_checkpoints).then_some(overview.epoch.0);
+        recovery.justified_epoch = (recovery.renew_keys && is_halted && has_checkpoints)
+            .then_some(overview.epoch.0)
+            .or(replaced.and_then(|earlier| earlier.justified_epoch));
     } else {
         bail!("{} has no quorum that could be lost", engine.name());
     }
+    if changes.resume_finality {
+        recovery.justified_epoch = Some(resume_epoch(node, now)?);
+    }
     Ok(recovery)
+}
+
+/// Returns an epoch after the tip in which no key has voted yet, so that a vote from it surrounds none.
+fn resume_epoch(node: &Node, now: Millis) -> Result<u64> {
+    let engine = node.chain().engine();
+    let now = now.max(Millis::from_seconds(node.view().header.time.into()));
+    let justified = engine.finality().and_then(|finality| finality.justified);
+    let (justified, overview) = justified
+        .zip(engine.validators(now))
+        .context("--resume-finality is only for pos")?;
+    Ok(overview.epoch.max(justified.checkpoint.epoch).0 + 1)
 }
 
 fn remaining_members(mut members: BTreeSet<[u8; 32]>, changes: &Changes) -> Result<Vec<[u8; 32]>> {
@@ -153,7 +173,7 @@ fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Res
         "--add is for bft, raft and paxos; a new validator bonds stake after the recovery"
     );
     ensure!(
-        !changes.remove.is_empty() || changes.renew_keys,
+        !changes.remove.is_empty() || changes.renew_keys || changes.resume_finality,
         "--keep-members is for bft, raft and paxos; name the lost validators with --remove"
     );
     let current: Vec<String> = validators.iter().map(hex::encode).collect();

@@ -121,10 +121,9 @@ impl Engine for DelegatedStake {
         }
     }
 
-    fn is_worth_storing(&self, end: &BranchEnd, active: &BranchEnd) -> bool {
-        // A quorum of prevotes is within the reach of the votes, and so is the branch that has it.
-        let depth = self.settings.reach().saturating_mul(2);
-        end.height.0.saturating_add(depth) >= active.height.0
+    fn is_worth_storing(&self, end: &BranchEnd, _active: &BranchEnd) -> bool {
+        // However short a branch is, it can have the later quorum of prevotes.
+        self.finalized.is_none_or(|block| end.height > block.height)
     }
 
     fn has_finality(&self) -> bool {

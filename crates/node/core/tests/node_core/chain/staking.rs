@@ -2,6 +2,7 @@
 
 mod liveness;
 mod renewal;
+mod restarts;
 mod rewards;
 
 use synod_chainspec::ChainSpec;

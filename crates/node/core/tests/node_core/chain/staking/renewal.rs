@@ -66,7 +66,7 @@ fn recover(chain: &mut Chain, justified_epoch: Option<u64>) {
 }
 
 /// Runs slots in which the validators vote but seal nothing, as with expired keys.
-fn vote_without_blocks(chain: &mut Chain, slots: u64) {
+pub(super) fn vote_without_blocks(chain: &mut Chain, slots: u64) {
     for _ in 0..slots {
         chain.slot += 1;
         let now = Millis::from_seconds(chain.author.slot_time(chain.slot));
@@ -98,7 +98,7 @@ fn finality_survives_restarts_in_empty_epochs() {
 }
 
 #[test]
-fn a_new_node_finalizes_past_a_long_halt_only_from_the_recoverys_checkpoint() {
+fn a_new_node_finalizes_past_a_long_halt_with_or_without_the_recoverys_checkpoint() {
     for justified_epoch in [None, Some(11)] {
         let mut chain = short_lived("pos", 1);
         let mut blocks = chain.run(5);
@@ -113,7 +113,7 @@ fn a_new_node_finalizes_past_a_long_halt_only_from_the_recoverys_checkpoint() {
         for block in &blocks {
             submit(&mut newcomer.node, block, block.header().time.into()).expect("a valid block");
         }
-        assert_eq!(newcomer.final_height() > height, justified_epoch.is_some());
+        assert!(newcomer.final_height() > height, "{justified_epoch:?}");
     }
 }
 

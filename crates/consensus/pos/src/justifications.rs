@@ -1,0 +1,90 @@
+//! The votes that justified checkpoints, kept until final blocks carry them (ADR 25).
+//!
+//! Correctness: a key that has voted from a checkpoint can never vote from an earlier one, and a node that lacks one
+//! link can justify none that builds on it. So these votes are persisted before a vote from their target is requested,
+//! and are the first that a block carries.
+
+use std::collections::BTreeMap;
+
+use synod_engine::{Output, Record};
+use synod_seal::{Epoch, Vote, VoteLink};
+
+use crate::record::JUSTIFICATIONS;
+
+/// How many links may wait for a block before this node's keys stop voting.
+const MAX_WAITING_LINKS: usize = 32;
+/// The most links that are kept. Past it the oldest one in a block is dropped, or else the oldest.
+pub(crate) const MAX_JUSTIFICATIONS: usize = 2 * MAX_WAITING_LINKS;
+
+/// The votes of each justifying link, by target epoch.
+#[derive(Debug, Default)]
+pub(crate) struct Justifications {
+    links: BTreeMap<(Epoch, VoteLink), Vec<Vote>>,
+    is_unsaved: bool,
+}
+
+impl Justifications {
+    pub(crate) fn decode(value: &[u8]) -> Self {
+        let mut restored = Self::default();
+        for vote in value.chunks(Vote::SIZE).flat_map(Vote::decode) {
+            let key = (vote.link.target.epoch, vote.link);
+            restored.links.entry(key).or_default().push(vote);
+        }
+        restored
+    }
+
+    /// Sets the votes of a link. Those beyond its first quorum are saved with the next change.
+    pub(crate) fn insert(
+        &mut self,
+        link: VoteLink,
+        votes: Vec<Vote>,
+        is_included: impl Fn(&Vote) -> bool,
+    ) {
+        self.is_unsaved |= self
+            .links
+            .insert((link.target.epoch, link), votes)
+            .is_none();
+        if self.links.len() > MAX_JUSTIFICATIONS {
+            let mut links = self.links.iter();
+            match links.find(|(_, votes)| votes.iter().all(&is_included)) {
+                Some((&key, _)) => drop(self.links.remove(&key)),
+                None => drop(self.links.pop_first()),
+            }
+        }
+    }
+
+    /// Forgets the votes that final blocks carry.
+    pub(crate) fn prune(&mut self, is_final: impl Fn(&Vote) -> bool) {
+        let before = self.iter().count();
+        self.links.retain(|_, votes| {
+            votes.retain(|vote| !is_final(vote));
+            !votes.is_empty()
+        });
+        self.is_unsaved |= self.iter().count() != before;
+    }
+
+    /// Iterates over the votes, earlier target epochs first.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Vote> {
+        self.links.values().flatten()
+    }
+
+    /// Returns whether so many links wait for a block that no more should be made.
+    pub(crate) fn is_backlogged(&self, is_included: impl Fn(&Vote) -> bool) -> bool {
+        let waiting = self
+            .links
+            .values()
+            .filter(|votes| !votes.iter().all(&is_included));
+        waiting.count() >= MAX_WAITING_LINKS
+    }
+
+    /// Writes the record if it has changed. The barrier before the next signing request makes it durable.
+    pub(crate) fn persist(&mut self) -> Option<Output> {
+        std::mem::take(&mut self.is_unsaved).then(|| Output::Persist {
+            records: vec![Record {
+                key: JUSTIFICATIONS,
+                value: self.iter().flat_map(Vote::encode).collect(),
+            }],
+            barrier: false,
+        })
+    }
+}

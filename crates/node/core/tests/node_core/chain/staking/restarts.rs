@@ -1,0 +1,185 @@
+//! A node that restarts decides like one that keeps running, and leaves a chain that a new node can finalize.
+
+use synod_chainspec::Recovery;
+use synod_node_core::{Batch, Storage};
+use synod_primitives::Reader;
+use synod_seal::Epoch;
+use synod_testkit::{Author, submit};
+
+use super::renewal::vote_without_blocks;
+use super::{ENGINES, spec};
+use crate::chain::kit::open_spec;
+use crate::chain::staked_chain::Chain;
+
+/// Two nodes with the same keys, of which only one restarts.
+struct Twins {
+    running: Chain,
+    restarted: Chain,
+}
+
+impl Twins {
+    fn new(engine: &'static str, version: u32) -> Self {
+        let chain = || Chain::new(spec(engine, version));
+        Self {
+            running: chain(),
+            restarted: chain(),
+        }
+    }
+
+    fn both(&mut self, act: impl Fn(&mut Chain)) {
+        act(&mut self.running);
+        act(&mut self.restarted);
+    }
+
+    /// Restarts one node before each slot, cleanly or not; both must seal the same bytes.
+    fn compare(&mut self, slots: u64) {
+        let Self { running, restarted } = self;
+        for _ in 0..slots {
+            if restarted.slot.is_multiple_of(3) {
+                restarted.restart();
+            } else {
+                restarted.node = open_spec(&restarted.author.spec, &restarted.disk);
+            }
+            let decisions = |chain: &mut Chain| {
+                let finality = chain
+                    .node
+                    .chain()
+                    .engine()
+                    .finality()
+                    .expect("an engine with finality");
+                chain.next();
+                (
+                    finality.finalized,
+                    finality.justified,
+                    finality.prevoted,
+                    chain.node.view().hash,
+                )
+            };
+            assert_eq!(
+                decisions(restarted),
+                decisions(running),
+                "slot {}",
+                running.slot
+            );
+        }
+    }
+}
+
+fn assert_a_new_node_finalizes(chain: &mut Chain) {
+    let (last, mut newcomer) = (chain.final_height(), Chain::new(chain.author.spec.clone()));
+    chain.run(4);
+    for block in &chain.blocks {
+        submit(&mut newcomer.node, block, chain.now()).expect("a valid block");
+    }
+    assert!(newcomer.final_height() >= last);
+}
+
+#[test]
+fn a_restart_in_any_slot_changes_no_block_and_no_finality() {
+    for engine in ENGINES {
+        for version in [1, 2] {
+            let mut twins = Twins::new(engine, version);
+            twins.compare(60);
+            assert!(twins.running.final_height().0 > 48);
+        }
+    }
+}
+
+#[test]
+fn a_restart_after_epochs_with_votes_but_without_blocks_changes_nothing() {
+    // The last gap is longer than the 64 epochs of the vote pool.
+    for (last_block, gap) in [(12, 4), (13, 5), (14, 6), (15, 12), (14, 280)] {
+        let mut twins = Twins::new("pos", 2);
+        twins.both(|chain| {
+            chain.run(last_block);
+            vote_without_blocks(chain, gap);
+        });
+        let height = twins.running.node.view().height;
+        twins.compare(24);
+        assert!(twins.restarted.final_height() > height, "gap {gap}");
+        assert_a_new_node_finalizes(&mut twins.restarted);
+    }
+}
+
+#[test]
+fn a_restart_after_a_stall_longer_than_the_vote_pool_changes_nothing() {
+    let mut twins = Twins::new("pos", 2);
+    twins.both(|chain| {
+        chain.run(12);
+        let half = Author::new(chain.author.spec.clone(), &[1]);
+        let all = std::mem::replace(&mut chain.author, half);
+        chain.run(280);
+        // A vote without a quorum is not stored, so the stall ends with a block that carries the last one.
+        while chain.next().is_empty() || chain.slot % 4 == 2 {}
+        chain.author = all;
+    });
+    let height = twins.running.node.view().height;
+    twins.compare(16);
+    assert!(twins.restarted.final_height() >= height);
+    assert_a_new_node_finalizes(&mut twins.restarted);
+}
+
+/// Restarts without the stored justifications, which earlier releases did not have.
+fn lose_votes(chain: &mut Chain) {
+    let stored = chain
+        .disk
+        .load()
+        .expect("storage works")
+        .engine_records
+        .expect("records");
+    let mut reader = Reader::new(&stored);
+    reader.read_bytes(5).expect("the version and the count");
+    while reader.read_u64().expect("a key") != 4 {
+        let length = reader.read_u32().expect("a length");
+        reader.read_bytes(length as usize).expect("a value");
+    }
+    let mut records = stored.to_vec();
+    // The engine ignores a record with an unknown key.
+    records[stored.len() - reader.remaining() - 1] = 1;
+    let batch = Batch {
+        engine_records: Some(records.into()),
+        ..Batch::default()
+    };
+    chain.disk.commit(batch).expect("storage works");
+    chain.node = open_spec(&chain.author.spec, &chain.disk);
+}
+
+#[test]
+fn a_recovery_resumes_finality_after_votes_were_lost() {
+    for (version, slots) in [(1, 13), (2, 12), (2, 13), (2, 14), (2, 15)] {
+        let mut chain = Chain::new(spec("pos", version));
+        chain.run(13);
+        vote_without_blocks(&mut chain, 1);
+        // Epoch 3 is justified. The votes from it are requested in slot 18, and not signed.
+        let now = synod_engine::Millis::from_seconds(chain.author.slot_time(18));
+        let timer = synod_engine::Input::Timer(synod_engine::TimerId(1));
+        chain.node.handle(now, timer).expect("storage works");
+        chain.slot = 20;
+        lose_votes(&mut chain);
+        let stuck = chain.final_height();
+        chain.run(slots);
+        let source = |chain: &Chain| chain.node.chain().engine().finality()?.unjustified_source;
+        assert_eq!(
+            (chain.final_height(), source(&chain)),
+            (stuck, Some(Epoch(3)))
+        );
+
+        let (tip, mut spec) = (chain.node.view(), chain.author.spec.clone());
+        spec.recoveries.push(Recovery {
+            height: tip.height,
+            hash: tip.hash,
+            members: Vec::new(),
+            excluded: Vec::new(),
+            renew_keys: false,
+            justified_epoch: Some(chain.slot.div_ceil(4)),
+        });
+        chain.author.spec = synod_registry::parse_spec(&spec.format()).expect("a valid spec");
+        for _ in 0..16 {
+            chain.restart();
+            assert_eq!(chain.next().len(), 1);
+        }
+        assert!(chain.final_height() > tip.height);
+        assert_eq!(source(&chain), None);
+        assert_a_new_node_finalizes(&mut chain);
+    }
+}
