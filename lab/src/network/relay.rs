@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use synod_engine::{Input, MAX_ENGINE_MESSAGE_BYTES};
 use synod_mempool::Options;
-use synod_node_core::{Admission, Blame, Durability, SubmittedTransaction};
+use synod_node_core::{Admission, Blame, Durability, PeerTip, SubmittedTransaction};
 use synod_primitives::{BlockHash, Height, PeerId, Transaction};
 
 use super::Network;
@@ -82,14 +82,28 @@ impl Network {
         self.blocks.get(&view.hash).map(Arc::clone)
     }
 
-    /// Sends each node the tips of its neighbours that it lacks.
+    /// Returns whether a node would sync with a peer after a handshake.
+    fn should_fetch(&self, at: u32, from: u32) -> bool {
+        self.node(at)
+            .zip(self.node(from))
+            .is_some_and(|(node, peer)| {
+                let view = peer.view();
+                node.chain().should_fetch(&PeerTip {
+                    hash: view.hash,
+                    height: view.height,
+                    chainwork: view.chainwork,
+                })
+            })
+    }
+
+    /// Sends each node the tips of its neighbours that it lacks and could prefer.
     pub(super) fn compare_tips(&mut self) {
         for from in 0..self.count() {
             let Some(tip) = self.tip_of(from) else {
                 continue;
             };
             for to in self.machines[from as usize].neighbours.clone() {
-                if self.node(to).is_some() && !self.has_block(to, tip.hash) {
+                if self.should_fetch(to, from) && !self.has_block(to, tip.hash) {
                     self.send(from, to, Packet::Block(Arc::clone(&tip)));
                 }
             }
@@ -172,6 +186,11 @@ impl Network {
         }
         if block.parent().is_some_and(|it| self.has_block(at, it)) {
             return self.submit(at, from, std::slice::from_ref(block), Durability::Synced);
+        }
+        // With stake, an announced branch has to pass the same test as a handshake.
+        let has_stake = self.base.spec.consensus.engine.slot_s().is_some();
+        if has_stake && self.node(from).is_some() && !self.should_fetch(at, from) {
+            return;
         }
         let machine = &mut self.machines[at as usize];
         let asked = machine

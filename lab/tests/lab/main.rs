@@ -8,4 +8,5 @@ mod members;
 mod networks;
 mod recovery;
 mod replay;
+mod restarts;
 mod stake;

@@ -5,6 +5,7 @@
 pub(crate) mod consensus;
 pub(crate) mod finality;
 mod stability;
+pub(crate) mod sync;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,6 +17,7 @@ use synod_chainspec::{ChainId, ChainSpec};
 use synod_engine::Millis;
 use synod_gossip::PeerState;
 use synod_primitives::{Height, PeerId};
+use synod_seal::Epoch;
 
 use self::stability::Stability;
 use crate::clock;
@@ -40,7 +42,10 @@ pub(crate) enum Kind {
     OutdatedPeer,
     LostVotes,
     Halted,
+    MissingVotes,
     FinalityLag,
+    SyncStalled,
+    Clock,
     Isolated,
     CertificateExpired,
     CertificateExpiring,
@@ -48,7 +53,7 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 9] = [
+    pub(crate) const LABELS: [(Self, &str); 12] = [
         (Self::Conflict, "conflict"),
         (Self::MissingRecovery, "missing_recovery"),
         (Self::OutdatedPeer, "outdated_peer"),
@@ -58,6 +63,9 @@ impl Kind {
         (Self::Isolated, "isolated"),
         (Self::CertificateExpired, "certificate_expired"),
         (Self::CertificateExpiring, "certificate_expiring"),
+        (Self::MissingVotes, "missing_votes"),
+        (Self::SyncStalled, "sync_stalled"),
+        (Self::Clock, "clock"),
     ];
 }
 
@@ -73,6 +81,8 @@ pub(crate) struct Monitor {
     outdated_peer: Mutex<Option<(u64, String)>>,
     /// The warnings about peers that have finalized another chain.
     conflicts: Mutex<BTreeMap<PeerId, String>>,
+    /// The epoch that validators vote from, if this node cannot justify it.
+    unjustified_source: Mutex<Option<Epoch>>,
     pub(crate) stability: Mutex<Stability>,
 }
 
@@ -88,6 +98,7 @@ impl Monitor {
                 .collect(),
             outdated_peer: Mutex::default(),
             conflicts: Mutex::default(),
+            unjustified_source: Mutex::default(),
             stability: Mutex::default(),
         }
     }
@@ -151,6 +162,8 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         (Kind::MissingRecovery, missing_recovery(&peers)),
         (Kind::OutdatedPeer, monitor.outdated_peer(now)),
         (Kind::Isolated, monitor.isolation(&peers, now)),
+        (Kind::SyncStalled, sync::stall(state, &view)),
+        (Kind::Clock, sync::clock(state, &peers)),
     ];
     if let Some(members) = state.chain.members() {
         let conflict = members.conflict.as_ref().map(consensus::conflict);
@@ -167,6 +180,8 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         // No block is due unless it is requested.
         let stall = stall.filter(|_| state.stake.dev_control != DevControl::OnRequest);
         let lag = consensus::finality_lag(&state.spec, &view);
+        let source = lock(&monitor.unjustified_source).filter(|_| lag.is_some());
+        all.push((Kind::MissingVotes, source.map(consensus::missing_votes)));
         all.extend([(Kind::Halted, stall), (Kind::FinalityLag, lag)]);
     }
     let present = all

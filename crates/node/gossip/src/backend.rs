@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use synod_primitives::{BlockHash, Header, Height, PeerId, Transaction, Txid, Work, Wtxid};
 
-/// The tip of the node's active chain.
+/// The tip of a node's active chain.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Tip {
     /// Its hash.
@@ -83,6 +83,16 @@ pub trait NodeBackend: Clone + Send + Sync + 'static {
     fn prune_height(&self) -> Option<u32> {
         None
     }
+
+    /// Returns whether the consensus engine could prefer the chain that a peer claims.
+    fn should_fetch(&self, theirs: Tip) -> impl Future<Output = bool> + Send;
+
+    /// Returns whether a peer with this tip could prefer the node's chain.
+    fn should_offer(&self, theirs: Tip) -> impl Future<Output = bool> + Send;
+
+    /// Returns a number that grows as the node catches up with the header `best`; `None` unless that header shows that
+    /// the node is behind.
+    fn sync_progress(&self, best: BlockHash) -> impl Future<Output = Option<u64>> + Send;
 
     /// Returns the locator of the best chain of headers.
     fn locator(&self) -> impl Future<Output = Vec<BlockHash>> + Send;

@@ -3,6 +3,7 @@
 //! One lock guards all peers. While it is held nothing waits and no other lock is taken.
 
 mod announcements;
+mod claim;
 pub mod clocks;
 mod connections;
 pub mod eviction;
@@ -15,7 +16,6 @@ pub(crate) mod penalty;
 mod scoring;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -31,6 +31,7 @@ use crate::outbox::MempoolProgress;
 use peer::NewPeer;
 use peers::Peers;
 
+pub use claim::PeerAhead;
 pub use peer::{AcceptedPeer, Origin, PeerHandle, PeerState};
 pub use peers::{MAX_INBOUND, MAX_PEERS};
 
@@ -81,8 +82,6 @@ pub struct PeerRegistry<S> {
     peers: Mutex<Peers<S>>,
     observers: Vec<Arc<dyn RegistryObserver>>,
     log_limit: Mutex<TokenBucket>,
-    /// Whether the operator was warned that this node's clock is off.
-    was_clock_off: AtomicBool,
 }
 
 impl<S> PeerRegistry<S> {
@@ -103,7 +102,6 @@ impl<S> PeerRegistry<S> {
                 Duration::from_millis(LOG_INTERVAL_MS),
                 LOG_BURST,
             ))),
-            was_clock_off: AtomicBool::new(false),
         }
     }
 
@@ -217,12 +215,20 @@ impl<S> PeerRegistry<S> {
         nodes.collect::<BTreeSet<_>>().len()
     }
 
-    /// Returns the handshakes of the connected peers that this node chose and whose work is proven.
+    /// Returns the handshakes of the connected peers that this node chose, unless they have failed to prove their
+    /// work without having pruned.
     pub(crate) fn trusted_handshakes(&self) -> Vec<Handshake> {
         let peers = self.lock();
         let chosen = peers
             .states()
-            .filter(|it| it.is_connected && !it.is_inbound() && !it.has_unproven_work);
+            .filter(|it| it.is_connected && !it.is_inbound())
+            .filter(|it| {
+                !it.claim.is_refuted
+                    || it
+                        .handshake
+                        .as_ref()
+                        .is_some_and(|theirs| theirs.prune_height.is_some())
+            });
         chosen.filter_map(|it| it.handshake.clone()).collect()
     }
 
@@ -260,6 +266,7 @@ impl<S> PeerRegistry<S> {
             peer.client = None;
             // Announcements may have been lost with the connection: the next one starts over.
             peer.outbox.mempool = MempoolProgress::NotStarted;
+            peer.outbox.messages.forget_known();
         }
         peers.link_connections();
     }

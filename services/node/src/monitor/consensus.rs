@@ -3,6 +3,7 @@
 use synod_chainspec::ChainSpec;
 use synod_engine::{FinalityConflict, MemberOverview, MemberRole, Millis};
 use synod_node_core::ChainView;
+use synod_seal::Epoch;
 
 /// How many seconds a block may be overdue before the chain counts as halted.
 const HALTED_S: u64 = 10;
@@ -25,7 +26,8 @@ pub(super) fn stall(spec: &ChainSpec, view: &ChainView, started: u64, now: u64) 
     let limit_s = MAX_EMPTY_EPOCHS * u64::from(slots.per_epoch) * u64::from(slots.slot_s);
     (idle_s > limit_s).then(|| {
         format!(
-            "No block for {idle_s} s: the validators are down, or this node is cut off from them"
+            "No block for {idle_s} s: the validators are down, or this node is cut off from them; \
+             check each with `synod doctor --validator URL`"
         )
     })
 }
@@ -44,6 +46,13 @@ pub(super) fn finality_lag(spec: &ChainSpec, view: &ChainView) -> Option<String>
              GET /v1/validators shows which"
         )
     })
+}
+
+pub(super) fn missing_votes(source: Epoch) -> String {
+    format!(
+        "Validators vote from the checkpoint of epoch {source}, but the votes that justify it are missing here; start and \
+         connect all nodes, and if this warning stays, have the network run `synod-node recover --resume-finality`"
+    )
 }
 
 /// Returns the risks that remain on a chain with stake rules version 1.

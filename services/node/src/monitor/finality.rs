@@ -1,4 +1,4 @@
-//! Detects conflicting finality under pos and dpos, by comparing final blocks with peers.
+//! Detects conflicting finality under pos and dpos, by comparing final blocks with peers, and missing votes.
 //!
 //! Security: a node cannot validate a branch that lacks its final block. So it relies on the peer's claim, and
 //! queries only the peers that its operator has configured.
@@ -10,6 +10,7 @@ use synod_api::HashHex;
 use synod_api::node::BlockRef;
 use synod_gossip::PeerState;
 use synod_primitives::Height;
+use synod_seal::Epoch;
 use synod_service::Shutdown;
 
 use crate::locks::lock;
@@ -23,6 +24,8 @@ pub(crate) async fn run(state: AppState, shutdown: Shutdown) {
     let watch = async {
         loop {
             tokio::time::sleep(INTERVAL).await;
+            let source = unjustified_source(&state).await;
+            *lock(&state.monitor.unjustified_source) = source;
             let mut peers = state.peers.registry().list();
             peers.retain(PeerState::is_configured);
             lock(&state.monitor.conflicts).retain(|id, _| peers.iter().any(|peer| peer.id == *id));
@@ -33,6 +36,15 @@ pub(crate) async fn run(state: AppState, shutdown: Shutdown) {
         () = shutdown.stopping() => {}
         () = watch, if state.stake.slots.is_some() => {}
     }
+}
+
+/// Returns the epoch whose missing votes keep finality from advancing, if it lags.
+async fn unjustified_source(state: &AppState) -> Option<Epoch> {
+    super::consensus::finality_lag(&state.spec, &state.chain.view())?;
+    let query = state
+        .chain
+        .query(|node, _| Ok(node.chain().engine().finality()));
+    query.await.ok()??.unjustified_source
 }
 
 /// Updates the warning about a peer. Without a response it stays as it is.

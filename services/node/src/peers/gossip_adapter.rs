@@ -6,7 +6,7 @@ use synod_gossip::{
 };
 use synod_mempool::{Arrival, Options, Rejected, RejectionClass};
 use synod_node_core::{
-    Accepted, Admission, Blame, Chain, Durability, HeaderSync, Placement, Refusal,
+    Accepted, Admission, Blame, Chain, Durability, HeaderSync, PeerTip, Placement, Refusal,
     SubmittedTransaction,
 };
 use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
@@ -62,6 +62,27 @@ impl NodeBackend for GossipAdapter {
 
     fn prune_height(&self) -> Option<u32> {
         self.chain.prune_height()
+    }
+
+    async fn should_fetch(&self, theirs: Tip) -> bool {
+        let query = self
+            .chain
+            .query(move |node, _| Ok(node.chain().should_fetch(&peer_tip(theirs))));
+        query.await.unwrap_or(false)
+    }
+
+    async fn should_offer(&self, theirs: Tip) -> bool {
+        let query = self
+            .chain
+            .query(move |node, _| Ok(node.chain().should_offer(&peer_tip(theirs))));
+        query.await.unwrap_or(false)
+    }
+
+    async fn sync_progress(&self, best: BlockHash) -> Option<u64> {
+        let query = self
+            .chain
+            .query(move |node, _| Ok(node.chain().sync_progress(best)));
+        query.await.ok().flatten()
     }
 
     async fn locator(&self) -> Vec<BlockHash> {
@@ -215,6 +236,14 @@ impl NodeBackend for GossipAdapter {
         });
         // All are queued before the first one is awaited, so they are verified together.
         futures_util::future::join_all(admissions).await
+    }
+}
+
+fn peer_tip(tip: Tip) -> PeerTip {
+    PeerTip {
+        hash: tip.hash,
+        height: tip.height,
+        chainwork: tip.chainwork,
     }
 }
 

@@ -54,7 +54,13 @@ fn fails(kind: Kind, has_progressed: bool) -> bool {
     match kind {
         Kind::Conflict | Kind::MissingRecovery | Kind::CertificateExpired => true,
         Kind::Halted | Kind::FinalityLag => has_progressed,
-        Kind::OutdatedPeer | Kind::LostVotes | Kind::Isolated | Kind::CertificateExpiring => false,
+        Kind::OutdatedPeer
+        | Kind::LostVotes
+        | Kind::MissingVotes
+        | Kind::SyncStalled
+        | Kind::Clock
+        | Kind::Isolated
+        | Kind::CertificateExpiring => false,
     }
 }
 

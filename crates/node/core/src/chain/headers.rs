@@ -65,7 +65,7 @@ impl Chain {
     }
 
     /// Returns the blocks that are missing up to the header `best`, lowest first, at most
-    /// `limit`; none when its branch failed or has less to offer than the tip.
+    /// `limit`; none when its branch failed, lacks the final block or has less to offer than the tip.
     #[must_use]
     pub fn missing_blocks(&self, best: BlockHash, limit: usize) -> Vec<BlockHash> {
         let Some(id) = self.tree.find(best) else {
@@ -78,7 +78,10 @@ impl Chain {
             ..self.tree.entry(id).branch_end()
         };
         let is_failed = self.tree.entry(id).record.status.is_failed();
-        if is_failed || !self.engine().is_worth_fetching(&end, &tip) {
+        if is_failed
+            || self.check_final(id).is_err()
+            || !self.engine().is_worth_fetching(&end, &tip)
+        {
             return Vec::new();
         }
         let fork = self.tree.entry(self.tree.fork_point(id)).record.height.0;

@@ -3,12 +3,12 @@
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::{Handshake, PROTOCOL_VERSION};
 use synod_api::{HashHex, NumberHex};
-use synod_primitives::{BlockHash, Work};
+use synod_primitives::{BlockHash, Height, Work};
 use tokio::time::Instant;
 
 use super::error::SessionError;
 use super::session::Session;
-use crate::backend::NodeBackend;
+use crate::backend::{NodeBackend, Tip};
 use crate::registry::penalty;
 
 impl<N: NodeBackend> Session<N> {
@@ -43,6 +43,8 @@ impl<N: NodeBackend> Session<N> {
         let now = self.context.clock.unix_s();
         let best = BlockHash::from_bytes(theirs.best_block_hash.to_internal());
         let height = theirs.height;
+        let work = Work::from_be_bytes(theirs.chainwork.to_bytes());
+        let own = self.context.node.tip().chainwork;
         let registry = &self.context.registry;
         let was_connected = registry.update(self.peer.id, |state| {
             state.last_seen = Some(now);
@@ -51,6 +53,7 @@ impl<N: NodeBackend> Session<N> {
             state.logged_error = None;
             state.round_trip = Some(round_trip);
             state.record_handshake(theirs);
+            state.claim.update(work, own, self.context.clock.now_ms());
             std::mem::replace(&mut state.is_connected, true)
         });
         if was_connected == Some(false) && registry.may_log() {
@@ -86,13 +89,15 @@ impl<N: NodeBackend> Session<N> {
         theirs.session.ok_or(missing)
     }
 
-    /// Returns the work and the tip of the peer's latest handshake.
-    pub(super) fn peer_tip(&self) -> Option<(Work, BlockHash)> {
+    /// Returns the tip of the peer's latest handshake.
+    pub(super) fn peer_tip(&self) -> Option<Tip> {
         let tip = self.context.registry.read(self.peer.id, |state| {
             let theirs = state.handshake.as_ref()?;
-            let work = Work::from_be_bytes(theirs.chainwork.to_bytes());
-            let best = BlockHash::from_bytes(theirs.best_block_hash.to_internal());
-            Some((work, best))
+            Some(Tip {
+                hash: BlockHash::from_bytes(theirs.best_block_hash.to_internal()),
+                height: Height(theirs.height),
+                chainwork: Work::from_be_bytes(theirs.chainwork.to_bytes()),
+            })
         });
         tip.flatten()
     }
@@ -107,25 +112,30 @@ impl<N: NodeBackend> Session<N> {
         lowest.flatten().is_some_and(|height| height > next)
     }
 
-    /// Synchronizes with a peer that claims more work, and penalizes it if its headers do not prove it.
+    /// Synchronizes with a peer whose chain may be better, and penalizes it if its headers do not prove its work.
     pub(super) async fn sync_if_behind(&self) -> Result<(), SessionError> {
-        let Some((work, best)) = self.peer_tip() else {
+        let (node, registry) = (&self.context.node, &self.context.registry);
+        let before = node.tip();
+        let Some(theirs) = self
+            .peer_tip()
+            .filter(|tip| tip.hash != before.hash || tip.chainwork > before.chainwork)
+        else {
             return Ok(());
         };
-        let is_behind = work > self.context.node.tip().chainwork && !self.has_pruned_next_block();
-        let mut has_unproven_work = false;
-        if is_behind && self.context.node.knows_block(best).await {
-            // The block was rejected, or the peer claims work that it does not have.
-            has_unproven_work = true;
-        } else if is_behind {
-            let is_proven = self.sync().await?;
-            has_unproven_work = !is_proven && work > self.context.node.tip().chainwork;
+        if self.has_pruned_next_block() {
+            return Ok(());
         }
-        let registry = &self.context.registry;
-        registry.update(self.peer.id, |state| {
-            state.has_unproven_work = has_unproven_work;
-        });
-        if has_unproven_work && is_behind && !self.context.node.knows_block(best).await {
+        let is_wanted = node.should_fetch(theirs).await && !node.knows_block(theirs.hash).await;
+        let is_unproven = is_wanted && !self.sync().await?;
+        let own = node.tip();
+        if theirs.chainwork <= own.chainwork {
+            return Ok(());
+        }
+        // A long chain arrives in several rounds, each of which moves the tip.
+        if is_unproven || own == before {
+            registry.update(self.peer.id, |state| state.claim.refute());
+        }
+        if is_unproven && !node.knows_block(theirs.hash).await {
             let why = "it claims more work than its headers prove";
             registry.penalize(self.peer.id, penalty::UNPROVEN_WORK, why);
         }

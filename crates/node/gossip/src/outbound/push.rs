@@ -1,4 +1,4 @@
-//! Pushing this node's chain to a peer that has less work: headers first, then the blocks that it
+//! Pushing this node's chain to a peer that may prefer it: headers first, then the blocks that it
 //! requests.
 //!
 //! That is how a node that accepts no connections provides its blocks; the peer treats it as a source
@@ -24,13 +24,13 @@ const MAX_BLOCK_REQUESTS: usize = 10_000;
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
 impl<N: NodeBackend> Session<N> {
-    /// Pushes the chain to a peer with less work.
+    /// Pushes the chain to a peer that may prefer it.
     pub(super) async fn push_if_ahead(&self) -> Result<(), SessionError> {
-        let Some((work, best)) = self.peer_tip() else {
+        let Some(theirs) = self.peer_tip() else {
             return Ok(());
         };
-        let tip = self.context.node.tip();
-        if tip.chainwork <= work || tip.hash == best {
+        let node = &self.context.node;
+        if theirs.hash == node.tip().hash || !node.should_offer(theirs).await {
             return Ok(());
         }
         self.push_chain().await
@@ -39,10 +39,10 @@ impl<N: NodeBackend> Session<N> {
     /// Pushes the chain from the last block that the peer has in common.
     pub(super) async fn push_chain(&self) -> Result<(), SessionError> {
         let node = &self.context.node;
-        let Some((_, best)) = self.peer_tip() else {
+        let Some(theirs) = self.peer_tip() else {
             return Ok(());
         };
-        let mut page = node.headers_after(best, MAX_HEADERS).await;
+        let mut page = node.headers_after(theirs.hash, MAX_HEADERS).await;
         if page.is_none() {
             // The peer's tip is not on this node's chain: the peer's next header after the fork names it.
             let locator = node.locator().await;

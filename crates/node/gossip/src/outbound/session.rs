@@ -152,7 +152,7 @@ impl<N: NodeBackend> Session<N> {
     ) -> Result<(), SessionError> {
         let has_other_tip = self
             .peer_tip()
-            .is_some_and(|(_, best)| best != self.context.node.tip().hash);
+            .is_some_and(|theirs| theirs.hash != self.context.node.tip().hash);
         self.sync_if_behind().await?;
         self.push_if_ahead().await?;
         if is_first && has_other_tip {

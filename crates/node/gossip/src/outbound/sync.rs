@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use synod_primitives::{BlockHash, Header};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::error::SessionError;
 use super::session::Session;
@@ -15,6 +15,8 @@ use crate::download::scheduler::{BLOCK_WINDOW, ReceivedBlock};
 const MAX_PAGES: usize = 10_000;
 /// How often a waiting session checks whether it can continue.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the progress of a download is recorded; each time interrupts the import.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 impl<N: NodeBackend> Session<N> {
     /// Requests headers until the peer has no new ones, then takes part in downloading the blocks.
@@ -48,7 +50,10 @@ impl<N: NodeBackend> Session<N> {
                 Verdict::Accepted => {}
                 Verdict::Orphan | Verdict::Declined | Verdict::Mutated => has_declined = true,
             }
-            best = outcome.best.or(best);
+            if let Some(stored) = outcome.best {
+                best = Some(stored);
+                self.record_progress(stored).await;
+            }
             let Some(next) = outcome.next else {
                 break;
             };
@@ -58,10 +63,28 @@ impl<N: NodeBackend> Session<N> {
         Ok((best, has_declined))
     }
 
+    /// Extends the peer's claim to be ahead if the node has come closer to its header `best`.
+    async fn record_progress(&self, best: BlockHash) {
+        let (id, context) = (self.peer.id, &self.context);
+        if context.registry.read(id, |state| state.claim.is_open()) == Some(true)
+            && let Some(progress) = context.node.sync_progress(best).await
+        {
+            let now_ms = context.clock.now_ms();
+            context
+                .registry
+                .update(id, |state| state.claim.advance(progress, now_ms));
+        }
+    }
+
     /// Downloads blocks, concurrently with other sessions, until none is missing up to `best`.
     async fn download_blocks(&self, best: BlockHash) -> Result<(), SessionError> {
         let id = self.peer.id;
+        let mut recorded = Instant::now();
         loop {
+            if recorded.elapsed() >= PROGRESS_INTERVAL {
+                self.record_progress(best).await;
+                recorded = Instant::now();
+            }
             let queue = self.context.downloads.queue();
             let mut range = queue.assign(id);
             if range.is_empty() && queue.needs_list(id) {

@@ -56,6 +56,12 @@ impl MessageQueue {
         self.known.insert(sha256(message));
     }
 
+    /// Forgets which messages came from the peer, which may have restarted without them.
+    pub(crate) fn forget_known(&mut self) {
+        self.known.clear();
+        self.known_before.clear();
+    }
+
     /// Takes the next message.
     pub fn pop(&mut self) -> Option<Bytes> {
         let message = self.queued.pop_front()?;

@@ -3,7 +3,6 @@
 //! The node never adjusts its clock to peers (attack P20): it only warns the operator.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 
 use synod_api::hex::NodeIdHex;
 use synod_primitives::PeerId;
@@ -36,8 +35,7 @@ fn offset(theirs: u64, ours: u64) -> i64 {
 }
 
 impl<S> PeerRegistry<S> {
-    /// Records the clock of a peer's latest handshake, and warns the operator when this node's clock
-    /// is far off.
+    /// Records the clock of a peer's latest handshake.
     pub(crate) fn record_clock(&self, id: PeerId) {
         let now = self.clock.unix_s();
         let offset_s = self.update(id, |state| {
@@ -52,15 +50,6 @@ impl<S> PeerRegistry<S> {
                 offset_s,
                 "a peer's clock is far off this node's"
             );
-        }
-        let is_off = self.is_clock_off();
-        let was_off = self.was_clock_off.swap(is_off, Ordering::Relaxed);
-        if was_off != is_off && self.may_log() {
-            if is_off {
-                tracing::warn!("this computer's clock is far off those of its peers: check it");
-            } else {
-                tracing::info!("this computer's clock agrees with those of its peers again");
-            }
         }
     }
 

@@ -10,6 +10,7 @@ use synod_primitives::{BlockHash, PeerId};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
+use super::claim::Claim;
 use crate::client::{PeerClient, Traffic};
 use crate::member::MemberId;
 use crate::net::{PeerUrl, UrlPolicy};
@@ -65,8 +66,8 @@ pub struct PeerState {
     pub last_seen: Option<u64>,
     /// How far its clock was ahead of this node's at its latest handshake, in seconds.
     pub clock_offset_s: Option<i64>,
-    /// Whether it claims more work than its headers prove.
-    pub has_unproven_work: bool,
+    /// Its claim to be ahead of this node.
+    pub(crate) claim: Claim,
     /// The shortest duration of a handshake, in milliseconds.
     pub latency_ms: Option<u64>,
     /// Its misbehaviour score; it is dropped at 100.
@@ -187,7 +188,7 @@ impl<S> Peer<S> {
             is_ping_requested: false,
             last_seen: None,
             clock_offset_s: None,
-            has_unproven_work: false,
+            claim: Claim::default(),
             latency_ms: None,
             misbehavior: 0,
             last_error: None,

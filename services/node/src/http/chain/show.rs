@@ -14,7 +14,6 @@ use synod_primitives::Amount;
 use synod_service::ApiError;
 
 use crate::chain::warnings;
-use crate::http::dev::DevState;
 use crate::http::mempool::read;
 use crate::http::render::{block_hash, finalized, response};
 use crate::monitor;
@@ -125,34 +124,11 @@ fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<Strin
     all.extend(invalid_chain.map(warnings::invalid_chain));
     all.extend(monitor::warnings(state).into_iter().map(|(_, text)| text));
     all.extend(missing_blocks::warning(&state.peers));
-    if state.peers.registry().is_clock_off() {
-        let sentence = "This computer's date and time appear to be more than 10 minutes off those of its peers";
-        all.push(sentence.to_owned());
-    }
     all.extend(monitor::consensus::legacy_rules(&state.spec));
     all
 }
 
 /// Returns whether the node is still syncing with its peers.
 pub(crate) fn is_syncing(state: &AppState, view: &ChainView) -> bool {
-    view.needs_trust.is_some() || is_behind(state, view)
-}
-
-/// Returns whether an outbound peer has a chain with more work. The age of the tip does not count,
-/// since a network may be idle for a day. Nor do inbound peers, which may claim anything, and peers
-/// without the headers for their claim.
-fn is_behind(state: &AppState, view: &ChainView) -> bool {
-    let own = NumberHex::from_bytes(view.chainwork.to_be_bytes());
-    // A handshake from before blocks were invalidated here still shows them.
-    let abandoned = state.dev.as_ref().and_then(DevState::abandoned_height);
-    let mut connected = state
-        .peers
-        .registry()
-        .list()
-        .into_iter()
-        .filter(|peer| peer.is_connected && !peer.is_inbound() && !peer.has_unproven_work);
-    connected.any(|peer| {
-        peer.handshake
-            .is_some_and(|it| it.chainwork > own && abandoned.is_none_or(|top| it.height > top))
-    })
+    view.needs_trust.is_some() || monitor::sync::is_behind(state, view)
 }

@@ -287,3 +287,26 @@ async fn a_node_offline_too_long_reports_needs_trust_until_given_a_trusted_check
     two.stop().await;
     one.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unverified_claim_stops_holding_validators_back_and_is_reported_with_the_clock() {
+    let handshake = |axum::Json(mut greeting): axum::Json<Value>| {
+        greeting["time"] = json!(now() + 300);
+        claim_work(axum::Json(greeting))
+    };
+    let router = axum::Router::new()
+        .route("/p2p/v1/handshake", post(handshake))
+        .route("/p2p/v1/headers", post(std::future::pending::<()>));
+    let directory = tempfile::tempdir().expect("a directory");
+    let network = SealedChain::pos(10).network(directory.path());
+    let node = start(&network, &[&serve(router).await]).await;
+    let chain = async || node.client.chain().await.expect("the chain");
+    until(async || chain().await.initial_sync).await;
+    until(async || {
+        let chain = chain().await;
+        let has = |text| chain.warnings.iter().any(|it| it.contains(text));
+        !chain.initial_sync && has("Sync has stalled") && has("date and time")
+    })
+    .await;
+    node.stop().await;
+}

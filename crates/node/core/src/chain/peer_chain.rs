@@ -1,0 +1,71 @@
+//! What to exchange with a peer whose tip differs. The node and the simulator both decide it here.
+
+use synod_engine::BranchEnd;
+use synod_primitives::{BlockHash, Height, Work};
+
+use super::Chain;
+
+/// The tip that a peer claims; none of it is verified.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PeerTip {
+    /// Its hash.
+    pub hash: BlockHash,
+    /// Its height.
+    pub height: Height,
+    /// The work of its chain.
+    pub chainwork: Work,
+}
+
+impl PeerTip {
+    fn branch_end(&self) -> BranchEnd {
+        BranchEnd {
+            hash: self.hash,
+            height: self.height,
+            chainwork: self.chainwork,
+            block_work: Work::ZERO,
+            arrival: 0,
+        }
+    }
+}
+
+impl Chain {
+    /// Returns whether the engine could prefer a peer's chain, so that its headers are worth requesting.
+    #[must_use]
+    pub fn should_fetch(&self, theirs: &PeerTip) -> bool {
+        self.could_replace(
+            theirs.branch_end(),
+            self.tree.entry(self.tree.tip()).branch_end(),
+        )
+    }
+
+    /// Returns whether a peer's engine could prefer the active chain.
+    #[must_use]
+    pub fn should_offer(&self, theirs: &PeerTip) -> bool {
+        self.could_replace(
+            self.tree.entry(self.tree.tip()).branch_end(),
+            theirs.branch_end(),
+        )
+    }
+
+    /// A claim of more work is always examined, so that it is either met or refuted.
+    fn could_replace(&self, mut candidate: BranchEnd, mut active: BranchEnd) -> bool {
+        (active.arrival, candidate.arrival) = (0, 1);
+        candidate.hash != active.hash
+            && (candidate.chainwork > active.chainwork
+                || self.engine().is_worth_fetching(&candidate, &active))
+    }
+
+    /// Returns a number that grows with each header up to `best` and each block that is connected towards it; `None`
+    /// unless those headers show that this node is behind.
+    ///
+    /// Security: where headers cost no work, anyone can make a longer fork. Only an extension of the tip counts there.
+    #[must_use]
+    pub fn sync_progress(&self, best: BlockHash) -> Option<u64> {
+        let (id, tip) = (self.tree.find(best)?, self.tree.tip());
+        let (theirs, own) = (&self.tree.entry(id).record, &self.tree.entry(tip).record);
+        let is_behind = theirs.chainwork > own.chainwork
+            && !theirs.status.is_failed()
+            && (self.engine().follows_work() || self.tree.fork_point(id) == tip);
+        is_behind.then(|| u64::from(theirs.height.0) + u64::from(own.height.0))
+    }
+}
