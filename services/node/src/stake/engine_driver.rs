@@ -9,20 +9,16 @@ use synod_api::{HashHex, HexBytes};
 use synod_engine::{Input, Millis, Output, Proposal, Timer, TimerId};
 use synod_ledger::StakeRules;
 use synod_node_core::{Durability, DutyOutcome, Event, MemberDuties, Node, StorageError};
-use synod_primitives::{Block, Height};
+use synod_primitives::Block;
 use synod_seal::{Checkpoint, SealKey, VoteLink};
 use synod_service::LogOnce;
 use tokio::sync::watch;
 
-use super::EVIDENCE_RECORD;
 use super::StakeState;
 use super::messages::{Outgoing, encode_engine};
 use crate::clock;
 use crate::config::DevControl;
 
-/// The most blocks that are searched for unbonding stake at the start, which takes a few seconds at
-/// most.
-const MAX_BLOCKS_SEARCHED: u32 = 4096;
 /// The most timers of an engine.
 const MAX_TIMERS: usize = 64;
 /// The most rounds of outputs that cause further ones after one request; the rest is processed
@@ -58,7 +54,7 @@ impl EngineDriver {
         }
     }
 
-    /// Searches the last blocks, as many as unbonding takes, for unbonding stake and evidence.
+    /// Starts a member's duties, or brings the evidence pool to the tip.
     ///
     /// # Errors
     /// Storage failed.
@@ -73,18 +69,7 @@ impl EngineDriver {
         let Some(rules) = &self.rules else {
             return Ok(());
         };
-        let back = rules.unbonding_blocks.min(MAX_BLOCKS_SEARCHED);
-        let tip = node.view().height.0;
-        let pruned = node.chain().pruned_below().0;
-        let first = tip.saturating_sub(back).max(pruned).max(1);
-        for record in node.chain().active_headers(Height(first), back + 1)? {
-            // A node that started from a snapshot lacks the blocks below it.
-            if record.status.has_block() {
-                let block = node.chain_mut().block(record.hash)?;
-                self.stake.evidence.connect(&block, record.height);
-            }
-        }
-        Ok(())
+        self.stake.evidence.catch_up(node, rules.unbonding_blocks)
     }
 
     /// Fires the timers that are due, and notifies the engine when subscriptions of keys have expired.
@@ -150,7 +135,7 @@ impl EngineDriver {
         }
         self.next_timer
             .send_if_modified(|due| std::mem::replace(due, next) != next);
-        self.save_evidence(node)
+        Ok(())
     }
 
     fn is_on_request(&self) -> bool {
@@ -274,7 +259,7 @@ impl EngineDriver {
         self.stake.duties.add_vote(key, duty);
     }
 
-    /// Finds evidence in new blocks, and removes duties that are over.
+    /// Finds evidence in new blocks, saves the evidence pool, and removes duties that are over.
     ///
     /// # Errors
     /// Storage failed.
@@ -308,14 +293,7 @@ impl EngineDriver {
                 .duties
                 .remove_expired(now.0, node.view().height.0);
         }
-        Ok(())
-    }
-
-    fn save_evidence(&self, node: &mut Node) -> Result<(), StorageError> {
-        match self.stake.evidence.take_unsaved() {
-            Some(bytes) => node.set_record(EVIDENCE_RECORD, bytes),
-            None => Ok(()),
-        }
+        self.stake.evidence.save(node)
     }
 }
 

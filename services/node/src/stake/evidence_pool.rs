@@ -1,14 +1,14 @@
 //! The pool of evidence against validators that signed contradicting statements.
 
+mod record;
+
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use bytes::Bytes;
 use synod_api::node::evidence::MAX_EVIDENCE;
 use synod_ledger::{Offense, StakeTag, report_transaction};
 use synod_node_core::Node;
-use synod_primitives::encode::write_var_bytes;
-use synod_primitives::{Amount, Block, Height, OutPoint, Reader, Script, Transaction, Txid};
+use synod_primitives::{Amount, Block, BlockHash, Height, OutPoint, Script, Transaction, Txid};
 use synod_seal::{DelegateHash, Evidence, SealKey, StakeKind, StakeProgram};
 
 use super::unbonding::UnbondingStake;
@@ -44,25 +44,13 @@ struct Inner {
     count: u64,
     is_unsaved: bool,
     unbonding: UnbondingStake,
+    /// The pool reflects the ancestors of this block up to this height.
+    position: Option<(Height, BlockHash)>,
+    /// The blocks that were connected since the last save.
+    unsaved_blocks: u32,
 }
 
 impl EvidencePool {
-    /// Decodes saved evidence. What is damaged or invalid is left out; peers can send it again.
-    #[must_use]
-    pub fn restore(chain_id: [u8; 32], saved: Option<&Bytes>) -> Self {
-        let pool = Self {
-            chain_id,
-            inner: Mutex::default(),
-        };
-        for evidence in saved.map(decode_all).unwrap_or_default() {
-            if let Some(key) = pool.offender_key(&evidence) {
-                pool.add(key, &evidence);
-            }
-        }
-        pool.lock().is_unsaved = false;
-        pool
-    }
-
     /// Correctness: no change is ever half-done, so a poisoned lock can still be used.
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
@@ -156,7 +144,11 @@ impl EvidencePool {
 
     /// Finds the evidence in a connected block.
     pub(super) fn connect(&self, block: &Block, height: Height) {
-        self.lock().unbonding.connect(block, height);
+        let mut inner = self.lock();
+        inner.unbonding.connect(block, height);
+        inner.position = Some((height, block.hash()));
+        inner.unsaved_blocks += 1;
+        drop(inner);
         for transaction in block.transactions().iter().skip(1) {
             for evidence in evidence_in(transaction) {
                 if let Some(key) = self.offender_key(&evidence) {
@@ -182,26 +174,14 @@ impl EvidencePool {
     pub(super) fn disconnect(&self, height: Height) {
         let mut inner = self.lock();
         inner.unbonding.disconnect(height);
+        if let Some((last, _)) = &mut inner.position {
+            last.0 = last.0.min(height.0.saturating_sub(1));
+        }
         for piece in inner.by_key.values_mut() {
             if piece.included.is_some_and(|(at, _)| at >= height) {
                 piece.included = None;
             }
         }
-    }
-
-    /// Encodes the evidence if there is any that was not saved: the statements, each after its
-    /// length.
-    pub(super) fn take_unsaved(&self) -> Option<Bytes> {
-        let mut inner = self.lock();
-        if !std::mem::take(&mut inner.is_unsaved) {
-            return None;
-        }
-        let mut out = Vec::new();
-        for piece in inner.by_key.values() {
-            write_var_bytes(&mut out, &piece.evidence.first.encode());
-            write_var_bytes(&mut out, &piece.evidence.second.encode());
-        }
-        Some(out.into())
     }
 }
 
@@ -245,16 +225,4 @@ fn evidence_in(transaction: &Transaction) -> impl Iterator<Item = Evidence> + '_
             .then(|| Evidence::decode(first, second).ok())
             .flatten()
     })
-}
-
-fn decode_all(saved: &Bytes) -> Vec<Evidence> {
-    let mut reader = Reader::new(saved);
-    let mut all = Vec::new();
-    while reader.remaining() > 0 && all.len() < MAX_EVIDENCE {
-        let (Ok(first), Ok(second)) = (reader.read_var_bytes(), reader.read_var_bytes()) else {
-            break;
-        };
-        all.extend(Evidence::decode(&first, &second));
-    }
-    all
 }

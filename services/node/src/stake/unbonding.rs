@@ -1,5 +1,7 @@
 //! Unbonding stake, which no longer counts for the engine but can still be slashed.
 
+mod record;
+
 use std::collections::BTreeMap;
 
 use synod_ledger::{REGISTRATION_INDEX, StakeTag};
@@ -14,7 +16,7 @@ const MAX_UNBONDING_OUTPUTS: usize = 50_000;
 #[derive(Debug, Default)]
 pub(super) struct UnbondingStake {
     outputs: BTreeMap<OutPoint, UnbondingOutput>,
-    /// The heights of the bonded outputs in the blocks seen since the start, and of their spends.
+    /// The heights of the bonded outputs in the blocks seen, and of their spends.
     bonded: BTreeMap<OutPoint, (Height, Option<Height>)>,
 }
 
@@ -133,7 +135,7 @@ impl UnbondingStake {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use synod_primitives::{
         BlockHash, CompactTarget, Header, MerkleRoot, Script, Transaction, TxIn, TxOut, Witness,
     };
@@ -149,7 +151,7 @@ mod tests {
         }
     }
 
-    fn block(prevout: OutPoint, script: Script) -> Block {
+    pub(in crate::stake) fn block(prevout: OutPoint, script: Script) -> Block {
         let input = TxIn {
             prevout,
             script_sig: Script::default(),
@@ -189,6 +191,11 @@ mod tests {
                 (origin.bonded, origin.has_registration) == expected
             });
             assert_eq!(found.len(), 1);
+            let mut saved = Vec::new();
+            stake.encode(&mut saved);
+            let restored =
+                UnbondingStake::decode(&mut synod_primitives::Reader::new(&saved.into()));
+            assert_eq!(format!("{restored:?}"), format!("Some({stake:?})"));
             stake.disconnect(Height(9));
         }
     }
