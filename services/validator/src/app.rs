@@ -1,5 +1,6 @@
 //! The composition root of the validator and the signer.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -15,6 +16,7 @@ use crate::metrics::ValidatorMetrics;
 use crate::nodes::{Node, NodeEndpoint};
 use crate::signer::{LocalSigner, SignError, Signer};
 use crate::state::State;
+use crate::unsent::UnsentBlocks;
 use crate::watch::Doppelganger;
 use crate::worker::{RoundState, Worker};
 use crate::{http, key_states, status_line, survey};
@@ -28,6 +30,8 @@ pub struct ValidatorConfig {
     pub first_node_only: Arc<AtomicBool>,
     /// Who signs.
     pub signer: Signer,
+    /// The data directory, which keeps a delegate's block until a node has it; without one a restart loses that block.
+    pub data: Option<PathBuf>,
     /// Whom sealed blocks pay; without it blocks are not sealed.
     pub payout: Option<Payout>,
     /// The slots to watch for doppelgangers before the first signature; none for two epochs.
@@ -52,6 +56,7 @@ impl ValidatorConfig {
             nodes,
             first_node_only: Arc::default(),
             signer,
+            data: None,
             payout: None,
             watch_slots: None,
             clock: Clock::system(),
@@ -126,6 +131,7 @@ async fn sign_and_serve(
         metrics: ValidatorMetrics::register(&metrics),
         check: health.check("duties"),
         shutdown: shutdown.clone(),
+        unsent: UnsentBlocks::open(config.data),
         memory: RoundState::default(),
     };
     let access = AccessPolicy {

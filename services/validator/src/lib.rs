@@ -26,6 +26,7 @@ pub mod signer;
 mod state;
 mod status_line;
 mod survey;
+mod unsent;
 mod watch;
 mod worker;
 

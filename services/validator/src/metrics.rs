@@ -4,6 +4,7 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
+use synod_api::validator::ValidatorPhase;
 use synod_service::Metrics;
 
 /// Counters of duties.
@@ -11,6 +12,7 @@ use synod_service::Metrics;
 pub(crate) struct ValidatorMetrics {
     duties: Family<DutyLabels, Counter>,
     signing: Gauge,
+    phase: Family<[(&'static str, &'static str); 1], Gauge>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -33,7 +35,13 @@ impl ValidatorMetrics {
                 "1 while the validator signs",
                 own.signing.clone(),
             );
+            registry.register(
+                "validator_phase",
+                "1 for the current phase, which shows why a validator does not sign",
+                own.phase.clone(),
+            );
         });
+        own.set_phase(ValidatorPhase::WaitingForNode);
         own
     }
 
@@ -41,6 +49,20 @@ impl ValidatorMetrics {
         self.duties
             .get_or_create(&DutyLabels { kind, result })
             .inc();
+    }
+
+    pub(crate) fn set_phase(&self, current: ValidatorPhase) {
+        for (phase, label) in [
+            (ValidatorPhase::WaitingForNode, "waiting-for-node"),
+            (ValidatorPhase::Watching, "watching"),
+            (ValidatorPhase::Active, "active"),
+            (ValidatorPhase::Paused, "paused"),
+            (ValidatorPhase::ClockRefused, "clock-refused"),
+        ] {
+            self.phase
+                .get_or_create(&[("phase", label)])
+                .set(i64::from(phase == current));
+        }
     }
 
     pub(crate) fn set_signing(&self, is_signing: bool) {

@@ -49,6 +49,8 @@ pub(crate) enum NodeProblem {
     },
     #[error("it is still syncing")]
     Synchronising,
+    #[error("it needs a trusted checkpoint: {0}")]
+    NeedsTrust(String),
     #[error("it reports no slot length")]
     Slots,
 }
@@ -227,6 +229,9 @@ impl Node {
     async fn chain(&self, wanted: HashHex) -> Result<ChainStatus, NodeProblem> {
         let chain = self.client.chain().await?;
         check_chain(chain.chain_id, wanted)?;
+        if let Some(reason) = chain.needs_trust {
+            return Err(NodeProblem::NeedsTrust(reason));
+        }
         if chain.initial_sync {
             return Err(NodeProblem::Synchronising);
         }

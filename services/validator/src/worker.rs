@@ -1,6 +1,6 @@
 //! The task that fetches and performs duties.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,8 +11,8 @@ use futures_util::stream::FuturesUnordered;
 use synod_api::node::{Duties, SealDuty, SignedVote, SubmitStatus, VoteDuty};
 use synod_api::validator::{LastSeal, ValidatorKey, ValidatorPhase};
 use synod_api::{HashHex, HexBytes, NodeClient, Payout};
-use synod_primitives::{Block, BlockHash};
-use synod_seal::{Checkpoint, Epoch, Seal, SealKey, VoteLink};
+use synod_primitives::BlockHash;
+use synod_seal::{Checkpoint, Epoch, SealKey, VoteLink};
 use synod_service::{Backoff, Check, Shutdown};
 use tokio::time::timeout;
 
@@ -22,6 +22,7 @@ use crate::metrics::ValidatorMetrics;
 use crate::nodes::{DutyRequest, DutyResponse, Node, rank};
 use crate::signer::{SignError, Signer, checkpoint};
 use crate::state::State;
+use crate::unsent::{self, UnsentBlocks};
 use crate::watch::{Doppelganger, DoppelgangerWatch, WATCH_EPOCHS, WatchError};
 
 /// The longest wait for a new duty while something is watched, paused or to be done again.
@@ -52,6 +53,7 @@ pub(crate) struct Worker {
     pub(crate) metrics: ValidatorMetrics,
     pub(crate) check: Check,
     pub(crate) shutdown: Shutdown,
+    pub(crate) unsent: UnsentBlocks,
     pub(crate) memory: RoundState,
 }
 
@@ -63,8 +65,6 @@ pub(crate) struct RoundState {
     guard: ClockGuard,
     watch: DoppelgangerWatch,
     done: VecDeque<Duty>,
-    /// The last block of each key with its slot, while no node has received it.
-    unsent: BTreeMap<HashHex, (u64, Bytes)>,
     /// How long to wait for a new duty; none is [`MIN_DUTY_WAIT`].
     wait: Option<Duration>,
 }
@@ -104,6 +104,8 @@ enum DutyError {
     Clock(#[from] crate::clock::ClockRefusal),
     #[error("no node accepted it: {0}")]
     NotTaken(String),
+    #[error("cannot store the block in the data directory: {0}")]
+    Store(#[from] std::io::Error),
 }
 
 impl Worker {
@@ -120,6 +122,7 @@ impl Worker {
                 () = shutdown.stopping() => return Ok(()),
                 round = self.round() => round,
             };
+            self.metrics.set_phase(self.state.status().phase);
             match round {
                 Ok(true) => backoff.reset(),
                 Ok(false) => {
@@ -169,7 +172,9 @@ impl Worker {
         }
         self.memory.wait = None;
         if self.may_sign(&response) {
-            self.resend_blocks(index, &response.duties).await;
+            self.unsent
+                .resend(&client, &self.signer, &self.memory.keys, &response.duties)
+                .await;
             let outcome = self.do_all(&response.duties).await;
             if outcome.has_signed {
                 self.read_keys().await;
@@ -355,19 +360,14 @@ impl Worker {
     }
 
     async fn seal(&mut self, duty: &SealDuty, slot_ms: u64) -> Result<(), DutyError> {
-        let seal = Seal::decode(duty.seal.as_bytes()).map_err(|_| DutyError::Malformed)?;
-        let bytes = Bytes::copy_from_slice(duty.block.as_bytes());
-        let block = Block::decode(&bytes).map_err(|_| DutyError::Malformed)?;
-        let is_as_said = seal.key.0 == duty.key.to_bytes() && seal.slot.0 == duty.slot;
-        if !is_as_said {
-            return Err(DutyError::Malformed);
-        }
+        let (block, seal) = unsent::decode(duty).ok_or(DutyError::Malformed)?;
         let wall_ms = self.clock.wall_ms();
         if wall_ms > duty.expires_ms {
             return Err(DutyError::Missed);
         }
         let start_ms = u64::from(block.header().time).saturating_mul(1000);
         self.memory.guard.check_slot(wall_ms, start_ms, slot_ms)?;
+        self.unsent.insert(duty, &seal).await?;
         let sealed = self
             .signer
             .seal_block(&self.chain_id, &block, &seal)
@@ -378,11 +378,8 @@ impl Worker {
                 }
             })?;
         let hash = HashHex::from_internal(*sealed.hash().as_bytes());
-        self.memory
-            .unsent
-            .insert(duty.key, (duty.slot, sealed.raw().clone()));
         self.post_block(sealed.raw()).await?;
-        self.memory.unsent.remove(&duty.key);
+        self.unsent.remove(duty);
         tracing::info!(%hash, height = duty.height, slot = duty.slot, "sealed a block");
         let mut progress = self.state.progress();
         progress.exhausted.remove(&duty.key);
@@ -394,26 +391,6 @@ impl Worker {
             slot: duty.slot,
         });
         Ok(())
-    }
-
-    /// Posts the blocks again that no node received during their slots.
-    ///
-    /// Correctness: a delegate may not seal a height twice, so the chain stops if all lose their blocks of one.
-    async fn resend_blocks(&mut self, node: usize, duties: &Duties) {
-        let client = self.nodes[node].client.clone();
-        for (key, (slot, block)) in self.memory.unsent.clone() {
-            if duties
-                .seals
-                .iter()
-                .any(|it| (it.key, it.slot) == (key, slot))
-            {
-                continue;
-            }
-            let posted = client.submit_block(block).await;
-            if !posted.is_err_and(|error| error.is_transient()) {
-                self.memory.unsent.remove(&key);
-            }
-        }
     }
 
     /// Posts a block to all nodes; it is enough when one takes it.

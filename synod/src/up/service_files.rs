@@ -110,7 +110,7 @@ pub(super) fn reserved_entries(root: &Path, directory: &Path) -> Result<Vec<Path
             [lightning::FOLDER] => is_numbered(".log") || is_numbered(".shown"),
             [_, _] if COMMON.contains(&name) => true,
             [NODES, _] => NODE.contains(&name),
-            [VALIDATORS, _] => ["keys", "protection.sqlite"].contains(&name),
+            [VALIDATORS, _] => ["keys", "protection.sqlite", "unsent"].contains(&name),
             [lightning::FOLDER, _] => ["seed", "url", "channels"].contains(&name),
             _ => false,
         }

@@ -71,6 +71,7 @@ pub(super) async fn start(
         let closing = signer.clone();
         let config = ValidatorConfig {
             clock: Clock::from_wall(synod_node::clock::now_ms),
+            data: (!context.args.ephemeral).then(|| data.path().to_owned()),
             payout: Some(context.payout.clone()),
             allowed_origins: context.args.allowed_origin.clone(),
             // The keys are of this directory alone, which is locked, and under protection that

@@ -28,6 +28,7 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
     };
     let config = ValidatorConfig {
         payout: Some(payout).filter(|it| !it.is_empty()),
+        data: Some(settings.data.clone()),
         watch_slots: settings.watch_slots,
         allowed_hosts: settings.allowed_hosts.clone(),
         allowed_origins: settings.allowed_origins.clone(),

@@ -9,7 +9,7 @@ use crate::support::node::{
 };
 use synod_api::validator::{SignSeal, SignVote, ValidatorPhase};
 use synod_api::{HashHex, HexBytes, Payout, ValidatorClient};
-use synod_seal::find_seal;
+use synod_seal::{Mode, Seal, find_seal};
 use synod_service::Token;
 use synod_service_testing::{Service, listen};
 use synod_validator::signer::{LocalSigner, RemoteSigner, Signer};
@@ -61,6 +61,35 @@ async fn a_block_that_was_lost_during_its_slot_is_posted_again() {
     node.chain().seals.clear();
     let asked = node.chain().asked;
     node.wait_for(|chain| chain.asked > asked + 1).await;
+    node.chain().lost = None;
+    let asked = node.chain().asked;
+    node.wait_for(|chain| chain.asked > asked + 3).await;
+    assert_eq!(node.chain().posted.len(), 1);
+    validator.stop().await;
+}
+
+#[tokio::test]
+async fn a_delegates_block_that_no_node_received_is_posted_after_a_restart() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = FakeNode::new();
+    let nodes = [node.start().await];
+    node.chain().lost = Some(0);
+    node.want_seal(&SealPlan::new(&sealing_key(1), 5));
+    let mut seal = Seal::decode(node.chain().seals[0].seal.as_bytes()).expect("a seal");
+    seal.mode = Mode::Dpos;
+    node.chain().seals[0].seal = HexBytes(seal.encode());
+    let signer = local_signer(folder.path(), 1).await;
+    let start = || {
+        Validator::start(&nodes, Signer::Local(signer.clone()), |config| {
+            config.data = Some(folder.path().to_owned())
+        })
+    };
+    let validator = start().await;
+    node.wait_for(|chain| chain.lost > Some(0)).await;
+    validator.stop().await;
+    node.chain().seals.clear();
+    let (validator, asked) = (start().await, node.chain().asked);
+    node.wait_for(|chain| chain.asked > asked + 2).await;
     node.chain().lost = None;
     let asked = node.chain().asked;
     node.wait_for(|chain| chain.asked > asked + 3).await;

@@ -1,0 +1,113 @@
+//! Blocks that may have been signed, but that no node has received.
+//!
+//! Correctness: a delegate may not seal a height twice, so the chain stops if all lose their blocks of one. A delegate's
+//! block is therefore stored before it is signed. Slashing protection repeats its signature later.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::{fs, io};
+
+use bytes::Bytes;
+use synod_api::node::{Duties, SealDuty};
+use synod_api::validator::ValidatorKey;
+use synod_api::{HashHex, NodeClient};
+use synod_primitives::Block;
+use synod_seal::Seal;
+use synod_service::atomic_file::{self, Mode, private};
+
+use crate::signer::Signer;
+
+/// The duties of those blocks, by key and slot.
+pub(crate) struct UnsentBlocks {
+    directory: Option<PathBuf>,
+    duties: BTreeMap<(HashHex, u64), SealDuty>,
+}
+
+/// Decodes a duty; `None` if it is malformed.
+pub(crate) fn decode(duty: &SealDuty) -> Option<(Block, Seal)> {
+    let seal = Seal::decode(duty.seal.as_bytes()).ok()?;
+    let block = Block::decode(&Bytes::copy_from_slice(duty.block.as_bytes())).ok()?;
+    (seal.key.0 == duty.key.to_bytes() && seal.slot.0 == duty.slot).then_some((block, seal))
+}
+
+impl UnsentBlocks {
+    /// Reads those that the last run left in a data directory. A file that was not written whole was not signed.
+    pub(crate) fn open(data: Option<PathBuf>) -> Self {
+        let directory = data.map(|data| data.join("unsent"));
+        let files = directory.iter().flat_map(fs::read_dir).flatten().flatten();
+        let duties = files
+            .filter_map(|file| {
+                serde_json::from_slice::<SealDuty>(&fs::read(file.path()).ok()?).ok()
+            })
+            .map(|duty| ((duty.key, duty.slot), duty))
+            .collect();
+        Self { directory, duties }
+    }
+
+    fn file_name(duty: &SealDuty) -> String {
+        format!("{}-{}.json", duty.key, duty.slot)
+    }
+
+    /// Records a block that is about to be signed, unless its slot has one.
+    pub(crate) async fn insert(&mut self, duty: &SealDuty, seal: &Seal) -> io::Result<()> {
+        if self.duties.contains_key(&(duty.key, duty.slot)) {
+            return Ok(());
+        }
+        if let Some(directory) = self.directory.clone().filter(|_| seal.mode.has_heights()) {
+            let (path, json) = (
+                directory.join(Self::file_name(duty)),
+                serde_json::to_vec(duty)?,
+            );
+            let write = move || {
+                private::create_directory(&directory)?;
+                atomic_file::replace(&path, &json, Mode::Private)
+            };
+            tokio::task::spawn_blocking(write).await??;
+        }
+        self.duties.insert((duty.key, duty.slot), duty.clone());
+        Ok(())
+    }
+
+    pub(crate) fn remove(&mut self, duty: &SealDuty) {
+        self.duties.remove(&(duty.key, duty.slot));
+        if let Some(directory) = &self.directory {
+            // A file that stays only makes the next start post its block again.
+            let _ = fs::remove_file(directory.join(Self::file_name(duty)));
+        }
+    }
+
+    /// Posts each key's last signed block if its slot is over, and forgets the others.
+    pub(crate) async fn resend(
+        &mut self,
+        node: &NodeClient,
+        signer: &Signer,
+        keys: &[ValidatorKey],
+        open: &Duties,
+    ) {
+        for (place, duty) in self.duties.clone() {
+            if open.seals.iter().any(|it| (it.key, it.slot) == place) {
+                continue;
+            }
+            let is_last =
+                |key: &ValidatorKey| (key.key, key.last_slot) == (duty.key, Some(duty.slot));
+            if keys.iter().any(is_last)
+                && let Some((block, seal)) = decode(&duty)
+            {
+                let is_transient = match signer
+                    .seal_block(&open.chain_id.to_bytes(), &block, &seal)
+                    .await
+                {
+                    Ok(sealed) => node
+                        .submit_block(sealed.raw().clone())
+                        .await
+                        .is_err_and(|error| error.is_transient()),
+                    Err(error) => !error.is_refusal(),
+                };
+                if is_transient {
+                    continue;
+                }
+            }
+            self.remove(&duty);
+        }
+    }
+}
