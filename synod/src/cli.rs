@@ -80,7 +80,7 @@ enum Command {
     /// Take the place of bitcoind, bitcoin-cli and electrs in existing tests.
     #[command(subcommand)]
     Compat(compat::CompatCommand),
-    /// Check which third-party wallets and libraries work with a network or an Esplora API.
+    /// Check why a node or validator makes no progress, and which third-party clients work.
     Doctor(doctor::DoctorArgs),
     /// Compare all consensus engines on the same payments, in simulated networks that run the real code.
     Compare(compare::CompareArgs),

@@ -1,7 +1,9 @@
-//! `synod doctor`: checks which third-party wallets and libraries work with an Esplora API, and a network's other interfaces.
+//! `synod doctor`: checks which third-party wallets and libraries work with an Esplora API, a network's other interfaces,
+//! and whether nodes and validators make progress.
 
 mod clients;
 mod interfaces;
+mod progress;
 mod routes;
 mod server;
 
@@ -24,6 +26,12 @@ use crate::output::CommandOutput;
 pub struct DoctorArgs {
     /// The API's base URL, such as http://127.0.0.1:9332 [default: the network's explorer].
     url: Option<String>,
+    /// Only report why the node at this URL makes no progress; can be repeated.
+    #[arg(long, value_name = "URL", conflicts_with = "url")]
+    node: Vec<String>,
+    /// Only report why the validator at this URL does not sign; can be repeated.
+    #[arg(long, value_name = "URL", conflicts_with = "url")]
+    validator: Vec<String>,
     #[command(flatten)]
     network: NetworkArgs,
 }
@@ -33,6 +41,9 @@ pub struct DoctorArgs {
 /// # Errors
 /// There is no Esplora API, or a client would not work with it.
 pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
+    if !args.node.is_empty() || !args.validator.is_empty() {
+        return check_progress(args).await;
+    }
     let url = match &args.url {
         Some(url) => url.clone(),
         None => control::explorer_url(&args.network).await?,
@@ -44,7 +55,22 @@ pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
     };
     let mut data = json!(report);
     data["interfaces"] = json!(probes);
-    let output = CommandOutput::new(data, text(&report) + &interfaces::text(&probes));
+    let mut text = text(&report) + &interfaces::text(&probes);
+    if args.url.is_none() {
+        let endpoints = control::endpoints_of(&args.network)?;
+        let nodes: Vec<_> = endpoints.nodes.into_iter().map(|node| node.url).collect();
+        let validators: Vec<_> = endpoints
+            .validators
+            .into_iter()
+            .map(|validator| validator.url)
+            .collect();
+        let services = progress::examine(&nodes, &validators).await;
+        for service in services.iter().filter(|it| !it.problems.is_empty()) {
+            let _ = write!(text, "\n\n{}", progress::text(service));
+        }
+        data["progress"] = json!(services);
+    }
+    let output = CommandOutput::new(data, text);
     let failing = report.clients.iter().filter(|client| !client.works);
     let mut failing: Vec<&str> = failing.map(|client| client.name.as_str()).collect();
     failing.extend(probes.iter().filter(|it| !it.works).map(|it| it.name));
@@ -53,6 +79,18 @@ pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
     }
     let message = format!("{} will not work with it", failing.join(", "));
     Err(Failure::new(Exit::Refused, "clients-fail", message).with_output(output))
+}
+
+/// Examines the named nodes and validators; fails if one has a problem.
+async fn check_progress(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
+    let services = progress::examine(&args.node, &args.validator).await;
+    let lines: Vec<String> = services.iter().map(progress::text).collect();
+    let output = CommandOutput::new(json!({"progress": services}), lines.join("\n"));
+    let Some(first) = services.iter().find(|it| !it.problems.is_empty()) else {
+        return Ok(output);
+    };
+    let message = format!("{} needs attention", first.url);
+    Err(Failure::new(Exit::Refused, "needs-attention", message).with_output(output))
 }
 
 /// Sends the requests that each client sends.

@@ -1,0 +1,105 @@
+//! Why nodes and validators make no progress, and what to do about it.
+
+use futures_util::future::join_all;
+use serde::Serialize;
+use synod_api::node::KeyState;
+use synod_api::validator::ValidatorPhase;
+use synod_api::{ClientError, NodeClient, ValidatorClient};
+
+/// What keeps one service from making progress.
+#[derive(Serialize)]
+pub(super) struct Diagnosis {
+    service: &'static str,
+    pub(super) url: String,
+    pub(super) problems: Vec<String>,
+}
+
+impl Diagnosis {
+    fn new(service: &'static str, url: &str, result: Result<Vec<String>, ClientError>) -> Self {
+        let problems = result.unwrap_or_else(|error| {
+            vec![format!(
+                "Cannot read its status ({error}); start it, or check the URL"
+            )]
+        });
+        Self {
+            service,
+            url: url.to_owned(),
+            problems,
+        }
+    }
+}
+
+/// Examines the services at these URLs.
+pub(super) async fn examine(nodes: &[String], validators: &[String]) -> Vec<Diagnosis> {
+    let mut all = Vec::new();
+    let results = join_all(nodes.iter().map(|url| node_problems(url))).await;
+    for (url, result) in nodes.iter().zip(results) {
+        all.push(Diagnosis::new("node", url, result));
+    }
+    let results = join_all(validators.iter().map(|url| validator_problems(url))).await;
+    for (url, result) in validators.iter().zip(results) {
+        all.push(Diagnosis::new("validator", url, result));
+    }
+    all
+}
+
+async fn node_problems(url: &str) -> Result<Vec<String>, ClientError> {
+    let chain = NodeClient::new(url)?.chain().await?;
+    let syncing = chain.initial_sync.then(|| {
+        format!(
+            "It is at height {} and behind its peers; wait until it has synced",
+            chain.height
+        )
+    });
+    Ok(chain
+        .needs_trust
+        .or(syncing)
+        .into_iter()
+        .chain(chain.warnings)
+        .collect())
+}
+
+async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
+    let report = ValidatorClient::new(url)?.report().await?;
+    let status = report.status;
+    let remedy = match status.phase {
+        ValidatorPhase::Active => {
+            // The error is about a key if one cannot seal, and otherwise about a past duty.
+            let is_disabled = report.key_states.values().any(|state| {
+                matches!(
+                    state,
+                    KeyState::Jailed | KeyState::Exhausted | KeyState::Excluded | KeyState::Slashed
+                )
+            });
+            return Ok(status
+                .last_error
+                .filter(|_| is_disabled)
+                .into_iter()
+                .collect());
+        }
+        ValidatorPhase::Paused => {
+            return Ok(vec![
+                "It is paused; resume it with POST /v1/start".to_owned(),
+            ]);
+        }
+        ValidatorPhase::WaitingForNode => "check its nodes with `synod doctor --node URL`",
+        ValidatorPhase::Watching => "wait until it has finished",
+        ValidatorPhase::ClockRefused => "synchronize its clock and its node's with NTP",
+    };
+    let cause = status.last_error.as_deref().unwrap_or("it is starting");
+    Ok(vec![format!("It does not sign: {cause}; {remedy}")])
+}
+
+/// Formats a service with its problems.
+pub(super) fn text(diagnosis: &Diagnosis) -> String {
+    let Diagnosis {
+        service,
+        url,
+        problems,
+    } = diagnosis;
+    if problems.is_empty() {
+        format!("{service} {url}  ok")
+    } else {
+        format!("{service} {url}\n  {}", problems.join("\n  "))
+    }
+}
