@@ -1,0 +1,281 @@
+"""Any order of stops and starts ends in a working network: real services on a clock that the test moves.
+
+SYNOD_RESTART_SEEDS is the number of random plans for each engine, and SYNOD_RESTART_FIRST_SEED the first seed.
+"""
+
+import contextlib
+import os
+import random
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from network import PATIENCE_S, SOMEBODY, Network, bearer, get, program, request, wait_for
+
+STAKED = ("pos", "dpos")
+FIRST_SEED = int(os.environ.get("SYNOD_RESTART_FIRST_SEED", "1"))
+SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("SYNOD_RESTART_SEEDS", "1")))
+FOUNDERS = (0, 1, 2, 3)
+# With stake, this node is on a side of its own, because validators then keep to their own nodes.
+SPARE = 4
+EPOCH, SLOT_S, COIN = 4, 2, 100_000_000
+# How many slots a healed network gets.
+MAX_SLOTS = 120
+
+
+def call(service, path, body=None, method="POST", timeout=PATIENCE_S):
+    return request(method, service["url"] + path, body, bearer(service["token"]), timeout)
+
+
+def allow(seconds, condition):
+    """Gives the services time for something that a fault may prevent."""
+    deadline = time.monotonic() + seconds
+    while not condition() and time.monotonic() < deadline:
+        time.sleep(0.01)
+
+
+class Cluster:
+    """Four nodes, each with its own validator or member key. The public methods are the steps of a plan."""
+
+    def __init__(self, folder, engine):
+        self.engine, self.data, self.finals = engine, folder / "data", {}
+        options = ["--engine", engine, "--mine", "manual", "--seed", "restarts"]
+        if engine in STAKED:
+            options += ["--nodes", "5", "--validators", "4", "--slot-time", f"{SLOT_S}s", "--wallet", "bob=40btc"]
+        else:
+            options += ["--nodes", "4"]
+        options += {"pos": ["--epoch-slots", str(EPOCH)], "pow": ["--preset", "regtest"]}.get(engine, [])
+        self.network = Network(folder, *options)
+
+    def _control(self, method, path, body=None):
+        response = call(self.network.endpoints["control"], f"/control/v1/{path}", body, method)
+        assert response.status == 200, response.text
+        return response.json
+
+    def _read(self, at, path="/v1/chain"):
+        return get(self.network.node(at) + path).json
+
+    def _has_one_tip(self, side):
+        return len({self._read(at)["best_block_hash"] for at in self.running.intersection(side)}) <= 1
+
+    def _is_connected(self, at, side):
+        if self._read(at)["peer_count"] < len(self.running.intersection(side)) - 1:
+            return False
+        validators = self.network.endpoints.get("validators", [])[at : at + 1]
+        return all(get(f"{it['url']}/v1/status").json["node"] == self.network.node(at) for it in validators)
+
+    def _request_all(self, path, body):
+        """A node that cannot make the block keeps the request open."""
+
+        def send(at):
+            with contextlib.suppress(TimeoutError):
+                call(self.network.endpoints["nodes"][at], path, body, timeout=1)
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(send, self.running))
+
+    def _slot(self, skipped=0):
+        if self.engine in STAKED:
+            now = self._read(min(self.running), "/dev/v1/time")["unix"]
+            self._request_all("/dev/v1/slot", {"unix": now + skipped * SLOT_S})
+        elif self.engine == "pow":
+            for side in filter(None, map(self.running.intersection, self.sides)):
+                call(self.network.endpoints["nodes"][min(side)], "/dev/v1/mine", {"blocks": 1, "payout": SOMEBODY})
+        else:
+            self._request_all("/dev/v1/decide", {"height": max(self._read(at)["height"] for at in self.running) + 1})
+        allow(0.3, lambda: all(map(self._has_one_tip, self.sides)))
+        for at in self.running:
+            if final := self._read(at)["finalized"]:
+                assert self.finals.setdefault(final["height"], final["hash"]) == final["hash"]
+
+    def begin(self):
+        self.running = set(FOUNDERS)
+        if self.engine in STAKED:
+            self.stop(SPARE)
+        self.split(*FOUNDERS)
+
+    def run(self, slots):
+        allow(4, lambda: all(self._is_connected(at, side) for side in self.sides for at in self.running & side))
+        for _ in range(slots if self.running else 0):
+            self._slot()
+
+    def stop(self, *nodes, at_once=False):
+        for at in nodes:
+            self._control("PUT", f"nodes/node-{at + 1}/state", {"state": "stopped", "at_once": at_once})
+            self.running.discard(at)
+
+    def kill(self, *nodes):
+        self.stop(*nodes, at_once=True)
+
+    def start(self, *nodes):
+        for at in nodes:
+            self._control("PUT", f"nodes/node-{at + 1}/state", {"state": "running"})
+            self.running.add(at)
+
+    def split(self, *side):
+        self.sides = [nodes for nodes in (set(side), set(FOUNDERS) - set(side)) if nodes]
+        if len(self.sides) == 1 and self.engine not in STAKED:
+            self._control("DELETE", "partition")
+        else:
+            self._control("PUT", "partition", {"sides": [[f"node-{at + 1}" for at in it] for it in self.sides]})
+
+    def delegate(self, seat):
+        """The wallet service may refuse while its node is down or has lost blocks."""
+        key = get(f"{self.network.endpoints['validators'][seat]['url']}/v1/status").json["keys"][0]
+        body = {"delegate": key["delegate"], "amount_sat": 12 * COIN}
+        response = call(self.network.endpoints["wallet"], "/v1/wallets/bob/stake/delegate", body)
+        print(response.status, response.text[:200])
+
+    def idle_epoch(self, is_voting):
+        """After the votes of an epoch, the next one has no block: all validators are paused, or only its proposer."""
+        self.start(*FOUNDERS)
+        self.run(1)
+        while (page := self._read(0, "/v1/validators"))["slot"] % EPOCH != 2:
+            self._slot()
+        turn = next(it for it in page.get("turns") or page["schedule"] if it["slot"] == page["slot"] + EPOCH)
+        for validator in self.network.endpoints["validators"]:
+            if not is_voting or get(f"{validator['url']}/v1/status").json["keys"][0]["delegate"] == turn["delegate"]:
+                call(validator, "/v1/stop")
+        self._slot(skipped=EPOCH - 1)
+
+    def outage(self, seconds, is_crash=False, meanwhile=lambda: None):
+        """Ends the process of all services, and starts it after some time."""
+        self.start(min(self.running, default=0))
+        clock = self._read(min(self.running), "/dev/v1/time")
+        if is_crash:
+            self.network.process.kill()
+        else:
+            assert self.network.stop() == 0
+        meanwhile()
+        later = clock["unix"] + seconds
+        (self.data / "clock").write_text(str(later) if clock["is_fixed"] else f"ahead {max(0, later - int(time.time()))}")
+        self.network.start()
+        self.begin()
+
+    def alone(self, at, slots):
+        """One node stops first, starts first, and runs alone until its branch is the longest or the slots are over."""
+        others = [other for other in FOUNDERS if other != at]
+        self.start(*others)
+        self.stop(at)
+        fork = self._read(others[0])["height"]
+        for _ in range(slots // 4):
+            self.run(1)
+            if self._settled(self._read(others[0])) > fork:
+                break
+        height = self._read(others[0])["height"]
+        self.stop(*others)
+        self.start(at)
+        for _ in range(slots):
+            if self._read(at)["height"] <= height:
+                self.run(1)
+        self.start(*others)
+
+    def _settled(self, chain):
+        return chain["height"] if self.engine == "pow" else (chain["finalized"] or {"height": 0})["height"]
+
+    def _converge(self, urls):
+        def chains():
+            return [get(f"{url}/v1/chain").json for url in urls]
+
+        height = max(chain["height"] for chain in chains())
+        self.run(0)
+        for _ in range(MAX_SLOTS):
+            self._slot()
+            if all(self._settled(chain) > height for chain in chains()):
+                break
+        else:
+            states = [(it["height"], self._settled(it), it["initial_sync"], it["warnings"]) for it in chains()]
+            pytest.fail(f"no progress past height {height}; tip, final, syncing, warnings: {states}")
+        wait_for("one tip", lambda: len({chain["best_block_hash"] for chain in chains()}) == 1)
+
+    def check(self):
+        """All founders make progress, and then a new node does; no final block is lost and no key is accused."""
+        self.start(*FOUNDERS)
+        self.split(*FOUNDERS)
+        urls = [self.network.node(at) for at in FOUNDERS]
+        self._converge(urls)
+        urls.append(self._control("POST", "nodes")["nodes"][-1]["url"])
+        self._converge(urls)
+        headers = get(f"{urls[-1]}/v1/chain/headers?from={min(self.finals, default=0)}&limit=1000").json["items"]
+        assert self.finals.items() <= {header["height"]: header["hash"] for header in headers}.items()
+        if self.engine in STAKED:
+            assert [get(f"{url}/v1/evidence").json["evidence"] for url in urls] == [[]] * len(urls)
+
+
+def random_plan(engine, seed):
+    draw = random.Random(f"{engine} {seed}")
+    is_staked = engine in STAKED
+    plan = []
+    for _ in range(4):
+        nodes = draw.sample(FOUNDERS, draw.randint(1, 4))
+        outage = ("outage", draw.choice([2, 6, 20, 3600, 21 * 86_400]), draw.random() < 0.5)
+        faults = [
+            [(draw.choice(["stop", "kill"]), *nodes)],
+            [("kill", *nodes), ("start", *draw.sample(FOUNDERS, 3))],
+            [("split", *nodes), *[("delegate", nodes[0])] * is_staked],
+            [outage],
+        ]
+        if is_staked:
+            faults.append([("alone", nodes[0], 100)])
+        if engine == "pos":
+            faults.append([("idle_epoch", draw.random() < 0.5), outage])
+        plan += [("run", draw.randint(1, 3 * EPOCH if is_staked else 2)), *draw.choice(faults)]
+    return [*plan, ("run", draw.randint(0, 2))]
+
+
+def play(folder, engine, plan):
+    cluster = Cluster(folder, engine)
+    try:
+        for step, *arguments in [("begin",), *plan, ("check",)]:
+            print(step, *arguments)
+            getattr(cluster, step)(*arguments)
+    finally:
+        cluster.network.process.kill()
+
+
+@pytest.mark.parametrize("engine", ["pow", *STAKED, "bft", "raft", "paxos"])
+@pytest.mark.parametrize("seed", SEEDS)
+def test_random_stops_and_starts_end_in_a_working_network(tmp_path, engine, seed):
+    play(tmp_path, engine, random_plan(engine, seed))
+
+
+@pytest.mark.parametrize("engine", STAKED)
+def test_a_node_that_sealed_alone_does_not_halt_the_majority(tmp_path, engine):
+    play(tmp_path, engine, [("run", 4), ("alone", 3, 200)])
+
+
+@pytest.mark.parametrize("is_voting", [False, True])
+def test_votes_that_no_block_carries_survive_an_outage(tmp_path, is_voting):
+    play(tmp_path, "pos", [("run", 8), ("idle_epoch", is_voting), ("outage", 2)])
+
+
+def test_resuming_finality_by_a_recovery_accuses_no_key(tmp_path):
+    def recover():
+        spec, recovered = tmp_path / "data/network.toml", tmp_path / "recovered.toml"
+        options = ["--data", tmp_path / "data/nodes/1", "--network", spec, "--resume-finality", recovered]
+        subprocess.run([program("synod-node"), "recover", *options], check=True, timeout=PATIENCE_S)
+        assert "justified_epoch" in recovered.read_text()
+        recovered.replace(spec)
+
+    play(tmp_path, "pos", [("run", 6), ("stop", 1, 2, 3), ("run", 12), ("outage", 60, False, recover)])
+
+
+def test_doctor_names_the_cause_and_the_remedy(tmp_path):
+    network = Network(tmp_path, "--engine", "pos", "--nodes", "1", "--validators", "1", "--mine", "manual")
+    [validator] = network.endpoints["validators"]
+    services = ["--node", network.node(), "--validator", validator["url"]]
+
+    def doctor(*options):
+        done = subprocess.run([program("synod"), "doctor", *options], capture_output=True, text=True, timeout=PATIENCE_S)
+        return done.returncode, done.stdout + done.stderr
+
+    try:
+        assert doctor(*services)[0] == 0
+        call(validator, "/v1/stop")
+        code, text = doctor(*services)
+        assert code != 0 and "It is paused; resume it" in text
+        assert "It is paused; resume it" in doctor("--data", tmp_path / "data")[1]
+        wait_for("the metric", lambda: 'validator_phase{phase="paused"} 1' in get(f"{validator['url']}/metrics").text)
+    finally:
+        network.stop()
