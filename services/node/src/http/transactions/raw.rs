@@ -7,7 +7,7 @@ use synod_api::HashHex;
 use synod_primitives::{Transaction, Txid};
 use synod_service::{ApiError, Path, cache};
 
-use super::{confirmed, unconfirmed};
+use super::{confirmed, look_up, unconfirmed};
 use crate::http::problems::TransactionProblem;
 use crate::http::render::response::binary;
 use crate::state::AppState;
@@ -50,6 +50,10 @@ pub(super) async fn answer(
 
 /// Finds a transaction of the mempool or the active chain.
 pub(super) async fn find(state: &AppState, txid: HashHex) -> Result<Transaction, ApiError> {
+    look_up(state, || find_once(state, txid)).await
+}
+
+async fn find_once(state: &AppState, txid: HashHex) -> Result<Transaction, ApiError> {
     if let Some(found) = unconfirmed::find(state, Txid::from_bytes(txid.to_internal())) {
         return Ok((*found).clone());
     }

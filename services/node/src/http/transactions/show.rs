@@ -9,7 +9,7 @@ use synod_api::{HashHex, HexBytes};
 use synod_primitives::{BlockHash, Txid};
 use synod_service::{ApiError, Path, Query};
 
-use super::{confirmed, raw, unconfirmed};
+use super::{confirmed, look_up, raw, unconfirmed};
 use crate::http::problems::TransactionProblem;
 use crate::http::render::response;
 use crate::state::AppState;
@@ -55,7 +55,7 @@ pub(crate) async fn get_transaction(
     {
         return Ok(response::cached_json(&headers, written));
     }
-    let (mut body, tip) = show(&state, txid).await?;
+    let (mut body, tip) = look_up(&state, || show(&state, txid)).await?;
     if query.raw {
         let transaction = raw::find(&state, txid).await?;
         body.raw = Some(HexBytes::from(transaction.raw().as_ref()));
