@@ -32,6 +32,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(wallets::show, wallets::delete))
         .routes(routes!(wallets::rename))
+        .routes(routes!(wallets::rescan))
         .routes(routes!(wallets::unlock))
         .routes(routes!(wallets::backup))
         .routes(routes!(wallets::signer_key))

@@ -49,7 +49,7 @@ synod_service::problems! {
         Malformed = 422 => "backup-malformed",
     }
 
-    /// Why keys are not swept.
+    /// Why keys are not swept or rescanned.
     SweepProblem {
         /// The gap limit is out of range
         BadGap = 422 => "gap-limit",

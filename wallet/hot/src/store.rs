@@ -126,6 +126,11 @@ static SCHEMA: Schema = Schema::new(
             "webhooks",
             include_str!("../../../migrations/wallet/0011_webhooks.sql"),
         ),
+        (
+            12,
+            "rescan",
+            include_str!("../../../migrations/wallet/0012_rescan.sql"),
+        ),
     ],
 );
 

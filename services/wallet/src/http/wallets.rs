@@ -5,6 +5,7 @@ mod create;
 mod delete;
 mod list;
 mod rename;
+mod rescan;
 mod restore;
 mod show;
 mod signer_key;
@@ -13,8 +14,8 @@ mod unlock;
 use synod_wallet_core::definition::MAX_DEFINITION_BYTES;
 
 pub(crate) use self::{
-    backup::*, create::*, delete::*, list::*, rename::*, restore::*, show::*, signer_key::*,
-    unlock::*,
+    backup::*, create::*, delete::*, list::*, rename::*, rescan::*, restore::*, show::*,
+    signer_key::*, unlock::*,
 };
 
 /// The longest body that makes a wallet, in bytes: JSON takes two for each quotation mark of a definition.

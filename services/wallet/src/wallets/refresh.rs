@@ -69,6 +69,17 @@ impl OpenWallet {
         })
     }
 
+    /// Reads the history of all addresses again, until `gap` in a row are unused.
+    pub(crate) async fn rescan(&self, explorer: &Explorer, gap: u32) -> Result<(), WalletsError> {
+        let mut state = self.synced.lock().await;
+        *state = SyncState::default();
+        self.hot
+            .sync_scripts(explorer, SyncScope::Everything(gap))
+            .await?;
+        drop(state);
+        self.refresh(explorer).await
+    }
+
     /// Syncs a wallet that has no position in the feed yet, so that no payment to a new address is missed. Addresses are also
     /// given out while the explorer is down.
     pub(crate) async fn join_feed(&self, explorer: &Explorer) {

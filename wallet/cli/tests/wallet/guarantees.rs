@@ -292,3 +292,23 @@ async fn a_deposit_that_a_reorganization_moves_to_a_lower_block_stays_confirmed(
     let stored = open(test.directory.path()).await.balance().await;
     assert_eq!(stored.expect("a balance").confirmed_sat, 51_000);
 }
+
+#[tokio::test]
+async fn the_migration_finds_the_deposits_that_a_restored_wallet_has_missed() {
+    let test = TestWallet::new(&[1_000]).await;
+    let options = SqliteConnectOptions::new().filename(test.directory.path().join("shop.sqlite"));
+    let mut database = SqliteConnection::connect_with(&options)
+        .await
+        .expect("opens");
+    let missed = "DELETE FROM transactions; DELETE FROM anchors; DELETE FROM payment_list; \
+        UPDATE wallet SET watched_external = 500, revision = revision + 1";
+    let migration = include_str!("../../../../migrations/wallet/0012_rescan.sql");
+    for (statements, expected) in [(missed, 0), (migration, 1_000)] {
+        sqlx::raw_sql(statements)
+            .execute(&mut database)
+            .await
+            .expect("runs");
+        test.sync().await;
+        assert_eq!(test.spendable().await, expected);
+    }
+}

@@ -523,7 +523,9 @@ impl Wallet {
         let mut ends = BTreeMap::new();
         for keychain in KEYCHAINS {
             let end = self.scripts_end(keychain, gap);
-            let changes = self.graph.index.lookahead_to_target(keychain, end - 1);
+            // Correctness: a scan with a larger gap has marked more scripts as synced. Only derived ones are queried.
+            let last = end.max(self.watched(keychain)) - 1;
+            let changes = self.graph.index.lookahead_to_target(keychain, last);
             self.record(changes);
             ends.insert(keychain, end);
         }

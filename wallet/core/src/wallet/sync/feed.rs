@@ -162,7 +162,7 @@ impl Wallet {
     }
 
     /// Marks new scripts as synced, after the changes up to the response were applied. Returns `false` if they have a
-    /// transaction that those lacked; the wallet then needs a sync.
+    /// transaction that those lacked, or one that moves the lookahead again; the wallet then needs a sync.
     pub fn accept_new_scripts(&mut self, asked: &NewScripts, response: ScriptUpdate) -> bool {
         let confirmed = response
             .confirmed
@@ -182,12 +182,13 @@ impl Wallet {
         {
             return false;
         }
+        let revealed = self.revealed();
         // Some of their outputs may pay scripts that were derived later.
         for transaction in transactions {
             self.insert(transaction);
         }
         (self.position.external, self.position.internal) = asked.ends;
-        true
+        self.revealed() == revealed
     }
 
     /// Returns whether the wallet is at the change's previous tip, and has no later replacement of what it adds.
