@@ -91,7 +91,7 @@ pub enum WalletError {
     /// The explorer's chain does not connect to the one that the wallet knows.
     #[error(
         "the explorer's chain has none of the blocks that confirmed this wallet's transactions: it serves another network, \
-         or the network was recreated"
+         is still syncing, or the network was recreated"
     )]
     CannotConnect,
 }

@@ -5,7 +5,11 @@ use synod_api::{
     wallet::{CreatePayment, Recipient, TransactionState},
 };
 
-use crate::{hot_program::HotProgram, running::Running, support::ELSEWHERE};
+use crate::{
+    hot_program::HotProgram,
+    running::Running,
+    support::{ELSEWHERE, TestWallet},
+};
 
 fn mine(program: &HotProgram, blocks: usize) {
     for _ in 0..blocks {
@@ -87,4 +91,40 @@ fn coins_of_the_old_network_are_gone_below_the_first_coin_of_the_new_one() {
     assert_eq!(exit, 10, "{refused}");
     let synced = program.follow(&refused["error"]["hint"], "sync");
     assert_eq!(synced["balance"]["total_sat"], 7_000);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deep_reorganization_is_followed_and_an_explorer_that_is_far_behind_is_not() {
+    let test = TestWallet::new(&[1_000]).await;
+    let address = test.wallet.new_address().await.expect("an address").address;
+    test.mock.fund(&address, &[500_000]);
+    for _ in 0..120 {
+        test.mock.mine();
+    }
+    test.sync().await;
+    test.mock.shorten(121);
+    test.mock.lose_mempool();
+    let behind = test.wallet.refresh(&test.explorer).await;
+    assert_eq!(
+        behind.expect_err("refused").code(),
+        "chain-does-not-connect"
+    );
+    for _ in 0..130 {
+        test.mock.mine();
+    }
+    test.sync().await;
+    assert_eq!(test.spendable().await, 1_000);
+}
+
+#[test]
+fn a_wallet_that_knows_only_the_losing_branch_follows_a_deep_reorganization() {
+    let program = HotProgram::new();
+    program.ok(&["create", "shop"]);
+    mine(&program, 10);
+    program.mock.fund(&program.new_address("shop"), &[500_000]);
+    mine(&program, 120);
+    assert_eq!(program.ok(&["balance"])["total_sat"], 500_000);
+    program.mock.reorganize(125);
+    program.mock.lose_mempool();
+    assert_eq!(program.ok(&["balance"])["total_sat"], 0);
 }

@@ -93,8 +93,10 @@ impl KnownBlocks {
         let older: Vec<u32> = heights.skip(RECENT).take(2 * RECENT).collect();
         let lowest = older.last().copied().unwrap_or(u32::MAX);
         let occupied: BTreeSet<u32> = occupied.take_while(|height| *height >= lowest).collect();
+        // The lowest block after the genesis block identifies the network.
+        let first = self.0.keys().nth(1).copied().unwrap_or(0);
         for height in older {
-            if height > 0 && !occupied.contains(&height) {
+            if height > first && !occupied.contains(&height) {
                 self.0.remove(&height);
                 changes.blocks.insert(height, None);
             }

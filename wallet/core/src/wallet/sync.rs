@@ -6,6 +6,7 @@
 //! any two responses.
 
 mod feed;
+mod reorganization;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,11 +31,6 @@ const CHANGE_STEP: u32 = 100;
 const KEYCHAINS: [KeychainKind; 2] = [KeychainKind::External, KeychainKind::Internal];
 /// The most unconfirmed transactions that are named as known.
 const MAX_KNOWN: usize = 5_000;
-/// Known blocks that are named one by one below the last one; further back the gaps double.
-const NAMED_BLOCKS: usize = 16;
-/// How deep the wallet's confirmed payments may lie when it follows a chain back to before them. A network that has
-/// none of the older ones is not the same one any more.
-const MAX_REORGANIZATION: u32 = 100;
 
 /// How far a wallet is synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -315,7 +311,7 @@ impl Wallet {
         if run.page.is_none() {
             let common = news.common.ok_or(WalletError::CannotConnect)?.height;
             match run.common {
-                None => self.follow_reorganization(run, common)?,
+                None => self.follow_reorganization(run, common, news.tip.height)?,
                 Some(first) if common < first => {
                     run.restart_queries();
                     return Ok(());
@@ -424,23 +420,6 @@ impl Wallet {
             Stage::NewScripts(more)
         };
         run.restart_queries();
-    }
-
-    /// Goes back to the highest block that the explorer's chain shares with the known one.
-    fn follow_reorganization(&mut self, run: &SyncRun, common: u32) -> Result<(), WalletError> {
-        let synced = self.position.height.unwrap_or(0);
-        if common < synced && !run.takes_new_network {
-            let settled = synced.saturating_sub(MAX_REORGANIZATION);
-            let mut confirmed = self.view().transactions.values().filter_map(|it| it.height);
-            if confirmed.any(|height| height > common && height <= settled) {
-                return Err(WalletError::CannotConnect);
-            }
-        }
-        if self.blocks.truncate(common, &mut self.staged.local_chain) {
-            self.view.clear();
-        }
-        self.position.height = self.position.height.map(|height| height.min(common));
-        Ok(())
     }
 
     /// Applies the history of scripts that are queried for the first time.
@@ -557,22 +536,5 @@ impl Wallet {
             KeychainKind::External => self.position.external,
             KeychainKind::Internal => self.position.internal,
         }
-    }
-
-    /// Names blocks up to a height, from which the explorer finds the highest common one.
-    fn locator(&self, height: u32) -> Vec<BlockId> {
-        let known: Vec<BlockId> = self.blocks.down_from(height).collect();
-        let (mut place, mut step, mut named) = (0, 1, Vec::new());
-        while let Some(block) = known.get(place) {
-            named.push(*block);
-            if named.len() > NAMED_BLOCKS {
-                step *= 2;
-            }
-            place += step;
-        }
-        if named.last() != known.last() {
-            named.extend(known.last());
-        }
-        named
     }
 }

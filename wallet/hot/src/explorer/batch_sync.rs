@@ -73,6 +73,12 @@ impl Explorer {
             .transpose()
     }
 
+    /// Returns the hash of block 1; `None` if the request fails.
+    pub(crate) async fn first_block(&self) -> Option<BlockHash> {
+        let response = self.http.send("/block-height/1", None).await.ok()?;
+        response.parse().ok()
+    }
+
     /// Returns `None` when the explorer lacks these routes.
     async fn request<T: DeserializeOwned>(
         &self,

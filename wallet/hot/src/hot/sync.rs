@@ -3,7 +3,7 @@
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{OutPoint, Txid},
-    wallet::SyncRun,
+    wallet::{SyncRun, Wallet},
 };
 
 use super::{HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
@@ -77,6 +77,14 @@ impl HotWallet {
                     .edit()
                     .apply_script_update(&mut run, news, now_unix())?;
                 self.save_sync(&mut locked).await?;
+            }
+            // After a failed request, the next sync tries again.
+            if self.read(Wallet::lacks_first_block).await?
+                && let Some(hash) = explorer.first_block().await
+            {
+                let mut locked = self.lock().await?;
+                locked.edit().set_first_block(hash);
+                self.save(&mut locked).await?;
             }
             Ok(shown)
         })

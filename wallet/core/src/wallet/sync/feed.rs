@@ -71,7 +71,8 @@ impl Wallet {
         }
         let remaining = self.remaining_in_mempool(change);
         if let Some(height) = change.fork_height {
-            self.follow_reorganization(&SyncRun::new(), height).ok()?;
+            self.follow_reorganization(&SyncRun::new(), height, change.tip.height)
+                .ok()?;
         }
         let mut applied = Applied {
             new: self.record_past(&change.short_lived, now_unix),
