@@ -38,7 +38,10 @@ mod stake_bump;
 mod sync;
 mod view;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use bdk_wallet::{
     KeychainKind,
@@ -130,6 +133,8 @@ pub struct Wallet {
     unsent: Vec<Txid>,
     /// Own payments that the mempool lacked at the last sync, parents before children.
     missing: Vec<Txid>,
+    /// Why the node has refused to take some of them back.
+    refusals: BTreeMap<Txid, String>,
     /// The wallet's transactions that the explorer has reported to this process as being in the mempool.
     in_mempool: BTreeSet<Txid>,
     /// Coins that payments in the making hold.
@@ -208,6 +213,7 @@ impl Wallet {
             position: SyncPosition::default(),
             unsent: Vec::new(),
             missing: Vec::new(),
+            refusals: BTreeMap::new(),
             in_mempool: BTreeSet::new(),
             held: BTreeSet::new(),
             frozen: BTreeSet::new(),
@@ -429,6 +435,7 @@ impl Wallet {
         let before = self.unsent.len();
         self.unsent.retain(|unsent| *unsent != txid);
         self.missing.retain(|missing| *missing != txid);
+        self.refusals.remove(&txid);
         if self.unsent.len() != before {
             self.view.mark_changed(txid);
         }

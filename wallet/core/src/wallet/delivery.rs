@@ -53,9 +53,23 @@ impl Wallet {
         self.is_unsent(txid) || (self.missing.contains(&txid) && self.is_unconfirmed(txid))
     }
 
+    /// Records in memory why the node does not take back a payment that its mempool has lost.
+    pub fn set_refusal(&mut self, txid: Txid, reason: &str) {
+        if self.missing.contains(&txid) {
+            self.refusals.insert(txid, reason.to_owned());
+        }
+    }
+
+    /// Returns that reason while the payment is undelivered.
+    pub fn refusal(&self, txid: Txid) -> Option<&str> {
+        let reason = self.refusals.get(&txid)?;
+        self.is_undelivered(txid).then_some(reason.as_str())
+    }
+
     /// Takes over what the mempool had and lacked from the instance that this one replaces; that is not stored.
     pub fn inherit_mempool(&mut self, previous: &Self) {
         self.missing.clone_from(&previous.missing);
+        self.refusals.clone_from(&previous.refusals);
         self.in_mempool.clone_from(&previous.in_mempool);
     }
 

@@ -321,7 +321,9 @@ fn current(wallet: &Wallet, attempts: &[Attempt]) -> Option<Paid> {
         is_repeat: true,
         unsent: wallet
             .is_unsent(attempt.txid)
-            .then(|| ExplorerError::Deferred(reason.to_owned())),
+            .then_some(reason)
+            .or(wallet.refusal(attempt.txid))
+            .map(|reason| ExplorerError::Deferred(reason.to_owned())),
     })
 }
 

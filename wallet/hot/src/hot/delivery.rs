@@ -3,7 +3,7 @@
 //! It has if the network refuses the first submission, or if a conflict or a stale block excludes the transaction or an
 //! ancestor. After any other result a node may have the transaction, so it keeps its coins and is sent again.
 
-use std::future::pending;
+use std::{collections::BTreeSet, future::pending};
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
@@ -140,9 +140,9 @@ impl HotWallet {
                 Delivery::Waiting(parent) => waits_for(*parent),
                 Delivery::Accepted | Delivery::Failed(_) => return Ok(delivery),
             };
-            self.store
-                .explain_unsent(transaction.compute_txid(), &reason)
-                .await?;
+            let txid = transaction.compute_txid();
+            self.lock().await?.state.wallet.set_refusal(txid, &reason);
+            self.store.explain_unsent(txid, &reason).await?;
             Ok(delivery)
         })
     }
@@ -275,8 +275,16 @@ impl HotWallet {
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
         let mut settlements = vec![(txid, settlement)];
         if settlement != Settlement::Accepted {
-            let descendants = wallet.undelivered_descendants(txid).into_iter();
-            settlements.extend(descendants.map(|child| (child, Settlement::Lost)));
+            let mut descendants = BTreeSet::from_iter(wallet.undelivered_descendants(txid));
+            if settlement == Settlement::Abandoned {
+                // No sync may have found yet that the mempool has lost them too.
+                descendants.extend(wallet.dependent_payments(txid));
+            }
+            settlements.extend(
+                descendants
+                    .into_iter()
+                    .map(|child| (child, Settlement::Lost)),
+            );
             for (txid, _) in &settlements {
                 wallet.mark_evicted(*txid, now_unix());
             }
@@ -332,23 +340,35 @@ impl HotWallet {
         Ok(())
     }
 
-    /// Abandons an unsent payment. Without an explorer, the caller takes the risk that the network has it.
+    /// Abandons a payment that is unsent or was evicted. Without an explorer, the caller takes the risk that the network has it.
     ///
     /// # Errors
     /// [`HotError::NotFound`] when there is no such payment, [`HotError::AlreadySent`] when the network has it, or when the
     /// explorer is unreachable.
     pub async fn give_up(&self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
         let _turn = self.turn().await?;
-        let transaction = self
-            .read(|wallet| wallet.transaction(txid).filter(|_| wallet.is_unsent(txid)))
+        let not_found = || HotError::NotFound(format!("unsent payment {txid}"));
+        let (transaction, was_unsent) = self
+            .read(|wallet| {
+                let transaction = wallet.transaction(txid)?;
+                let may_be_evicted = explorer.is_some()
+                    && wallet.is_unconfirmed(txid)
+                    && wallet.spends_own_coins(&transaction);
+                let is_unsent = wallet.is_unsent(txid);
+                (is_unsent || may_be_evicted).then_some((transaction, is_unsent))
+            })
             .await?
-            .ok_or_else(|| HotError::NotFound(format!("unsent payment {txid}")))?;
+            .ok_or_else(not_found)?;
         let is_known = match explorer {
             Some(explorer) => explorer.status(txid).await?.is_some(),
             None => false,
         };
         let mut locked = self.lock().await?;
-        if is_known || !locked.state.wallet.is_unsent(txid) {
+        let wallet = &locked.state.wallet;
+        if !was_unsent && (is_known || !wallet.is_unconfirmed(txid)) {
+            return Err(not_found());
+        }
+        if was_unsent && (is_known || !wallet.is_unsent(txid)) {
             self.settle(&mut locked, &transaction, Settlement::Accepted)
                 .await?;
             return Err(HotError::AlreadySent(txid));

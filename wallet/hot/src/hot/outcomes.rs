@@ -26,6 +26,8 @@ pub(super) struct Outcome {
     pub(super) request_id: Option<String>,
     pub(super) progress: Progress,
     pub(super) state: State,
+    /// Why it is unsent or has failed.
+    pub(super) error: Option<String>,
     pub(super) replaces: Option<Txid>,
     pub(super) replaced_by: Option<Txid>,
 }
@@ -68,6 +70,9 @@ impl HotWallet {
         let state = state(wallet, txid, row.as_ref(), successor.is_some());
         let requested = row.as_ref().and_then(|it| replaced_by(&it.request));
         let is_sent = wallet.was_accepted(txid);
+        let error = wallet
+            .refusal(txid)
+            .or_else(|| row.as_ref()?.error.as_deref());
         Ok(Some(Outcome {
             txid,
             payment_id: self.payment_id(wallet, txid).await?,
@@ -76,6 +81,7 @@ impl HotWallet {
             request_id,
             progress,
             state,
+            error: error.map(str::to_owned),
             replaces: requested.or(earlier.last().filter(|_| is_sent).map(|it| it.1)),
             replaced_by: successor.filter(|_| state == State::Replaced),
             row,
@@ -134,7 +140,7 @@ impl Outcome {
 fn state(wallet: &Wallet, txid: Txid, row: Option<&PaymentRow>, has_successor: bool) -> State {
     let (is_followed, was_accepted) = (wallet.is_followed(txid), wallet.was_accepted(txid));
     match row.map(|it| it.state) {
-        _ if wallet.is_unsent(txid) => State::Unsent,
+        _ if wallet.is_unsent(txid) || wallet.refusal(txid).is_some() => State::Unsent,
         _ if is_followed && wallet.is_unconfirmed(txid) => State::Pending,
         _ if is_followed && wallet.is_canonical(txid) => State::Confirmed,
         _ if was_accepted && has_successor => State::Replaced,

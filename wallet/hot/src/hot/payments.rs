@@ -126,8 +126,9 @@ impl Found {
             coinbase: transaction.is_coinbase(),
             replaces: self.outcome.replaces.map(txid_hex),
             replaced_by: self.outcome.replaced_by.map(txid_hex),
-            error: row
-                .and_then(|it| it.error.clone())
+            error: self
+                .outcome
+                .error
                 .filter(|_| matches!(state, State::Failed | State::Unsent)),
             created_at: row.map(|it| it.created_at).or(progress.time),
             payment: row.map(|it| it.id),

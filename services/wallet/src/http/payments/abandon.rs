@@ -9,8 +9,8 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Abandon an unsent payment
 ///
-/// For a payment that got status 202 and is still `unsent`. One that has reached the network is refused (`payment-sent`); it
-/// can be cancelled instead.
+/// For a payment that is `unsent`: it got status 202, or was evicted and the node refuses it. One that has reached the network
+/// meanwhile is refused (`payment-sent`); it can be cancelled instead.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/payments/{txid}",
