@@ -78,8 +78,13 @@ impl Transition {
     }
 
     /// Lists the events that take something back. A payment that came and went is reported as seen first.
-    fn setbacks(&self, state: Option<WalletPaymentState>) -> Vec<&'static str> {
+    fn setbacks(&self, payment: Option<&FullWalletPayment>) -> Vec<&'static str> {
         let (old, new) = (self.old.map(|old| old.location), self.new.location);
+        // A fee bump that never reached the network leaves its payment as it was.
+        let is_bump = payment.is_some_and(|it| it.replaces.is_some() && it.payment_id != it.txid);
+        if new == Location::Discarded && is_bump {
+            return Vec::new();
+        }
         let mut kinds = match old {
             Some(block @ Location::Block(_)) if block != new => vec!["payment.unconfirmed"],
             None if new == Location::Gone => vec!["payment.seen"],
@@ -88,7 +93,7 @@ impl Transition {
         if matches!(new, Location::Gone | Location::Discarded)
             || (new == Location::Unsent && self.was_in_network())
         {
-            kinds.push(match state {
+            kinds.push(match payment.map(|payment| payment.state) {
                 Some(WalletPaymentState::Replaced) => "payment.replaced",
                 Some(WalletPaymentState::Failed | WalletPaymentState::Released) => "payment.failed",
                 _ => "payment.dropped",
@@ -133,11 +138,7 @@ pub(crate) fn add_events(
             let observed = &transition.observed;
             let payment = payments.get(&txid_hex(observed.txid));
             let (kinds, confirmations, height) = if is_setback {
-                (
-                    transition.setbacks(payment.map(|payment| payment.state)),
-                    0,
-                    None,
-                )
+                (transition.setbacks(payment), 0, None)
             } else {
                 (
                     transition.progress(),

@@ -6,7 +6,10 @@ use synod_wallet_core::{
     wallet::{Progress, Wallet},
 };
 
-use super::{HotError, HotWallet, amend::replaced_by};
+use super::{
+    HotError, HotWallet,
+    amend::{bumped_by, replaced_by},
+};
 use crate::{
     explorer::Explorer,
     store::{PaymentRow, PaymentState},
@@ -22,7 +25,7 @@ pub(super) struct Outcome {
     pub(super) is_signed: bool,
     /// The wallet's record, if it created the payment.
     pub(super) row: Option<PaymentRow>,
-    /// Its own request id, or that of the payment whose fee it bumps.
+    /// The request id of the payment whose fee it bumps, or else its own.
     pub(super) request_id: Option<String>,
     pub(super) progress: Progress,
     pub(super) state: State,
@@ -48,13 +51,15 @@ impl HotWallet {
             return Ok(None);
         };
         let row = self.newest_row(txid).await?;
-        let request_id = match row.as_ref().and_then(|row| row.request_id.clone()) {
-            None => {
-                self.inherited_request_id(wallet, txid, &transaction)
-                    .await?
-            }
-            own => own,
-        };
+        let mut request_id = row.as_ref().and_then(|row| row.request_id.clone());
+        if request_id.is_none()
+            || row
+                .as_ref()
+                .is_some_and(|row| bumped_by(&row.request).is_some())
+        {
+            let inherited = self.inherited_request_id(wallet, txid, &transaction);
+            request_id = inherited.await?.or(request_id);
+        }
         let progress = wallet.progress(txid, &transaction);
         let mut conflicts = Vec::new();
         for other in &progress.conflicts {

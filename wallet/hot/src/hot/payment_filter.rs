@@ -10,7 +10,11 @@ use synod_wallet_core::{
 };
 
 use super::{HotError, HotWallet, ListPage, PageRange, payments::direction_body};
-use crate::{explorer::Explorer, responses::txid_hex, store::Listed};
+use crate::{
+    explorer::Explorer,
+    responses::txid_hex,
+    store::{Listed, PaymentRow},
+};
 
 /// Which payments are listed.
 #[derive(Debug, Clone, Default)]
@@ -57,9 +61,13 @@ impl PaymentFilter {
         passes.then_some(txid)
     }
 
-    fn passes(&self, full: &FullWalletPayment) -> bool {
+    /// `requested` are the attempts that were stored under the request id. A fee bump among them shows another one.
+    fn passes(&self, full: &FullWalletPayment, requested: &[PaymentRow]) -> bool {
+        let is_requested = requested
+            .iter()
+            .any(|row| Some(row.id) == full.payment.payment);
         self.state.is_none_or(|state| state == full.state)
-            && (self.request_id.is_none() || self.request_id == full.request_id)
+            && (self.request_id.is_none() || self.request_id == full.request_id || is_requested)
             && self
                 .payment_id
                 .is_none_or(|id| txid_hex(id) == full.payment_id)
@@ -79,10 +87,14 @@ impl HotWallet {
         explorer: Option<&Explorer>,
     ) -> Result<ListPage<FullWalletPayment>, HotError> {
         let mut items = Vec::new();
+        let requested = match &filter.request_id {
+            Some(id) => self.store.attempts(id).await?,
+            None => Vec::new(),
+        };
         loop {
             let ListPage { items: txids, next } = self.filter_candidates(filter, range).await?;
             let mut payments = self.describe_payments(&txids, explorer).await?;
-            payments.retain(|payment| filter.passes(payment));
+            payments.retain(|payment| filter.passes(payment, &requested));
             range = PageRange {
                 from: next,
                 limit: range.limit - payments.len(),
