@@ -15,7 +15,7 @@ use axum::{
 use futures_util::StreamExt as _;
 use synod_api::problem::code;
 use synod_service::{
-    ApiError, IdempotencyNamespace, Shutdown, Token,
+    ApiError, Shutdown, Token,
     auth::{bearer, log_refusal},
 };
 use utoipa_axum::router::OpenApiRouter;
@@ -38,6 +38,8 @@ async fn authorize(
     mut request: Request,
     next: Next,
 ) -> Result<Response, ApiError> {
+    // The middleware of single routes has no state.
+    request.extensions_mut().insert(Arc::clone(&wallets));
     let Err(refusal) = operator.check(request.headers()) else {
         return Ok(next.run(request).await);
     };
@@ -61,14 +63,12 @@ async fn authorize(
         ));
     };
     scopes::check(grant.scope, request.method(), route.as_str())?;
-    request
-        .extensions_mut()
-        .insert(IdempotencyNamespace(grant.token_id));
+
     run_until(&grant.ended, request, next).await
 }
 
 /// Returns the wallet in the path, decoded as the handler will see it.
-async fn wallet_name(request: &mut Request) -> Option<String> {
+pub(crate) async fn wallet_name(request: &mut Request) -> Option<String> {
     let parameters = request.extract_parts::<RawPathParams>().await.ok()?;
     let (_, name) = parameters.iter().find(|(key, _)| *key == "name")?;
     Some(name.to_owned())

@@ -26,7 +26,7 @@ use synod_service::{body_limit, idempotent, routes};
 use synod_wallet_core::labels::MAX_LABEL_FILE_BYTES;
 use utoipa_axum::router::OpenApiRouter;
 
-use super::AppState;
+use super::{AppState, idempotency::replayable};
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
@@ -38,7 +38,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(wallets::signer_key))
         .routes(routes!(tokens::list, tokens::create))
         .routes(routes!(tokens::revoke))
-        .routes(routes!(addresses::list, addresses::create))
+        .routes(replayable(routes!(addresses::list, addresses::create)))
         .routes(routes!(balance::show))
         .routes(routes!(coins::list))
         .routes(routes!(coins::freeze))
@@ -57,7 +57,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(contracts::spend))
         .routes(routes!(messages::sign))
         .routes(routes!(messages::verify))
-        .routes(idempotent(routes!(psbts::create)))
+        .routes(replayable(routes!(psbts::create)))
         .routes(routes!(psbts::release))
         .merge(long_bodies())
         .routes(routes!(reserves::prove))
@@ -73,7 +73,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(payments::list, payments::create))
         .routes(routes!(payments::show, payments::give_up))
         .routes(routes!(payments::amend))
-        .routes(idempotent(routes!(payments::amend_psbt)))
+        .routes(replayable(routes!(payments::amend_psbt)))
 }
 
 fn label_files() -> OpenApiRouter<AppState> {

@@ -16,6 +16,7 @@ mod examples;
 mod feed;
 mod follow;
 mod http;
+mod idempotency;
 mod listings;
 mod payouts;
 mod problems;

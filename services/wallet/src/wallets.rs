@@ -305,6 +305,7 @@ impl Wallets {
             feed: Arc::clone(&self.feed),
             needs_sync: false.into(),
             merge_queue: crate::records::MergeQueue::default(),
+            request_locks: NameLocks::default(),
             outputs: Default::default(),
             transactions: Default::default(),
             watch: OnceLock::new(),

@@ -159,14 +159,15 @@ def test_revocation_ends_streams_and_unfinished_requests(service):
         assert any(stream.readline() == b"" for _ in range(10))
 
 
-def test_cached_responses_belong_to_one_token(service):
+def test_stored_responses_belong_to_one_wallet_and_need_the_scope_of_their_route(service):
     service.create_funded("shop")
     spend, read = service.token("shop", "spend"), service.token("shop", "read")
     of_operator = service.ok("POST /shop/psbts", PAYMENT, key="order-1")
     assert service.send("POST /shop/psbts", PAYMENT, read, "order-1").status == 403
-    own = service.ok("POST /shop/psbts", PAYMENT, spend, "order-1")
-    assert own != of_operator
-    assert service.ok("POST /shop/psbts", PAYMENT, spend, "order-1") == own
+    assert service.ok("POST /shop/psbts", PAYMENT, spend, "order-1") == of_operator
+    assert "psbt" not in service.ok("POST /shop/addresses", {}, service.token("shop", "receive"), "order-1")
+    service.create_funded("second")
+    assert service.ok("POST /second/psbts", PAYMENT, key="order-1") != of_operator
 
 
 def test_a_closed_wallet_stays_unlocked_until_its_deadline(service):

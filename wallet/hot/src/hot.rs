@@ -63,7 +63,7 @@ pub use self::{
 };
 use crate::{
     explorer::ExplorerError,
-    store::{PaymentRow, PaymentState, Store, StoreError},
+    store::{PaymentRow, PaymentState, ResponseStore, Store, StoreError},
 };
 
 /// The default gap limit: unused addresses after which a full scan stops.
@@ -326,6 +326,11 @@ impl HotWallet {
             .await?;
         locked.committed(Some(revision));
         Ok(())
+    }
+
+    /// Returns the storage of responses and PSBTs that can be fetched again.
+    pub fn responses(&self) -> ResponseStore<'_> {
+        ResponseStore(&self.store)
     }
 
     /// Returns a number that rises with each change of the wallet.

@@ -13,6 +13,7 @@ mod payment_list;
 mod payments;
 mod payout_queue;
 mod payouts;
+mod responses;
 mod row;
 mod snapshot;
 mod status;
@@ -48,6 +49,7 @@ pub use self::{
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
     payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
+    responses::{ResponseStore, StoredResponse},
     webhooks::{Reported, Webhook, WebhookStore},
     work::{Summary, Work},
 };
@@ -130,6 +132,11 @@ static SCHEMA: Schema = Schema::new(
             12,
             "rescan",
             include_str!("../../../migrations/wallet/0012_rescan.sql"),
+        ),
+        (
+            13,
+            "responses",
+            include_str!("../../../migrations/wallet/0013_responses.sql"),
         ),
     ],
 );

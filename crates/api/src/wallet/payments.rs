@@ -57,6 +57,9 @@ pub struct FullWalletPayment {
     /// This attempt.
     #[serde(flatten)]
     pub payment: WalletPayment,
+    /// The PSBT of a `draft` in Base64; only in `GET /v1/wallets/{name}/payments/{txid}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub psbt: Option<String>,
 }
 
 impl FullWalletPayment {
@@ -66,6 +69,7 @@ impl FullWalletPayment {
         Self {
             payment_id,
             payment,
+            psbt: None,
         }
     }
 }

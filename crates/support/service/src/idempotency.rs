@@ -1,7 +1,7 @@
 //! The header `Idempotency-Key`: a repeated request gets the response of the first one.
 //!
-//! The keys are in memory, and shared by all routes of a service. The wallet's payments do not use this module:
-//! their keys are stored with them.
+//! The keys are in memory, and shared by all routes of a service. The routes of a wallet do not use this module:
+//! their keys are stored in its database.
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
@@ -98,11 +98,8 @@ async fn run_once(request: Request, next: Next) -> Result<Response, ApiError> {
     let keys =
         keys.ok_or_else(|| ApiError::internal("an idempotent route is outside of an App"))?;
     let body = read_body(Request::from_parts(parts.clone(), body)).await?;
-    let mut key = parse_key(parts.headers.get(HEADER))?;
-    if let Some(IdempotencyNamespace(namespace)) = parts.extensions.get() {
-        // No header value contains a line break.
-        key = format!("{namespace}\n{key}");
-    }
+    let key = parse_key(parts.headers.get(HEADER))?;
+
     let fingerprint = keys.fingerprint(&parts.uri, &body);
     let request = Request::from_parts(parts, body.into());
     let work = execute(request, next, RequestContext::current()).in_current_span();
@@ -141,10 +138,6 @@ async fn execute(request: Request, next: Next, context: Option<RequestContext>) 
 
 /// The response to a request, once there is one.
 type Outcome = Option<Response<Bytes>>;
-
-/// A request extension that gives a caller its own keys, so that it can neither replay nor occupy those of others.
-#[derive(Debug, Clone)]
-pub struct IdempotencyNamespace(pub String);
 
 /// The idempotency keys of a service, in the extensions of each request.
 #[derive(Clone, Default)]

@@ -65,7 +65,7 @@ pub use event_journal::{NewerJournal, PastEvent};
 pub use event_log::{EventLog, EventRequest};
 pub use extract::{Json, Path, Query, RawOrHex};
 pub use health::{Check, Health};
-pub use idempotency::{IdempotencyKeys, IdempotencyNamespace, idempotent};
+pub use idempotency::{IdempotencyKeys, idempotent};
 pub use limits::{Limits, RouteClass};
 pub use log_once::LogOnce;
 pub use metrics::Metrics;

@@ -9,16 +9,16 @@ mod queue;
 mod retry;
 mod show;
 
-use synod_service::{idempotent, routes};
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::AppState;
+use crate::{AppState, idempotency::replayable};
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(list::list, create::create))
         .routes(routes!(show::show, cancel::cancel))
-        .routes(idempotent(routes!(retry::retry)))
+        .routes(replayable(routes!(retry::retry)))
         .routes(routes!(queue::queue, configure::configure))
-        .routes(idempotent(routes!(flush::flush)))
+        .routes(replayable(routes!(flush::flush)))
 }

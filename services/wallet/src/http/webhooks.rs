@@ -16,6 +16,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
     AppState,
+    idempotency::replayable,
     problems::{WalletProblem, WebhookProblem},
     webhooks::store_error,
 };
@@ -25,7 +26,7 @@ const ID_BITS: u32 = 48;
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
-        .routes(routes!(list, create))
+        .routes(replayable(routes!(list, create)))
         .routes(routes!(delete))
         .routes(routes!(deliveries::list))
         .routes(routes!(deliveries::resend))

@@ -9,10 +9,10 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 /// The locks that are held or awaited.
 #[derive(Debug, Default)]
-pub(super) struct NameLocks(Mutex<HashMap<String, Weak<Mutex<()>>>>);
+pub(crate) struct NameLocks(Mutex<HashMap<String, Weak<Mutex<()>>>>);
 
 impl NameLocks {
-    pub(super) async fn lock(&self, name: &str) -> OwnedMutexGuard<()> {
+    pub(crate) async fn lock(&self, name: &str) -> OwnedMutexGuard<()> {
         let mut locks = self.0.lock().await;
         locks.retain(|_, lock| lock.strong_count() > 0);
         let lock = locks.get(name).and_then(Weak::upgrade).unwrap_or_default();

@@ -19,7 +19,9 @@ use synod_wallet_hot::{
 use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
 
-use super::{WalletsError, refresh::SyncState, reporter::Reporter, unlocked::KeySlot};
+use super::{
+    WalletsError, name_locks::NameLocks, refresh::SyncState, reporter::Reporter, unlocked::KeySlot,
+};
 use crate::{feed::Feed, listings::Listings, records::MergeQueue, webhooks::Webhooks};
 
 /// One open wallet.
@@ -37,6 +39,8 @@ pub struct OpenWallet {
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
     pub(crate) merge_queue: MergeQueue,
+    /// The idempotency keys of the requests that are running.
+    pub(crate) request_locks: NameLocks,
     pub(crate) outputs: Listings<WalletState, RawCoin>,
     pub(crate) transactions: Listings<(), RawTransaction>,
     /// Created for the first subscriber.

@@ -54,7 +54,6 @@ impl StoredToken {
 
 /// What a valid token permits.
 pub(crate) struct Grant {
-    pub(crate) token_id: String,
     pub(crate) scope: TokenScope,
     /// Fires when the token is revoked, or the wallet gives up its name.
     pub(crate) ended: Shutdown,
@@ -138,7 +137,6 @@ impl Wallets {
         }
         let grants = registry.grants.entry(name.to_owned()).or_default();
         Ok(Some(Grant {
-            token_id: token.id(),
             scope: token.scope,
             ended: grants.entry(token.id()).or_default().clone(),
         }))

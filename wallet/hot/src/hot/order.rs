@@ -267,7 +267,7 @@ impl HotWallet {
             label: order.label.clone(),
             txid: review.txid,
             raw: None,
-            unsigned: Some(review.psbt().unsigned_tx.clone()),
+            unsigned: Some(review.psbt().clone()),
             coins,
             created_at: now,
             expires_at: Some(now + DRAFT_HOLD_SECONDS),

@@ -5,7 +5,8 @@ use std::str::FromStr;
 use serde::Serialize;
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_wallet_core::{
-    bitcoin::{OutPoint, Transaction, Txid, consensus::deserialize, hashes::Hash},
+    bitcoin::{OutPoint, Psbt, Transaction, Txid, consensus::deserialize, hashes::Hash},
+    psbt::encode_base64,
     wallet::ChangeSet,
 };
 
@@ -84,8 +85,8 @@ pub struct NewPayment {
     pub txid: Txid,
     /// The signed transaction; `None` while it is a draft.
     pub raw: Option<Vec<u8>>,
-    /// The unsigned transaction of a draft.
-    pub unsigned: Option<Transaction>,
+    /// The PSBT of a draft.
+    pub unsigned: Option<Psbt>,
     /// The coins that it spends.
     pub coins: Vec<OutPoint>,
     /// When it was made (Unix seconds).
@@ -155,8 +156,12 @@ impl Store {
                 save_changes(connection, changes).await?;
                 id = insert(connection, draft).await?;
                 super::payouts::assign(connection, id, draft).await?;
+                if let Some(psbt) = &draft.unsigned {
+                    super::responses::insert_psbt(connection, id, &encode_base64(psbt)).await?;
+                }
                 if !is_listed {
-                    payment_list::append(connection, draft.txid, draft.unsigned.as_ref()).await?;
+                    let unsigned = draft.unsigned.as_ref().map(|psbt| &psbt.unsigned_tx);
+                    payment_list::append(connection, draft.txid, unsigned).await?;
                 }
                 if let Some(label) = &draft.label {
                     super::labels::label_payment(connection, draft.txid, label).await?;

@@ -6,7 +6,7 @@ use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
 use synod_wallet_hot::hot::HotError;
 
-use crate::{AppState, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, problems::WalletProblem, webhooks::store_error};
 
 /// Get a payment
 ///
@@ -34,6 +34,11 @@ pub(crate) async fn show(
     wallet.refresh(explorer).await?;
     let txids = [Txid::from_byte_array(txid.to_internal())];
     let found = wallet.hot().describe_payments(&txids, Some(explorer)).await;
-    let found = found.map_err(of_hot)?.pop().map(Json);
-    found.ok_or_else(|| of_hot(HotError::NotFound(format!("payment {txid}"))))
+    let not_found = || of_hot(HotError::NotFound(format!("payment {txid}")));
+    let mut found = found.map_err(of_hot)?.pop().ok_or_else(not_found)?;
+    if let Some(number) = found.payment.payment {
+        let psbt = wallet.hot().responses().draft_psbt(number).await;
+        found.psbt = psbt.map_err(store_error)?;
+    }
+    Ok(Json(found))
 }
