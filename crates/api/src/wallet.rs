@@ -1,5 +1,6 @@
 //! The wallet service's bodies: `/v1/wallets[/{name}[/addresses|/balance|/coins|/history|/psbts|/payments]]`.
 
+mod accounts;
 mod backups;
 mod codes;
 mod coins;
@@ -20,6 +21,10 @@ mod webhooks;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use self::accounts::{
+    AccountEvent, AccountEventPage, Deposit, DepositPage, DepositState, Withdrawal, WithdrawalPage,
+    WithdrawalState,
+};
 pub use self::backups::{
     BackupBody, CreateBackup, FullBalance, RestoreBackup, SweepBody, SweepKeys,
 };

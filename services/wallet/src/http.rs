@@ -1,5 +1,6 @@
 //! The REST routes.
 
+mod accounts;
 mod addresses;
 mod balance;
 mod coins;
@@ -48,6 +49,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(labels::list, labels::set))
         .routes(routes!(labels::export))
         .merge(label_files())
+        .merge(accounts::routes())
         .merge(raw::routes())
         .merge(webhooks::routes())
         .merge(payouts::routes())

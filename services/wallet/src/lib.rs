@@ -140,6 +140,7 @@ pub(crate) struct AppState {
     ),
     tags(
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
+        (name = "accounts", description = "Deposits, withdrawals and a durable list of events, to keep customers' accounts from"),
         (name = "payouts", description = "A queue that pays many recipients per transaction"),
         (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
         (name = "webhooks", description = "Signed messages about all payments of a wallet"),
@@ -324,7 +325,7 @@ async fn sync_open(
         if shutdown.is_stopping() {
             break;
         }
-        if let Err(error) = wallet.refresh(explorer).await {
+        if let Err(error) = wallet.refresh_subscribers(explorer).await {
             tracing::warn!(wallet = wallet.hot().name(), %error, "sync failed");
             is_done = false;
         }

@@ -13,7 +13,7 @@ synod_service::problems! {
 
     /// Why a webhook is not added.
     WebhookProblem {
-        /// The URL, the secret or the number of confirmations cannot be used, or the wallet has too many webhooks
+        /// The URL, the secret, the topics or the number of confirmations cannot be used, or the wallet has too many webhooks
         Invalid = 422 => "bad-webhook",
     }
 
@@ -81,6 +81,8 @@ synod_service::problems! {
         BadRecipients = 422 => "recipients",
         /// The fee rate is not a positive number of sat/vB
         BadFeeRate = 422 => "fee-rate",
+        /// The metadata is too large
+        BadMetadata = 422 => "metadata-too-large",
         /// Too many coins are selected
         TooManyCoins = 422 => "named-coins",
         /// A coin is not given as TXID:VOUT

@@ -1,5 +1,6 @@
 //! The wallets that a service has open, with their keys where they are unlocked.
 
+mod accounts;
 mod attempts;
 mod background;
 mod backup;
@@ -310,6 +311,7 @@ impl Wallets {
             transactions: Default::default(),
             watch: OnceLock::new(),
             reporter: Mutex::default(),
+            account_index: Mutex::default(),
             has_webhooks: (!webhooks.is_empty()).into(),
             webhooks: Arc::clone(&self.webhooks),
             closed: Shutdown::new(),

@@ -6,6 +6,7 @@
 //! Explorer responses go into BDK's transaction graph, with the hashes of the blocks that confirm them. Balance, coins and
 //! history come from a cached view of that graph (`view`).
 
+mod accounts;
 mod ancestry;
 mod assemble;
 mod blocks;

@@ -3,6 +3,7 @@
 //! Every spend takes the same steps (ADR 21): take the turn (`locks`), look up its request id (`attempts`), build, sign and
 //! store the transaction (`order`), and broadcast it (`delivery`). Every future may be dropped at any await.
 
+mod accounts;
 mod amend;
 mod ancestors;
 mod attempts;
@@ -49,6 +50,7 @@ use tokio::sync::Mutex;
 use self::locks::{LockedWallet, State, Turn, lock_file};
 pub(crate) use self::records::RecordOrder;
 pub use self::{
+    accounts::{AccountIndex, Accounts},
     amend::{AmendRequest, Amendment, MAX_ANCESTORS},
     attempts::{Intent, append_fee_rate},
     coins::{HeldCoin, Holds},

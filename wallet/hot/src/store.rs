@@ -2,6 +2,7 @@
 //!
 //! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
 
+pub(crate) mod accounts;
 mod change_set;
 mod conflicts;
 mod contracts;
@@ -45,6 +46,7 @@ use synod_wallet_core::{
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 pub use self::{
+    accounts::AccountFilter,
     contracts::StoredSpend,
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
@@ -137,6 +139,11 @@ static SCHEMA: Schema = Schema::new(
             13,
             "responses",
             include_str!("../../../migrations/wallet/0013_responses.sql"),
+        ),
+        (
+            14,
+            "accounts",
+            include_str!("../../../migrations/wallet/0014_accounts.sql"),
         ),
     ],
 );

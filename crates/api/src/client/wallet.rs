@@ -1,5 +1,6 @@
 //! The wallet service's client.
 
+mod accounts;
 mod backups;
 mod contracts;
 mod messages;

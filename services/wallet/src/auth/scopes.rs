@@ -15,10 +15,12 @@ const WALLET: &str = "/v1/wallets/{name}";
 /// Security: `psbts/sign` is left out on purpose, because it also signs for multisig wallets that share this wallet's keys.
 const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", ""),
+    (Read, "GET", "/account-events"),
     (Read, "GET", "/addresses"),
     (Read, "GET", "/addresses/{address}"),
     (Read, "GET", "/balance"),
     (Read, "GET", "/coins"),
+    (Read, "GET", "/deposits"),
     (Read, "GET", "/events"),
     (Read, "GET", "/history"),
     (Read, "GET", "/history/export"),
@@ -33,6 +35,8 @@ const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", "/stake"),
     (Read, "GET", "/transactions"),
     (Read, "GET", "/transactions/{txid}"),
+    (Read, "GET", "/withdrawals"),
+    (Read, "GET", "/withdrawals/{txid}"),
     (Receive, "POST", "/addresses"),
     (Spend, "POST", "/coins/freeze"),
     (Spend, "POST", "/coins/unfreeze"),

@@ -23,6 +23,8 @@ use crate::{
 
 /// Ids stay below 2^53, so that JavaScript represents them exactly.
 const ID_BITS: u32 = 48;
+/// The kinds of objects that have events.
+const TOPICS: [&str; 4] = ["payment", "deposit", "withdrawal", "payout"];
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
@@ -44,6 +46,8 @@ pub(crate) struct AddWalletWebhook {
     /// The confirmations of a payment that are reported; 6 by default.
     #[schema(minimum = 1, maximum = 100)]
     confirmations: Option<u32>,
+    /// The events that are posted: any of `payment`, `deposit`, `withdrawal` and `payout`; only `payment` by default.
+    topics: Option<Vec<String>>,
 }
 
 /// A subscription to all payments of a wallet.
@@ -55,6 +59,8 @@ pub(crate) struct WalletWebhook {
     url: String,
     /// Confirmations of a payment that are reported.
     confirmations: u32,
+    /// The kinds of objects whose events are posted.
+    topics: Vec<String>,
     /// Messages that wait for delivery.
     pending: i64,
     /// The signing secret, only in the response that generated it.
@@ -76,6 +82,7 @@ impl From<Webhook> for WalletWebhook {
             confirmations: webhook.confirmations,
             pending: webhook.pending(),
             url: webhook.url,
+            topics: webhook.topics,
             secret: None,
         }
     }
@@ -90,6 +97,15 @@ impl AddWalletWebhook {
             .map_err(ApiError::internal)?;
         check_url(&self.url).map_err(invalid)?;
         check_signing_secret(&secret).map_err(invalid)?;
+        let topics = self.topics.unwrap_or_else(|| vec!["payment".to_owned()]);
+        if !(1..=TOPICS.len()).contains(&topics.len())
+            || !topics.iter().all(|topic| TOPICS.contains(&topic.as_str()))
+        {
+            return Err(invalid(&format!(
+                "`topics` must list some of {}.",
+                TOPICS.join(", ")
+            )));
+        }
         let random = getrandom::u64().map_err(ApiError::internal)?;
         Ok(Webhook {
             id: (random >> (u64::BITS - ID_BITS)).cast_signed(),
@@ -98,6 +114,8 @@ impl AddWalletWebhook {
             confirmations: check_confirmations(self.confirmations).map_err(invalid)?,
             queued: 0,
             finished: 0,
+            topics,
+            account_sequence: 0,
         })
     }
 }
@@ -169,7 +187,7 @@ pub(crate) async fn list(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<WalletWebhookPage>>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    if let Err(error) = wallet.refresh(state.wallets.explorer()).await {
+    if let Err(error) = wallet.refresh_subscribers(state.wallets.explorer()).await {
         tracing::debug!(wallet = name, %error, "webhooks listed without a sync");
     }
     let webhooks = wallet.hot().webhooks().list().await.map_err(store_error)?;

@@ -14,7 +14,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::{HotWallet, Order, Paid, PayRequest},
+    hot::{AccountIndex, HotWallet, Order, Paid, PayRequest},
 };
 use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
@@ -47,6 +47,8 @@ pub struct OpenWallet {
     pub(super) watch: OnceLock<EventLog>,
     /// Locked after `synced`.
     pub(super) reporter: Mutex<Reporter>,
+    /// Locked before `reporter`.
+    pub(super) account_index: Mutex<AccountIndex>,
     pub(super) has_webhooks: AtomicBool,
     pub(super) webhooks: Arc<Webhooks>,
     /// Ends streams when the wallet is renamed or deleted.

@@ -46,6 +46,10 @@ impl OpenWallet {
         explorer: &Explorer,
     ) -> Result<(), ApiError> {
         self.refresh(explorer).await?;
+        if webhook.has_account_topics() {
+            // The events of the history precede the subscription.
+            self.accounts(explorer).await?;
+        }
         let (mut reporter, store) = (self.reporter.lock().await, self.hot.webhooks());
         if store.list().await.map_err(store_error)?.len() >= MAX_WEBHOOKS {
             let detail = format!("A wallet has at most {MAX_WEBHOOKS} webhooks; remove one first.");
@@ -89,6 +93,7 @@ impl OpenWallet {
         let mut webhooks = store.list().await.map_err(store_error)?;
         self.has_webhooks
             .store(!webhooks.is_empty(), Ordering::Relaxed);
+        webhooks.retain(|webhook| webhook.has_topic("payment"));
         let count = webhooks.len();
         webhooks.retain(|webhook| webhook.pending() < MAX_PENDING);
         if webhooks.len() < count {
@@ -181,7 +186,7 @@ impl OpenWallet {
         Ok(())
     }
 
-    fn use_sequences(&self, webhook: &Webhook, batch: Batch) -> Vec<NewMessage> {
+    pub(super) fn use_sequences(&self, webhook: &Webhook, batch: Batch) -> Vec<NewMessage> {
         let messages = batch.into_messages();
         let last = webhook
             .queued

@@ -91,7 +91,8 @@ impl Wallet {
         }
     }
 
-    fn observed(&self, txid: Txid) -> Option<Observed> {
+    /// Returns where a transaction is; `None` unless it pays or spends from the wallet's addresses.
+    pub fn location(&self, txid: Txid) -> Option<Location> {
         let transaction = self
             .graph
             .graph()
@@ -105,19 +106,23 @@ impl Wallet {
                     .iter()
                     .any(|other| self.is_unsent(*other))
         };
-        let location = match counted.and_then(|known| known.height) {
+        Some(match counted.and_then(|known| known.height) {
             Some(height) => Location::Block(height),
             None if self.is_unsent(txid) => Location::Unsent,
             None if counted.is_some() => Location::Mempool,
             None if !self.was_accepted(txid) => Location::Discarded,
             None if awaits_replacement() => Location::Mempool,
             None => Location::Gone,
-        };
+        })
+    }
+
+    fn observed(&self, txid: Txid) -> Option<Observed> {
+        let (location, transaction) = (self.location(txid)?, self.graph.graph().get_tx(txid)?);
         let (sent, received) = self.graph.index.sent_and_received(&transaction, ..);
         Some(Observed {
             txid,
             location,
-            is_counted: counted.is_some(),
+            is_counted: self.is_canonical(txid),
             received_sat: received.to_sat(),
             sent_sat: sent.to_sat(),
         })

@@ -1,6 +1,9 @@
 //! A payment and its attempts: the transactions that were stored under its request id, and their fee bumps. All that may have
 //! reached the network conflict with each other, so at most one confirms.
 
+use std::collections::BTreeMap;
+
+use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{FeeRate, Transaction, Txid},
     wallet::{Obstacle, Wallet},
@@ -36,12 +39,30 @@ impl Intent {
         }
     }
 
+    /// Adds the caller's metadata. This precedes [`Self::with_fee_rate`].
+    #[must_use]
+    pub fn with_metadata(mut self, metadata: &BTreeMap<String, String>) -> Self {
+        if !metadata.is_empty() {
+            self.options = format!("{}{METADATA_SEPARATOR}{}", self.options, json!(metadata));
+        }
+        self
+    }
+
     /// Adds the fee rate that the caller has given. An estimate is not compared, because it changes between retries.
     #[must_use]
     pub fn with_fee_rate(mut self, given: Option<FeeRate>) -> Self {
         self.options = append_fee_rate(self.options, given);
         self
     }
+}
+
+/// Precedes the metadata in the options of a request.
+const METADATA_SEPARATOR: &str = "\nmetadata ";
+
+/// Returns the metadata that a payment was requested with.
+pub(super) fn metadata(row: &PaymentRow) -> Option<BTreeMap<String, String>> {
+    let (_, rest) = row.options.as_ref()?.split_once(METADATA_SEPARATOR)?;
+    serde_json::from_str(rest.lines().next()?).ok()
 }
 
 /// Precedes the fee rate in the text of a request. The JSON or hash before it has no line break.

@@ -56,6 +56,14 @@ impl HotWallet {
             Some(explorer) => explorer.final_height().await,
             None => None,
         };
+        self.accept_final_height(reported).await
+    }
+
+    /// Stores the final height that the explorer has reported; without one, returns the stored one.
+    pub(super) async fn accept_final_height(
+        &self,
+        reported: Option<u32>,
+    ) -> Result<Option<u32>, HotError> {
         let stored = self.store.last_final().await?;
         let Some(final_height) = reported else {
             return self

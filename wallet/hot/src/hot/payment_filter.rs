@@ -133,7 +133,7 @@ impl HotWallet {
     }
 
     /// Returns the stored attempts that a filter names, and all that conflicts with them, which includes their fee bumps.
-    async fn related(
+    pub(super) async fn related(
         &self,
         wallet: &Wallet,
         filter: &PaymentFilter,

@@ -16,7 +16,7 @@ use synod_wallet_offline::exit::Exit;
 use tokio::sync::Mutex;
 
 pub use self::batch::Batch;
-use self::retry::CONFLICT_CONFIRMATIONS;
+pub(super) use self::retry::CONFLICT_CONFIRMATIONS;
 use super::{HotError, HotWallet};
 use crate::{
     explorer::Explorer,

@@ -20,6 +20,11 @@ use crate::explorer::Explorer;
 /// The most addresses of a keychain that one call reveals.
 const MAX_REVEALED: u32 = 1000;
 
+/// Returns whether a stored request is that of a transaction which the caller has put together.
+pub(super) fn is_raw(request: &str) -> bool {
+    serde_json::from_str::<serde_json::Value>(request).is_ok_and(|it| it.get("raw").is_some())
+}
+
 impl Order {
     /// Returns the order that funds a raw transaction, locked to the current height. Only `funding` limits its fee.
     pub fn raw(transaction: Transaction, funding: RawFunding) -> Self {

@@ -129,6 +129,13 @@ impl Store {
         row.as_ref().map(read).transpose()
     }
 
+    pub(crate) async fn find_payouts(&self, ids: &[i64]) -> Result<Vec<PayoutRow>, StoreError> {
+        let query = sqlx::query(select!("WHERE id IN (SELECT value FROM json_each(?))"))
+            .bind(serde_json::json!(ids).to_string());
+        let rows = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter().map(read).collect()
+    }
+
     /// Returns the oldest queued payouts after an id that are not above an amount.
     pub(crate) async fn queued_payouts(
         &self,
@@ -219,13 +226,15 @@ impl Store {
         attempt: Option<i64>,
     ) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL \
-             WHERE id = ? AND attempt IS ?";
-        sqlx::query(update)
-            .bind(id)
-            .bind(attempt)
-            .execute(&mut *self.connection().await?)
-            .await?;
-        Ok(())
+             WHERE id = ? AND attempt IS ? AND stage != 'cancelled'";
+        self.write_unversioned(async |connection| {
+            let cancel = sqlx::query(update).bind(id).bind(attempt);
+            if cancel.execute(&mut *connection).await?.rows_affected() == 1 {
+                super::accounts::close_reconciled(connection, id).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 }
 

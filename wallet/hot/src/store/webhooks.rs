@@ -26,9 +26,23 @@ pub struct Webhook {
     pub queued: i64,
     /// That of the last message that was delivered or given up.
     pub finished: i64,
+    /// The kinds of objects whose events it gets, such as `payment`.
+    pub topics: Vec<String>,
+    /// The sequence number of the last account event that was considered for it.
+    pub account_sequence: i64,
 }
 
 impl Webhook {
+    /// Returns whether it gets the events of a kind of object.
+    pub fn has_topic(&self, topic: &str) -> bool {
+        self.topics.iter().any(|own| own == topic)
+    }
+
+    /// Returns whether it gets events of deposits, withdrawals or payouts.
+    pub fn has_account_topics(&self) -> bool {
+        self.topics.iter().any(|topic| topic != "payment")
+    }
+
     /// Returns the number of messages that wait for delivery.
     pub fn pending(&self) -> i64 {
         self.queued - self.finished
@@ -81,12 +95,13 @@ impl WebhookStore<'_> {
         self.0
             .write_unversioned(async |connection| {
                 sqlx::query(
-                    "INSERT INTO webhooks (id, url, secret, confirmations) VALUES (?, ?, ?, ?)",
+                    "INSERT INTO webhooks (id, url, secret, confirmations, topics, account_sequence) \
+                     SELECT ?, ?, ?, ?, ?, coalesce(max(sequence), 0) FROM account_events",
                 )
                 .bind(webhook.id)
                 .bind(&webhook.url)
                 .bind(&webhook.secret)
-                .bind(webhook.confirmations)
+                .bind(webhook.confirmations).bind(webhook.topics.join(" "))
                 .execute(&mut *connection)
                 .await?;
                 save_reported(connection, webhook.id, known).await
@@ -227,8 +242,9 @@ async fn append(
             .execute(&mut *connection)
             .await?;
     }
-    sqlx::query("UPDATE webhooks SET queued = ? WHERE id = ?")
+    sqlx::query("UPDATE webhooks SET queued = ?, account_sequence = ? WHERE id = ?")
         .bind(sequence)
+        .bind(webhook.account_sequence)
         .bind(webhook.id)
         .execute(connection)
         .await?;
@@ -294,6 +310,12 @@ fn read_webhook(row: &SqliteRow) -> Result<Webhook, StoreError> {
         confirmations: row.try_get("confirmations")?,
         queued: row.try_get("queued")?,
         finished: row.try_get("finished")?,
+        topics: row
+            .try_get::<&str, _>("topics")?
+            .split(' ')
+            .map(str::to_owned)
+            .collect(),
+        account_sequence: row.try_get("account_sequence")?,
     })
 }
 

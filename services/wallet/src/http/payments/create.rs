@@ -1,12 +1,17 @@
 //! `POST /v1/wallets/{name}/payments`.
 
+use std::collections::BTreeMap;
+
 use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{CreatePayment, FullPaymentBody};
+use serde::Deserialize;
+use serde_json::json;
+use synod_api::wallet::{FullPaymentBody, Recipient};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::hot::Intent;
+use utoipa::ToSchema;
 
 use crate::{
     AppState,
@@ -17,12 +22,45 @@ use crate::{
     spend::Spend,
 };
 
+/// The largest metadata of a payment, in bytes of JSON.
+const MAX_METADATA_BYTES: usize = 4096;
+
+/// Pays: `POST /v1/wallets/{name}/payments`; with the header `Idempotency-Key` at most once.
+// The type of this name in `synod-api` cannot get new fields.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CreatePayment {
+    /// The recipients, at most 250.
+    #[schema(max_items = 250)]
+    recipients: Vec<Recipient>,
+    /// The fee rate in sat/vB; the network's estimate, when absent.
+    #[serde(default)]
+    fee_rate_sat_vb: Option<f64>,
+    /// Its label.
+    #[serde(default)]
+    #[schema(max_length = 255)]
+    label: Option<String>,
+    /// Spends exactly these coins, as `TXID:VOUT`, frozen and unconfirmed ones too; the wallet chooses, when absent.
+    #[serde(default)]
+    #[schema(max_items = 1000)]
+    from: Vec<String>,
+    /// Lets the wallet choose unconfirmed coins from others too; the payment fails if a sender takes one back.
+    #[serde(default)]
+    unconfirmed: bool,
+    /// Takes the fee from what the recipients get: the same share from each, the remainder from the first.
+    #[serde(default)]
+    fee_from_amount: bool,
+    /// Names and texts of the application, at most 4096 bytes of JSON. The withdrawal and its events have them.
+    #[serde(default)]
+    metadata: BTreeMap<String, String>,
+}
+
 /// Send a payment
 ///
 /// Signs with the wallet's unlocked keys and broadcasts. With the header `Idempotency-Key` a repeated request is paid once;
 /// after a crash the same transaction is sent again. If the result of the broadcast is undecided, the payment stays
 /// stored and the status is 202. A payment that the network rejects can be retried with the same key.
-/// `GET /v1/wallets/{name}/payments/{txid}` follows the payment.
+/// `GET /v1/wallets/{name}/withdrawals/{txid}` follows the payment.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/payments",
@@ -50,10 +88,15 @@ pub(crate) async fn create(
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let label = label(body.label)?;
+    if json!(body.metadata).to_string().len() > MAX_METADATA_BYTES {
+        let detail = format!("`metadata` has at most {MAX_METADATA_BYTES} bytes of JSON.");
+        return Err(PaymentProblem::BadMetadata.error(detail));
+    }
     let key = idempotency_key(&headers)?;
     let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
     let recipients = recipients(&body.recipients)?;
     let intent = Intent::payment(key, &recipients, &funding, label.as_deref())
+        .with_metadata(&body.metadata)
         .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
     let order = Box::pin(async {
         let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;

@@ -3,19 +3,19 @@
 use std::collections::HashSet;
 
 use synod_wallet_core::{
-    bitcoin::Transaction,
+    bitcoin::{ScriptBuf, Transaction, Txid},
     wallet::{Obstacle, Wallet},
 };
 
 use super::PayoutError;
 use crate::{
     explorer::Explorer,
-    hot::{HotError, HotWallet},
+    hot::{HotError, HotWallet, raw::is_raw},
     store::PayoutRow,
 };
 
 /// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
-pub(super) const CONFLICT_CONFIRMATIONS: u32 = 6;
+pub(in crate::hot) const CONFLICT_CONFIRMATIONS: u32 = 6;
 
 impl HotWallet {
     /// Fails if another program has replaced an attempt with a transaction that pays one of the recipients.
@@ -28,6 +28,18 @@ impl HotWallet {
             .iter()
             .map(|payout| payout.request.address.script_pubkey())
             .collect();
+        match self.find_partial_payment(&scripts, attempts).await? {
+            Some(txid) => Err(PayoutError::PartlyPaid(txid).into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Finds a transaction from another program that has replaced an attempt, and pays one of some scripts.
+    pub(in crate::hot) async fn find_partial_payment(
+        &self,
+        scripts: &HashSet<ScriptBuf>,
+        attempts: &[Transaction],
+    ) -> Result<Option<Txid>, HotError> {
         let locked = self.lock().await?;
         let wallet = &locked.state.wallet;
         for attempt in attempts {
@@ -40,17 +52,20 @@ impl HotWallet {
                 });
                 if pays_recipient
                     && wallet.is_canonical(txid)
-                    && self.requested_row(wallet, txid).await?.is_none()
+                    && self
+                        .requested_row(wallet, txid)
+                        .await?
+                        .is_none_or(|row| is_raw(&row.request))
                 {
-                    return Err(PayoutError::PartlyPaid(txid).into());
+                    return Ok(Some(txid));
                 }
             }
         }
-        Ok(())
+        Ok(None)
     }
 
     /// Returns the attempts that could still confirm, now or after a reorganization.
-    pub(super) async fn exposed_attempts(
+    pub(in crate::hot) async fn exposed_attempts(
         &self,
         attempts: Vec<Transaction>,
         explorer: Option<&Explorer>,

@@ -70,12 +70,7 @@ impl HotWallet {
                 }
                 examined += 1;
                 filter.before = Some(row.id);
-                if let Some(attempt) = row.attempt
-                    && let Entry::Vacant(entry) = batches.entry(attempt)
-                {
-                    entry.insert(self.batch_status(attempt).await?);
-                }
-                let batch = row.attempt.and_then(|attempt| batches.get(&attempt));
+                let batch = self.cached_status(&row, &mut batches).await?;
                 if batch
                     .zip(filter.state)
                     .is_none_or(|(batch, state)| batch.state == state)
@@ -84,6 +79,35 @@ impl HotWallet {
                 }
             }
         }
+    }
+
+    /// Describes some payouts, by id.
+    pub(in crate::hot) async fn describe_payouts(
+        &self,
+        ids: &[i64],
+        final_height: Option<u32>,
+    ) -> Result<HashMap<i64, Payout>, HotError> {
+        let (mut payouts, mut batches) = (HashMap::new(), HashMap::new());
+        for row in self.store.find_payouts(ids).await? {
+            let batch = self.cached_status(&row, &mut batches).await?;
+            payouts.insert(row.id, payout_body(row, batch, final_height)?);
+        }
+        Ok(payouts)
+    }
+
+    /// Returns the status of a payout's batch, which is derived once for all its payouts.
+    async fn cached_status<'c>(
+        &self,
+        payout: &PayoutRow,
+        cache: &'c mut HashMap<i64, BatchStatus>,
+    ) -> Result<Option<&'c BatchStatus>, HotError> {
+        let Some(attempt) = payout.attempt else {
+            return Ok(None);
+        };
+        if let Entry::Vacant(entry) = cache.entry(attempt) {
+            entry.insert(self.batch_status(attempt).await?);
+        }
+        Ok(cache.get(&attempt))
     }
 
     pub(super) async fn describe_payout(

@@ -1,0 +1,98 @@
+//! Brings a wallet's deposits, withdrawals and account events up to date, and queues those for its webhooks.
+
+use futures_util::future::BoxFuture;
+use serde_json::json;
+use synod_service::ApiError;
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{Accounts, now_unix},
+    store::Webhook,
+};
+use synod_webhooks::{Batch, MAX_PENDING};
+
+use super::OpenWallet;
+use crate::{bodies::PAGE, error::of_hot, webhooks::store_error};
+
+impl OpenWallet {
+    /// Syncs the wallet, and records the events of all that has happened.
+    pub(crate) fn accounts<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+    ) -> BoxFuture<'a, Result<Accounts<'a>, ApiError>> {
+        Box::pin(async move {
+            let final_height = explorer.final_height().await;
+            self.refresh(explorer).await?;
+            let mut index = self.account_index.lock().await;
+            let accounts = Accounts::new(&self.hot, explorer, final_height)
+                .await
+                .map_err(of_hot)?;
+            index.update(accounts).await.map_err(of_hot)?;
+            // Its lock orders all writes to the outboxes.
+            let _reporter = self.reporter.lock().await;
+            for webhook in self.account_webhooks().await? {
+                self.queue_account_events(accounts, webhook).await?;
+            }
+            Ok(accounts)
+        })
+    }
+
+    /// Syncs the wallet, and queues the messages of all its webhooks.
+    pub(crate) async fn refresh_subscribers(&self, explorer: &Explorer) -> Result<(), ApiError> {
+        if self.account_webhooks().await?.is_empty() {
+            return Ok(self.refresh(explorer).await?);
+        }
+        self.accounts(explorer).await.map(drop)
+    }
+
+    async fn account_webhooks(&self) -> Result<Vec<Webhook>, ApiError> {
+        if !self.has_webhooks() {
+            return Ok(Vec::new());
+        }
+        let mut webhooks = self.hot.webhooks().list().await.map_err(store_error)?;
+        webhooks.retain(Webhook::has_account_topics);
+        Ok(webhooks)
+    }
+
+    /// Queues the new events of a webhook's topics, as far as its outbox has capacity.
+    async fn queue_account_events(
+        &self,
+        accounts: Accounts<'_>,
+        mut webhook: Webhook,
+    ) -> Result<(), ApiError> {
+        while webhook.pending() < MAX_PENDING {
+            let events = accounts
+                .events(webhook.account_sequence, PAGE)
+                .await
+                .map_err(of_hot)?;
+            if events.is_empty() {
+                break;
+            }
+            let mut batch = Batch::new(webhook.id, webhook.queued, now_unix().cast_signed());
+            for (sequence, event) in events {
+                webhook.account_sequence = sequence;
+                if event
+                    .kind
+                    .split_once('.')
+                    .is_some_and(|(topic, _)| webhook.has_topic(topic))
+                {
+                    let mut data = json!(event);
+                    data["wallet"] = self.hot.name().into();
+                    batch
+                        .add_event(&event.kind, &data)
+                        .map_err(ApiError::internal)?;
+                }
+            }
+            let messages = self.use_sequences(&webhook, batch);
+            self.hot
+                .webhooks()
+                .queue(&webhook, &[], &messages)
+                .await
+                .map_err(store_error)?;
+            webhook.queued = webhook
+                .queued
+                .saturating_add_unsigned(messages.len() as u64);
+            self.webhooks.queued.notify_one();
+        }
+        Ok(())
+    }
+}

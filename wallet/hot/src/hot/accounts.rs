@@ -1,0 +1,145 @@
+//! Deposits, withdrawals and the events of both and of payouts (ADR 26).
+//!
+//! [`Accounts`] derives each state from the wallet. [`AccountIndex`] finds the objects whose state may have changed, and
+//! records an event for each that has.
+
+mod index;
+mod withdrawal;
+
+use synod_api::wallet::{
+    AccountEvent, Deposit, DepositPage, DepositState, WithdrawalPage, WithdrawalState,
+};
+use synod_wallet_core::{
+    NETWORK,
+    bitcoin::{Address, OutPoint, Txid},
+    wallet::{Location, Wallet},
+};
+
+pub use self::index::AccountIndex;
+use super::{HotError, HotWallet, payouts::CONFLICT_CONFIRMATIONS};
+use crate::{
+    explorer::Explorer,
+    responses::{amount, count},
+    store::accounts::{AccountFilter, AccountStore, Kind},
+};
+
+/// The deposits, withdrawals and events of a synced wallet.
+#[derive(Debug, Clone, Copy)]
+pub struct Accounts<'a> {
+    hot: &'a HotWallet,
+    explorer: &'a Explorer,
+    final_height: Option<u32>,
+}
+
+/// # Errors
+/// When the database or a request to the explorer fails.
+impl<'a> Accounts<'a> {
+    /// Takes the final height that the explorer reported before the sync, so that it is on the wallet's chain.
+    pub async fn new(
+        hot: &'a HotWallet,
+        explorer: &'a Explorer,
+        final_height: Option<u32>,
+    ) -> Result<Self, HotError> {
+        // An explorer that has just started may report less than before.
+        let stored = hot.final_height(None).await?;
+        let final_height = hot.accept_final_height(final_height.max(stored)).await?;
+        Ok(Self {
+            hot,
+            explorer,
+            final_height,
+        })
+    }
+
+    /// Lists the indexed deposits, newest first.
+    pub async fn deposits(
+        self,
+        filter: &AccountFilter<DepositState>,
+    ) -> Result<DepositPage, HotError> {
+        let (entries, next_cursor) = self.store().entries(Kind::Deposit, filter).await?;
+        let mut page = DepositPage::default();
+        for entry in entries {
+            page.items.extend(self.deposit(entry.parse_id()?).await?);
+        }
+        // A state may have changed since the index was updated.
+        page.items
+            .retain(|it| filter.state.is_none_or(|state| state == it.state));
+        page.next_cursor = next_cursor;
+        Ok(page)
+    }
+
+    /// Lists the indexed withdrawals, newest first.
+    pub async fn withdrawals(
+        self,
+        filter: &AccountFilter<WithdrawalState>,
+    ) -> Result<WithdrawalPage, HotError> {
+        let (entries, next_cursor) = self.store().entries(Kind::Withdrawal, filter).await?;
+        let mut page = WithdrawalPage::default();
+        for entry in entries {
+            page.items.extend(self.withdrawal(entry.parse_id()?).await?);
+        }
+        page.items
+            .retain(|it| filter.state.is_none_or(|state| state == it.state));
+        page.next_cursor = next_cursor;
+        Ok(page)
+    }
+
+    /// Returns the sequence number of an event; `None` if it has expired, or is not of this copy of the wallet.
+    pub async fn find_sequence(self, id: &str) -> Result<Option<i64>, HotError> {
+        Ok(self.store().find_sequence(id).await?)
+    }
+
+    /// Returns the events after a sequence number, each with its own.
+    pub async fn events(
+        self,
+        after: i64,
+        limit: usize,
+    ) -> Result<Vec<(i64, AccountEvent)>, HotError> {
+        Ok(self.store().events(after, count(limit)).await?)
+    }
+
+    async fn deposit(self, outpoint: OutPoint) -> Result<Option<Deposit>, HotError> {
+        let found = self.hot.read(|wallet| {
+            let output = wallet.deposit(outpoint)?;
+            let mut deposit = Deposit::default();
+            deposit.id = outpoint.to_string();
+            deposit.state = self.stage(wallet, outpoint.txid)?;
+            deposit.address = Address::from_script(&output.script_pubkey, NETWORK)
+                .ok()?
+                .to_string();
+            deposit.amount_sat = amount(output.value.to_sat()).ok()?;
+            if let Location::Block(height) = wallet.location(outpoint.txid)? {
+                deposit.confirmations = confirmations(wallet, height);
+                deposit.is_final = Some(height) <= self.final_height;
+            }
+            Some(deposit)
+        });
+        let Some(mut deposit) = found.await? else {
+            return Ok(None);
+        };
+        deposit.label = self.hot.label(&deposit.address).await?;
+        Ok(Some(deposit))
+    }
+
+    /// Returns the state that deposits in a transaction have; `None` if it has not reached the network.
+    fn stage(self, wallet: &Wallet, txid: Txid) -> Option<DepositState> {
+        let is_settled = |height| {
+            Some(height) <= self.final_height
+                || confirmations(wallet, height) >= CONFLICT_CONFIRMATIONS
+        };
+        Some(match wallet.location(txid)? {
+            Location::Block(height) if is_settled(height) => DepositState::Settled,
+            Location::Block(_) => DepositState::Confirmed,
+            Location::Mempool => DepositState::Pending,
+            _ if wallet.was_accepted(txid) => DepositState::Dropped,
+            _ => return None,
+        })
+    }
+
+    fn store(self) -> AccountStore<'a> {
+        AccountStore(&self.hot.store)
+    }
+}
+
+fn confirmations(wallet: &Wallet, height: u32) -> u32 {
+    wallet.height().saturating_sub(height) + 1
+}

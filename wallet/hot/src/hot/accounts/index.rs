@@ -1,0 +1,260 @@
+//! Keeping the index and the events up to date.
+//!
+//! An update *opens* the entries of each transaction whose [`Mark`] has changed, then derives the state of each open entry.
+//! An entry is closed when only another change of a mark can change its state. Each step is one commit, so an update can
+//! be dropped at any await.
+
+use std::collections::HashMap;
+
+use futures_util::future::BoxFuture;
+use serde::Serialize;
+use synod_api::{
+    HashHex,
+    wallet::{AccountEvent, DepositState as Stage, Payout, PayoutState, WithdrawalState},
+};
+use synod_wallet_core::{
+    bitcoin::{OutPoint, Txid, hashes::Hash as _},
+    wallet::Wallet,
+};
+
+use super::Accounts;
+use crate::{
+    hot::{HotError, now_unix},
+    responses::{count, txid_hex},
+    store::accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
+};
+
+/// The most transactions or entries of one step.
+const STEP: u32 = 250;
+
+/// What a process remembers between two updates of a wallet's index.
+#[derive(Debug, Default)]
+pub struct AccountIndex {
+    /// The marks as they are stored; `None` until they are loaded, and after an interrupted update.
+    marks: Option<HashMap<Txid, Mark>>,
+    /// The wallet's revision and final height when the marks were last compared.
+    compared: Option<(i64, Option<u32>)>,
+}
+
+impl AccountIndex {
+    /// Records the events since the last update. The first one indexes the whole history.
+    ///
+    /// # Errors
+    /// When the database or a request to the explorer fails.
+    pub fn update<'a>(&'a mut self, accounts: Accounts<'a>) -> BoxFuture<'a, Result<(), HotError>> {
+        Box::pin(async move {
+            let marks = match self.marks.take() {
+                Some(marks) => marks,
+                None => accounts.store().marks().await?,
+            };
+            let mut update = Update { accounts, marks };
+            let version = Some((accounts.hot.revision().await?, accounts.final_height));
+            if self.compared != version {
+                update.open_changed().await?;
+                update.open_new_payments().await?;
+                self.compared = version;
+            }
+            accounts.store().index_payouts().await?;
+            update.revise_open().await?;
+            self.marks = Some(update.marks);
+            Ok(())
+        })
+    }
+}
+
+struct Update<'a> {
+    accounts: Accounts<'a>,
+    marks: HashMap<Txid, Mark>,
+}
+
+impl Update<'_> {
+    async fn open_changed(&mut self) -> Result<(), HotError> {
+        let hot = self.accounts.hot;
+        let mut changed = hot.read(|wallet| self.changed_marks(wallet)).await?;
+        let txids = Vec::from_iter(changed.iter().map(|(txid, _)| *txid));
+        let positions = hot.positions(&txids).await?;
+        changed.sort_by_key(|(txid, _)| positions.get(txid).copied());
+        for marks in changed.chunks(STEP as usize) {
+            let txids = Vec::from_iter(marks.iter().map(|(txid, _)| *txid));
+            let found = Discovery {
+                entries: self.find_entries(&txids).await?,
+                marks: marks.to_vec(),
+                reopens_cancelled: txids
+                    .iter()
+                    .any(|txid| matches!(self.stage(*txid), Some(Stage::Settled | Stage::Dropped))),
+                ..Discovery::default()
+            };
+            self.accounts.store().open(&found).await?;
+            self.marks.extend(found.marks);
+        }
+        Ok(())
+    }
+
+    fn changed_marks(&self, wallet: &Wallet) -> Vec<(Txid, Mark)> {
+        let marks = wallet.involvement().map(|(txid, involvement)| {
+            let stage = self.accounts.stage(wallet, txid);
+            (
+                txid,
+                Mark {
+                    stage,
+                    involvement: count(involvement),
+                },
+            )
+        });
+        marks
+            .filter(|(txid, mark)| self.marks.get(txid) != Some(mark))
+            .collect()
+    }
+
+    /// Opens the withdrawals of new requests. A draft has no mark, and a retry can build a transaction that has one.
+    async fn open_new_payments(&self) -> Result<(), HotError> {
+        let store = self.accounts.store();
+        loop {
+            let (numbers, txids): (Vec<i64>, Vec<Txid>) =
+                store.new_payments(STEP).await?.into_iter().unzip();
+            let Some(&last_payment) = numbers.last() else {
+                return Ok(());
+            };
+            let found = Discovery {
+                entries: self.find_entries(&txids).await?,
+                last_payment,
+                ..Discovery::default()
+            };
+            store.open(&found).await?;
+        }
+    }
+
+    async fn find_entries(&self, txids: &[Txid]) -> Result<Vec<(Kind, String)>, HotError> {
+        let locked = self.accounts.hot.lock().await?;
+        let (wallet, mut entries) = (&locked.state.wallet, Vec::new());
+        for &txid in txids {
+            let withdrawal = self.accounts.withdrawal_id(wallet, txid).await?;
+            entries.extend(withdrawal.map(|id| (Kind::Withdrawal, id.to_string())));
+            entries.extend(
+                wallet
+                    .deposits(txid)
+                    .map(|id| (Kind::Deposit, id.to_string())),
+            );
+        }
+        Ok(entries)
+    }
+
+    async fn revise_open(&self) -> Result<(), HotError> {
+        let (
+            Accounts {
+                hot, final_height, ..
+            },
+            store,
+        ) = (self.accounts, self.accounts.store());
+        let mut after = 0;
+        loop {
+            let entries = store.open_entries(after, STEP).await?;
+            let Some(last) = entries.last() else {
+                return Ok(());
+            };
+            after = last.position;
+            let ids: Vec<i64> = entries
+                .iter()
+                .filter(|entry| entry.kind == Kind::Payout)
+                .map(Entry::parse_id)
+                .collect::<Result<_, _>>()?;
+            let mut payouts = hot.describe_payouts(&ids, final_height).await?;
+            let mut revisions = Vec::new();
+            for entry in &entries {
+                revisions.extend(match entry.kind {
+                    Kind::Deposit => self.revise_deposit(entry).await?,
+                    Kind::Withdrawal => self.revise_withdrawal(entry).await?,
+                    Kind::Payout => payouts
+                        .remove(&entry.parse_id::<i64>()?)
+                        .and_then(|payout| self.revise_payout(entry, payout)),
+                });
+            }
+            if !revisions.is_empty() {
+                store.revise(&revisions, now_unix()).await?;
+            }
+        }
+    }
+
+    async fn revise_deposit(&self, entry: &Entry) -> Result<Option<Revision>, HotError> {
+        let outpoint: OutPoint = entry.parse_id()?;
+        let Some(deposit) = self.accounts.deposit(outpoint).await? else {
+            return Ok(None);
+        };
+        // Correctness: if the wallet has changed since the mark was stored, it could change back unnoticed.
+        let is_closed = self.stage(outpoint.txid) == Some(deposit.state);
+        let snapshot = snapshot(
+            deposit.state,
+            Some(txid_hex(outpoint.txid)),
+            Some(deposit.address.clone()),
+        );
+        Ok(revision(entry, snapshot, is_closed, |event| {
+            event.deposit = Some(deposit)
+        }))
+    }
+
+    async fn revise_withdrawal(&self, entry: &Entry) -> Result<Option<Revision>, HotError> {
+        let Some(withdrawal) = self.accounts.withdrawal(entry.parse_id()?).await? else {
+            return Ok(None);
+        };
+        let (state, txid) = (withdrawal.state, withdrawal.txid);
+        let is_closed = state == WithdrawalState::Cancelled
+            || (state == WithdrawalState::Confirmed && self.is_in_block(txid));
+        let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
+        Ok(revision(entry, snapshot, is_closed, |event| {
+            event.withdrawal = Some(withdrawal)
+        }))
+    }
+
+    fn revise_payout(&self, entry: &Entry, payout: Payout) -> Option<Revision> {
+        let (state, txid) = (payout.state, payout.txid);
+        let is_closed = state == PayoutState::Cancelled
+            || (state == PayoutState::Confirmed && self.is_in_block(txid));
+        let snapshot = snapshot(state, txid, payout.request_id.clone());
+        revision(entry, snapshot, is_closed, |event| {
+            event.payout = Some(payout)
+        })
+    }
+
+    fn stage(&self, txid: Txid) -> Option<Stage> {
+        self.marks.get(&txid)?.stage
+    }
+
+    fn is_in_block(&self, txid: Option<HashHex>) -> bool {
+        let stage = txid.and_then(|txid| self.stage(Txid::from_byte_array(txid.to_internal())));
+        matches!(stage, Some(Stage::Confirmed | Stage::Settled))
+    }
+}
+
+fn snapshot(state: impl Serialize, txid: Option<HashHex>, reference: Option<String>) -> Snapshot {
+    Snapshot {
+        state: Some(name(state)),
+        txid: txid.map(|txid| txid.to_string()),
+        reference,
+    }
+}
+
+/// Returns what must be stored about an open entry; `attach` adds its object to an event.
+fn revision(
+    entry: &Entry,
+    snapshot: Snapshot,
+    is_closed: bool,
+    attach: impl FnOnce(&mut AccountEvent),
+) -> Option<Revision> {
+    let new_state = snapshot
+        .state
+        .as_ref()
+        .filter(|_| snapshot != entry.reported);
+    let event = new_state.map(|state| {
+        let mut event = AccountEvent::default();
+        event.kind = format!("{}.{state}", name(entry.kind));
+        event.created_at = now_unix();
+        attach(&mut event);
+        event
+    });
+    (is_closed || event.is_some()).then_some(Revision {
+        position: entry.position,
+        snapshot,
+        is_open: !is_closed,
+        event,
+    })
+}

@@ -1,0 +1,336 @@
+//! The index of deposits, withdrawals and payouts, and their events.
+
+use std::collections::HashMap;
+
+use serde::Serialize;
+use serde_json::{Value, json};
+use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
+use synod_api::wallet::{AccountEvent, DepositState};
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
+
+use super::{
+    Store, StoreError,
+    row::{hash, signed},
+};
+
+/// How long an event is kept after the next one of its object, in seconds (30 days).
+const RETENTION: i64 = 30 * 24 * 3600;
+
+/// What an entry stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Kind {
+    Deposit,
+    Withdrawal,
+    Payout,
+}
+
+/// The parts of an object whose change is an event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Snapshot {
+    pub(crate) state: Option<String>,
+    pub(crate) txid: Option<String>,
+    pub(crate) reference: Option<String>,
+}
+
+/// An object in the index.
+#[derive(Debug, Clone)]
+pub(crate) struct Entry {
+    pub(crate) position: i64,
+    pub(crate) kind: Kind,
+    pub(crate) id: String,
+    pub(crate) reported: Snapshot,
+}
+
+/// What the states of a transaction's objects depend on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Mark {
+    /// `None` until it has reached the network.
+    pub(crate) stage: Option<DepositState>,
+    pub(crate) involvement: u32,
+}
+
+/// The entries that some changed transactions or new payments concern.
+#[derive(Debug, Default)]
+pub(crate) struct Discovery {
+    pub(crate) entries: Vec<(Kind, String)>,
+    pub(crate) marks: Vec<(Txid, Mark)>,
+    /// Whether a conflict may have disappeared, so that a cancelled withdrawal can confirm again.
+    pub(crate) reopens_cancelled: bool,
+    /// The number of the last payment that it covers.
+    pub(crate) last_payment: i64,
+}
+
+/// The result of deriving an entry's state.
+#[derive(Debug)]
+pub(crate) struct Revision {
+    pub(crate) position: i64,
+    pub(crate) snapshot: Snapshot,
+    pub(crate) is_open: bool,
+    pub(crate) event: Option<AccountEvent>,
+}
+
+/// Which entries of one kind are listed.
+#[derive(Debug, Clone)]
+pub struct AccountFilter<S> {
+    /// Their state.
+    pub state: Option<S>,
+    /// The address of a deposit, or the request id of a withdrawal.
+    pub reference: Option<String>,
+    /// The cursor of the page.
+    pub from: Option<i64>,
+    /// The most entries.
+    pub limit: usize,
+}
+
+/// Returns the name that a kind or state has in the API.
+pub(crate) fn name(variant: impl Serialize) -> String {
+    json!(variant).as_str().unwrap_or_default().to_owned()
+}
+
+/// The account tables of a wallet's database. Writes do not change the wallet's revision.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AccountStore<'a>(pub(crate) &'a Store);
+
+impl AccountStore<'_> {
+    pub(crate) async fn marks(self) -> Result<HashMap<Txid, Mark>, StoreError> {
+        let table = "account_transactions";
+        let query = sqlx::query_as("SELECT txid, stage, involvement FROM account_transactions");
+        let rows: Vec<(Vec<u8>, String, u32)> =
+            query.fetch_all(&mut *self.0.connection().await?).await?;
+        let mut marks = HashMap::new();
+        for (txid, stage, involvement) in rows {
+            let stage = serde_json::from_str(&stage).map_err(|_| broken(table, "stage"))?;
+            marks.insert(hash(table, "txid", &txid)?, Mark { stage, involvement });
+        }
+        Ok(marks)
+    }
+
+    /// Returns the numbers and txids of the oldest payments that are not indexed.
+    pub(crate) async fn new_payments(self, limit: u32) -> Result<Vec<(i64, Txid)>, StoreError> {
+        let query = "SELECT id, txid FROM payments WHERE id > (SELECT payment FROM account_progress) ORDER BY id LIMIT ?";
+        let rows: Vec<(i64, Vec<u8>)> = sqlx::query_as(query)
+            .bind(limit)
+            .fetch_all(&mut *self.0.connection().await?)
+            .await?;
+        rows.iter()
+            .map(|(id, txid)| Ok((*id, hash("payments", "txid", txid)?)))
+            .collect()
+    }
+
+    /// Adds the payouts that are not indexed.
+    pub(crate) async fn index_payouts(self) -> Result<(), StoreError> {
+        let statements = "INSERT OR IGNORE INTO account_entries (kind, id) \
+             SELECT 'payout', id FROM payouts WHERE id > (SELECT payout FROM account_progress) ORDER BY id; \
+             UPDATE account_progress SET payout = (SELECT max(id) FROM payouts) WHERE payout < (SELECT max(id) FROM payouts)";
+        self.0
+            .write_unversioned(async |connection| {
+                sqlx::query(statements).execute(connection).await?;
+                Ok(())
+            })
+            .await
+    }
+
+    /// Opens entries, in one commit with the marks that caused that.
+    pub(crate) async fn open(self, found: &Discovery) -> Result<(), StoreError> {
+        const OPEN: &str = "INSERT INTO account_entries (kind, id) VALUES (?, ?) ON CONFLICT DO UPDATE SET is_open = 1";
+        const MARK: &str = "REPLACE INTO account_transactions (txid, stage, involvement) VALUES (?, ?, ?); \
+             UPDATE account_entries SET is_open = 1 WHERE txid = ?";
+        const FINISH: &str = "UPDATE account_progress SET payment = max(payment, ?); \
+             UPDATE account_entries SET is_open = 1 WHERE ? AND kind = 'withdrawal' AND state = 'cancelled'";
+        self.0
+            .write_unversioned(async |connection| {
+                for (kind, id) in &found.entries {
+                    sqlx::query(OPEN)
+                        .bind(name(kind))
+                        .bind(id)
+                        .execute(&mut *connection)
+                        .await?;
+                }
+                for (txid, mark) in &found.marks {
+                    sqlx::query(MARK)
+                        .bind(txid.to_byte_array().to_vec())
+                        .bind(json!(mark.stage).to_string())
+                        .bind(mark.involvement)
+                        .bind(txid.to_string())
+                        .execute(&mut *connection)
+                        .await?;
+                }
+                sqlx::query(FINISH)
+                    .bind(found.last_payment)
+                    .bind(found.reopens_cancelled)
+                    .execute(connection)
+                    .await?;
+                Ok(())
+            })
+            .await
+    }
+
+    /// Returns the open entries after a position, without the payouts that are still queued as reported.
+    pub(crate) async fn open_entries(
+        self,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<Entry>, StoreError> {
+        let query = "SELECT * FROM account_entries AS entry INDEXED BY open_account_entries WHERE is_open AND position > ? \
+             AND NOT (state IS 'queued' AND (SELECT stage FROM payouts WHERE id = CAST(entry.id AS INTEGER)) IS 'queued') \
+             ORDER BY position LIMIT ?";
+        let rows = sqlx::query(query)
+            .bind(after)
+            .bind(limit)
+            .fetch_all(&mut *self.0.connection().await?)
+            .await?;
+        rows.iter().map(read_entry).collect()
+    }
+
+    /// Lists entries, newest first, and returns the cursor of the next page.
+    pub(crate) async fn entries<S: Serialize + Sync>(
+        self,
+        kind: Kind,
+        filter: &AccountFilter<S>,
+    ) -> Result<(Vec<Entry>, Option<String>), StoreError> {
+        let mut query = QueryBuilder::<Sqlite>::new("SELECT * FROM account_entries WHERE kind = ");
+        query.push_bind(name(kind));
+        query
+            .push(" AND position <= ")
+            .push_bind(filter.from.unwrap_or(i64::MAX));
+        if let Some(state) = &filter.state {
+            query.push(" AND state = ").push_bind(name(state));
+        }
+        if let Some(reference) = &filter.reference {
+            query.push(" AND reference = ").push_bind(reference.clone());
+        }
+        query
+            .push(" ORDER BY position DESC LIMIT ")
+            .push_bind(crate::responses::count(filter.limit + 1));
+        let rows = query
+            .build()
+            .fetch_all(&mut *self.0.connection().await?)
+            .await?;
+        let mut entries: Vec<Entry> = rows.iter().map(read_entry).collect::<Result<_, _>>()?;
+        let next = entries
+            .get(filter.limit)
+            .map(|entry| entry.position.to_string());
+        entries.truncate(filter.limit);
+        Ok((entries, next))
+    }
+
+    /// Stores events in one commit with the states that they report, and deletes the expired ones.
+    pub(crate) async fn revise(self, revisions: &[Revision], now: u64) -> Result<(), StoreError> {
+        let now = signed("account_events", "superseded_at", now)?;
+        self.0
+            .write_unversioned(async |connection| {
+                for revision in revisions {
+                    revise(connection, revision, now).await?;
+                }
+                sqlx::query("DELETE FROM account_events WHERE superseded_at < ?")
+                    .bind(now - RETENTION)
+                    .execute(connection)
+                    .await?;
+                Ok(())
+            })
+            .await
+    }
+
+    /// Returns the sequence number of an event.
+    pub(crate) async fn find_sequence(self, id: &str) -> Result<Option<i64>, StoreError> {
+        let query = sqlx::query_scalar("SELECT sequence FROM account_events WHERE id = ?").bind(id);
+        Ok(query
+            .fetch_optional(&mut *self.0.connection().await?)
+            .await?)
+    }
+
+    /// Returns the events after a sequence number, each with its own.
+    pub(crate) async fn events(
+        self,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<(i64, AccountEvent)>, StoreError> {
+        let query = "SELECT sequence, id, body FROM account_events WHERE sequence > ? ORDER BY sequence LIMIT ?";
+        let rows: Vec<(i64, String, String)> = sqlx::query_as(query)
+            .bind(after)
+            .bind(limit)
+            .fetch_all(&mut *self.0.connection().await?)
+            .await?;
+        let mut events = Vec::new();
+        for (sequence, id, body) in rows {
+            let mut event: AccountEvent =
+                serde_json::from_str(&body).map_err(|_| broken("account_events", "body"))?;
+            event.id = id;
+            events.push((sequence, event));
+        }
+        Ok(events)
+    }
+}
+
+async fn revise(
+    connection: &mut SqliteConnection,
+    revision: &Revision,
+    now: i64,
+) -> Result<(), StoreError> {
+    let update = "UPDATE account_entries SET state = ?, txid = ?, reference = ?, is_open = ? WHERE position = ? AND is_open";
+    let append = "UPDATE account_events SET superseded_at = ? WHERE entry = ? AND superseded_at IS NULL; \
+         INSERT INTO account_events (entry, body) VALUES (?, ?)";
+    let Revision {
+        position, snapshot, ..
+    } = revision;
+    let updated = sqlx::query(update)
+        .bind(&snapshot.state)
+        .bind(&snapshot.txid)
+        .bind(&snapshot.reference)
+        .bind(revision.is_open)
+        .bind(position)
+        .execute(&mut *connection)
+        .await?;
+    // `close_reconciled` may have closed the entry since it was read.
+    if let Some(event) = &revision.event
+        && updated.rows_affected() == 1
+    {
+        sqlx::query(append)
+            .bind(now)
+            .bind(position)
+            .bind(position)
+            .bind(json!(event).to_string())
+            .execute(connection)
+            .await?;
+    }
+    Ok(())
+}
+
+/// Ends the events of a payout that was just cancelled in a restored queue.
+///
+/// Correctness: it may have been paid since the backup, so no event may report it as safe to refund.
+pub(super) async fn close_reconciled(
+    connection: &mut SqliteConnection,
+    payout: i64,
+) -> Result<(), StoreError> {
+    let upsert = "INSERT INTO account_entries (kind, id, state, is_open) SELECT 'payout', ?, 'cancelled', 0 \
+         FROM payout_queue WHERE is_restored ON CONFLICT DO UPDATE SET state = 'cancelled', txid = NULL, is_open = 0";
+    sqlx::query(upsert).bind(payout).execute(connection).await?;
+    Ok(())
+}
+
+fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
+    let kind = serde_json::from_value(Value::String(row.try_get("kind")?));
+    Ok(Entry {
+        position: row.try_get("position")?,
+        kind: kind.map_err(|_| broken("account_entries", "kind"))?,
+        id: row.try_get("id")?,
+        reported: Snapshot {
+            state: row.try_get("state")?,
+            txid: row.try_get("txid")?,
+            reference: row.try_get("reference")?,
+        },
+    })
+}
+
+impl Entry {
+    /// Parses the id: an outpoint, a txid or a number, by kind.
+    pub(crate) fn parse_id<T: std::str::FromStr>(&self) -> Result<T, StoreError> {
+        self.id.parse().map_err(|_| broken("account_entries", "id"))
+    }
+}
+
+fn broken(table: &'static str, what: &'static str) -> StoreError {
+    StoreError::Broken { table, what }
+}
