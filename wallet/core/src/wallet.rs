@@ -13,6 +13,7 @@ mod blocks;
 mod build;
 mod builder_wallet;
 mod bump;
+mod chain_limits;
 mod conflicts;
 mod cpfp;
 mod data;
@@ -57,6 +58,7 @@ pub use self::{
     ancestry::{MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
     build::{BuildError, MAX_RECIPIENTS, Payment, Recipient},
     bump::{Replacement, check_replacement_fee},
+    chain_limits::ChainSize,
     conflicts::Conflicts,
     cpfp::MAX_CHILD_COINS,
     delivery::Obstacle,
@@ -329,8 +331,7 @@ impl Wallet {
         self.mark_seen(txid, seen_at_unix);
     }
 
-    /// Applies a signed payment that has not reached the network: its coins are spent, and its
-    /// change waits until it has.
+    /// Applies a signed payment that has not reached the network: its coins are spent, and its change waits until it has.
     pub fn apply_unsent(&mut self, transaction: Transaction) {
         let txid = transaction.compute_txid();
         self.insert(transaction);

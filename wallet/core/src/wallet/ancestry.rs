@@ -63,7 +63,10 @@ impl FeeAndSize {
 }
 
 /// Returns those of some transactions and their ancestors that are in a package.
-fn ancestors(package: &Package, txids: impl IntoIterator<Item = Txid>) -> BTreeSet<Txid> {
+pub(super) fn ancestors(
+    package: &Package,
+    txids: impl IntoIterator<Item = Txid>,
+) -> BTreeSet<Txid> {
     let (mut found, mut waiting) = (BTreeSet::new(), Vec::from_iter(txids));
     while let Some(next) = waiting.pop() {
         if let Some(cost) = package.get(&next)

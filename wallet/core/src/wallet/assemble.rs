@@ -115,10 +115,12 @@ impl Wallet {
         if funding.is_repeatable {
             ancestry
                 .selection(LargestFirstCoinSelection)
+                .with_base(weight)
                 .coin_select(required, optional, rate, target, change, &mut OsRng)
         } else {
             ancestry
                 .selection(self.least_waste())
+                .with_base(weight)
                 .coin_select(required, optional, rate, target, change, &mut OsRng)
         }
         .map_err(|lack| BuildError::InsufficientFunds {

@@ -1,11 +1,15 @@
 //! Coin selection and replacements at an effective fee rate (see `ancestry`).
 
-use std::collections::{HashMap, HashSet};
+use std::{
+    cell::LazyCell,
+    collections::{HashMap, HashSet},
+};
 
 use bdk_wallet::{
     Utxo, WeightedUtxo,
     bitcoin::{
-        Amount, FeeRate, OutPoint, Psbt, Script, Transaction, Txid, secp256k1::rand::RngCore,
+        Amount, FeeRate, OutPoint, Psbt, Script, Transaction, TxIn, Txid, Weight,
+        secp256k1::rand::RngCore,
     },
     coin_selection::{
         CoinSelectionAlgorithm, CoinSelectionResult, Excess, InsufficientFunds,
@@ -16,15 +20,20 @@ use bdk_wallet::{
 use super::{
     BuildError, Replacement, Wallet,
     ancestry::{Ancestry, lowest_rate},
+    chain_limits::{ChainLimits, ChainSize},
     selection::MAX_CHAIN,
     view::Coin,
 };
+
+type Selected = Result<CoinSelectionResult, InsufficientFunds>;
 
 /// A coin selection algorithm whose result also pays the ancestor fee.
 #[derive(Debug)]
 pub(super) struct WithAncestors<A> {
     ancestry: Ancestry,
     algorithm: A,
+    /// The size of the transaction without inputs and change.
+    base_vb: u64,
 }
 
 impl Ancestry {
@@ -33,6 +42,7 @@ impl Ancestry {
         WithAncestors {
             ancestry: self,
             algorithm,
+            base_vb: 0,
         }
     }
 
@@ -42,23 +52,75 @@ impl Ancestry {
     }
 }
 
+impl<A> WithAncestors<A> {
+    /// Sets the weight of the transaction without inputs and change, which counts towards the limits on chains.
+    pub(super) fn with_base(self, weight: Weight) -> Self {
+        Self {
+            base_vb: weight.to_vbytes_ceil(),
+            ..self
+        }
+    }
+
+    /// Selects among all coins, and then among fewer if the result costs an ancestor fee or exceeds a limit on chains.
+    fn choose(
+        &self,
+        mut optional: Vec<WeightedUtxo>,
+        rate: FeeRate,
+        mut select: impl FnMut(&[WeightedUtxo]) -> Selected,
+    ) -> Selected {
+        let signature = optional
+            .first()
+            .map_or(Weight::ZERO, |coin| coin.satisfaction_weight);
+        let input_vb = (TxIn::default().segwit_weight() + signature).to_vbytes_ceil();
+        // One more input stands for the change.
+        let size = |inputs: usize| ChainSize {
+            count: 1,
+            size_vb: self.base_vb + input_vb * (inputs as u64 + 1),
+        };
+        let is_confirmed = |txid: Txid| !self.ancestry.0.contains_key(&txid);
+        let limits = LazyCell::new(|| ChainLimits::new(&self.ancestry));
+        let fits = |result: &CoinSelectionResult| {
+            parents(result).all(is_confirmed)
+                || limits.admit(parents(result), size(result.selected.len()))
+        };
+        let from_all = select(&optional);
+        if from_all
+            .as_ref()
+            .is_ok_and(|all| fits(all) && self.ancestry.fee(parents(all), rate) == Amount::ZERO)
+        {
+            return from_all;
+        }
+        let has_capacity = |txid| limits.admit([txid], size(1));
+        let is_free = |txid| self.ancestry.is_free(txid, rate);
+        let mut candidates = Vec::new();
+        for is_offered in [
+            &has_capacity as &dyn Fn(Txid) -> bool,
+            &is_free,
+            &is_confirmed,
+        ] {
+            optional.retain(|coin| is_offered(coin.utxo.outpoint().txid));
+            candidates.extend(select(&optional).ok().filter(fits));
+        }
+        // The narrowest set of coins wins a tie.
+        candidates
+            .into_iter()
+            .rev()
+            .min_by_key(outflow)
+            .map_or(from_all, Ok)
+    }
+}
+
 impl<A: CoinSelectionAlgorithm> CoinSelectionAlgorithm for WithAncestors<A> {
     fn coin_select<R: RngCore>(
         &self,
         required: Vec<WeightedUtxo>,
-        mut optional: Vec<WeightedUtxo>,
+        optional: Vec<WeightedUtxo>,
         rate: FeeRate,
         target: Amount,
         change: &Script,
         rand: &mut R,
-    ) -> Result<CoinSelectionResult, InsufficientFunds> {
-        let ancestor_fee = |result: &CoinSelectionResult| {
-            self.ancestry.fee(
-                result.selected.iter().map(|coin| coin.outpoint().txid),
-                rate,
-            )
-        };
-        let mut select = |optional: &[WeightedUtxo]| {
+    ) -> Selected {
+        self.choose(optional, rate, |optional| {
             let mut budget = Amount::ZERO;
             // The budget rises with each round, and cannot exceed the value of the coins.
             loop {
@@ -70,7 +132,7 @@ impl<A: CoinSelectionAlgorithm> CoinSelectionAlgorithm for WithAncestors<A> {
                     change,
                     rand,
                 )?;
-                let fee = ancestor_fee(&result);
+                let fee = self.ancestry.fee(parents(&result), rate);
                 if fee == budget {
                     return Ok(result);
                 }
@@ -92,27 +154,12 @@ impl<A: CoinSelectionAlgorithm> CoinSelectionAlgorithm for WithAncestors<A> {
                     result => return result,
                 }
             }
-        };
-        let fits_mempool = |result: &CoinSelectionResult| {
-            result
-                .selected
-                .iter()
-                .all(|coin| self.ancestry.count(coin.outpoint().txid) < MAX_CHAIN)
-        };
-        let from_all = select(&optional);
-        if from_all
-            .as_ref()
-            .is_ok_and(|result| fits_mempool(result) && ancestor_fee(result) == Amount::ZERO)
-        {
-            return from_all;
-        }
-        optional.retain(|coin| self.ancestry.is_free(coin.utxo.outpoint().txid, rate));
-        match (from_all, select(&optional)) {
-            (Ok(all), Ok(free)) if fits_mempool(&all) && outflow(&all) < outflow(&free) => Ok(all),
-            (_, Ok(free)) => Ok(free),
-            (from_all, Err(_)) => from_all,
-        }
+        })
     }
+}
+
+fn parents(result: &CoinSelectionResult) -> impl Iterator<Item = Txid> {
+    result.selected.iter().map(|coin| coin.outpoint().txid)
 }
 
 /// Returns what leaves the wallet: payments and fee.

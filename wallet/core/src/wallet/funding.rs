@@ -19,6 +19,9 @@ use super::{
 /// Most coins that one payment names, and that are frozen or freed at once.
 pub const MAX_NAMED_COINS: usize = 1000;
 
+/// The most confirmed coins that recipients pay for so that no unconfirmed one is spent.
+const MAX_PREFERRED_COINS: usize = 5;
+
 /// Which coins a payment takes, and who bears its fee.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Funding {
@@ -115,7 +118,10 @@ impl Wallet {
         let (ancestry, rate) = (self.ancestry(), payment.fee_rate);
         let mut free = coins.to_vec();
         free.retain(|coin| ancestry.is_free(coin.outpoint.txid, rate));
-        let chosen = [&free[..], coins]
+        let mut confirmed = coins.to_vec();
+        confirmed.retain(|coin| coin.height.is_some());
+        confirmed.truncate(MAX_PREFERRED_COINS);
+        let chosen = [&confirmed[..], &free, coins]
             .into_iter()
             .filter(|_| payment.funding.from.is_empty())
             .find_map(|coins| Some(&coins[..coins_needed(coins, sum)?]))

@@ -8,7 +8,7 @@ use bdk_wallet::{
 use synod_records::Payload;
 
 use super::{
-    BuildError, Funding, Wallet,
+    BuildError, ChainSize, Funding, Wallet,
     assemble::{Fee, Parts},
     build::OFFERED,
     funding::output,
@@ -95,8 +95,13 @@ impl Wallet {
         let change = self.descriptors.script_at(KeychainKind::Internal, 0);
         let change = change.map_err(|error| other(&error))?;
         let marker = marker.as_slice();
-        let (named, spendable) = (self.named_coins(marker)?, self.spendable_coins(&[]));
-        // The largest coin pays first, and the fields of a PSBT are in the order given.
+        let (named, mut spendable) = (self.named_coins(marker)?, self.spendable_coins(&[]));
+        let crowded = self.crowded_coins(ChainSize {
+            count: 1,
+            size_vb: payload.len() as u64,
+        });
+        spendable.sort_by_key(|coin| crowded.contains_key(&coin.outpoint));
+        // The largest coin that nodes accept pays first, and the fields of a PSBT are in the order given.
         let funding = Funding {
             is_repeatable: true,
             ..Funding::default()

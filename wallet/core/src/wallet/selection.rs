@@ -23,6 +23,10 @@ pub(super) const MAX_CHAIN: usize = 25;
 /// Change of at least this amount is preferred: it is worth spending, and can pay for a fee bump.
 const PREFERRED_CHANGE_SAT: u64 = 50_000;
 
+/// The extra waste that is accepted to spend only confirmed coins. Unconfirmed ones are lost with their parent, and its
+/// recipients can fill its chain. This is half the fee that is never refused as too high.
+const CONFIRMED_PREMIUM_SAT: u64 = crate::psbt::FEE_SHARE_FLOOR_SAT / 2;
+
 /// Selects the coins with the least waste.
 #[derive(Debug)]
 pub(super) struct LeastWaste {
@@ -92,7 +96,7 @@ impl LeastWaste {
         Self { spend_rate, ..self }
     }
 
-    /// Chooses among coins of one descriptor, the largest first. Confirmed coins win a tie, and coins at the end of a chain
+    /// Chooses among coins of one descriptor, the largest first. Confirmed coins are preferred, and coins at the end of a chain
     /// that nodes would not extend are left out.
     fn choose(
         &self,
@@ -119,7 +123,8 @@ impl LeastWaste {
             let values: Vec<u64> = amounts.map(|sat| sat.saturating_sub(costs.input)).collect();
             let (waste, positions) = select(&values, target, costs)?;
             let chosen = positions.into_iter().map(|at| offered[at].clone());
-            Some((waste, chosen.collect::<Vec<_>>()))
+            let premium = if limit == 1 { 0 } else { CONFIRMED_PREMIUM_SAT };
+            Some((waste + premium, chosen.collect::<Vec<_>>()))
         });
         let best = selections.min_by_key(|(waste, _)| *waste);
         best.map(|(_, chosen)| chosen)
