@@ -216,7 +216,8 @@ async fn sync_and_serve(
         device: Arc::default(),
         payouts: Arc::default(),
     };
-    let payouts = tokio::spawn(payouts::pay_when_due(state.clone()));
+    let supervisor = payouts::Supervisor::new(&metrics, config.sync_interval);
+    let payouts = tokio::spawn(payouts::pay_when_due(state.clone(), supervisor));
     let app = router(config.clone(), state, token, (health, metrics));
     let maintenance =
         tokio::spawn(Arc::clone(&wallets).maintain(config.sync_interval, shutdown.clone()));

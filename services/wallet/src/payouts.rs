@@ -1,14 +1,18 @@
 //! Paying a batch of payouts, on request or when it is due.
 
 mod scheduler;
+mod supervisor;
 
 use futures_util::future::BoxFuture;
-use synod_api::wallet::PayoutBatch;
+use synod_api::wallet::{PayoutBatch, PayoutQueue};
 use synod_service::ApiError;
 use synod_wallet_hot::{hot::HotError, responses::payment_body};
 use tokio::time::{sleep_until, timeout_at};
 
-pub(crate) use self::scheduler::{Scheduler, pay_when_due};
+pub(crate) use self::{
+    scheduler::{Scheduler, pay_when_due},
+    supervisor::Supervisor,
+};
 use crate::{
     AppState, OpenWallet,
     bodies::{broadcast_deadline, draft_body},
@@ -21,6 +25,13 @@ pub(crate) enum Selection {
     Queued,
     /// The batch of this failed payout.
     Retry(i64),
+}
+
+/// Returns a wallet's queue, and whether the wallet is locked.
+pub(crate) async fn describe_queue(wallet: &OpenWallet) -> Result<PayoutQueue, ApiError> {
+    let mut queue = wallet.hot().payout_queue().await.map_err(of_hot)?;
+    queue.locked = Some(!wallet.is_watch_only() && wallet.keys().is_err());
+    Ok(queue)
 }
 
 /// Signs and broadcasts one batch, or creates its PSBT if the wallet's keys are elsewhere.

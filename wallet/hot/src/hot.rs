@@ -59,7 +59,7 @@ pub use self::{
     pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
     payment_filter::PaymentFilter,
-    payouts::{Batch, PayoutError},
+    payouts::{Batch, PayoutError, Remedy, Rescue},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::SyncScope,
 };

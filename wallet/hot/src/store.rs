@@ -145,6 +145,11 @@ static SCHEMA: Schema = Schema::new(
             "accounts",
             include_str!("../../../migrations/wallet/0014_accounts.sql"),
         ),
+        (
+            15,
+            "set aside",
+            include_str!("../../../migrations/wallet/0015_set_aside.sql"),
+        ),
     ],
 );
 

@@ -62,7 +62,7 @@ pub struct Payout {
     /// True when members or validators have made its block final.
     #[serde(rename = "final")]
     pub is_final: bool,
-    /// Why it is `unsent` or `failed`.
+    /// Why it is `unsent` or `failed`, or is `queued` and set aside.
     pub error: Option<String>,
 }
 
@@ -113,6 +113,12 @@ pub struct PayoutSettings {
     pub fee_rate_sat_vb: Option<f64>,
     /// Pays batches only on request.
     pub paused: bool,
+    /// Raises the fee of waiting batches to the estimate, up to this rate in sat/vB; absent if fees are not raised.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_fee_rate_sat_vb: Option<f64>,
+    /// Retries each failed batch as soon as that is safe; absent if false.
+    #[serde(skip_serializing_if = "super::is_false")]
+    pub retry_failed: bool,
 }
 
 impl Default for PayoutSettings {
@@ -122,6 +128,8 @@ impl Default for PayoutSettings {
             max_age_s: 10,
             fee_rate_sat_vb: None,
             paused: false,
+            max_fee_rate_sat_vb: None,
+            retry_failed: false,
         }
     }
 }
@@ -148,6 +156,16 @@ pub struct ConfigurePayouts {
     /// Pays batches only on request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
+    /// Raises the fee of waiting batches to the estimate, up to this rate in sat/vB; null turns that off.
+    #[serde(
+        default,
+        deserialize_with = "present",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub max_fee_rate_sat_vb: Option<Option<f64>>,
+    /// Retries each failed batch as soon as that is safe.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry_failed: Option<bool>,
 }
 
 /// Distinguishes a field that is null from one that is absent.
@@ -167,6 +185,12 @@ pub struct PayoutQueue {
     pub queued_sat: AmountSat,
     /// When the next batch is due, in Unix seconds; null if the queue is empty or paused.
     pub due_at: Option<u64>,
+    /// The queued payouts that cannot be paid now; each has its reason in `error`.
+    #[serde(default)]
+    pub set_aside: u32,
+    /// Whether the service needs the wallet's passphrase before it can pay; absent on the command line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub locked: Option<bool>,
     /// Why the queued payouts are delayed.
     pub error: Option<String>,
     /// Its settings.

@@ -7,17 +7,17 @@ use std::{
 
 use futures_util::{StreamExt, stream};
 use synod_service::ApiError;
-use synod_wallet_hot::{hot::now_unix, store::Work};
+use synod_wallet_hot::hot::now_unix;
 use tokio::{
     sync::{Mutex, Notify},
     time::{Instant, sleep, sleep_until},
 };
 
-use super::{Selection, pay_batch};
+use super::{Selection, Supervisor, pay_batch};
 use crate::{AppState, OpenWallet, error::of_hot};
 
-/// How often all queues are checked, for payouts from the command line and wallets that have been unlocked.
-const SCAN_INTERVAL: Duration = Duration::from_secs(5);
+/// The longest pause while no queue is due.
+const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause after a batch could not be paid.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The pause between two passes, so that a queue is not checked for each new payout.
@@ -58,24 +58,11 @@ impl Check {
 }
 
 /// Pays due batches until shutdown. A batch that is interrupted is either stored or still queued.
-pub(crate) async fn pay_when_due(state: AppState) {
+pub(crate) async fn pay_when_due(state: AppState, supervisor: Supervisor) {
     tokio::select! {
         () = state.shutdown.stopping() => {}
-        () = scan_queues(&state) => {}
+        () = supervisor.run(&state) => {}
         () = check_queues(&state) => {}
-    }
-}
-
-async fn scan_queues(state: &AppState) {
-    loop {
-        let mut round = state.wallets.round(Work::Payouts).await;
-        while let Some(wallet) = round.next().await {
-            match wallet.hot().payout_queue().await {
-                Ok(queue) if queue.due_at.is_none() => {}
-                _ => state.payouts.wake(wallet.hot().name().to_owned()).await,
-            }
-        }
-        sleep(SCAN_INTERVAL).await;
     }
 }
 
@@ -104,7 +91,7 @@ async fn check_queues(state: &AppState) {
         let next = checks.values().map(|check| check.at).min();
         tokio::select! {
             () = state.payouts.notify.notified() => {}
-            () = sleep_until(next.unwrap_or(now + SCAN_INTERVAL)) => {}
+            () = sleep_until(next.unwrap_or(now + IDLE_INTERVAL)) => {}
         }
     }
 }

@@ -3,7 +3,9 @@
 
 mod batch;
 mod intake;
+mod rescue;
 mod retry;
+mod selection;
 mod status;
 
 use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
@@ -15,8 +17,11 @@ use synod_wallet_core::{
 use synod_wallet_offline::exit::Exit;
 use tokio::sync::Mutex;
 
-pub use self::batch::Batch;
 pub(super) use self::retry::CONFLICT_CONFIRMATIONS;
+pub use self::{
+    batch::Batch,
+    rescue::{Remedy, Rescue},
+};
 use super::{HotError, HotWallet};
 use crate::{
     explorer::Explorer,
@@ -35,6 +40,11 @@ pub enum PayoutError {
     /// The queue has [`MAX_QUEUED_PAYOUTS`].
     #[error("the payout queue is full ({MAX_QUEUED_PAYOUTS} payouts); retry after its next batch")]
     QueueFull,
+    /// The coins that could pay a batch are at the end of long unconfirmed chains.
+    #[error(
+        "the wallet's coins depend on too many unconfirmed transactions; wait for a block, or raise the fee of the last batch"
+    )]
+    ChainFull,
     /// The commit that included the payout failed or was interrupted.
     #[error("the payout may not have been stored; retry with the same idempotency key")]
     Undecided,
@@ -78,6 +88,7 @@ impl PayoutError {
             Self::Address => (Exit::InvalidData, "payout-address"),
             Self::Dust(_) => (Exit::InvalidData, "dust"),
             Self::QueueFull => (Exit::Refused, "payout-queue-full"),
+            Self::ChainFull => (Exit::Refused, "payout-chain-full"),
             Self::Undecided => (Exit::Unsent, "payout-undecided"),
             Self::NotFound(_) => (Exit::NotFound, "payout-not-found"),
             Self::Batched(_) => (Exit::Refused, "payout-batched"),
@@ -124,6 +135,7 @@ impl HotWallet {
             return Err(PayoutError::BatchSize.into());
         }
         configured_fee_rate(settings.fee_rate_sat_vb.flatten())?;
+        configured_fee_rate(settings.max_fee_rate_sat_vb.flatten())?;
         self.store.update_payout_settings(settings).await?;
         if is_reconciled {
             self.store.mark_payouts_reconciled().await?;

@@ -215,6 +215,15 @@ impl AccountStore<'_> {
         Ok((entries, next))
     }
 
+    /// Returns one payout of each batch that is signed and not confirmed, oldest first.
+    pub(crate) async fn unfinished_batches(self) -> Result<Vec<i64>, StoreError> {
+        let query = "SELECT min(payouts.id) FROM account_entries AS entry JOIN payouts ON payouts.id = CAST(entry.id AS INTEGER) \
+             WHERE kind = 'payout' AND state IN ('unsent', 'pending', 'failed') GROUP BY batch ORDER BY batch";
+        Ok(sqlx::query_scalar(query)
+            .fetch_all(&mut *self.0.connection().await?)
+            .await?)
+    }
+
     /// Stores events in one commit with the states that they report, and deletes the expired ones.
     pub(crate) async fn revise(self, revisions: &[Revision], now: u64) -> Result<(), StoreError> {
         let now = signed("account_events", "superseded_at", now)?;

@@ -1,6 +1,6 @@
 //! The settings and the status of the payout queue.
 
-use std::path::Path;
+use std::{ops::RangeInclusive, path::Path};
 
 use serde_json::json;
 use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
@@ -9,16 +9,26 @@ use synod_api::{
     wallet::{ConfigurePayouts, PayoutQueue},
 };
 
-use super::{Store, StoreError, row::unsigned};
+use synod_wallet_core::bitcoin::Amount;
+
+use super::{
+    Store, StoreError,
+    row::{signed, unsigned},
+};
 
 const TABLE: &str = "payout_queue";
+const UNFUNDED: &str =
+    "the wallet's spendable coins do not cover it and its fee; fund the wallet, or cancel it";
+const UNECONOMICAL: &str = "the fee would exceed 10 % of its batch; it waits for lower fees or for larger payouts to share one with";
 
 impl Store {
     pub(crate) async fn payout_queue(&self) -> Result<PayoutQueue, StoreError> {
         // Unlike `sum`, `total` cannot overflow. It is exact up to the 21 million coins that it is limited to.
-        let query = "SELECT * FROM payout_queue, (SELECT count(*) AS queued, coalesce(min(created_at), 0) AS oldest, \
+        let query = "SELECT * FROM payout_queue, (SELECT count(*) AS queued, count(error) AS set_aside, \
+             count(*) FILTER (WHERE error IS NOT ?) AS economical, coalesce(min(created_at), 0) AS oldest, \
              CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat FROM payouts WHERE stage = 'queued')";
         let row = sqlx::query(query)
+            .bind(UNECONOMICAL)
             .fetch_one(&mut *self.connection().await?)
             .await?;
         let number = |column: &'static str| unsigned::<u64>(TABLE, column, row.try_get(column)?);
@@ -32,10 +42,11 @@ impl Store {
         }
         queue.queued_sat =
             AmountSat::new(number("queued_sat")?).map_err(|_| broken("queued_sat"))?;
+        queue.set_aside = row.try_get("set_aside")?;
         queue.error = row.try_get("error")?;
         // Counting from the last batch keeps a payout that cannot be funded from making all later ones due at once.
         let mut due_at = number("oldest")?.max(number("batched_at")?);
-        if queue.queued < queue.settings.batch_size {
+        if row.try_get::<u32, _>("economical")? < queue.settings.batch_size {
             due_at += u64::from(queue.settings.max_age_s);
         }
         queue.due_at = (!queue.settings.paused).then_some(due_at);
@@ -58,6 +69,23 @@ impl Store {
     pub(crate) async fn set_payout_error(&self, error: Option<&str>) -> Result<(), StoreError> {
         sqlx::query("UPDATE payout_queue SET error = ?1 WHERE error IS NOT ?1")
             .bind(error)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Records why the queued payouts with other amounts are set aside, and clears the reason of the rest.
+    pub(crate) async fn set_aside(
+        &self,
+        payable: RangeInclusive<Amount>,
+    ) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET error = CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END \
+             WHERE stage = 'queued' AND error IS NOT CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END";
+        sqlx::query(update)
+            .bind(signed(TABLE, "amount_sat", payable.end().to_sat())?)
+            .bind(UNFUNDED)
+            .bind(signed(TABLE, "amount_sat", payable.start().to_sat())?)
+            .bind(UNECONOMICAL)
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())

@@ -1,5 +1,7 @@
 //! Payouts, and their assignment to batches.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
 use synod_api::wallet::PayoutState;
@@ -59,6 +61,8 @@ pub(crate) struct PayoutRow {
     pub(crate) request: NewPayout,
     pub(crate) created_at: u64,
     pub(crate) is_cancelled: bool,
+    /// Why it was set aside while it was queued.
+    pub(crate) error: Option<String>,
     /// The number of the newest payment of its batch.
     pub(crate) attempt: Option<i64>,
     /// The earlier payouts of its batch with the same address and amount.
@@ -136,18 +140,19 @@ impl Store {
         rows.iter().map(read).collect()
     }
 
-    /// Returns the oldest queued payouts after an id that are not above an amount.
+    /// Returns the oldest queued payouts after an id whose amounts are in a range.
     pub(crate) async fn queued_payouts(
         &self,
         after: i64,
-        max_amount: Amount,
+        amounts: RangeInclusive<Amount>,
         limit: u32,
     ) -> Result<Vec<PayoutRow>, StoreError> {
         let query = sqlx::query(select!(
-            "WHERE stage = 'queued' AND id > ? AND amount_sat <= ? ORDER BY id LIMIT ?"
+            "WHERE stage = 'queued' AND id > ? AND amount_sat BETWEEN ? AND ? ORDER BY id LIMIT ?"
         ))
         .bind(after)
-        .bind(signed(TABLE, "amount_sat", max_amount.to_sat())?)
+        .bind(signed(TABLE, "amount_sat", amounts.start().to_sat())?)
+        .bind(signed(TABLE, "amount_sat", amounts.end().to_sat())?)
         .bind(limit);
         query
             .fetch_all(&mut *self.connection().await?)
@@ -300,6 +305,7 @@ async fn insert(
         request: payout.clone(),
         created_at: now,
         is_cancelled: false,
+        error: None,
         attempt: None,
         duplicates: 0,
     }))
@@ -323,6 +329,7 @@ fn read(row: &SqliteRow) -> Result<PayoutRow, StoreError> {
         },
         created_at: unsigned(TABLE, "created_at", row.try_get("created_at")?)?,
         is_cancelled: row.try_get::<&str, _>("stage")? == "cancelled",
+        error: row.try_get("error")?,
         attempt: row.try_get("attempt")?,
         duplicates: unsigned(TABLE, "duplicates", row.try_get("duplicates")?)?,
     })

@@ -14,7 +14,7 @@ pub enum Work {
     Sync,
     /// It has webhook messages to deliver.
     Webhooks,
-    /// Payouts are queued.
+    /// Payouts are queued, or batches may need a higher fee or a retry.
     Payouts,
     /// It has reserved this coin for a PSBT, whose broadcast it must record.
     Draft(OutPoint),
@@ -34,6 +34,12 @@ const QUERIES: &[(Work, &str)] = &[
     (
         Work::Payouts,
         "SELECT 1 FROM payouts WHERE stage = 'queued' LIMIT 1",
+    ),
+    (
+        Work::Payouts,
+        "SELECT 1 FROM payout_queue WHERE (settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') \
+         AND ((SELECT max(id) FROM payouts) > (SELECT payout FROM account_progress) \
+         OR EXISTS (SELECT 1 FROM account_entries WHERE is_open AND kind = 'payout'))",
     ),
     (Work::Sync, "SELECT 1 FROM webhooks LIMIT 1"),
     (

@@ -6,7 +6,7 @@ use synod_api::wallet::{ConfigurePayouts, PayoutQueue};
 use synod_service::{ApiError, Json, Path, Query};
 use utoipa::IntoParams;
 
-use crate::{AppState, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, payouts::describe_queue, problems::WalletProblem};
 
 /// Options of a new configuration.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -42,11 +42,12 @@ pub(crate) async fn configure(
     Json(settings): Json<ConfigurePayouts>,
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    let queue = wallet
+    wallet
         .hot()
         .configure_payouts(settings, query.reconciled.unwrap_or_default())
         .await
         .map_err(of_hot)?;
+    let queue = describe_queue(&wallet).await?;
     state.payouts.wake(name).await;
     Ok(Json(queue))
 }

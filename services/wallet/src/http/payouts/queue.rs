@@ -4,7 +4,7 @@ use axum::extract::State;
 use synod_api::wallet::PayoutQueue;
 use synod_service::{ApiError, Json, Path};
 
-use crate::{AppState, error::of_hot, problems::WalletProblem};
+use crate::{AppState, payouts::describe_queue, problems::WalletProblem};
 
 /// Get the payout queue
 ///
@@ -28,5 +28,5 @@ pub(crate) async fn queue(
     Path(name): Path<String>,
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    wallet.hot().payout_queue().await.map(Json).map_err(of_hot)
+    describe_queue(&wallet).await.map(Json)
 }

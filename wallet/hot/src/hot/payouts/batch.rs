@@ -1,4 +1,4 @@
-//! Selecting the payouts of a batch, and the order that pays them.
+//! The order that pays a batch.
 
 use futures_util::future::BoxFuture;
 use serde_json::json;
@@ -6,19 +6,16 @@ use synod_api::wallet::{PayoutSettings, PayoutState};
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Transaction, Txid},
     psbt::Overrides,
-    wallet::{BuildError, Funding, Payment, Recipient, Wallet},
+    wallet::{Funding, Payment, Recipient},
 };
 use tokio::sync::MutexGuard;
 
-use super::{PayoutError, configured_fee_rate};
+use super::{PayoutError, configured_fee_rate, rescue::Rescue, selection::Selector};
 use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet, Order},
     store::{BatchRequest, PayoutRow},
 };
-
-/// How often a selection is reduced before only the oldest payout is tried.
-const MAX_REDUCTIONS: usize = 16;
 
 /// Payouts that one transaction is to pay. Storing that transaction, signed or as a PSBT, assigns them to it.
 pub struct Batch<'w> {
@@ -42,31 +39,22 @@ impl HotWallet {
     ) -> BoxFuture<'w, Result<Option<Batch<'w>>, HotError>> {
         Box::pin(async move {
             let batching = self.payouts.batching.lock().await;
-            let mut payouts = self.store.queued_payouts(0, Amount::MAX_MONEY, 1).await?;
-            if payouts.is_empty() {
+            let oldest = self
+                .store
+                .queued_payouts(0, Amount::ZERO..=Amount::MAX_MONEY, 1)
+                .await?;
+            if oldest.is_empty() {
                 return Ok(None);
             }
             let settings = self.payout_queue().await?.settings;
             let terms = self.batch_terms(explorer, settings, funding).await?;
             // Without the turn, the change of a payment in flight would be missing from the budget.
             let _turn = self.begin_spend(explorer).await?;
-            let mut budget = Amount::from_sat(self.balance().await?.spendable_sat);
-            for _ in 0..MAX_REDUCTIONS {
-                let selected = self.select_payouts(budget, settings.batch_size).await?;
-                if selected.is_empty() {
-                    break;
-                }
-                let payment = with_recipients(&terms, &selected);
-                let Some(reduced) = self.read(|wallet| reduced_budget(wallet, &payment)).await?
-                else {
-                    payouts = selected;
-                    break;
-                };
-                budget = reduced;
-            }
+            let mut selector = Selector::new(self, terms, settings.batch_size).await?;
+            let payouts = selector.select().await?.unwrap_or(oldest);
             Ok(Some(Batch::new(
                 batching,
-                &terms,
+                &selector.terms,
                 &payouts,
                 Vec::new(),
                 Vec::new(),
@@ -92,7 +80,12 @@ impl HotWallet {
                 .attempt
                 .ok_or(PayoutError::NotFailed(payout))?;
             let settings = self.payout_queue().await?.settings;
-            let terms = self.batch_terms(explorer, settings, funding).await?;
+            let mut terms = self.batch_terms(explorer, settings, funding).await?;
+            if let Some(explorer) = explorer
+                && let Some(raised) = Rescue::new(self, explorer, settings).await?.fee_rate()
+            {
+                terms.fee_rate = terms.fee_rate.max(raised);
+            }
             let payouts = self.store.batch_payouts(payout).await?;
             let status = self.batch_status(attempt).await?;
             // There are no payouts if another process has just cancelled this one.
@@ -129,9 +122,10 @@ impl HotWallet {
         if self.store.is_payout_queue_restored().await? {
             return Err(PayoutError::Restored.into());
         }
+        let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
         let fee_rate = match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
             (Some(rate), _) => rate,
-            (None, Some(explorer)) => explorer.fee_rate().await?,
+            (None, Some(explorer)) => explorer.fee_rate().await?.min(cap),
             (None, None) => FeeRate::BROADCAST_MIN,
         };
         self.fetch_funding_ancestors(explorer, &funding).await?;
@@ -141,28 +135,6 @@ impl HotWallet {
             reserved: Vec::new(),
             funding,
         })
-    }
-
-    /// Takes up to `limit` payouts in the order of their arrival, skipping those that exceed what is left of the budget.
-    async fn select_payouts(
-        &self,
-        mut budget: Amount,
-        limit: u32,
-    ) -> Result<Vec<PayoutRow>, HotError> {
-        let (mut selected, mut after, mut missing) = (Vec::new(), 0, limit);
-        while missing > 0 {
-            let candidates = self.store.queued_payouts(after, budget, missing).await?;
-            let Some(last) = candidates.last() else { break };
-            after = last.id;
-            for payout in candidates {
-                if let Some(rest) = budget.checked_sub(payout.request.amount) {
-                    budget = rest;
-                    missing -= 1;
-                    selected.push(payout);
-                }
-            }
-        }
-        Ok(selected)
     }
 }
 
@@ -199,7 +171,7 @@ impl<'w> Batch<'w> {
     }
 }
 
-fn with_recipients(terms: &Payment, payouts: &[PayoutRow]) -> Payment {
+pub(super) fn with_recipients(terms: &Payment, payouts: &[PayoutRow]) -> Payment {
     let recipients = payouts.iter().map(|payout| Recipient {
         address: payout.request.address.clone(),
         amount: Some(payout.request.amount),
@@ -222,31 +194,4 @@ fn with_shared_inputs(attempts: &[Transaction]) -> Option<Transaction> {
         });
     }
     Some(shared)
-}
-
-/// Returns the sum to try next if a payment lacks the funds for its fee, or needs too many inputs.
-fn reduced_budget(wallet: &Wallet, payment: &Payment) -> Option<Amount> {
-    let built = wallet
-        .build_payment(payment)
-        .and_then(|psbt| wallet.check_size(&psbt.unsigned_tx));
-    let cause = match built.err()? {
-        BuildError::Unconfirmed { cause, .. } => *cause,
-        error => error,
-    };
-    let sum: Amount = payment
-        .recipients
-        .iter()
-        .filter_map(|recipient| recipient.amount)
-        .sum();
-    match cause {
-        BuildError::InsufficientFunds {
-            needed_sat,
-            available_sat,
-        } => {
-            let shortfall = Amount::from_sat(needed_sat.saturating_sub(available_sat).max(1));
-            Some(sum.checked_sub(shortfall).unwrap_or(sum / 2))
-        }
-        BuildError::TooLarge { .. } => Some(sum / 2),
-        _ => None,
-    }
 }

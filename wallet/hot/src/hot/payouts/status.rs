@@ -26,7 +26,7 @@ pub(super) struct BatchStatus {
     pub(super) attempts: Vec<(i64, Txid)>,
     /// Its attempts and their fee bumps.
     pub(super) transactions: Vec<Transaction>,
-    txid: Txid,
+    pub(super) txid: Txid,
     outputs: Vec<TxOut>,
     height: Option<u32>,
     tip: u32,
@@ -229,6 +229,8 @@ fn payout_body(
         payout.error.clone_from(&batch.error);
     } else if row.is_cancelled {
         payout.state = PayoutState::Cancelled;
+    } else {
+        payout.error = row.error;
     }
     payout.id = row.id;
     payout.request_id = row.request.request_id;

@@ -1,0 +1,168 @@
+//! What gets a stuck or failed batch paid without an operator.
+//!
+//! A child is preferred to a replacement: it changes no txid, and evicts nothing that recipients have built on the batch.
+
+use synod_api::wallet::{PayoutSettings, PayoutState};
+use synod_wallet_core::{
+    bitcoin::{Amount, FeeRate, Txid},
+    psbt::Overrides,
+    wallet::Wallet,
+};
+
+use super::configured_fee_rate;
+use crate::{
+    explorer::Explorer,
+    hot::{AmendRequest, Amendment, HotError, HotWallet},
+    store::accounts::AccountStore,
+};
+
+/// A batch that pays this share of the wanted fee rate is left as it is, in percent.
+const SUFFICIENT_PERCENT: u64 = 90;
+
+/// One way to get a batch confirmed.
+#[derive(Debug, Clone, Copy)]
+pub enum Remedy {
+    /// A child or a replacement with a higher fee.
+    Amend(AmendRequest),
+    /// A new attempt, after this transaction is abandoned.
+    Rebuild(Txid),
+    /// A new attempt of a failed batch.
+    Retry,
+}
+
+/// Finds the remedies that the settings of a queue allow.
+#[derive(Debug, Clone, Copy)]
+pub struct Rescue<'w> {
+    hot: &'w HotWallet,
+    fee_rate: Option<FeeRate>,
+    retries: bool,
+}
+
+/// # Errors
+/// When the database or a request to the explorer fails.
+impl<'w> Rescue<'w> {
+    /// Fetches the fee estimate, if the queue raises fees.
+    pub async fn new(
+        hot: &'w HotWallet,
+        explorer: &Explorer,
+        settings: PayoutSettings,
+    ) -> Result<Self, HotError> {
+        let fee_rate = match configured_fee_rate(settings.max_fee_rate_sat_vb)? {
+            Some(cap) => Some(explorer.fee_rate().await?.min(cap)),
+            None => None,
+        };
+        Ok(Self {
+            hot,
+            fee_rate,
+            retries: settings.retry_failed,
+        })
+    }
+
+    /// Returns the rate that batches are raised to.
+    pub fn fee_rate(self) -> Option<FeeRate> {
+        self.fee_rate
+    }
+
+    /// Returns one payout of each unconfirmed batch, as of the last update of the account index; none of a restored queue.
+    pub async fn batches(self) -> Result<Vec<i64>, HotError> {
+        if self.hot.store.is_payout_queue_restored().await? {
+            return Ok(Vec::new());
+        }
+        Ok(AccountStore(&self.hot.store).unfinished_batches().await?)
+    }
+
+    /// Returns the remedies for the batch of a payout, to be tried in order until one succeeds.
+    pub async fn remedies(self, payout: i64) -> Result<Vec<Remedy>, HotError> {
+        let Some(attempt) = self.hot.payout_row(payout).await?.attempt else {
+            return Ok(Vec::new());
+        };
+        let status = self.hot.batch_status(attempt).await?;
+        match (status.state, self.fee_rate) {
+            (PayoutState::Failed, _) if self.retries => Ok(vec![Remedy::Retry]),
+            (PayoutState::Pending | PayoutState::Unsent, Some(rate)) => {
+                self.raise(status.txid, rate).await
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    async fn raise(self, batch: Txid, rate: FeeRate) -> Result<Vec<Remedy>, HotError> {
+        let locked = self.hot.lock().await?;
+        let wallet = &locked.state.wallet;
+        let Some(chain) = stuck_chain(wallet, batch, rate) else {
+            return Ok(Vec::new());
+        };
+        // Other payments that spend a batch's change are never replaced or abandoned.
+        let mut replaceable = Vec::new();
+        for &txid in &chain {
+            if is_child(wallet, txid)
+                || self
+                    .hot
+                    .is_batch(self.hot.payment_id(wallet, txid).await?)
+                    .await?
+            {
+                replaceable.push(txid);
+            }
+        }
+        if wallet.is_undelivered(batch) {
+            let mut remedies = vec![amend(Amendment::Bump, batch, rate)];
+            remedies
+                .extend((self.retries && replaceable == chain).then_some(Remedy::Rebuild(batch)));
+            return Ok(remedies);
+        }
+        let last = chain.last().copied().unwrap_or(batch);
+        let (child, bump) = (
+            amend(Amendment::Cpfp, last, rate),
+            amend(Amendment::Bump, last, rate),
+        );
+        Ok(if is_child(wallet, last) {
+            vec![bump, child]
+        } else if replaceable.contains(&last) {
+            vec![child, bump]
+        } else {
+            vec![child]
+        })
+    }
+}
+
+/// Returns a batch and the wallet's transactions that depend on it, parents first, if none of them brings it to a fee rate.
+fn stuck_chain(wallet: &Wallet, batch: Txid, rate: FeeRate) -> Option<Vec<Txid>> {
+    // The lock time is the height at which it was built, apart from the few that are backdated.
+    let has_waited = wallet.transaction(batch)?.lock_time.to_consensus_u32() < wallet.height();
+    let mut chain = [vec![batch], wallet.dependent_payments(batch)].concat();
+    chain.retain(|txid| {
+        wallet
+            .transaction(*txid)
+            .is_some_and(|it| wallet.spends_own_coins(&it))
+    });
+    let sufficient = FeeRate::from_sat_per_kwu(rate.to_sat_per_kwu() * SUFFICIENT_PERCENT / 100);
+    // A child cannot pay for a batch that nodes refuse.
+    let mut payers = chain
+        .iter()
+        .filter(|txid| **txid == batch || !wallet.is_undelivered(**txid));
+    let is_stuck =
+        has_waited && payers.all(|txid| wallet.ancestor_fee([*txid], sufficient) > Amount::ZERO);
+    is_stuck.then_some(chain)
+}
+
+/// Returns whether a transaction does nothing but pay for its ancestors.
+fn is_child(wallet: &Wallet, txid: Txid) -> bool {
+    wallet
+        .transaction(txid)
+        .is_some_and(|it| it.output.len() == 1 && !wallet.has_recipient(&it))
+}
+
+fn amend(amendment: Amendment, txid: Txid, rate: FeeRate) -> Remedy {
+    Remedy::Amend(AmendRequest {
+        amendment,
+        txid,
+        fee_rate: Some(rate),
+        cancels_later: false,
+        fee_from_amount: false,
+        // The queue's cap is the limit that its operator has chosen.
+        overrides: Overrides {
+            high_fee: true,
+            ..Overrides::default()
+        },
+    })
+}
