@@ -21,6 +21,7 @@ mod listings;
 mod payouts;
 mod problems;
 mod records;
+mod settings;
 mod signers;
 mod spend;
 mod stake;
@@ -39,6 +40,7 @@ use synod_wallet_hot::store::Work;
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
 
+pub use self::settings::Settings;
 pub use self::wallets::{
     CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
     restart::SuspendedWallets,

@@ -15,6 +15,7 @@ SETTINGS = [
     ("synod-miner", "SYNOD_MINER_", "Settings", "services/miner/src/config.rs"),
     ("synod-validator", "SYNOD_VALIDATOR_", "Settings", "services/validator/src/cli/settings.rs"),
     ("synod-explorer", "SYNOD_EXPLORER_", "Settings", "services/explorer/src/settings.rs"),
+    ("synod-wallet serve", "SYNOD_WALLET_SERVE_", "Settings", "services/wallet/src/settings.rs"),
     ("synod-rpc", "SYNOD_RPC_", "Settings", "services/rpc/src/settings.rs"),
     ("synod-lightning", "SYNOD_LIGHTNING_", "Settings", "services/lightning/src/config.rs"),
 ]
@@ -118,8 +119,8 @@ def configuration():
         parts += [f"## {program}", f"Variables begin with `{prefix}`.", table(["key", "value", "meaning"], rows)]
     introduction = (
         "Each service reads `--config FILE` (TOML), then variables, then its [options](commands.md), where the defaults stand; what comes later "
-        "goes before. A variable is the key in capitals, with `__` for the dot; lists are separated by commas. The wallet service has options alone, "
-        "and the file of `synod up` is in [network.md](../network.md#a-network-in-a-file)."
+        "goes before. A variable is the key in capitals, with `__` for the dot; lists are separated by commas. "
+        "The file of `synod up` is in [network.md](../network.md#a-network-in-a-file)."
     )
     return page("Configuration", introduction, parts)
 

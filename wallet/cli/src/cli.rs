@@ -189,7 +189,10 @@ pub fn run_with(program: &'static str, words: Vec<OsString>, network: Option<Pat
     exit
 }
 
-async fn execute(cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
+async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
+    if let Command::Serve(args) = &mut cli.command {
+        args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
+    }
     let mut session = cli.common.session()?;
     session.opened = Some(label::take_sealed);
     let timeout = Duration::from_secs(cli.network.explorer_timeout);

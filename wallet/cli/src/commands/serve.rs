@@ -9,34 +9,66 @@ use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
 };
-use synod_wallet_service::{self as service, Config, TOKEN_FILE};
+use synod_wallet_service::{self as service, Config, Settings, TOKEN_FILE};
 
 use super::HotSession;
 
 /// Options of `serve`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ServeArgs {
-    /// Address to listen on
-    #[arg(long, value_name = "ADDRESS", default_value_t = service::default_address())]
-    listen: SocketAddr,
+    /// Configuration file (TOML); options and variables override it
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    #[arg(skip)]
+    settings: Box<Settings>,
+    /// Address to listen on [default: 127.0.0.1:9333]
+    #[arg(long, value_name = "ADDRESS")]
+    listen: Option<SocketAddr>,
     /// Directory of the token file [default: the wallet directory]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Unlock a wallet with the password in a file; can be repeated
     #[arg(long, value_name = "NAME=FILE", value_parser = parse_unlock)]
     unlock: Vec<(String, PathBuf)>,
-    /// Number of wallets to keep open; beyond it, idle ones are closed and stay unlocked
-    #[arg(long, value_name = "N", default_value_t = synod_wallet_service::KEEP_OPEN)]
-    keep_open: usize,
+    /// Number of wallets to keep open; beyond it, idle ones are closed and stay unlocked [default: 128]
+    #[arg(long, value_name = "N")]
+    keep_open: Option<usize>,
     /// Additional host name to accept in requests (for example in a container)
     #[arg(long, value_name = "HOST")]
     allowed_host: Vec<String>,
     /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
     #[arg(long, value_name = "ORIGIN")]
     allowed_origin: Vec<WebOrigin>,
-    /// Log level or filter
-    #[arg(long, value_name = "FILTER", default_value = "info")]
-    log: String,
+    /// Log level or filter [default: info]
+    #[arg(long, value_name = "FILTER")]
+    log: Option<String>,
+}
+
+impl ServeArgs {
+    /// Reads the settings, puts the options over them, and fills in the global options that were not given.
+    pub(crate) fn load(
+        &mut self,
+        dir: &mut Option<PathBuf>,
+        explorer: &mut Option<String>,
+    ) -> Result<(), Failure> {
+        let mut settings = Settings::load(self.config.as_deref())
+            .map_err(|e| Failure::new(Exit::Usage, "config", e))?;
+        *dir = dir.take().or(settings.dir.take());
+        *explorer = explorer.take().or(settings.explorer.take());
+        settings.listen = self.listen.or(settings.listen);
+        settings.data = self.data.take().or(settings.data);
+        settings.keep_open = self.keep_open.or(settings.keep_open);
+        settings.log = self.log.take().or(settings.log);
+        settings.unlock.extend(self.unlock.drain(..));
+        if !self.allowed_host.is_empty() {
+            settings.allowed_hosts.clone_from(&self.allowed_host);
+        }
+        if !self.allowed_origin.is_empty() {
+            settings.allowed_origins.clone_from(&self.allowed_origin);
+        }
+        *self.settings = settings;
+        Ok(())
+    }
 }
 
 fn parse_unlock(text: &str) -> Result<(String, PathBuf), String> {
@@ -51,26 +83,28 @@ pub(crate) async fn run(
     explorer_timeout: Duration,
 ) -> Result<Output, Failure> {
     let broken = |e: &dyn std::fmt::Display| Failure::new(Exit::Internal, "wallet-service", e);
-    logging::init(logging::LogFormat::Text, &args.log)
-        .map_err(|e| Failure::new(Exit::Usage, "log-filter", e))?;
+    let settings = Settings::clone(&args.settings);
+    let listen = settings.listen.unwrap_or_else(service::default_address);
+    logging::init(
+        settings.log_format,
+        settings.log.as_deref().unwrap_or("info"),
+    )
+    .map_err(|e| Failure::new(Exit::Usage, "log-filter", e))?;
     hot.session.home.make()?;
     let wallet_dir = hot.session.home.dir().to_owned();
-    let data_dir = args.data.clone().unwrap_or_else(|| wallet_dir.clone());
+    let data_dir = settings.data.unwrap_or_else(|| wallet_dir.clone());
     let mut config = Config {
         explorer,
         explorer_timeout,
-        keep_open: args.keep_open,
+        keep_open: settings.keep_open.unwrap_or(service::KEEP_OPEN),
+        unlock: settings.unlock.into_iter().collect(),
         ..Config::new(wallet_dir, data_dir)
     };
-    config.unlock.clone_from(&args.unlock);
-    config.access.allowed_hosts.clone_from(&args.allowed_host);
-    config
-        .access
-        .allowed_origins
-        .clone_from(&args.allowed_origin);
+    config.access.allowed_hosts = settings.allowed_hosts;
+    config.access.allowed_origins = settings.allowed_origins;
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals().map_err(|e| broken(&e))?;
-    let listener = bind(args.listen)
+    let listener = bind(listen)
         .await
         .map_err(|e| Failure::new(Exit::Usage, "listen", e))?;
     let wallets = service::open_wallets(&config)
@@ -78,7 +112,7 @@ pub(crate) async fn run(
         .map_err(|e| broken(&e))?;
     let token = config.data_dir.join(TOKEN_FILE);
     // With port 0 the system has chosen one.
-    let address = listener.local_addr().unwrap_or(args.listen);
+    let address = listener.local_addr().unwrap_or(listen);
     tracing::info!(%address, token = %token.display(), "the wallet service is ready");
     service::run(&config, wallets, listener, shutdown)
         .await

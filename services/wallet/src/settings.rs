@@ -1,0 +1,57 @@
+//! The settings of `synod-wallet serve` from its configuration file and the environment.
+
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
+
+use serde::Deserialize;
+use synod_service::{
+    WebOrigin,
+    config::{ConfigError, Sources},
+    logging::LogFormat,
+};
+
+/// Unknown variables with this prefix are refused, so it differs from that of the other wallet commands.
+const PREFIX: &str = "SYNOD_WALLET_SERVE_";
+
+/// The settings that command-line options override.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Settings {
+    /// The address to listen on; 127.0.0.1:9333 by default.
+    pub listen: Option<SocketAddr>,
+    /// The wallet directory.
+    pub dir: Option<PathBuf>,
+    /// The directory of the token file; the wallet directory by default.
+    pub data: Option<PathBuf>,
+    /// The URL of the explorer's Esplora API.
+    pub explorer: Option<String>,
+    /// A table of the wallets that are unlocked at the start: `NAME = "PASSWORD_FILE"`.
+    pub unlock: BTreeMap<String, PathBuf>,
+    /// The number of wallets to keep open.
+    pub keep_open: Option<usize>,
+    /// Additional host names to accept in requests.
+    pub allowed_hosts: Vec<String>,
+    /// The origins of web applications that may use all routes.
+    pub allowed_origins: Vec<WebOrigin>,
+    /// The log level or filter; `info` by default.
+    pub log: Option<String>,
+    /// `text` or `json`.
+    pub log_format: LogFormat,
+}
+
+impl Settings {
+    /// Reads the variables, and below them a TOML file.
+    ///
+    /// # Errors
+    /// When the file cannot be read, a name is unknown, or a value has the wrong type.
+    pub fn load(file: Option<&Path>) -> Result<Self, ConfigError> {
+        let sources = Sources {
+            file,
+            ..Sources::default()
+        };
+        sources.with_environment(PREFIX).load()
+    }
+}
