@@ -130,6 +130,15 @@ class Wallet(WebhookService):
             body["fee_rate_sat_vb"] = None
         return cast("PayoutQueue", self.call("PUT", "/payout-queue", body))
 
+    def account_events(self, after: str | None = None) -> list[dict[str, Any]]:
+        """The events of deposits, withdrawals and payouts after the one with this id, oldest first."""
+        events: list[dict[str, Any]] = []
+        while True:
+            page = self.call("GET", "/account-events" + (f"?cursor={segment(after)}" if after else ""))
+            events += page["items"]
+            if (after := page["next_cursor"]) is None:
+                return events
+
     def stake(self) -> WalletStakeReport:
         """Its stake, under pos and dpos."""
         return cast("WalletStakeReport", self.call("GET", "/stake"))

@@ -15,7 +15,7 @@ use synod_wallet_hot::{
 
 use crate::support::{TestWallet, foreign, keys, open};
 
-fn request(address: Address, sat: Option<u64>) -> PayRequest {
+pub(crate) fn request(address: Address, sat: Option<u64>) -> PayRequest {
     PayRequest {
         recipients: vec![Recipient {
             address,
@@ -42,7 +42,7 @@ fn bump(txid: Txid, sat_per_vb: u32, cancels_later: bool) -> AmendRequest {
     }
 }
 
-async fn pay_online(test: &TestWallet, sat: u64) -> Paid {
+pub(crate) async fn pay_online(test: &TestWallet, sat: u64) -> Paid {
     pay(&test.wallet, Some(&test.explorer), sat).await
 }
 

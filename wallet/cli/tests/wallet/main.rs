@@ -1,8 +1,10 @@
 //! The wallet as a library, a program and a service, against a mock explorer.
 
+mod accounts;
 mod amendments;
 mod arrows;
 mod backups;
+mod coin_selection;
 mod command_line;
 mod explorer_client;
 mod fee_rates;
@@ -23,6 +25,7 @@ mod mock_explorer;
 mod parties;
 mod paying;
 mod payment_ids;
+mod payout_rescue;
 mod payouts;
 mod private_reserves;
 mod prompts;

@@ -61,6 +61,8 @@ pub(crate) struct Chain {
     pub(crate) refuses: bool,
     /// Rejects every transaction with this reason.
     pub(crate) rejects: Option<&'static str>,
+    /// Rejects transactions with a lower fee.
+    pub(crate) min_fee_sat: u64,
     /// The most unconfirmed transactions that it holds, as for one chain of them.
     pub(crate) chain_limit: Option<usize>,
     /// Rejects a transaction that it has already, as a node does once that is confirmed.
@@ -124,6 +126,9 @@ impl Chain {
         }
         let fee = self.fee(&tx).filter(|_| !self.refuses);
         let fee = fee.ok_or("bad-txns-inputs-missingorspent")?;
+        if fee < self.min_fee_sat {
+            return Err("mempool min fee not met".to_owned());
+        }
         let unconfirmed = self.transactions.values().filter(|(_, at)| at.is_none());
         if self
             .chain_limit
@@ -502,6 +507,14 @@ impl MockExplorer {
     pub(crate) fn lose_mempool(&self) {
         let mut chain = self.chain();
         chain.transactions.retain(|_, (_, at)| at.is_some());
+    }
+
+    /// Mines a block with only this transaction, and empties the mempool; returns the height.
+    pub(crate) fn mine_instead_of_mempool(&self, transaction: Transaction) -> u32 {
+        let mut chain = self.chain();
+        chain.transactions.retain(|_, (_, at)| at.is_some());
+        chain.accept(transaction).expect("unspent inputs");
+        chain.mine()
     }
 
     /// Begins anew from the first block.

@@ -1,0 +1,215 @@
+"""The wallet service without an operator: restores, lost responses, and a queue under rising fees."""
+
+import contextlib
+import http.client
+import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from synod_client import WALLET_PASSPHRASE, ControlError, Network
+from synod_client.service import Service
+
+from drop_in import bitcoind
+from network import PATIENCE_S, SOMEBODY, Process, bearer, free_port, get, program, wait_for
+
+PASSPHRASE = {"passphrase": WALLET_PASSPHRASE}
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    with Network.up(tmp_path_factory.mktemp("net"), "--test") as network:
+        yield network
+
+
+@pytest.fixture
+def network(shared):
+    shared.set_fees(1)
+    shared.mine()
+    return shared
+
+
+def reopen(network, wallet):
+    """A rename closes the wallet's database."""
+    wallet.call("POST", "/rename", {"name": f"{wallet.name}-2"})
+    return network.wallet(f"{wallet.name}-2")
+
+
+def restore(wallet, backup):
+    wallet.call("DELETE", "?confirmed=true")
+    wallet.call("POST", "/restore", {"backup": backup, **PASSPHRASE})
+
+
+def watch(network, wallet, name):
+    public = wallet.call("GET", "")
+    descriptors = {key: public[key] for key in ("external_descriptor", "internal_descriptor")}
+    endpoint = network.endpoints["wallet"]
+    Service(endpoint["url"], endpoint["token"]).call("POST", "/v1/wallets", {"name": name, **descriptors})
+    return network.wallet(name)
+
+
+def node_of(network):
+    return Service(network.endpoints["nodes"][0]["url"], network.endpoints["control"]["token"])
+
+
+def miss_a_block(network):
+    node_of(network).call("POST", "/dev/v1/blocks", {"payout_script": "51", "transactions": []})
+
+
+def mempool_rate(network):
+    mempool = network.explorer.mempool()
+    return mempool["total_fee"] / mempool["vsize"]
+
+
+def metrics(network):
+    return get(f"{network.endpoints['wallet']['url']}/metrics").text.splitlines()
+
+
+def test_a_restored_wallet_finds_deposits_to_the_addresses_that_it_has_scanned(network):
+    wallet = network.create_wallet("restored", 10_000)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    addresses = [wallet.new_address() for _ in range(60)]
+    restore(wallet, backup)
+    wallet = reopen(network, wallet)
+    network.faucet(addresses[-1], 7_000)
+    network.mine()
+    assert wallet.balance()["total_sat"] == 17_000
+
+
+def test_a_rescan_finds_a_deposit_beyond_the_lookahead(network):
+    original = network.create_wallet("original")
+    copy = watch(network, original, "copy")
+    copy.call("POST", "/rescan", {"gap_limit": 25})
+    network.faucet([original.new_address() for _ in range(40)][-1], 7_000)
+    network.mine()
+    assert copy.account_events() == []
+    copy.call("POST", "/rescan")
+    assert [event["deposit"]["amount_sat"] for event in copy.account_events()] == [7_000]
+
+
+def test_a_restored_wallet_refuses_a_later_cursor_and_reports_no_refund_of_a_paid_payout(network):
+    wallet = network.create_wallet("reconciled", 1_000_000)
+    wallet.configure_payouts(paused=True)
+    payout = wallet.create_payout(SOMEBODY, 50_000)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    wallet.flush_payouts()
+    cursor = wallet.account_events()[-1]["id"]
+    restore(wallet, backup)
+    with pytest.raises(ControlError) as refusal:
+        wallet.account_events(cursor)
+    assert refusal.value.code == "cursor-gone"
+    wallet.cancel_payout(payout["id"])
+    assert "payout.cancelled" not in [event["type"] for event in wallet.account_events()]
+    wallet.call("DELETE", "?confirmed=true")
+
+
+def test_responses_and_the_psbt_of_a_batch_are_stored_with_the_wallet(network):
+    cold = watch(network, network.create_wallet("keys", 1_000_000), "cold")
+    cold.create_payout(SOMEBODY, 50_000)
+    receiver = {"url": f"{network.endpoints['wallet']['url']}/receiver"}
+    requests = [("/payout-queue/flush", None), ("/addresses", {"label": "alice"}), ("/webhooks", receiver)]
+    first = [cold.call("POST", *request, "key") for request in requests]
+    cold = reopen(network, cold)
+    assert [cold.call("POST", *request, "key") for request in requests] == first
+    assert cold.payment(cold.payout(1)["txid"])["psbt"] == first[0]["draft"]["psbt"]
+    with pytest.raises(ControlError) as refusal:
+        cold.call("POST", "/addresses", {"label": "bob"}, "key")
+    assert refusal.value.code == "request-id-taken"
+
+
+def test_a_webhook_gets_only_the_events_of_its_topics(network):
+    wallet = network.create_wallet("topics", 1_000_000)
+    receiver = {"url": f"{network.endpoints['wallet']['url']}/receiver"}
+    webhooks = [wallet.call("POST", "/webhooks", receiver | topics) for topics in ({}, {"topics": ["deposit"]})]
+    wallet.pay(wallet.new_address("bob"), 7_000)
+    assert [webhook["pending"] for webhook in wallet.webhooks()] == [1, 1]
+    default, chosen = (wallet.deliveries(webhook["id"])[0]["payload"] for webhook in webhooks)
+    assert (default["type"], chosen["type"], chosen["data"]["deposit"]["label"]) == ("payment.seen", "deposit.pending", "bob")
+
+
+def test_the_queue_leaves_room_in_its_chain_and_raises_fees_up_to_its_cap(network):
+    wallet = network.create_wallet("stuck", 100_000_000)
+    wallet.configure_payouts(paused=True, batch_size=1)
+    for _ in range(21):
+        wallet.create_payout(SOMEBODY, 2_000_000)
+    batches = [wallet.flush_payouts()["payment"]["txid"] for _ in range(20)]
+    with pytest.raises(ControlError) as refusal:
+        wallet.flush_payouts()
+    assert refusal.value.code == "payout-chain-full"
+    miss_a_block(network)
+    wallet.call("PUT", "/payout-queue", {"paused": False, "max_fee_rate_sat_vb": 20})
+    for estimate, expected in (10, 10), (90, 20):
+        network.set_fees(estimate)
+        wait_for("the higher fee", lambda expected=expected: mempool_rate(network) == pytest.approx(expected, rel=0.02))
+    assert network.explorer.mempool()["count"] == 21
+    network.mine()
+    assert [payout["txid"] for payout in wallet.payouts(state="confirmed")] == batches[::-1]
+    wait_for("the last payout", lambda: wallet.payout(21)["state"] == "pending")
+
+
+def test_payouts_that_cannot_be_paid_are_set_aside_and_a_stalled_queue_shows(network):
+    wallet = network.create_wallet("small", 100_000_000)
+    wallet.configure_payouts(paused=True, batch_size=10, max_age_s=0, fee_rate=40)
+    *small, unfunded, large = (wallet.create_payout(SOMEBODY, sat)["id"] for sat in [2_000] * 10 + [200_000_000, 50_000_000])
+    assert wallet.flush_payouts()["payouts"] == [large]
+    assert "10 %" in wallet.payout(small[0])["error"] and "coins" in wallet.payout(unfunded)["error"]
+    wallet.configure_payouts(fee_rate=1)
+    assert wallet.flush_payouts()["payouts"] == small
+    wallet.call("POST", "/unlock", {"timeout_s": 1, **PASSPHRASE})
+    wallet.configure_payouts(paused=False)
+    gauges = {f"synod_wallet_{name} 1" for name in ("payouts_set_aside", "payout_queues_stalled", "payout_queues_locked")}
+    wait_for("the metrics", lambda: gauges <= set(metrics(network)))
+    assert wallet.payout_queue()["locked"]
+
+
+def test_a_transaction_is_found_at_every_moment_while_it_is_mined(tmp_path, request):
+    # Unlike a test network, this one waits for the disk, which widens the race.
+    network = Network.up(tmp_path, "--preset", "regtest", "--nodes", "1", "--mine", "manual")
+    request.addfinalizer(network.stop)
+    node = network.endpoints["nodes"][0]["url"].removeprefix("http://")
+
+    def poll(txid, done, seed):
+        statuses, pauses = set(), random.Random(seed)
+        with contextlib.closing(http.client.HTTPConnection(node, timeout=PATIENCE_S)) as connection:
+            while not done.wait(pauses.uniform(0, 0.008)):
+                connection.request("GET", f"/v1/transactions/{txid}/raw")
+                response = connection.getresponse()
+                response.read()
+                statuses.add(response.status)
+        return statuses
+
+    with ThreadPoolExecutor(10) as pool:
+        for _ in range(15):
+            txid, done = network.faucet(SOMEBODY, 9_000), threading.Event()
+            polls = [pool.submit(poll, txid, done, seed) for seed in range(10)]
+            try:
+                node_of(network).call("POST", "/dev/v1/mine", {"blocks": 1, "payout": SOMEBODY})
+            finally:
+                done.set()
+            assert not any(404 in poll.result() for poll in polls)
+
+
+def test_an_evicted_payment_is_not_sent_after_abandontransaction(tmp_path):
+    with bitcoind(tmp_path) as node:
+        wallet = node.new_wallet("shop", load_on_startup=True)
+        node.generatetoaddress(101, wallet.getnewaddress())
+        abandoned = wallet.sendtoaddress(SOMEBODY, 0.1, fee_rate=1)
+    with bitcoind(tmp_path, "-minrelaytxfee=0.0001") as node:
+        node.wallet("shop").abandontransaction(abandoned)
+    with bitcoind(tmp_path) as node:
+        paid = node.wallet("shop").sendtoaddress(SOMEBODY, 0.2, fee_rate=1)
+        assert node.getrawmempool() == [paid]
+
+
+def test_the_service_reads_a_file_below_its_variables_and_options(network, tmp_path):
+    address, file = f"127.0.0.1:{free_port()}", tmp_path / "wallet.toml"
+    explorer = network.endpoints["explorer"]["api"]
+    file.write_text(f'listen = "127.0.0.1:0"\ndir = "{tmp_path}/wallets"\ndata = "{tmp_path}/unused"\nexplorer = "{explorer}"\n')
+    command = [program("synod-wallet"), "serve", "--config", file, "--listen", address]
+    service = Process(command, tmp_path / "log", {"SYNOD_WALLET_SERVE_DATA": str(tmp_path / "data")})
+    try:
+        wait_for("the wallet service", lambda: get(f"http://{address}/health/ready").status == 200)
+        assert get(f"http://{address}/v1/wallets", headers=bearer((tmp_path / "data/wallet.token").read_text().strip())).status == 200
+        assert (tmp_path / "wallets").is_dir()
+    finally:
+        service.stop()

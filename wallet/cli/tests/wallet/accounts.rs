@@ -1,0 +1,325 @@
+//! The states of deposits and withdrawals, and their events.
+
+use serde_json::json;
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use synod_api::{
+    HashHex,
+    wallet::{Withdrawal, WithdrawalState as State},
+};
+use synod_wallet_core::bitcoin::{Amount, Txid};
+
+use crate::{
+    paying::payment,
+    replacing::call,
+    running::{Running, code},
+    support::{ELSEWHERE, address, foreign},
+};
+
+/// An application that follows the events of a funded wallet.
+struct Reader {
+    running: Running,
+    cursor: Option<String>,
+}
+
+impl Reader {
+    async fn start() -> Self {
+        let running = Running::start().await;
+        running.faucet(&[2_000_000]).await;
+        let mut reader = Self {
+            running,
+            cursor: None,
+        };
+        reader.mine(5);
+        assert_eq!(reader.events().await, "deposit.settled");
+        reader
+    }
+
+    fn mine(&self, blocks: usize) {
+        for _ in 0..blocks {
+            self.running.mock.mine();
+        }
+    }
+
+    /// Returns the types of the new events, read in pages of one.
+    async fn events(&mut self) -> String {
+        let mut kinds = Vec::new();
+        loop {
+            let mut query = vec![("limit", "1")];
+            query.extend(self.cursor.as_deref().map(|cursor| ("cursor", cursor)));
+            let page = self
+                .running
+                .client()
+                .account_events("faucet", &query)
+                .await
+                .expect("a page");
+            for event in page.items {
+                self.cursor = Some(event.id);
+                kinds.push(event.kind);
+            }
+            if page.next_cursor.is_none() {
+                return kinds.join(" ");
+            }
+        }
+    }
+
+    async fn pay(&self) -> HashHex {
+        self.running
+            .client()
+            .pay("faucet", &payment(300_000), Some("order"))
+            .await
+            .expect("paid")
+            .txid
+    }
+
+    async fn withdrawal(&self, txid: HashHex) -> Withdrawal {
+        self.running
+            .client()
+            .withdrawal("faucet", txid)
+            .await
+            .expect("a withdrawal")
+    }
+
+    async fn amend(&self, txid: HashHex, verb: &str, rate: u32) -> u16 {
+        let (path, body) = (
+            format!("faucet/payments/{txid}/{verb}"),
+            json!({"fee_rate_sat_vb": rate}),
+        );
+        call(&self.running, &path, &format!("{verb}-{rate}"), Some(body))
+            .await
+            .0
+    }
+}
+
+fn typed(txid: HashHex) -> Txid {
+    txid.to_string().parse().expect("a txid")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_withdrawal_keeps_its_identity_through_refused_and_accepted_bumps() {
+    let mut reader = Reader::start().await;
+    let client = reader.running.client();
+    let url = format!("{}/receiver", reader.running.url);
+    let webhook = client
+        .add_webhook("faucet", &url, Some(1))
+        .await
+        .expect("added");
+    let mut body = json!(payment(300_000));
+    (body["label"], body["metadata"]) = (json!("rent"), json!({"customer": "alice"}));
+    let (_, paid) = call(
+        &reader.running,
+        "faucet/payments",
+        "order",
+        Some(body.clone()),
+    )
+    .await;
+    body["metadata"]["customer"] = json!("bob");
+    assert_eq!(
+        call(&reader.running, "faucet/payments", "order", Some(body))
+            .await
+            .0,
+        409
+    );
+    let id: HashHex = serde_json::from_value(paid["txid"].clone()).expect("a txid");
+    assert_eq!(reader.events().await, "withdrawal.pending");
+    reader.running.mock.chain().rejects = Some("insufficient fee");
+    assert_eq!(reader.amend(id, "bump", 5).await, 422);
+    reader.running.mock.chain().rejects = None;
+    assert_eq!(reader.events().await, "");
+    assert_eq!(reader.amend(id, "bump", 9).await, 201);
+    reader.mine(1);
+    assert_eq!(reader.events().await, "withdrawal.confirmed");
+
+    let listed = client
+        .withdrawals("faucet", &[("request_id", "order")])
+        .await;
+    let [withdrawal] = &listed.expect("a page").items[..] else {
+        panic!("not one withdrawal")
+    };
+    assert_eq!(
+        (&withdrawal.id, withdrawal.confirmations),
+        (&id.to_string(), 1)
+    );
+    assert_eq!(withdrawal.label.as_deref(), Some("rent"));
+    assert_eq!(withdrawal.metadata["customer"], "alice");
+    assert_eq!(withdrawal.txid, Some(withdrawal.attempts[2].txid));
+    for attempt in &withdrawal.attempts {
+        assert_eq!(reader.withdrawal(attempt.txid).await, *withdrawal);
+    }
+    for key in ["order", "bump-9"] {
+        let found = client.payments("faucet", &[("request_id", key)]).await;
+        assert_eq!(Some(found.expect("a page").items[0].txid), withdrawal.txid);
+    }
+    let log = client
+        .deliveries("faucet", webhook.id, None)
+        .await
+        .expect("a page");
+    let posted = Vec::from_iter(log.items.iter().rev().map(|it| &it.payload["type"]));
+    assert_eq!(
+        posted,
+        [
+            "payment.seen",
+            "payment.replaced",
+            "payment.seen",
+            "payment.confirmed"
+        ]
+    );
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_withdrawal_is_cancelled_only_by_a_deep_conflict_and_returns_when_that_disappears() {
+    let mut reader = Reader::start().await;
+    let id = reader.pay().await;
+    let original = reader.running.mock.transaction(typed(id));
+    assert_eq!(reader.amend(id, "cancel", 9).await, 201);
+    reader.mine(5);
+    assert_eq!(reader.events().await, "withdrawal.suspended");
+    reader.mine(1);
+    assert_eq!(reader.events().await, "withdrawal.cancelled");
+    reader.running.mock.reorganize(6);
+    assert_eq!(reader.events().await, "withdrawal.suspended");
+    reader.running.mock.mine_instead_of_mempool(original);
+    assert_eq!(reader.events().await, "withdrawal.confirmed");
+    reader.running.mock.reorganize(1);
+    assert_eq!(reader.events().await, "withdrawal.pending");
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_evicted_payment_that_the_node_refuses_is_unsent_and_stays_abandoned() {
+    let mut reader = Reader::start().await;
+    let (client, id) = (reader.running.client(), reader.pay().await);
+    assert_eq!(code(client.drop_payment("faucet", id).await).0, 404);
+    reader.running.mock.chain().rejects = Some("min relay fee not met");
+    reader.running.mock.lose_mempool();
+    assert_eq!(reader.events().await, "withdrawal.unsent");
+    let shown = json!(client.payment("faucet", id).await.expect("a payment"));
+    assert_eq!(shown["state"], "unsent");
+    assert!(shown["error"].to_string().contains("min relay fee"));
+    client.drop_payment("faucet", id).await.expect("abandoned");
+    reader.running.mock.chain().rejects = None;
+    reader.mine(10);
+    // Another node may still have it.
+    assert_eq!(reader.events().await, "withdrawal.suspended");
+    assert!(!reader.running.mock.chain().has(typed(id)));
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_withdrawal_that_another_program_has_partly_paid_is_never_safe_to_refund() {
+    let reader = Reader::start().await;
+    let mut both = payment(300_000);
+    both.recipients.extend(payment(200_000).recipients);
+    both.recipients[1].address = foreign(7).to_string();
+    let id = reader
+        .running
+        .client()
+        .pay("faucet", &both, None)
+        .await
+        .expect("paid")
+        .txid;
+    let mut reduced = reader.running.mock.transaction(typed(id));
+    reduced
+        .output
+        .retain(|output| output.value != Amount::from_sat(200_000));
+    reader.running.mock.mine_instead_of_mempool(reduced);
+    reader.mine(6);
+    assert_eq!(reader.withdrawal(id).await.state, State::Suspended);
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deposit_follows_the_chain_in_both_directions() {
+    let mut reader = Reader::start().await;
+    let own = reader
+        .running
+        .client()
+        .new_address("faucet", None)
+        .await
+        .expect("an address");
+    let txid = reader.running.mock.pay(&address(&own.address), &[7_000]);
+    assert_eq!(reader.events().await, "deposit.pending");
+    reader.mine(5);
+    assert_eq!(reader.events().await, "deposit.confirmed");
+    reader.mine(1);
+    assert_eq!(reader.events().await, "deposit.settled");
+    reader.running.mock.reorganize(6);
+    let original = reader.running.mock.transaction(txid);
+    reader.running.mock.take_back(txid);
+    assert_eq!(reader.events().await, "deposit.dropped");
+    let height = reader.running.mock.mine_instead_of_mempool(original);
+    reader.running.mock.chain().final_height = Some(height);
+    assert_eq!(reader.events().await, "deposit.settled");
+    reader.running.mock.chain().final_height = None;
+    assert_eq!(reader.events().await, "");
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payout_to_a_receiving_address_is_a_deposit_and_its_batch_no_withdrawal() {
+    let mut reader = Reader::start().await;
+    let running = &reader.running;
+    let (_, bob) = call(
+        running,
+        "faucet/addresses",
+        "bob",
+        Some(json!({"label": "bob"})),
+    )
+    .await;
+    let bob = bob["address"].as_str().expect("an address");
+    for to in [bob, ELSEWHERE] {
+        let body = json!({"address": to, "amount_sat": 500_000});
+        call(running, "faucet/payouts", to, Some(body)).await;
+    }
+    let client = running.client();
+    client.flush_payouts("faucet").await.expect("a batch");
+    reader.mine(1);
+    assert_eq!(
+        reader.events().await,
+        "deposit.confirmed payout.confirmed payout.confirmed"
+    );
+    let page = client.deposits("faucet", &[("address", bob)]).await;
+    let [deposit] = &page.expect("a page").items[..] else {
+        panic!("not one deposit")
+    };
+    assert_eq!(
+        (deposit.label.as_deref(), deposit.amount_sat.to_sat()),
+        (Some("bob"), 500_000)
+    );
+    reader.running.mock.reorganize(1);
+    assert_eq!(
+        reader.events().await,
+        "deposit.pending payout.pending payout.pending"
+    );
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_superseded_events_expire() {
+    let mut reader = Reader::start().await;
+    reader.pay().await;
+    assert_eq!(reader.events().await, "withdrawal.pending");
+    reader.mine(1);
+    assert_eq!(reader.events().await, "withdrawal.confirmed");
+    let file = reader
+        .running
+        .directory
+        .path()
+        .join("wallets/faucet.sqlite");
+    let options = SqliteConnectOptions::new().filename(file);
+    let mut database = SqliteConnection::connect_with(&options)
+        .await
+        .expect("opens");
+    let age = "UPDATE account_events SET superseded_at = superseded_at - 31 * 24 * 3600";
+    sqlx::raw_sql(age)
+        .execute(&mut database)
+        .await
+        .expect("runs");
+    reader.mine(5);
+    reader.cursor = None;
+    assert_eq!(
+        reader.events().await,
+        "deposit.settled withdrawal.confirmed"
+    );
+    reader.running.stop().await;
+}

@@ -1,0 +1,63 @@
+//! A queue that gets refused batches paid by itself. The mock explorer estimates 2 sat/vB.
+
+use std::time::Duration;
+
+use synod_api::{
+    AmountSat,
+    wallet::{ConfigurePayouts, CreatePayout, PayoutState},
+};
+use synod_harness::until_some;
+
+use crate::{running::Running, support::ELSEWHERE};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_that_is_refused_or_evicted_at_its_rate_is_replaced_at_the_estimate() {
+    for is_evicted in [false, true] {
+        let running =
+            Running::start_with(|config| config.sync_interval = Duration::from_millis(50)).await;
+        running.faucet(&[900_000, 800_000]).await;
+        let (client, mock) = (running.client(), &running.mock);
+        let mut settings = ConfigurePayouts::default();
+        settings.fee_rate_sat_vb = Some(Some(1.0));
+        client
+            .configure_payouts("faucet", &settings)
+            .await
+            .expect("configured");
+        let payout = CreatePayout::new(
+            ELSEWHERE.to_owned(),
+            AmountSat::new(50_000).expect("an amount"),
+        );
+        client
+            .create_payout("faucet", &payout, None)
+            .await
+            .expect("queued");
+        mock.chain().min_fee_sat = if is_evicted { 0 } else { 200 };
+        client.flush_payouts("faucet").await.expect("a batch");
+        mock.chain().min_fee_sat = 200;
+        mock.lose_mempool();
+        mock.mine();
+        let state = async || client.payout("faucet", 1).await.expect("a payout").state;
+        until_some("the refusal", || async {
+            (state().await == PayoutState::Unsent).then_some(())
+        })
+        .await;
+
+        (settings.max_fee_rate_sat_vb, settings.retry_failed) = (Some(Some(10.0)), Some(true));
+        client
+            .configure_payouts("faucet", &settings)
+            .await
+            .expect("configured");
+        until_some("the new attempt", || async {
+            (state().await == PayoutState::Pending).then_some(())
+        })
+        .await;
+        mock.chain().min_fee_sat = 0;
+        mock.mine();
+        let total = client.balance("faucet").await.expect("a balance").total_sat;
+        assert!(
+            (1_649_000..1_650_000).contains(&total.to_sat()),
+            "paid once"
+        );
+        running.stop().await;
+    }
+}
