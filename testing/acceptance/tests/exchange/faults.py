@@ -13,6 +13,8 @@ NODES = ("node-1", "node-2", "node-3")
 
 
 class Faults:
+    kinds = FAULTS
+
     def __init__(self, seed, deployment, journal):
         self.deployment, self.journal = deployment, journal
         self.random = random.Random(f"{seed} faults")
@@ -22,7 +24,7 @@ class Faults:
     def run(self, duration_s):
         deadline, remaining = time.monotonic() + duration_s, []
         while time.monotonic() < deadline:
-            remaining = remaining or self.random.sample(FAULTS, len(FAULTS))
+            remaining = remaining or self.random.sample(self.kinds, len(self.kinds))
             fault = remaining.pop()
             self.deployment.mine()
             self.pause()
@@ -82,3 +84,28 @@ class Faults:
     def kill_rpc(self):
         self.deployment.rpc.kill()
         self.deployment.rpc.start()
+
+
+class MarketFaults(Faults):
+    """Adds fee spikes, and forks that reverse."""
+
+    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork")
+
+    def fee_spike(self):
+        return self.deployment.control("PUT", "fees", {"sat_per_vb": self.random.choice([1, 10, 30, 80])})
+
+    def reversing_fork(self):
+        """The exchange's node leaves its branch for that of the second node, and returns when the third has extended it."""
+        if self.deployment.engine != "pow":
+            raise RequestFailed("only miners fork")
+        control, (own, rival, keeper) = self.deployment.control, NODES
+        try:
+            control("PUT", "partition", {"sides": [[own, keeper], [rival]]})
+            self.pause()
+            control("POST", "mine", {"node": own})
+            control("POST", "mine", {"node": rival, "blocks": 2})
+            control("PUT", "partition", {"sides": [[own, rival], [keeper]]})
+            self.pause()
+            control("POST", "mine", {"node": keeper, "blocks": 3})
+        finally:
+            wait_for("the partition to end", lambda: control("DELETE", "partition"))

@@ -1,0 +1,73 @@
+"""An exchange that keeps an account for each customer, from the events of one wallet."""
+
+import sqlite3
+from typing import Any
+
+from synod_client import ControlError, Wallet
+
+SCHEMA = """
+CREATE TABLE IF NOT EXISTS addresses (address TEXT PRIMARY KEY, customer TEXT);
+CREATE TABLE IF NOT EXISTS deposits (id TEXT PRIMARY KEY, address TEXT, amount_sat INTEGER, state TEXT);
+CREATE TABLE IF NOT EXISTS withdrawals (id TEXT PRIMARY KEY, customer TEXT, address TEXT, amount_sat INTEGER, state TEXT);
+CREATE TABLE IF NOT EXISTS progress AS SELECT NULL AS cursor;
+"""
+BALANCE = """
+SELECT (SELECT total(amount_sat) FROM deposits JOIN addresses USING (address) WHERE customer = :name AND state = 'settled')
+     - (SELECT total(amount_sat) FROM withdrawals WHERE customer = :name AND state != 'cancelled')
+"""
+
+
+class Exchange:
+    """For one thread at a time. After an error or a crash, any call can be repeated."""
+
+    def __init__(self, wallet: Wallet, database: sqlite3.Connection):
+        self.wallet, self.database = wallet, database
+        database.executescript(SCHEMA)
+        wallet.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 50, "retry_failed": True})
+
+    def deposit_address(self, customer: str) -> str:
+        with self.database:
+            # A wallet that was restored from a backup can issue an address again.
+            while not (row := self.database.execute("SELECT address FROM addresses WHERE customer = ?", [customer]).fetchone()):
+                self.database.execute("INSERT OR IGNORE INTO addresses VALUES (?, ?)", [self.wallet.new_address(), customer])
+        return str(row[0])
+
+    def balance_sat(self, customer: str) -> int:
+        return int(self.database.execute(BALANCE, {"name": customer}).fetchone()[0])
+
+    def withdraw(self, request_id: str, customer: str, address: str, amount_sat: int) -> None:
+        """Debits the account. The next `sync` hands the withdrawal to the wallet."""
+        with self.database:
+            values = [request_id, customer, address, amount_sat]
+            self.database.execute("INSERT OR IGNORE INTO withdrawals VALUES (?, ?, ?, ?, 'new')", values)
+            if amount_sat <= 0 or self.balance_sat(customer) < 0:
+                raise ValueError(f"{customer} cannot withdraw {amount_sat} sat")
+
+    def sync(self) -> None:
+        """Queues the new withdrawals, and applies the new events in one transaction with their cursor."""
+        with self.database:
+            for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state = 'new'").fetchall():
+                self._queue(*row)
+            for event in self._new_events():
+                if deposit := event.get("deposit"):
+                    self.database.execute("REPLACE INTO deposits VALUES (:id, :address, :amount_sat, :state)", deposit)
+                if payout := event.get("payout"):
+                    self.database.execute("UPDATE withdrawals SET state = :state WHERE id = :request_id AND state != 'cancelled'", payout)
+                self.database.execute("UPDATE progress SET cursor = :id", event)
+
+    def _queue(self, request_id: str, address: str, amount_sat: int) -> None:
+        try:
+            self.wallet.create_payout(address, amount_sat, idempotency_key=request_id)
+        except ControlError as error:
+            if error.status != 422:
+                raise
+            self.database.execute("UPDATE withdrawals SET state = 'cancelled' WHERE id = ?", [request_id])
+
+    def _new_events(self) -> list[dict[str, Any]]:
+        [cursor] = self.database.execute("SELECT cursor FROM progress").fetchone()
+        try:
+            return self.wallet.account_events(cursor)
+        except ControlError as error:
+            if error.code != "cursor-gone":
+                raise
+            return self.wallet.account_events()

@@ -1,0 +1,76 @@
+"""examples/exchange keeps each customer's account right under faults, and its queue drains without an operator.
+
+The variables of test_exchange.py choose the engine, the seed and the duration.
+"""
+
+import contextlib
+import os
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from exchange.books import Books
+from exchange.customers import OPERATIONS, Customers
+from exchange.deployment import Deployment
+from exchange.faults import MarketFaults
+from exchange.journal import Journal
+
+ENGINE = os.environ.get("SYNOD_EXCHANGE_ENGINE", "pow")
+SEED = int(os.environ.get("SYNOD_EXCHANGE_SEED", "1"))
+SECONDS = int(os.environ.get("SYNOD_EXCHANGE_SECONDS", "10"))
+MAX_DRAINING_BLOCKS = 120
+
+
+def settle(deployment, customers):
+    """Only mines, until each payout has ended and each deposit is settled."""
+    for _ in range(MAX_DRAINING_BLOCKS):
+        deployment.mine()
+        customers.exchange.sync()
+        if not (waiting := [payout for payout in customers.hot.payouts() if payout["state"] not in ("confirmed", "cancelled")]):
+            break
+        time.sleep(0.5)
+    assert not waiting
+    deployment.settle()
+    for _ in range(5):
+        deployment.mine()
+    customers.exchange.sync()
+
+
+def restore_an_older_backup(deployment, customers):
+    """The backup lacks a customer, a deposit, a withdrawal and the application's cursor."""
+    hot, passphrase = customers.hot, {"passphrase": deployment.password_file.read_text()}
+    backup = hot.call("POST", "/backup", passphrase)["backup"]
+    customers.names.append("dave")
+    customers.outside.pay(customers.exchange.deposit_address("dave"), 2_000_000)
+    customers.flush()
+    hot.call("DELETE", "?confirmed=true")
+    hot.call("POST", "/restore", {"backup": backup, **passphrase})
+    hot.call("POST", "/unlock", passphrase)
+    hot.call("PUT", "/payout-queue?reconciled=true")
+
+
+def test_every_account_matches_the_chain(tmp_path):
+    journal, calm = Journal(), threading.Event()
+    with contextlib.ExitStack() as cleanup, ThreadPoolExecutor(1) as pool:
+        cleanup.callback(lambda: print(f"\n{ENGINE}, seed {SEED}, {SECONDS} s, in {tmp_path}\n{journal.summary()}"))
+        deployment = Deployment(tmp_path, ENGINE, SEED, Books(journal, cleanup), cleanup)
+        customers = Customers(SEED, deployment, journal)
+        customers.hot.call("DELETE", f"/webhooks/{customers.hot.webhooks()[0]['id']}")
+        for name in customers.names:
+            customers.outside.pay(customers.exchange.deposit_address(name), 100_000_000)
+        settle(deployment, customers)
+        restore_an_older_backup(deployment, customers)
+        deployment.mine()
+        faults = MarketFaults(SEED, deployment, journal)
+        # Even a short run has each operation.
+        for operation in OPERATIONS:
+            customers.perform(operation)
+        running = pool.submit(customers.run, calm)
+        try:
+            faults.run(SECONDS)
+        finally:
+            calm.set()
+        running.result()
+        settle(deployment, customers)
+        customers.check()
+    assert not journal.violations, "\n".join(journal.violations[:50])
