@@ -117,7 +117,11 @@ fn without_data(node: NodeArgs) -> Result<NodeConfig> {
 
 async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {
     let mut flags = Table::new();
-    for (name, value) in [("prune", run.prune), ("stop_at_height", run.stop_at_height)] {
+    for (name, value) in [
+        ("prune", run.prune),
+        ("prune_keep_s", run.prune_keep),
+        ("stop_at_height", run.stop_at_height),
+    ] {
         if let Some(value) = value {
             flags.insert(name.to_owned(), Value::Integer(value.into()));
         }

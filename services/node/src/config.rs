@@ -138,6 +138,10 @@ pub struct NodeConfig {
     /// possible. Without it all blocks are kept.
     #[serde(default)]
     pub prune: Option<u64>,
+    /// The seconds for which blocks are kept despite `prune`, and so for which a peer may be down. The default is two
+    /// days, and 0 under `regtest`.
+    #[serde(default)]
+    pub prune_keep_s: Option<u32>,
     /// Whether to start although acknowledged commits are missing, as after restoring an older
     /// copy.
     #[serde(default)]
@@ -226,6 +230,7 @@ impl NodeConfig {
             threads: None,
             no_batch_verify: false,
             prune: None,
+            prune_keep_s: None,
             accept_older: false,
             stop_at_height: None,
             coins_cache_bytes: default_coins_cache(),

@@ -105,7 +105,7 @@ impl Tasks {
                 tokio::spawn(stop_at_height::run(chain(), config.stop_at_height, stop())),
             ),
         ]);
-        let pruning = Pruning::new(config.prune);
+        let pruning = Pruning::new(config, &state.spec);
         let maintenance = MaintenanceTask::new(
             state.clone(),
             inputs.maintenance,

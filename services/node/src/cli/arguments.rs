@@ -149,6 +149,9 @@ pub(super) struct RunArgs {
     /// possible. The last 288 blocks always stay.
     #[arg(long, value_name = "MB")]
     pub(super) prune: Option<u32>,
+    /// Never prune blocks younger than this, so that peers can catch up after a downtime [default: 2d; 0 under regtest]
+    #[arg(long, value_name = "TIME", value_parser = synod_service::seconds_in(0..=u32::MAX))]
+    pub(super) prune_keep: Option<u32>,
     /// Stop when the chain has reached this height.
     #[arg(long, value_name = "HEIGHT")]
     pub(super) stop_at_height: Option<u32>,

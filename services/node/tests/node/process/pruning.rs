@@ -73,3 +73,24 @@ async fn pruning_bounds_the_database_size() {
     assert_eq!(node.height().await, 1_000);
     node.stop();
 }
+
+#[tokio::test]
+async fn pruning_keeps_the_blocks_of_two_days_or_of_the_given_time() {
+    let data = Data::new();
+    let spec = data.beside("spec.toml");
+    let text = "base = \"devnet\"\n[pow]\nretarget = false\n[bootstrap]\ntime = 1700000000\n";
+    std::fs::write(&spec, text).expect("written");
+    let network = ["--network", spec.to_str().expect("UTF-8")];
+    let node = Process::start_with(&data.path(), &network);
+    // The 143 bootstrap blocks are years old, and the others are new.
+    node.mine(600).await;
+    node.stop();
+    for (keep, expected) in [(&[][..], 144), (&["--prune-keep", "0"], 601 - 288)] {
+        let node = Process::start_with(&data.path(), &[keep, &network, &["--prune", "0"]].concat());
+        let chain = node.wait_for("/v1/chain", |it| {
+            it["prune_height"].as_u64() >= Some(expected)
+        });
+        assert_eq!(chain.await["prune_height"], expected);
+        node.stop();
+    }
+}
