@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
+use crate::descriptors::CONNECTIONS;
 use crate::disconnect::run_to_completion;
 use crate::per_address::AddressSlots;
 use crate::slots::Slots;
@@ -83,6 +84,7 @@ pub fn serve(
         listener.local_addr()?;
         let limits = Arc::new(limits);
         let slots = Arc::new(Semaphore::new(limits.max_connections));
+        let descriptors: &Semaphore = &CONNECTIONS;
         let address_slots =
             AddressSlots::new(limits.max_connections_per_address, limits.counts_loopback);
         let connections = TaskTracker::new();
@@ -96,13 +98,19 @@ pub fn serve(
                 tracing::debug!(%peer, "an address has too many connections");
                 continue;
             };
+            // Taken after the accept, so that idle listeners hold none.
+            let descriptor = tokio::select! {
+                biased;
+                Ok(permit) = descriptors.acquire() => permit,
+                () = shutdown.stopping() => break,
+            };
             let task = Connection {
                 router: router.clone(),
                 limits: Arc::clone(&limits),
                 soft: shutdown.clone(),
                 hard: hard.clone(),
             };
-            let slots = Slots::of((slot, address_slot, connections.token()));
+            let slots = Slots::of((slot, descriptor, address_slot, connections.token()));
             connections.spawn(task.run(stream, peer, slots));
         }
         drop(listener);

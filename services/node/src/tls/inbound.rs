@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use synod_service::Shutdown;
+use synod_service::{Shutdown, connection_budget};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -30,7 +30,8 @@ pub(crate) async fn accept(
     shutdown: &Shutdown,
 ) -> Result<()> {
     let acceptor = TlsAcceptor::from(Arc::clone(&certificates.server));
-    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    // Each takes two descriptors here, besides the one that the budget counts.
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS.min(connection_budget() / 4)));
     loop {
         let slot = Arc::clone(&slots).acquire_owned().await?;
         let (stream, peer) = tokio::select! {

@@ -143,6 +143,35 @@ async fn a_node_recovers_from_file_descriptor_exhaustion() {
     node.stop();
 }
 
+#[test]
+fn connections_leave_descriptors_for_the_database() {
+    let data = Data::new();
+    let program = run(&data.path(), &[]);
+    let mut command = Command::new("prlimit");
+    command
+        .arg("--nofile=48:128")
+        .arg(program.get_program())
+        .args(program.get_args());
+    let node = Process::spawn(&mut command);
+    let address = node.url.trim_start_matches("http://");
+    let clients: Vec<_> = (0..120)
+        .map(|_| TcpStream::connect(address).expect("connected"))
+        .collect();
+    for mut client in &clients {
+        let request = b"GET /v1/blocks/at/0 HTTP/1.1\r\nHost: localhost\r\n\r\n";
+        std::io::Write::write_all(&mut client, request).expect("sent");
+    }
+    for client in clients {
+        let mut status = String::new();
+        BufReader::new(client)
+            .read_line(&mut status)
+            .expect("a response");
+        assert!(status.contains(" 200 "), "{status}");
+    }
+    let log = node.kill_and_read_log();
+    assert!(!log.contains("Too many open files"), "{log}");
+}
+
 /// How long a node may take to respond again, or to exit.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
