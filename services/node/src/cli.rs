@@ -6,11 +6,13 @@ mod settings;
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, anyhow, bail};
 use clap::{CommandFactory as _, Parser as _};
+use synod_node_core::StorageError;
 use synod_service::{Shutdown, logging};
 use toml::{Table, Value};
 
+use crate::tools::create_network::NewNetwork;
 use crate::tools::import::Imported;
 use crate::tools::recover::Changes;
 use crate::{NodeConfig, peers, tools};
@@ -46,21 +48,17 @@ pub async fn run() -> Result<ExitCode> {
             blocks,
         } => return verify(node, level, blocks).await,
         Command::Snapshot(command) => snapshot(command).await?,
-        Command::Backup { node, directory } => {
-            tools::backup::run(&node.load().await?, &directory).await?;
-            eprintln!("the database is in {}", directory.display());
-        }
+        Command::Backup {
+            node,
+            directory,
+            no_verify,
+        } => backup(node, &directory, !no_verify).await?,
+        Command::Repair { node, source } => repair(node, &source).await?,
         Command::CreateNetwork {
             node,
             network,
             file,
-        } => {
-            let (config, _) = node.load_with_origins(Table::new())?;
-            println!(
-                "{}",
-                tools::create_network::run(config, &network, &file).await?
-            );
-        }
+        } => create_network(node, &network, &file).await?,
         Command::Recover {
             node,
             remove,
@@ -135,7 +133,12 @@ async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {
     if run.reindex {
         tools::reindex::run(&config).await?;
     }
-    serve(config).await
+    serve(config).await.map_err(|error| match error.downcast_ref() {
+        Some(StorageError::Corrupt(_)) => anyhow!(
+            "{error:#}; replace damaged blocks with `synod-node repair`, or start with --reindex"
+        ),
+        _ => error,
+    })
 }
 
 async fn serve(config: NodeConfig) -> Result<()> {
@@ -170,6 +173,27 @@ async fn import(node: NodeArgs, file: &Path, json: bool) -> Result<()> {
             report.blocks
         );
     }
+    Ok(())
+}
+
+async fn backup(node: NodeArgs, directory: &Path, verifies: bool) -> Result<()> {
+    tools::backup::run(&node.load().await?, directory, verifies).await?;
+    eprintln!("the database is in {}", directory.display());
+    Ok(())
+}
+
+async fn repair(node: NodeArgs, source: &Path) -> Result<()> {
+    let blocks = tools::repair::run(&node.load().await?, source).await?;
+    println!("blocks repaired: {blocks}; the database is sound");
+    Ok(())
+}
+
+async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Result<()> {
+    let (config, _) = node.load_with_origins(Table::new())?;
+    println!(
+        "{}",
+        tools::create_network::run(config, network, file).await?
+    );
     Ok(())
 }
 

@@ -17,6 +17,7 @@
 //! | [`http`] | the REST routes |
 //! | `read_barrier` | waits until a quorum of members confirms that the chain is current |
 //! | `monitor` | warnings for the operator: halts, forks, lost peers, expiring certificates |
+//! | `damage` | reports damaged data, and replaces damaged blocks |
 //! | `events` | events of the chain as API clients and peers get them |
 //! | [`mempool_store`], [`coin_stats`] | files that save a restart from losing or computing again |
 //! | [`config`], [`tools`] | settings; commands such as `import` and `verify` |
@@ -31,6 +32,7 @@ pub mod cli;
 pub mod clock;
 pub mod coin_stats;
 pub mod config;
+mod damage;
 mod events;
 pub mod http;
 mod locks;

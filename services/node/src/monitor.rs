@@ -49,11 +49,12 @@ pub(crate) enum Kind {
     Isolated,
     CertificateExpired,
     CertificateExpiring,
+    Damaged,
 }
 
 impl Kind {
     /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 12] = [
+    pub(crate) const LABELS: [(Self, &str); 13] = [
         (Self::Conflict, "conflict"),
         (Self::MissingRecovery, "missing_recovery"),
         (Self::OutdatedPeer, "outdated_peer"),
@@ -66,6 +67,7 @@ impl Kind {
         (Self::MissingVotes, "missing_votes"),
         (Self::SyncStalled, "sync_stalled"),
         (Self::Clock, "clock"),
+        (Self::Damaged, "damaged"),
     ];
 }
 
@@ -161,6 +163,7 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         ),
         (Kind::MissingRecovery, missing_recovery(&peers)),
         (Kind::OutdatedPeer, monitor.outdated_peer(now)),
+        (Kind::Damaged, crate::damage::warning(state.reader.damage())),
         (Kind::Isolated, monitor.isolation(&peers, now)),
         (Kind::SyncStalled, sync::stall(state, &view)),
         (Kind::Clock, sync::clock(state, &peers)),

@@ -11,17 +11,20 @@
 //! | [`validate_snapshot`] | checks the blocks below the snapshot that the node started from |
 //! | [`disk_space`] | fails readiness while the disk is full, and resumes when it is not |
 //! | [`missing_blocks`] | fails readiness while no peer has the blocks that the node needs |
+//! | [`repair_blocks`] | downloads damaged blocks again |
 //! | [`report_warnings`] | logs halts, forks and the like, and shows them in readiness |
 //! | [`stop_at_height`] | stops the node at a configured height |
 //!
 //! All end when shutdown begins but `publish_events`, which ends with the chain thread.
 
 mod disk_space;
+mod download;
 mod engine_timers;
 mod maintenance;
 pub(crate) mod missing_blocks;
 mod pruning;
 mod publish_events;
+mod repair_blocks;
 mod report_warnings;
 mod save_mempool;
 mod send_peer_messages;
@@ -92,10 +95,12 @@ impl Tasks {
         let stop = || shutdown.clone();
         let timers = engine_timers::run(chain(), inputs.next_timer, stop());
         let messages = send_peer_messages::run(inputs.peer_messages, state.peers.clone(), stop());
+        let repairs = repair_blocks::run(state.clone(), config.data.clone());
         let mut plain = Self::spawn_checks(state, health, shutdown);
         plain.extend([
             ("engine timers", tokio::spawn(timers)),
             ("messages to peers", tokio::spawn(messages)),
+            ("repairing blocks", tokio::spawn(repairs)),
             (
                 "coin statistics",
                 tokio::spawn(update_coin_stats::run(state.clone())),

@@ -10,6 +10,7 @@ pub mod network;
 mod new_file;
 pub mod recover;
 pub mod reindex;
+pub mod repair;
 pub mod snapshot;
 pub mod verify;
 

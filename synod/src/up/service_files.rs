@@ -17,7 +17,7 @@ use crate::layout::{holds_service_data, is_service_number};
 const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];
 /// What any numbered data directory may have.
 const COMMON: [&str; 4] = ["lock", "token", "events.log", "events.log.old"];
-const NODE: [&str; 10] = [
+const NODE: [&str; 12] = [
     "node.sqlite",
     "tip.mark",
     "mempool.dat",
@@ -26,6 +26,8 @@ const NODE: [&str; 10] = [
     "coins.digest",
     "member.key",
     "reindex",
+    "replaced",
+    "damaged-blocks",
     "snapshot",
     "background",
 ];

@@ -34,6 +34,7 @@ mod prune;
 mod recent;
 mod recheck;
 mod refused;
+pub(crate) mod repair;
 mod test_block;
 mod tip_coins;
 mod tree;

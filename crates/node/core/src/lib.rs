@@ -29,6 +29,7 @@ mod verdict;
 
 pub use bulk_import::{BulkImport, Verdicts};
 pub use certified::{NotCertified, TrustedMembers, check_certified};
+pub use chain::repair::BlockCopy;
 pub use chain::{
     BLOCK_IS_FINAL, BlockTree, COMMITMENT_PERIOD, Chain, ChainSettings, ChainView,
     DEFAULT_FINAL_WINDOW, EngineStart, Entry, EntryId, FORK_WARNING_BLOCKS, HeaderSync,

@@ -16,7 +16,7 @@ use crate::error::StoreError;
 use crate::row::Columns;
 use crate::statement::{BulkStatement, chunks, value_rows};
 
-const TABLE: &str = "block_parts";
+pub(crate) const TABLE: &str = "block_parts";
 
 /// The size of one part, in bytes.
 pub(crate) const PART_SIZE: usize = 64 * 1024;
@@ -143,9 +143,14 @@ impl BlockAssembler {
     pub(crate) fn push(&mut self, row: &SqliteRow, column: usize) -> Result<(), StoreError> {
         let row = Columns::new(row, TABLE);
         let index = row.int(column)?.rem_euclid(PARTS_PER_BLOCK);
-        let size = row.unsigned(column + 1)?;
-        let bytes = row.blob(column + 2)?;
-        if index != self.next || checksum(&self.hash, index, size, bytes) != row.int(column + 3)? {
+        let (Ok(size), Ok(bytes), Ok(stored)) = (
+            row.unsigned(column + 1),
+            row.blob(column + 2),
+            row.int(column + 3),
+        ) else {
+            return Err(self.damaged("unexpected type or value out of range"));
+        };
+        if index != self.next || checksum(&self.hash, index, size, bytes) != stored {
             return Err(self.damaged("a part is missing or its checksum differs"));
         }
         if index == 0 {
@@ -314,7 +319,7 @@ pub(crate) async fn load_after(
         let Some(row) = row else { break };
         let row = Columns::new(&row, TABLE);
         let id = row.int(0)?.div_euclid(PARTS_PER_BLOCK);
-        let block = match header_hash(row.blob(1)?) {
+        let block = match row.blob(1).ok().and_then(header_hash) {
             Some(hash) => load_by_id(connection, id, hash).await,
             None => Err(StoreError::corrupt(TABLE, id, "the header is truncated")),
         };

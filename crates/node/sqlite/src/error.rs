@@ -69,6 +69,15 @@ impl StoreError {
         )
     }
 
+    /// Returns the block whose bytes are damaged or missing, if that is the failure.
+    #[must_use]
+    pub fn damaged_block(&self) -> Option<BlockHash> {
+        match self {
+            Self::Corrupt { table, key, .. } if *table == crate::blocks::TABLE => key.parse().ok(),
+            _ => None,
+        }
+    }
+
     pub(crate) fn corrupt(
         table: &'static str,
         key: impl fmt::Display,
@@ -195,7 +204,7 @@ pub enum OpenError {
     /// The first page is lost, which makes all others unreachable.
     #[error(
         "the first page of the database {path} is missing, and {commits} commits were acknowledged: \
-         restore a backup, or remove the data directory and sync the chain again"
+         restore a backup, or move the data directory away and sync the chain again"
     )]
     LostBeginning {
         /// The file.

@@ -12,8 +12,8 @@
 //! - SQLite does not notice a truncated write-ahead log, so a second file records the last
 //!   acknowledged commit, and [`Store::open`] rejects a database that is behind it.
 //!
-//! Files in the data directory: `node.sqlite` with `-wal` and `-shm`, `tip.mark` and `lock`, and a
-//! subdirectory during a rebuild.
+//! Files in the data directory: `node.sqlite` with `-wal` and `-shm`, `tip.mark` and `lock`, a
+//! subdirectory during a rebuild, and `replaced` with what repairs have set aside.
 
 mod blocks;
 mod chain;
@@ -22,6 +22,7 @@ mod checksum;
 mod coin_reader;
 mod coins;
 mod connection;
+mod damage;
 mod directory;
 mod error;
 mod header_reader;
@@ -35,9 +36,11 @@ mod meta;
 mod network;
 mod open;
 mod options;
+mod read_only;
 mod reader;
 mod rebuild;
 mod recent_transactions;
+mod replaced;
 mod row;
 mod state;
 mod statement;
@@ -53,6 +56,7 @@ mod writer;
 pub use blocks::{ActiveBlock, MAX_BLOCK_SIZE};
 pub use changes::{StoreChanges, TransactionLocation, TransactionsFlush};
 pub use coin_reader::CoinReader;
+pub use damage::Damage;
 pub use directory::DATABASE_FILE;
 pub use error::{OpenError, StoreError};
 pub use identity::Identity;
@@ -62,10 +66,12 @@ pub use meta::MAX_RECORD_SIZE;
 pub use network::{SPEC_RECORD, StoredNetwork, stored_network};
 pub use open::Store;
 pub use options::Options;
+pub use read_only::ReadOnlyStore;
 pub use reader::{ActiveHeaders, DatabaseStatus, Reader};
 pub use rebuild::{
     REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY, Salvage, backup, has_database, install_rebuilt,
 };
+pub use replaced::keep_replaced;
 pub use storage::SqliteStorage;
 pub use sync_stats::SyncStats;
 pub use verify_report::{MAX_LISTED_FAULTS, VerifyLevel, VerifyReport};

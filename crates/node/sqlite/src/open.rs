@@ -18,6 +18,7 @@ use crate::mark::{self, MarkFile};
 use crate::options::Options;
 use crate::reader::Reader;
 use crate::rebuild;
+use crate::replaced;
 use crate::state::ChainState;
 use crate::unfinished;
 use crate::writer::Writer;
@@ -58,6 +59,7 @@ impl Store {
         check_kind(&path, &base).await?;
         let writing = writer_options(&base, options);
         let mut connection = connect(&writing, &path).await?;
+        replaced::keep_damaged_log(&mut connection, directory.path()).await?;
         SCHEMA.update(&mut connection).await?;
         let state = check_identity(&mut connection, identity).await?;
         let mark = open_mark(&mut connection, directory.path(), &state, options).await?;

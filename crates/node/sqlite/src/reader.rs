@@ -14,6 +14,7 @@ use synod_storage::{BlockStatus, HeaderRecord};
 use crate::blocks;
 use crate::blocks::ActiveBlock;
 use crate::coin_reader::CoinReader;
+use crate::damage::Damage;
 use crate::directory::DataDirectory;
 use crate::error::StoreError;
 use crate::header_reader::HeaderReader;
@@ -63,6 +64,7 @@ pub struct Reader {
     options: Options,
     pub(crate) recent: Arc<RecentTransactions>,
     syncs: Arc<SyncStats>,
+    damage: Arc<Damage>,
 }
 
 impl Reader {
@@ -73,6 +75,7 @@ impl Reader {
             options,
             recent: Arc::default(),
             syncs: Arc::default(),
+            damage: Arc::default(),
         }
     }
 
@@ -80,6 +83,12 @@ impl Reader {
     #[must_use]
     pub fn syncs(&self) -> &SyncStats {
         &self.syncs
+    }
+
+    /// Returns the damage that reads have found.
+    #[must_use]
+    pub fn damage(&self) -> &Damage {
+        &self.damage
     }
 
     /// Opens a connection that reads coins on the calling thread.
@@ -154,10 +163,10 @@ impl Reader {
         hashes: &[BlockHash],
     ) -> Result<Vec<(Header, Bytes)>, StoreError> {
         let mut connection = self.pool.acquire().await?;
-        headers::find_all(&mut connection, hashes, |record, proof| {
+        let found = headers::find_all(&mut connection, hashes, |record, proof| {
             (record.header, Bytes::copy_from_slice(proof))
-        })
-        .await
+        });
+        self.damage.observe(found.await)
     }
 
     /// Reads a header.
@@ -166,7 +175,10 @@ impl Reader {
     /// The database failed, the header is damaged or not there.
     pub async fn header(&self, hash: BlockHash) -> Result<HeaderRecord, StoreError> {
         let mut connection = self.pool.acquire().await?;
-        Ok(headers::find(&mut connection, hash).await?.1)
+        Ok(self
+            .damage
+            .observe(headers::find(&mut connection, hash).await)?
+            .1)
     }
 
     /// Looks up a header by an untrusted hash; `None` if it is not stored.
@@ -177,7 +189,8 @@ impl Reader {
     /// The database failed, or the header is damaged.
     pub async fn find_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StoreError> {
         let mut connection = self.pool.acquire().await?;
-        headers::find_optional(&mut connection, hash).await
+        self.damage
+            .observe(headers::find_optional(&mut connection, hash).await)
     }
 
     /// Reads the headers of the active chain from a height on, at most `limit`, and the tip.
@@ -191,7 +204,9 @@ impl Reader {
     ) -> Result<ActiveHeaders, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let tip = ChainState::load(&mut snapshot).await?.tip;
-        let records = chain::load_headers(&mut snapshot, tip, first, limit).await?;
+        let records = self
+            .damage
+            .observe(chain::load_headers(&mut snapshot, tip, first, limit).await)?;
         Ok(ActiveHeaders { tip, records })
     }
 
@@ -206,7 +221,8 @@ impl Reader {
     ) -> Result<Vec<BlockHash>, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let tip = ChainState::load(&mut snapshot).await?.tip;
-        chain::load(&mut snapshot, tip, first, limit).await
+        self.damage
+            .observe(chain::load(&mut snapshot, tip, first, limit).await)
     }
 
     /// Reads the hash of the active block at a height; `None` above the tip.
@@ -216,7 +232,8 @@ impl Reader {
     pub async fn active_hash(&self, height: Height) -> Result<Option<BlockHash>, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let tip = ChainState::load(&mut snapshot).await?.tip;
-        chain::find(&mut snapshot, tip, height).await
+        self.damage
+            .observe(chain::find(&mut snapshot, tip, height).await)
     }
 
     /// Reads a raw block; `None` when only its header is there, or it was pruned.
@@ -238,7 +255,9 @@ impl Reader {
         room: usize,
     ) -> Result<Option<Vec<u8>>, StoreError> {
         let mut connection = self.pool.acquire().await?;
-        let found = blocks::load(&mut connection, hash, room).await?;
+        let found = self
+            .damage
+            .observe(blocks::load(&mut connection, hash, room).await)?;
         drop(connection);
         match found {
             Some(raw) => Ok(Some(raw)),
@@ -260,7 +279,9 @@ impl Reader {
         range: Range<u32>,
     ) -> Result<Option<Bytes>, StoreError> {
         let mut connection = self.pool.acquire().await?;
-        let found = blocks::load_range(&mut connection, hash, range).await?;
+        let found = self
+            .damage
+            .observe(blocks::load_range(&mut connection, hash, range).await)?;
         drop(connection);
         match found {
             Some(bytes) => Ok(Some(bytes)),
@@ -292,16 +313,19 @@ impl Reader {
             return Ok(Vec::new());
         }
         let last = first.0.saturating_add(limit.saturating_sub(1)).min(tip.0);
-        let found = blocks::load_active(&mut snapshot, first, Height(last), max_bytes).await?;
+        let found = self
+            .damage
+            .observe(blocks::load_active(&mut snapshot, first, Height(last), max_bytes).await)?;
         let read: usize = found.iter().map(|block| block.raw.len()).sum();
         let wanted = (last - first.0) as usize + 1;
         if read < max_bytes && found.len() < wanted {
-            let missing = first.0 as usize + found.len();
-            return Err(StoreError::corrupt(
-                "block_parts",
-                missing,
-                "a block is missing",
-            ));
+            let missing = found.last().map_or(first, |block| block.height.next());
+            let hash = self
+                .damage
+                .observe(chain::find(&mut snapshot, state.tip, missing).await)?;
+            let key = hash.map_or_else(|| missing.to_string(), |hash| hash.to_string());
+            let error = StoreError::corrupt(blocks::TABLE, key, "a block is missing");
+            return self.damage.observe(Err(error));
         }
         Ok(found)
     }
@@ -327,7 +351,9 @@ impl Reader {
     /// The database failed, undo data is damaged or missing, or there is no such header.
     pub async fn undo(&self, hash: BlockHash) -> Result<Option<Bytes>, StoreError> {
         let mut connection = self.pool.acquire().await?;
-        let found = undo::load(&mut connection, hash).await?;
+        let found = self
+            .damage
+            .observe(undo::load(&mut connection, hash).await)?;
         drop(connection);
         match found {
             Some(undo) => Ok(Some(undo)),
@@ -345,7 +371,8 @@ impl Reader {
     pub async fn record(&self, name: &str) -> Result<Option<Bytes>, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let state = ChainState::load(&mut snapshot).await?;
-        meta::load(&mut snapshot, &state, name).await
+        self.damage
+            .observe(meta::load(&mut snapshot, &state, name).await)
     }
 
     /// Closes the connections; calls that wait for one fail.
@@ -368,11 +395,23 @@ impl Reader {
     ) -> Result<Option<T>, StoreError> {
         let mut snapshot = self.snapshot().await?;
         let state = ChainState::load(&mut snapshot).await?;
-        let (id, record) = headers::find(&mut snapshot, hash).await?;
+        let (_, record) = headers::find(&mut snapshot, hash).await?;
         let is_kept = record.height > Height::GENESIS && record.height >= state.pruned_below;
-        if is_kept && should_be_there(&record.status) {
-            return Err(StoreError::corrupt(table, id, "rows are missing"));
+        if !is_kept || !should_be_there(&record.status) {
+            return Ok(None);
         }
-        Ok(None)
+        let error = StoreError::corrupt(table, hash, "rows are missing");
+        // Correctness: a commit since the caller's read is no damage.
+        let is_stored = match table {
+            blocks::TABLE => self
+                .damage
+                .observe(blocks::load(&mut snapshot, hash, 0).await)?
+                .is_some(),
+            _ => undo::load(&mut snapshot, hash).await?.is_some(),
+        };
+        if is_stored {
+            return Err(error);
+        }
+        self.damage.observe(Err(error))
     }
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
 use synod_atomic_file::private;
-use synod_primitives::Height;
+use synod_primitives::{BlockHash, Height};
 
 use crate::blocks;
 use crate::connection::{check_kind, connect};
@@ -16,6 +16,7 @@ use crate::error::{OpenError, StoreError};
 use crate::identity::{Identity, load_identity, other_network};
 use crate::mark::{self, MarkFile};
 use crate::meta;
+use crate::replaced;
 use crate::state::ChainState;
 use crate::writer::ENGINE_RECORD;
 
@@ -74,6 +75,7 @@ impl Salvage {
             other_network(&found, identity)?;
         }
         let state = ChainState::load(&mut connection).await.ok();
+        replaced::keep_damaged_log(&mut connection, directory.path()).await?;
         Ok(Self {
             connection,
             state,
@@ -94,6 +96,12 @@ impl Salvage {
         self.state.as_ref()?.tip.map(|(height, _)| height)
     }
 
+    /// Returns the hash of the tip, as far as that can be read.
+    #[must_use]
+    pub fn tip(&self) -> Option<BlockHash> {
+        self.state.as_ref()?.tip.map(|(_, hash)| hash)
+    }
+
     /// Reads stored blocks, as [`crate::Reader::stored_blocks`] does.
     ///
     /// # Errors
@@ -111,8 +119,16 @@ impl Salvage {
     /// # Errors
     /// They are damaged, or the database failed.
     pub async fn engine_records(&mut self) -> Result<Option<Bytes>, StoreError> {
+        self.record(ENGINE_RECORD).await
+    }
+
+    /// Reads a record by its name.
+    ///
+    /// # Errors
+    /// It is damaged, or the database failed.
+    pub async fn record(&mut self, name: &str) -> Result<Option<Bytes>, StoreError> {
         let state = ChainState::load(&mut self.connection).await?;
-        meta::load(&mut self.connection, &state, ENGINE_RECORD).await
+        meta::load(&mut self.connection, &state, name).await
     }
 
     /// Releases the directory.
@@ -217,6 +233,7 @@ fn install(target: &Path, built: &Path) -> Result<(), OpenError> {
 
 fn install_steps(target: &Path, built: &Path) -> std::io::Result<()> {
     if built.join(DATABASE_FILE).exists() {
+        replaced::move_aside(target, built)?;
         for suffix in ["-wal", "-shm"] {
             remove(&target.join(format!("{DATABASE_FILE}{suffix}")))?;
         }

@@ -174,6 +174,7 @@ async fn check_blocks(
         let is_kept = known.height > Height::GENESIS && known.height >= state.pruned_below;
         let has_block = matches!(known.status, BlockStatus::Stored | BlockStatus::Valid);
         let loaded = blocks::load(connection, *hash, 0).await;
+        let faults = report.faults;
         match report.check(loaded) {
             Some(Some(raw)) => {
                 report.blocks += 1;
@@ -192,6 +193,9 @@ async fn check_blocks(
                 report.note(&format!("block_parts: block {hash} is missing"));
             }
             _ => {}
+        }
+        if report.faults > faults {
+            report.damaged_blocks.push(*hash);
         }
         let undo = undo::load(connection, *hash).await;
         match report.check(undo) {

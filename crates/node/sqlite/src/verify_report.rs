@@ -1,5 +1,7 @@
 //! The result of an integrity check.
 
+use synod_primitives::BlockHash;
+
 use crate::error::StoreError;
 
 /// The most faults that a report lists; the others are counted.
@@ -34,6 +36,8 @@ pub struct VerifyReport {
     pub faults: u64,
     /// The first faults, in words.
     pub listed: Vec<String>,
+    /// The blocks whose bytes are damaged or missing.
+    pub damaged_blocks: Vec<BlockHash>,
 }
 
 impl std::fmt::Display for VerifyReport {
@@ -47,6 +51,7 @@ impl std::fmt::Display for VerifyReport {
             transactions,
             faults,
             listed,
+            ..
         } = self;
         writeln!(
             f,

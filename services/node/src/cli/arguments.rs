@@ -63,14 +63,24 @@ pub(super) enum Command {
     /// Write the coins at the tip into a file, or start a new node from one.
     #[command(subcommand)]
     Snapshot(SnapshotCommand),
-    /// Copy the database into a new directory, also while the node runs.
+    /// Copy the database into a new directory, also while the node runs, and verify the copy.
     Backup {
         #[command(flatten)]
         node: NodeArgs,
         /// The directory to create; it can be given to --data.
         directory: PathBuf,
+        /// Skip the verification, unless the node has found damaged blocks.
+        #[arg(long)]
+        no_verify: bool,
     },
-    /// Create a network of members or of founding validators: its chain spec and its first blocks.
+    /// Replace the damaged blocks of a stopped node with those of a backup.
+    Repair {
+        #[command(flatten)]
+        node: NodeArgs,
+        /// A backup, or the data directory of another node; it is only read.
+        source: PathBuf,
+    },
+    /// Create a network of miners, members or founding validators: its chain spec and, except under pow, its first blocks.
     CreateNetwork {
         #[command(flatten)]
         node: NodeArgs,
@@ -142,7 +152,8 @@ pub(super) struct RunArgs {
     /// Rebuild the database from the stored blocks first.
     #[arg(long)]
     pub(super) reindex: bool,
-    /// Start although acknowledged commits are missing, as after restoring an older copy.
+    /// Start although acknowledged commits are missing, as after restoring an older copy; with --reindex, although the
+    /// rebuilt chain is shorter.
     #[arg(long)]
     pub(super) accept_older: bool,
     /// Delete old blocks when the database exceeds this size in megabytes; 0 keeps as few as

@@ -59,6 +59,7 @@ fn fails(kind: Kind, has_progressed: bool) -> bool {
         | Kind::MissingVotes
         | Kind::SyncStalled
         | Kind::Clock
+        | Kind::Damaged
         | Kind::Isolated
         | Kind::CertificateExpiring => false,
     }

@@ -5,7 +5,6 @@
 //! have to equal those of the snapshot. Then the second chain is deleted; if they differ, the node stops,
 //! since what it served was wrong. (Bitcoin Core calls this background validation.)
 
-mod download;
 mod history;
 
 use std::path::Path;
@@ -19,10 +18,10 @@ use bytes::Bytes;
 use synod_service::Shutdown;
 use synod_sqlite::Reader;
 
+use super::download::{BLOCKS_PER_REQUEST, download};
 use crate::config::NodeConfig;
 use crate::state::AppState;
 use crate::tools::snapshot::Record;
-use download::{BLOCKS_PER_REQUEST, download};
 use history::HistoryChain;
 
 /// The directory of the second chain, inside the data directory.

@@ -1,7 +1,8 @@
 //! `synod-node run --reindex`: rebuilds the database from the stored blocks.
 //!
 //! A new database is built next to the old one and replaces it when it is complete. If the process
-//! is killed before, the next `--reindex` continues.
+//! is killed before, the next `--reindex` continues. The old one is deleted only if all its blocks
+//! and records were carried over.
 
 use std::path::Path;
 
@@ -9,9 +10,9 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis};
-use synod_node_core::{Durability, Node};
+use synod_node_core::{Durability, Node, Placement};
 use synod_primitives::Header;
-use synod_sqlite::{Maintenance, REINDEX_DIRECTORY, Salvage, install_rebuilt};
+use synod_sqlite::{Maintenance, REINDEX_DIRECTORY, Salvage, install_rebuilt, keep_replaced};
 use tokio::runtime::Handle;
 
 use super::{network, recover};
@@ -19,6 +20,7 @@ use crate::app::{identity_of, open_node};
 use crate::clock;
 use crate::config::NodeConfig;
 use crate::peers::find_member_key;
+use crate::stake::EVIDENCE_RECORD;
 
 /// Blocks that are read and submitted together.
 const BATCH_BLOCKS: u32 = 128;
@@ -36,13 +38,24 @@ pub struct ReindexReport {
     pub refused: u64,
     /// The height of the new chain.
     pub height: u32,
+    /// Whether the end of the old chain is missing.
+    pub is_truncated: bool,
+    /// Whether votes or evidence could not be read.
+    pub has_lost_records: bool,
+}
+
+impl ReindexReport {
+    fn is_lossless(&self) -> bool {
+        self.damaged + self.refused == 0 && !self.is_truncated && !self.has_lost_records
+    }
 }
 
 /// Rebuilds the database in the data directory from the blocks that it holds.
 ///
 /// # Errors
 /// There is no database, or it is in use or of another network; its old blocks were pruned; no
-/// block connects; a member's votes cannot be read; the disk is full or broken.
+/// block connects; a node without peers would lose the end of its chain;
+/// a member's votes cannot be read; the disk is full or broken.
 /// The old database stays unchanged.
 pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
     let spec = config.spec()?;
@@ -59,7 +72,7 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
             config.data.display()
         );
     }
-    let engine_records = load_engine_records(&mut old, &config.data, &spec).await?;
+    let records = Records::load(&mut old, &config.data, &spec).await?;
     let before = old.height();
     let built = config.data.join(REINDEX_DIRECTORY);
     let inner = NodeConfig {
@@ -82,7 +95,7 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
             runtime,
             report: ReindexReport::default(),
         };
-        let done = rebuild.submit_all(&mut old, engine_records.as_ref());
+        let done = rebuild.submit_all(&mut old, records);
         (done, rebuild, old)
     });
     let (done, rebuild, old) = work.await.context("rebuilding")?;
@@ -99,48 +112,79 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
     maintenance.close().await?;
     old.close().await?;
     done?;
-    finish(&config.data, &built, report, before.map(|it| it.0)).await
+    finish(config, &built, report, before.map(|it| it.0)).await
 }
 
-/// Reads the records with the voting state. Only a node that does not vote as a member may continue without them.
-async fn load_engine_records(
-    old: &mut Salvage,
-    data: &Path,
-    spec: &ChainSpec,
-) -> Result<Option<Bytes>> {
-    let error = match old.engine_records().await {
-        Ok(records) => return Ok(records),
-        Err(error) => error,
-    };
-    if spec.consensus.engine.kind().has_members && find_member_key(data)?.is_some() {
+/// What does not follow from the blocks.
+struct Records {
+    votes: Option<Bytes>,
+    evidence: Option<Bytes>,
+    is_incomplete: bool,
+}
+
+impl Records {
+    /// Reads the records. Only a node that does not vote as a member may continue without its votes.
+    async fn load(old: &mut Salvage, data: &Path, spec: &ChainSpec) -> Result<Self> {
+        let votes = old.engine_records().await;
+        if let Err(error) = &votes {
+            if spec.consensus.engine.kind().has_members && find_member_key(data)?.is_some() {
+                bail!(
+                    "this member's votes cannot be read ({error}); move member.key out of {}, reindex again, \
+                     and replace the key by a membership change",
+                    data.display()
+                );
+            }
+            tracing::warn!(%error, "the consensus engine's records cannot be read; rebuilding without them");
+        }
+        let evidence = old.record(EVIDENCE_RECORD).await;
+        Ok(Self {
+            is_incomplete: votes.is_err() || evidence.is_err(),
+            votes: votes.ok().flatten(),
+            evidence: evidence.ok().flatten(),
+        })
+    }
+}
+
+/// Refuses a shorter chain unless peers can supply the rest: a lone node would mine or seal a fork on it.
+fn check_result(config: &NodeConfig, report: &ReindexReport, before: Option<u32>) -> Result<()> {
+    let has_peers = !config.peer.is_empty() || !config.spec()?.peers.is_empty();
+    if report.is_truncated && !has_peers && !config.accept_older {
+        let tip = before.map_or_else(|| "the tip".to_owned(), |height| height.to_string());
         bail!(
-            "this member's votes cannot be read ({error}); move member.key out of {}, reindex again, \
-             and replace the key by a membership change",
-            data.display()
+            "reindexing would drop the blocks from height {} to {tip}, because the first of them is damaged or \
+             refused; the old database stays. Replace that block with `synod-node repair`, add a --peer that has \
+             the chain, or add --accept-older to continue without them",
+            report.height + 1
         );
     }
-    tracing::warn!(%error, "the consensus engine's records cannot be read; rebuilding without them");
-    Ok(None)
-}
-
-async fn finish(
-    data: &Path,
-    built: &Path,
-    report: ReindexReport,
-    before: Option<u32>,
-) -> Result<ReindexReport> {
-    if report.height == 0 && before != Some(0) {
+    if report.height == 0 && before != Some(0) && report.damaged == 0 {
         bail!(
             "none of the {} stored blocks connects to the genesis block; the old database stays",
             report.read
         );
     }
-    install_rebuilt(data, built).await?;
-    if let Some(lost) = before.and_then(|before| before.checked_sub(report.height))
-        && lost > 0
-    {
+    Ok(())
+}
+
+async fn finish(
+    config: &NodeConfig,
+    built: &Path,
+    report: ReindexReport,
+    before: Option<u32>,
+) -> Result<ReindexReport> {
+    if let Err(error) = check_result(config, &report, before) {
+        // It holds only copies, and the refusal is the error to report.
+        let _ = std::fs::remove_dir_all(built);
+        return Err(error);
+    }
+    if !report.is_lossless() {
+        let kept = keep_replaced(&config.data, built)?;
+        tracing::warn!(directory = %kept.display(), "keeping the old database, which has data that the new one lacks");
+    }
+    install_rebuilt(&config.data, built).await?;
+    if report.is_truncated {
         tracing::warn!(
-            blocks = lost,
+            blocks = before.map(|before| before.saturating_sub(report.height)),
             "the end of the chain could not be rebuilt; it will be downloaded from peers"
         );
     }
@@ -164,7 +208,7 @@ struct Rebuild {
 impl Rebuild {
     /// Submits all blocks in the order in which their headers arrived, so that parents come before
     /// children.
-    fn submit_all(&mut self, old: &mut Salvage, engine_records: Option<&Bytes>) -> Result<()> {
+    fn submit_all(&mut self, old: &mut Salvage, records: Records) -> Result<()> {
         let mut after = 0;
         for batch in 1.. {
             let blocks = self
@@ -190,13 +234,26 @@ impl Rebuild {
                 tracing::info!(height = self.node.view().height.0, "rebuilding");
             }
         }
-        // Correctness: a resumed rebuild copies them again, because the node may have voted in between.
-        if let Some(records) = engine_records {
-            self.node.chain_mut().import_voting_state(records)?;
-        }
+        self.copy_records(records)?;
         self.node.flush()?;
         self.runtime.block_on(self.maintenance.checkpoint())?;
         self.report.height = self.node.view().height.0;
+        self.report.is_truncated = match old.tip() {
+            Some(tip) => !self.node.chain().has_block(tip)?,
+            None => self.report.damaged + self.report.refused > 0,
+        };
+        Ok(())
+    }
+
+    /// Correctness: a resumed rebuild copies them again, because the node may have voted in between.
+    fn copy_records(&mut self, records: Records) -> Result<()> {
+        self.report.has_lost_records = records.is_incomplete;
+        if let Some(votes) = &records.votes {
+            self.node.chain_mut().import_voting_state(votes)?;
+        }
+        if let Some(evidence) = records.evidence {
+            self.node.set_record(EVIDENCE_RECORD, evidence)?;
+        }
         Ok(())
     }
 
@@ -208,9 +265,13 @@ impl Rebuild {
             .node
             .submit_blocks(&raws, clock::now(), Durability::Deferred)?;
         drop(self.node.take_events());
-        for refusal in verdicts.into_iter().filter_map(Result::err) {
+        for verdict in verdicts {
+            match verdict {
+                Ok(accepted) if accepted.placement != Placement::Orphan => continue,
+                Ok(_) => {}
+                Err(refusal) => tracing::warn!(%refusal, "a stored block was refused"),
+            }
             self.report.refused += 1;
-            tracing::warn!(%refusal, "a stored block was refused");
         }
         Ok(())
     }

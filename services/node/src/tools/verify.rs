@@ -6,6 +6,7 @@ use synod_sqlite::{Options, Store, VerifyLevel, VerifyReport};
 use super::check_database_exists;
 use crate::app::{identity_of, open_node};
 use crate::config::NodeConfig;
+use crate::damage;
 
 /// How much is checked; each level includes those below it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -43,6 +44,9 @@ pub async fn run(config: &NodeConfig, level: Level, blocks: u32) -> Result<Verif
         .maintenance
         .verify_level(level.of_store(), |step| tracing::info!(step, "checking"))
         .await?;
+    if level.of_store() >= VerifyLevel::Blocks {
+        damage::save_list(&config.data, &report.damaged_blocks);
+    }
     store.close().await?;
     if level < Level::REPLAY || !report.is_sound() {
         return Ok(report);

@@ -13,6 +13,7 @@ mod operate;
 mod pruning;
 mod reasons;
 mod recovery;
+mod repair;
 mod restart;
 mod snapshot;
 mod support;

@@ -22,7 +22,11 @@ impl Reader {
     pub async fn coins(&self, outpoints: &[OutPoint]) -> Result<Vec<(OutPoint, Coin)>, StoreError> {
         let keys: Vec<Vec<u8>> = outpoints.iter().map(coin_key).collect();
         let mut connection = self.pool.acquire().await?;
-        decode_coins(&COINS.find(&mut connection, &keys).await?)
+        decode_coins(
+            &self
+                .damage
+                .observe(COINS.find(&mut connection, &keys).await)?,
+        )
     }
 
     /// Reads the coins that exist, and proves that the others are absent.
@@ -37,7 +41,11 @@ impl Reader {
     ) -> Result<Vec<(OutPoint, Coin)>, StoreError> {
         let keys: Vec<Vec<u8>> = outpoints.iter().map(coin_key).collect();
         let mut snapshot = self.snapshot().await?;
-        decode_coins(&COINS.find_proven(&mut snapshot, &keys).await?)
+        decode_coins(
+            &self
+                .damage
+                .observe(COINS.find_proven(&mut snapshot, &keys).await)?,
+        )
     }
 
     /// Visits a consistent snapshot of all coins in outpoint order, and returns the block that it
@@ -55,18 +63,16 @@ impl Reader {
         let state = ChainState::load(&mut snapshot).await?;
         let expected = COINS.tallies(&mut snapshot).await?.total();
         let mut count = 0;
-        COINS
+        let scanned = COINS
             .scan(&mut snapshot, &[], &ABOVE_ALL, |key, coin| {
                 count += 1;
                 visit(decode_coin_key(key)?, coin)
             })
-            .await?;
+            .await;
+        self.damage.observe(scanned)?;
         if count != expected {
-            return Err(StoreError::corrupt(
-                "coins",
-                count,
-                "rows are missing or were added",
-            ));
+            let error = StoreError::corrupt("coins", count, "rows are missing or were added");
+            return self.damage.observe(Err(error));
         }
         Ok(state.coins_tip)
     }
@@ -86,8 +92,8 @@ impl Reader {
         let mut snapshot = self.snapshot().await?;
         let found = TRANSACTIONS
             .find(&mut snapshot, &[txid.as_bytes().to_vec()])
-            .await?;
-        match found.first() {
+            .await;
+        match self.damage.observe(found)?.first() {
             Some((_, value)) => location(&mut snapshot, txid, value).await.map(Some),
             None => Ok(None),
         }
@@ -108,7 +114,9 @@ impl Reader {
         }
         let mut snapshot = self.snapshot().await?;
         let keys = [txid.as_bytes().to_vec()];
-        let found = TRANSACTIONS.find_proven(&mut snapshot, &keys).await?;
+        let found = self
+            .damage
+            .observe(TRANSACTIONS.find_proven(&mut snapshot, &keys).await)?;
         match found.first() {
             Some((_, value)) => location(&mut snapshot, txid, value).await.map(Some),
             None => Ok(None),

@@ -771,7 +771,11 @@ async fn a_flipped_bit_of_the_log_is_noticed_before_anything_is_served() {
         std::fs::write(dir.path().join("node.sqlite-wal"), &damaged).expect("written");
         // SQLite ends its log at the first frame that does not fit: commits are missing.
         match try_open(dir.path()).await {
-            Err(refused) => assert!(refused.is_lost_commit(), "byte {at}: {refused}"),
+            Err(refused) => {
+                assert!(refused.is_lost_commit(), "byte {at}: {refused}");
+                let kept = std::fs::read(dir.path().join("replaced/commit-13.wal"));
+                assert!(kept.is_ok_and(|kept| kept == damaged), "byte {at}");
+            }
             Ok(store) => {
                 // A frame that no commit needs any more, or a byte that means nothing.
                 let tip = store.reader.status().await.expect("status").tip;

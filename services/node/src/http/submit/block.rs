@@ -6,8 +6,10 @@ use bytes::Bytes;
 use synod_api::HashHex;
 use synod_api::node::{MAX_BLOCK_BYTES, SubmitBlock, SubmitStatus};
 use synod_node_core::{Accepted, Durability, Placement};
+use synod_primitives::BlockHash;
 use synod_service::{ApiError, Json, RawOrHex};
 
+use crate::damage;
 use crate::http::error;
 use crate::http::problems::BadBlock;
 use crate::state::AppState;
@@ -19,7 +21,7 @@ use crate::state::AppState;
     description = "Submits a block, raw or in hex. The response comes when the tip is updated and \
                    everything is durable. A block that breaks a consensus rule is rejected with \
                    422 and Bitcoin Core's reject string, and with `known` if it was rejected \
-                   before.",
+                   before. A duplicate replaces the stored block if that is damaged.",
     request_body(content((Vec<u8> = "application/octet-stream"), (String = "text/plain"))),
     responses(
         (status = 200, description = "The block was accepted", body = SubmitBlock),
@@ -38,7 +40,15 @@ pub(crate) async fn submit_block(
             detail,
         ));
     }
-    submit(&state, raw).await.map(Json)
+    let submitted = submit(&state, raw.clone()).await?;
+    if submitted.status == SubmitStatus::Duplicate {
+        let hash = BlockHash::from_bytes(submitted.hash.to_internal());
+        let damaged = damage::find_damaged(&state.reader, hash).await;
+        if let Some(record) = damaged.map_err(error::store)? {
+            damage::replace_block(&state, &record, &raw).await?;
+        }
+    }
+    Ok(Json(submitted))
 }
 
 /// Submits a block to the chain thread.

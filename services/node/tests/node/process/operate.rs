@@ -66,6 +66,7 @@ async fn reindexing_rebuilds_the_same_chain_and_coins_from_the_blocks() {
     node.mine(2).await;
     node.stop();
     assert!(!data.path().join("reindex").exists());
+    assert!(!data.path().join("replaced").exists(), "nothing was lost");
     let verified = tool(&data.path(), &["verify", "--level", "4", "--blocks", "20"]);
     assert!(verified.status.success(), "{}", stderr(&verified));
     let report = String::from_utf8_lossy(&verified.stdout).into_owned();
@@ -135,7 +136,7 @@ async fn a_damaged_block_is_never_served_and_the_levels_of_verify_find_it() {
     assert_eq!(refused.status.code(), Some(2), "there is no level 5");
 
     // The chain is rebuilt up to the block that is lost; the rest comes from peers.
-    let node = Process::start_with(&data.path(), &["--reindex"]);
+    let node = Process::start_with(&data.path(), &["--reindex", "--accept-older"]);
     assert_eq!(node.height().await, 19);
     assert!(
         node.log().contains("could not be rebuilt"),

@@ -35,7 +35,7 @@ pub(super) async fn download(
     };
     let mut blocks = Vec::new();
     if let Err(error) = receive(&client, wanted, &mut blocks).await {
-        tracing::debug!(%error, "downloading blocks below the snapshot failed");
+        tracing::debug!(%error, "downloading old blocks failed");
     }
     blocks
 }
