@@ -1,7 +1,8 @@
 //! Snapshots of a whole network: copies of all its files, taken while nothing runs.
 //!
 //! A revert first copies the snapshot beside the present files, then marks that copy as complete, and then links it
-//! into their place. The next start completes a revert that was interrupted after the mark.
+//! into their place. The next start completes a revert that was interrupted after the mark. The files that it
+//! replaces are kept until the next revert, since wallets among them may have the only copy of a key.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -37,6 +38,8 @@ pub(super) const FOLDERS: [&str; 7] = [
 pub(super) const INCOMPLETE: &str = "revert.incomplete";
 /// A copy for a revert that moves into the place of the present files.
 pub(super) const COMPLETE: &str = "revert.complete";
+/// The folder among the snapshots with the files that the last revert replaced.
+const REPLACED: &str = ".replaced-by-revert";
 /// The suffix of a snapshot that is being saved or deleted; its name also begins with a dot.
 const PARTIAL: &str = ".partial-snapshot";
 
@@ -101,7 +104,7 @@ pub(crate) fn list(data: &Path) -> Result<NetworkSnapshots> {
 /// They cannot be listed.
 pub(super) fn folders(data: &Path) -> Result<Vec<PathBuf>> {
     entries(data, SNAPSHOTS, |name| {
-        name.ends_with(PARTIAL) || find(data, name).is_ok()
+        name == REPLACED || name.ends_with(PARTIAL) || find(data, name).is_ok()
     })
 }
 
@@ -155,8 +158,21 @@ pub(super) fn revert(data: &Path, name: &str, rewinds_keys: bool) -> Result<()> 
     if !rewinds_keys {
         remove(&copy.join(VALIDATORS))?;
     }
+    let replaced = copy.join(REPLACED);
+    fs::create_dir(&replaced)?;
+    for folder in FOLDERS
+        .into_iter()
+        .filter(|folder| is_replaced(&copy, folder))
+    {
+        copy_entries((data, &replaced), folder, link_file)?;
+    }
     fs::rename(copy, data.join(COMPLETE))?;
     finish_revert(data)
+}
+
+/// Lightning nodes are always deleted: the coins of their channels are not on the snapshot's chain.
+fn is_replaced(copy: &Path, folder: &str) -> bool {
+    copy.join(folder).exists() || folder == lightning::FOLDER
 }
 
 /// Finishes an interrupted revert; does nothing if there is none.
@@ -170,8 +186,7 @@ pub(super) fn finish_revert(data: &Path) -> Result<()> {
         return Ok(());
     }
     for folder in FOLDERS {
-        // Lightning nodes are always deleted: the coins of their channels are not on that chain.
-        if copy.join(folder).exists() || folder == lightning::FOLDER {
+        if is_replaced(&copy, folder) {
             for entry in service_entries(data, folder)? {
                 remove(&data.join(entry))?;
             }
@@ -179,6 +194,13 @@ pub(super) fn finish_revert(data: &Path) -> Result<()> {
             copy_entries((&copy, data), folder, link_file)?;
             remove_empty_directories(data, folder)?;
         }
+    }
+    if copy.join(REPLACED).exists() {
+        let kept = data.join(SNAPSHOTS).join(REPLACED);
+        remove(&kept)?;
+        // The snapshots may be behind a link to another file system.
+        fs::rename(copy.join(REPLACED), &kept)
+            .or_else(|_| copy_tree(&copy.join(REPLACED), &kept, copy_file))?;
     }
     // It stays in the copy, so that its absence there always means that the clock ran.
     let (saved, clock) = (copy.join(CLOCK_FILE), data.join(CLOCK_FILE));
@@ -339,6 +361,20 @@ mod tests {
         );
         delete(data, "one").expect("deleted");
         assert!(find(data, "one").is_err() && list(data).expect("read").snapshots.is_empty());
+    }
+
+    #[test]
+    fn a_revert_keeps_the_wallets_that_it_removes() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (data, newer) = (folder.path(), "wallet/wallets/newer.wallet");
+        write(data, "wallet/wallets/a.wallet", "old");
+        save(data, &snapshot("one")).expect("saved");
+        write(data, newer, "keys");
+        revert(data, "one", true).expect("reverted");
+        assert_eq!(read(data, newer), None);
+        let kept = data.join(SNAPSHOTS).join(REPLACED);
+        assert_eq!(read(&kept, newer).as_deref(), Some("keys"));
+        assert_eq!(list(data).expect("read").snapshots.len(), 1);
     }
 
     #[test]
