@@ -11,7 +11,7 @@ use synod_node_core::{BlockTemplate, Durability, FoundWork, Node, Refusal, Stora
 use synod_primitives::{Block, BlockHash, Script};
 
 pub use payout::payout_script;
-pub use templates::{IssuedTemplate, MAX_TEMPLATES, Templates};
+pub use templates::{IssuedTemplate, Templates};
 
 /// Mines and connects blocks on the tip; returns their hashes when all are durable.
 ///

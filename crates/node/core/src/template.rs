@@ -179,8 +179,7 @@ impl BlockTemplate {
         Arc::ptr_eq(&self.chosen, &other.chosen)
             && self.previous_block_hash == other.previous_block_hash
             && (self.version, self.bits) == (other.version, other.bits)
-            && (self.time, self.min_time, self.fixed_time)
-                == (other.time, other.min_time, other.fixed_time)
+            && (self.min_time, self.fixed_time) == (other.min_time, other.fixed_time)
             && self.coinbase_prefix == other.coinbase_prefix
             && self.coinbase_suffix == other.coinbase_suffix
     }

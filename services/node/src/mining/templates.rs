@@ -1,31 +1,24 @@
 //! Templates that miners work on.
 
-use std::collections::VecDeque;
+mod issued_work;
+
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use synod_node_core::{BlockTemplate, ChosenTransactions};
 
+use self::issued_work::IssuedWork;
 use crate::locks::lock;
-
-/// The most templates that are kept; work on an older one is rejected as stale.
-pub const MAX_TEMPLATES: usize = 64;
 
 /// The last issued templates by id, and their JSON.
 #[derive(Default)]
 pub struct Templates {
-    recent: Mutex<Recent>,
+    recent: Mutex<IssuedWork>,
     /// The last list of transactions in JSON, for all templates that share it.
     transaction_list: Mutex<Option<(Arc<ChosenTransactions>, Bytes)>>,
     /// The last response with a list of transactions, and its template. Only one is kept, since it
     /// may have eight megabytes.
     full: Mutex<Option<(Arc<IssuedTemplate>, CachedResponse)>>,
-}
-
-#[derive(Default)]
-struct Recent {
-    templates: VecDeque<Arc<IssuedTemplate>>,
-    count: u64,
 }
 
 /// A template that miners work on.
@@ -46,33 +39,15 @@ struct CachedResponse {
 }
 
 impl Templates {
-    /// Keeps a template. Returns an earlier one instead if it requests the same work.
-    pub fn insert(&self, template: BlockTemplate) -> Arc<IssuedTemplate> {
-        let mut recent = lock(&self.recent);
-        let mut newest_first = recent.templates.iter().rev();
-        if let Some(known) = newest_first.find(|it| it.template.is_same_work(&template)) {
-            return Arc::clone(known);
-        }
-        recent.count += 1;
-        let tip = template.previous_block_hash.to_string();
-        let issued = Arc::new(IssuedTemplate {
-            id: format!("{}-{}", &tip[tip.len() - 8..], recent.count),
-            template,
-            response: Mutex::new(None),
-        });
-        recent.templates.push_back(Arc::clone(&issued));
-        if recent.templates.len() > MAX_TEMPLATES {
-            recent.templates.pop_front();
-        }
-        issued
+    /// Keeps a template that pays to an address. Returns an earlier one instead if it is identical.
+    pub fn insert(&self, payout: &str, template: BlockTemplate) -> Arc<IssuedTemplate> {
+        lock(&self.recent).insert(payout, template)
     }
 
-    /// Finds a template.
+    /// Finds the template with an id, or one that differs from it only in the suggested time.
     #[must_use]
     pub fn find(&self, id: &str) -> Option<Arc<IssuedTemplate>> {
-        let recent = lock(&self.recent);
-        let found = recent.templates.iter().find(|known| known.id == id);
-        found.map(Arc::clone)
+        lock(&self.recent).find(id)
     }
 
     /// Returns the JSON list of a template's transactions; `write` makes it the first time.

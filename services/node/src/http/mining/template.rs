@@ -55,7 +55,7 @@ pub(crate) async fn get_template(
         .await
         .map_err(error::unavailable)?;
     let tip_time = state.chain.view().header.time;
-    let issued = state.templates.insert(template);
+    let issued = state.templates.insert(&query.payout, template);
     let write = || {
         let mut body = body(&issued, longpoll_id.clone())?;
         body.chain_tip_time = tip_time;
