@@ -6,7 +6,6 @@ use std::sync::{Arc, OnceLock};
 use anyhow::Result;
 use synod_api::endpoints::{CompatEndpoints, TokenEndpoint};
 use synod_api::{AmountSat, MinerClient, NodeClient, Payout, ValidatorClient, WalletClient};
-use synod_engine_pow::Pow;
 use synod_explorer::{
     Console, ExplorerConfig, Listeners, Names, Operator, Producer, ProducerClient, Retarget,
     WalletFaucet,
@@ -167,9 +166,9 @@ fn miner_name(index: u16) -> String {
 }
 
 fn retarget(network: &Network) -> Option<Retarget> {
-    let pow: &Pow = network.spec.consensus.engine.downcast()?;
-    pow.retarget.then_some(Retarget {
-        interval: pow.interval,
-        spacing_s: pow.spacing_s,
+    let (interval, spacing_s) = network.spec.consensus.engine.settings().retarget()?;
+    Some(Retarget {
+        interval,
+        spacing_s,
     })
 }

@@ -9,6 +9,9 @@ use utoipa::ToSchema;
 pub struct ChainParameters {
     /// The difficulty adjustment schedule; null where the difficulty is constant.
     pub retarget: Option<Retarget>,
+    /// The hardest target of a development network, whose miners keep the block time by waiting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hardest_bits: Option<crate::hex::BitsHex>,
 }
 
 /// A difficulty adjustment schedule.

@@ -141,7 +141,9 @@ impl From<&ChainSpec> for Rules {
         let consensus = &spec.consensus;
         // A sealed block is held back until its slot, two slots at the most.
         let slots_ahead = |slot_s| MAX_SLOTS_AHEAD * u64::from(slot_s);
-        let max_future = consensus.engine.slot_s().map(slots_ahead);
+        let of_engine = consensus.engine.settings().max_future_s();
+        let of_engine = of_engine.map(|seconds| MAX_FUTURE_BLOCK_TIME_S.min(seconds.into()));
+        let max_future = consensus.engine.slot_s().map(slots_ahead).or(of_engine);
         let amount = |sat: u64| {
             Amount::from_sat(
                 i64::try_from(sat)

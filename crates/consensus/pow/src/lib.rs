@@ -1,8 +1,10 @@
 //! Proof of work, as Bitcoin has it: a header's hash may not exceed its target, the target
-//! follows the hash power, and the branch with most work is active.
+//! follows the hash power, and the branch with most work is active. A chain spec may replace
+//! Bitcoin's retargeting with ASERT.
 //!
 //! Depends on primitives, chainspec and engine; knows nothing of blocks' contents.
 
+mod asert;
 mod spec;
 
 use synod_chainspec::{Bootstrap, ChainSpec};
@@ -68,7 +70,37 @@ impl ProofOfWork {
             .to_target()
             .unwrap_or(self.limit)
             .scale(span, period);
-        target.min(self.limit).to_compact()
+        self.bounded(target)
+    }
+
+    /// Computes the target after `parent`, which is `blocks` above the first block after the bootstrap.
+    ///
+    /// Consensus: the schedule starts at that block's own time, so the wait for the first miner does not count. It
+    /// cannot be backdated to before the network's creation.
+    fn retarget_by_asert(
+        &self,
+        anchor: &Header,
+        parent: &Header,
+        blocks: u32,
+        half_life_s: u32,
+    ) -> CompactTarget {
+        let start = anchor.time.max(self.bootstrap.map_or(0, |it| it.time));
+        let due = i128::from(start) + i128::from(blocks) * i128::from(self.settings.spacing_s);
+        // A backdated anchor must not make its own child unreachable.
+        let behind_s = i128::from(parent.time.max(start)) - due;
+        let first = anchor.bits.to_target().unwrap_or(self.limit);
+        self.bounded(asert::target(first, behind_s, half_life_s))
+    }
+
+    fn bounded(&self, target: Target) -> CompactTarget {
+        let hardest = self
+            .settings
+            .hardest_bits
+            .and_then(|bits| bits.to_target().ok());
+        target
+            .max(hardest.unwrap_or(target))
+            .min(self.limit)
+            .to_compact()
     }
 }
 
@@ -118,6 +150,15 @@ impl Engine for ProofOfWork {
                 .expect("a branch has a header at every height below its end")
         };
         let parent = header_at(Height(height.0 - 1));
+        if let Some(half_life_s) = self.settings.half_life_s {
+            let anchor = header_at(Height(after_bootstrap));
+            return self.retarget_by_asert(
+                &anchor,
+                &parent,
+                height.0 - 1 - after_bootstrap,
+                half_life_s,
+            );
+        }
         if !height.0.is_multiple_of(self.settings.interval) {
             return parent.bits;
         }

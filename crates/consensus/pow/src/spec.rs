@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use synod_chainspec::check::{check_bootstrap, refuse};
 use synod_chainspec::{Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, SpecError};
-use synod_primitives::CompactTarget;
+use synod_primitives::{CompactTarget, Target};
 
 /// The engine `pow`.
 pub const KIND: EngineKind = EngineKind {
@@ -18,6 +18,13 @@ pub const KIND: EngineKind = EngineKind {
     preset: "",
     read: |_, table| Pow::try_from(table.parse::<PowFile>()?).map(EngineSpec::new),
 };
+
+/// The shortest half-life: it allows clocks to differ by 15 seconds.
+const MIN_HALF_LIFE_S: u32 = 60;
+/// The shortest half-life in blocks. With less, chance moves the target more than the hash power does.
+const MIN_HALF_LIFE_BLOCKS: u32 = 10;
+/// The leading zero bytes of a first target that no miner can meet.
+const UNREACHABLE_ZERO_BYTES: usize = 11;
 
 /// Settings of proof of work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,6 +42,10 @@ pub struct Pow {
     pub timewarp_rule: bool,
     /// The target of the first block after the bootstrap.
     pub start_bits: CompactTarget,
+    /// The half-life of ASERT in seconds; `None` for Bitcoin's retargeting.
+    pub half_life_s: Option<u32>,
+    /// The hardest target that retargeting may reach.
+    pub hardest_bits: Option<CompactTarget>,
 }
 
 /// The table `[pow]`.
@@ -54,6 +65,13 @@ struct PowFile {
     /// The target of the first block after the bootstrap; `limit` by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     start_bits: Option<String>,
+    /// Retargets every block by ASERT, instead of every `interval`: the difficulty halves for each such number of seconds
+    /// that the chain is behind schedule. At least 60, and 10 times `spacing_s`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    half_life_s: Option<u32>,
+    /// The hardest target, for development networks: blocks stay cheap, and `synod-miner` keeps the block time by waiting.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hardest_bits: Option<String>,
 }
 
 impl TryFrom<PowFile> for Pow {
@@ -72,6 +90,8 @@ impl TryFrom<PowFile> for Pow {
             spacing_s: file.spacing_s,
             timewarp_rule: file.timewarp_rule,
             start_bits: file.start_bits.as_deref().map_or(Ok(limit), bits)?,
+            half_life_s: file.half_life_s,
+            hardest_bits: file.hardest_bits.as_deref().map(bits).transpose()?,
         })
     }
 }
@@ -85,7 +105,28 @@ impl From<&Pow> for PowFile {
             spacing_s: pow.spacing_s,
             timewarp_rule: pow.timewarp_rule,
             start_bits: Some(pow.start_bits.to_string()),
+            half_life_s: pow.half_life_s,
+            hardest_bits: pow.hardest_bits.map(|bits| bits.to_string()),
         }
+    }
+}
+
+impl Pow {
+    fn check_retargeting(&self, start: Target) -> Result<(), SpecError> {
+        refuse(
+            !self.retarget && (self.half_life_s.is_some() || self.hardest_bits.is_some()),
+            "pow.half_life_s and pow.hardest_bits need pow.retarget = true",
+        )?;
+        let shortest = MIN_HALF_LIFE_S.max(self.spacing_s.saturating_mul(MIN_HALF_LIFE_BLOCKS));
+        refuse(
+            self.half_life_s.is_some_and(|seconds| seconds < shortest),
+            "pow.half_life_s must be at least 60 and 10 times pow.spacing_s, or chance and clock errors set the difficulty",
+        )?;
+        refuse(
+            self.hardest_bits
+                .is_some_and(|bits| !bits.to_target().is_ok_and(|hardest| hardest <= start)),
+            "pow.hardest_bits must be a valid compact target, and not easier than pow.start_bits",
+        )
     }
 }
 
@@ -106,6 +147,7 @@ impl EngineSettings for Pow {
             start > limit,
             "pow.start_bits must not be easier than pow.limit",
         )?;
+        self.check_retargeting(start)?;
         refuse(self.interval < 2, "pow.interval must be at least 2")?;
         refuse(self.spacing_s == 0, "pow.spacing_s must be at least 1")?;
         refuse(
@@ -129,11 +171,32 @@ impl EngineSettings for Pow {
             Some(bootstrap) => {
                 check_bootstrap(bootstrap)?;
                 refuse(
-                    !(bootstrap.blocks + 1).is_multiple_of(self.interval),
+                    self.half_life_s.is_none()
+                        && !(bootstrap.blocks + 1).is_multiple_of(self.interval),
                     "bootstrap.blocks + 1 must be a multiple of pow.interval",
                 )
             }
         }
+    }
+
+    fn check_new_chain(&self) -> Result<(), SpecError> {
+        refuse(
+            self.retarget
+                && self.half_life_s.is_none()
+                && self.interval.saturating_mul(self.spacing_s) < 4,
+            "pow.interval times pow.spacing_s must be at least 4, or one fast period makes the target unreachable",
+        )?;
+        let first = if self.retarget {
+            self.start_bits
+        } else {
+            self.limit
+        };
+        refuse(
+            first
+                .to_target()
+                .is_ok_and(|it| it.to_be_bytes().starts_with(&[0; UNREACHABLE_ZERO_BYTES])),
+            "the first block would take over 2^88 hashes; choose an easier pow.start_bits or pow.limit",
+        )
     }
 
     fn format(&self) -> String {
@@ -141,18 +204,34 @@ impl EngineSettings for Pow {
     }
 
     fn encode(&self) -> Vec<u64> {
-        vec![
+        let mut numbers = vec![
             self.limit.0.into(),
             self.retarget.into(),
             self.interval.into(),
             self.spacing_s.into(),
             self.timewarp_rule.into(),
             self.start_bits.0.into(),
-        ]
+        ];
+        // Chains without the later settings keep their ids. Zero is a valid value of neither.
+        let later = [self.half_life_s, self.hardest_bits.map(|bits| bits.0)];
+        if later != [None, None] {
+            numbers.extend(later.map(|it| u64::from(it.unwrap_or(0))));
+        }
+        numbers
     }
 
     fn retarget(&self) -> Option<(u32, u32)> {
-        self.retarget.then_some((self.interval, self.spacing_s))
+        let interval = self.half_life_s.map_or(self.interval, |_| 1);
+        self.retarget.then_some((interval, self.spacing_s))
+    }
+
+    fn hardest_bits(&self) -> Option<CompactTarget> {
+        self.hardest_bits
+    }
+
+    /// Security: a postdated block lowers the next one's difficulty, here by 16 % at most.
+    fn max_future_s(&self) -> Option<u32> {
+        self.half_life_s.map(|seconds| seconds / 4)
     }
 
     fn limit_bits(&self) -> CompactTarget {

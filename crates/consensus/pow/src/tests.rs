@@ -1,3 +1,5 @@
+mod retargeting;
+
 use std::sync::Arc;
 
 use bytes::Bytes;

@@ -73,6 +73,9 @@ pub fn open(config: &NodeConfig) -> ServiceFuture<'_, Result<OpenedNode>> {
 
 async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     let spec = config.spec()?;
+    if !synod_sqlite::has_database(&config.data) {
+        spec.consensus.engine.settings().check_new_chain()?;
+    }
     let peer_listener = match config.peer_listen {
         Some(address) => Some(bind(address).await.context("cannot listen for peers")?),
         None => None,

@@ -36,6 +36,14 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
     /// The first value that is outside its range or contradicts another.
     fn check(&self, consensus: &Consensus) -> Result<(), SpecError>;
 
+    /// Checks what only a new chain has to satisfy, because earlier releases have stored chains without it.
+    ///
+    /// # Errors
+    /// Why a chain with these settings would halt.
+    fn check_new_chain(&self) -> Result<(), SpecError> {
+        Ok(())
+    }
+
     /// Returns all settings in the order in which the chain id has them, which is frozen.
     fn encode(&self) -> Vec<u64>;
 
@@ -63,6 +71,11 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
         SEALED_BITS
     }
 
+    /// Returns the hardest target that retargeting may reach, if there is one.
+    fn hardest_bits(&self) -> Option<CompactTarget> {
+        None
+    }
+
     /// Returns the blocks between difficulty adjustments and the target seconds between blocks;
     /// `None` where the difficulty is constant.
     fn retarget(&self) -> Option<(u32, u32)> {
@@ -75,6 +88,11 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
     /// Sealed blocks keep regtest's, so that Bitcoin Core in regtest accepts them.
     fn timewarp_interval(&self) -> Option<u32> {
         Some(REGTEST_TIMEWARP_INTERVAL)
+    }
+
+    /// Returns how many seconds a block's time may be ahead of the clock, where that has to be less than in Bitcoin.
+    fn max_future_s(&self) -> Option<u32> {
+        None
     }
 
     /// Returns whether a block's time may equal the median time past, which in Bitcoin it must exceed.

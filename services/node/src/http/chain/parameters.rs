@@ -29,5 +29,7 @@ pub(crate) async fn get_parameters(
         interval,
         spacing_s,
     });
+    let hardest = state.spec.consensus.engine.settings().hardest_bits();
+    parameters.hardest_bits = hardest.map(|bits| bits.0.into());
     response::json(&headers, &parameters)
 }
