@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use crate::policy::follows_mempool;
 use crate::state::{Controls, State};
-use crate::work::{TemplateError, Times, Work};
+use crate::work::{Difficulty, TemplateError, Times, Work};
 
 /// The first wait after a failure; it doubles up to [`MAX_BACKOFF`].
 const MIN_BACKOFF: Duration = Duration::from_millis(100);
@@ -66,7 +66,7 @@ impl TemplateUnavailable {
 #[derive(Debug, Clone, Copy)]
 struct Chain {
     id: HashHex,
-    is_regtest: bool,
+    difficulty: Difficulty,
     /// The height of the next block, as far as it is known.
     next_height: u32,
 }
@@ -164,9 +164,21 @@ impl Follower {
         }
         Ok(Chain {
             id: status.chain_id,
-            is_regtest: status.network == REGTEST,
+            difficulty: self.fetch_difficulty(&status.network).await?,
             next_height: status.height.saturating_add(1),
         })
+    }
+
+    async fn fetch_difficulty(&self, network: &str) -> Result<Difficulty, ClientError> {
+        if network == REGTEST {
+            return Ok(Difficulty::Trivial);
+        }
+        match self.state.node().chain_parameters().await {
+            Ok(parameters) if parameters.hardest_bits.is_some() => Ok(Difficulty::Capped),
+            Err(error) if error.is_transient() => Err(error),
+            // Nodes before 0.3.0 lack the route.
+            _ => Ok(Difficulty::Adjusting),
+        }
     }
 
     /// Requests a template; if one is known, waits until it is outdated.
@@ -212,12 +224,12 @@ impl Follower {
             received: times.received,
         };
         let height = response.template.height;
-        let (mut chain_id, mut is_regtest) = (None, false);
+        let (mut chain_id, mut difficulty) = (None, Difficulty::Adjusting);
         if let Some(chain) = chain {
             chain.next_height = height;
-            (chain_id, is_regtest) = (Some(chain.id), chain.is_regtest);
+            (chain_id, difficulty) = (Some(chain.id), chain.difficulty);
         }
-        let work = Work::new(response.template, times, is_regtest)?;
+        let work = Work::new(response.template, times, difficulty)?;
         {
             let mut progress = self.state.progress();
             if !std::mem::replace(&mut progress.is_node_reachable, true) {

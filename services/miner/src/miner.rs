@@ -147,6 +147,7 @@ impl Miner {
         let situation = PolicyInput {
             policy: controls.policy,
             block_time: controls.block_time,
+            jitter: self.search.jitter,
             requested: self.waiting.front().map(|it| it.since),
             tip_since: self.search.since,
             now,

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use synod_api::miner::MiningPolicy;
 
-use crate::work::Work;
+use crate::work::{Difficulty, Work};
 
 /// Blocks that are mined at once on a fresh chain whose `bits` is the limit: the first coinbase
 /// output is then 100 deep and can be spent.
@@ -31,6 +31,8 @@ pub(crate) struct PolicyInput {
     pub(crate) policy: MiningPolicy,
     /// The time between two blocks under `interval`.
     pub(crate) block_time: Duration,
+    /// The factor for this tip's block time where the difficulty is capped.
+    pub(crate) jitter: f64,
     /// When `POST /v1/mine` requested the next block, if it did.
     pub(crate) requested: Option<Instant>,
     /// When the tip last changed, as far as this miner saw.
@@ -59,11 +61,20 @@ pub(crate) fn decide(work: &Work, situation: &PolicyInput) -> Decision {
     let template = work.template();
     let is_first = template.bits_is_limit && template.height <= FIRST_BLOCKS;
     let has_transactions = template.transaction_count > 0;
-    let due = situation.tip_since + situation.block_time;
+    let (policy, block_time) = match (situation.policy, work.difficulty()) {
+        (MiningPolicy::Auto, Difficulty::Capped) => (
+            MiningPolicy::Interval,
+            situation.block_time.mul_f64(situation.jitter),
+        ),
+        (policy, _) => (policy, situation.block_time),
+    };
+    let due = situation.tip_since + block_time;
     let is_due = situation.now >= due;
-    let wanted = match situation.policy {
+    let wanted = match policy {
         MiningPolicy::Manual => Decision::Wait,
-        MiningPolicy::Auto if !work.is_regtest() => return Decision::Search,
+        MiningPolicy::Auto if work.difficulty() == Difficulty::Adjusting => {
+            return Decision::Search;
+        }
         _ if is_first => return Decision::Search,
         MiningPolicy::OnTx if !has_transactions => Decision::Wait,
         MiningPolicy::OnTx => Decision::Search,
@@ -104,7 +115,7 @@ mod tests {
 
     /// A template that has just come, some time after the tip.
     struct Case {
-        is_regtest: bool,
+        difficulty: Difficulty,
         template: Template,
         waited: Duration,
         /// How long ago the node was asked for the template.
@@ -117,7 +128,7 @@ mod tests {
         /// On a chain as Bitcoin's regtest.
         fn free(template: Template, waited: Duration) -> Self {
             Self {
-                is_regtest: true,
+                difficulty: Difficulty::Trivial,
                 template,
                 waited,
                 age: Duration::ZERO,
@@ -135,10 +146,11 @@ mod tests {
                 received: now,
             };
             let work =
-                Work::new(self.template.clone(), times, self.is_regtest).expect("a template");
+                Work::new(self.template.clone(), times, self.difficulty).expect("a template");
             let situation = PolicyInput {
                 policy,
                 block_time: BLOCK_TIME,
+                jitter: 0.5,
                 requested: self.requested.map(before),
                 tip_since,
                 now,
@@ -178,9 +190,13 @@ mod tests {
     #[test]
     fn interval_waits_for_the_block_time_whatever_waits() {
         for transactions in [0, 1] {
-            for is_regtest in [true, false] {
+            for difficulty in [
+                Difficulty::Trivial,
+                Difficulty::Capped,
+                Difficulty::Adjusting,
+            ] {
                 let mut case = Case::free(at(200, transactions), Duration::from_secs(1));
-                case.is_regtest = is_regtest;
+                case.difficulty = difficulty;
                 let (early, since) = case.decide(MiningPolicy::Interval);
                 assert_eq!(early, Decision::WaitUntil(since + BLOCK_TIME));
                 case.waited = BLOCK_TIME;
@@ -201,9 +217,19 @@ mod tests {
     fn auto_searches_always_where_blocks_cost_work() {
         for transactions in [0, 1] {
             let mut case = Case::free(at(200, transactions), Duration::ZERO);
-            case.is_regtest = false;
+            case.difficulty = Difficulty::Adjusting;
             assert_eq!(case.decide(MiningPolicy::Auto).0, Decision::Search);
         }
+    }
+
+    #[test]
+    fn auto_keeps_the_block_time_by_waiting_where_the_difficulty_is_capped() {
+        let mut case = Case::free(at(200, 1), Duration::ZERO);
+        case.difficulty = Difficulty::Capped;
+        let (early, since) = case.decide(MiningPolicy::Auto);
+        assert_eq!(early, Decision::WaitUntil(since + BLOCK_TIME / 2));
+        case.waited = BLOCK_TIME / 2;
+        assert_eq!(case.decide(MiningPolicy::Auto).0, Decision::Search);
     }
 
     #[test]
@@ -258,7 +284,7 @@ mod tests {
             assert_eq!(first.0, Decision::Search);
         }
         let mut hard = Case::free(early(200), Duration::ZERO);
-        hard.is_regtest = false;
+        hard.difficulty = Difficulty::Adjusting;
         assert_eq!(hard.decide(MiningPolicy::Auto).0, Decision::Search);
     }
 }

@@ -15,6 +15,8 @@ const NEXT_TEMPLATE: Duration = Duration::from_secs(2);
 pub(crate) struct SearchState {
     pub(crate) parent: Option<HashHex>,
     pub(crate) since: Instant,
+    /// A random factor from 0.8 to 1.2 for each tip, so that waiting miners do not all find a block at once.
+    pub(crate) jitter: f64,
     /// The id of the template that the threads have, and how hard they search.
     pub(crate) assigned: Option<(String, CpuShare)>,
     pub(crate) is_submitting: bool,
@@ -32,6 +34,7 @@ impl SearchState {
         Self {
             parent: None,
             since: now,
+            jitter: 1.0,
             assigned: None,
             is_submitting: false,
             solved: None,
@@ -52,6 +55,8 @@ impl SearchState {
             let age = self.parent.map_or(work.parent_age(), |_| Duration::ZERO);
             self.parent = Some(work.parent());
             self.since = now.checked_sub(age).unwrap_or(now);
+            self.jitter =
+                getrandom::u32().map_or(1.0, |it| 0.8 + 0.4 * f64::from(it) / f64::from(u32::MAX));
         }
         if let Some((parent, when)) = self.solved {
             if parent == work.parent() {

@@ -39,7 +39,18 @@ pub(crate) struct Work {
     template: Template,
     target: Target,
     times: Times,
-    is_regtest: bool,
+    difficulty: Difficulty,
+}
+
+/// Whether a chain's difficulty keeps its block time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Difficulty {
+    /// It follows the hash power.
+    Adjusting,
+    /// It has a cap that keeps blocks cheap.
+    Capped,
+    /// It is regtest's: blocks cost nothing.
+    Trivial,
 }
 
 /// The moments of a template.
@@ -63,15 +74,14 @@ pub(crate) struct Start {
 }
 
 impl Work {
-    /// Checks a template. `is_regtest` means that blocks cost nothing on its chain, whose target never
-    /// follows the hashes that are made.
+    /// Checks a template.
     ///
     /// # Errors
     /// It has parts that no block can have.
     pub(crate) fn new(
         template: Template,
         times: Times,
-        is_regtest: bool,
+        difficulty: Difficulty,
     ) -> Result<Self, TemplateError> {
         if template.extra_nonce_bytes as usize != EXTRA_NONCE_BYTES {
             return Err(TemplateError::ExtraNonce(template.extra_nonce_bytes));
@@ -91,7 +101,7 @@ impl Work {
             template,
             target,
             times,
-            is_regtest,
+            difficulty,
         })
     }
 
@@ -101,10 +111,10 @@ impl Work {
         &self.template
     }
 
-    /// Returns whether the template's chain has no real proof of work.
+    /// Returns the kind of difficulty of the template's chain.
     #[must_use]
-    pub(crate) fn is_regtest(&self) -> bool {
-        self.is_regtest
+    pub(crate) fn difficulty(&self) -> Difficulty {
+        self.difficulty
     }
 
     /// Returns when the template was requested: it reflects the mempool of that time.
@@ -250,7 +260,7 @@ pub(crate) mod tests {
             asked: at,
             received: at,
         };
-        Work::new(template, times, false)
+        Work::new(template, times, Difficulty::Adjusting)
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! `synod mine`: mines blocks immediately, with the transactions in all nodes' mempools.
 
+mod progress;
+
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -11,6 +13,7 @@ use synod_api::control::{MineNetworkBlocks, NetworkBlocks};
 use synod_api::miner::MAX_MINE_BLOCKS;
 use synod_api::{HashHex, MinerClient, NodeClient};
 use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
@@ -62,7 +65,8 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
         to: args.to.clone(),
         node: args.node.clone(),
     };
-    let mined: NetworkBlocks = step::request(&args.network, Method::POST, "mine", &request).await?;
+    let mining = step::request(&args.network, Method::POST, "mine", &request);
+    let mined: NetworkBlocks = progress::show_while(args, mining).await?;
     let text = match mined.blocks.as_slice() {
         [] => String::new(),
         [only] => format!("mined block {only}"),
@@ -71,20 +75,26 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
     Ok(CommandOutput::new(json!(mined), text))
 }
 
-/// Executes the step that [`run`] requests.
+/// Executes the step that [`run`] requests. If it is cancelled, the blocks so far stay.
 pub(crate) async fn execute(
     network: &NetworkArgs,
     args: &MineNetworkBlocks,
+    cancelled: &CancellationToken,
 ) -> Result<NetworkBlocks, Failure> {
     let mut network = RunningNetwork::find(network).await?;
     let source = Source::of(&mut network.services, args).await?;
-    quorum::require(network.services.clone(), mine(&mut network, &source, args)).await
+    quorum::require(
+        network.services.clone(),
+        mine(&mut network, &source, args, cancelled),
+    )
+    .await
 }
 
 async fn mine(
     network: &mut RunningNetwork,
     source: &Source,
     args: &MineNetworkBlocks,
+    cancelled: &CancellationToken,
 ) -> Result<NetworkBlocks, Failure> {
     let node = match source {
         Source::Node(node, _) => node,
@@ -99,7 +109,14 @@ async fn mine(
     let mut batch = if is_free { FREE_BATCH } else { 1 };
     while let Some(left) = args.blocks.checked_sub(count(&mined)).filter(|it| *it > 0) {
         let started = Instant::now();
-        mined.extend(source.mine(batch.min(left)).await?);
+        // The miner stops with its connection. The other sources finish their batch.
+        tokio::select! {
+            blocks = source.mine(batch.min(left)) => mined.extend(blocks?),
+            () = cancelled.cancelled(), if matches!(source, Source::Miner(_)) => {}
+        }
+        if cancelled.is_cancelled() {
+            break;
+        }
         // Where blocks cost work, many in one request would take longer than a request may.
         batch = if started.elapsed() < REQUEST_TIME {
             batch.saturating_mul(2)
@@ -107,14 +124,9 @@ async fn mine(
             (batch / 2).max(1)
         };
     }
-    let Some(last) = mined.last() else {
-        return Err(Failure::new(
-            Exit::Internal,
-            "no-blocks",
-            "no block was mined",
-        ));
-    };
-    Condition::Block(*last).wait(network, SPREAD_LIMIT).await?;
+    if let Some(last) = mined.last() {
+        Condition::Block(*last).wait(network, SPREAD_LIMIT).await?;
+    }
     Ok(NetworkBlocks { blocks: mined })
 }
 

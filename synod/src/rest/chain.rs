@@ -1,9 +1,11 @@
 //! `POST /control/v1/mine` and `/reorg`.
 
+use axum::Extension;
 use axum::extract::State;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks, ReplaceBlocks, ReplacedBlocks};
 use synod_api::miner::MAX_MINE_BLOCKS;
 use synod_service::{ApiError, Json};
+use tokio_util::sync::CancellationToken;
 
 use super::problems::{ControlProblem, check_range};
 use super::state::ControlState;
@@ -15,17 +17,21 @@ use crate::control::reorg::{self, MAX_DEPTH};
     post, path = "/control/v1/mine", tag = "network", operation_id = "mineNetworkBlocks",
     summary = "Mine blocks",
     description = "Mines blocks with the payments that wait in the mempools of all nodes. The response is sent when \
-                   all nodes and the explorer have the last one.",
+                   all nodes and the explorer have the last one. Closing the connection stops the mining, unless the \
+                   request has an idempotency key.",
     security(("bearer" = [])),
     request_body = MineNetworkBlocks,
     responses((status = 200, description = "The blocks", body = NetworkBlocks), ControlProblem)
 )]
 pub(super) async fn mine(
     State(state): State<ControlState>,
+    Extension(cancelled): Extension<CancellationToken>,
     Json(request): Json<MineNetworkBlocks>,
 ) -> Result<Json<NetworkBlocks>, ApiError> {
     check_range("blocks", request.blocks, MAX_MINE_BLOCKS)?;
-    Ok(Json(mine::execute(&state.network(), &request).await?))
+    Ok(Json(
+        mine::execute(&state.network(), &request, &cancelled).await?,
+    ))
 }
 
 /// Replaces the last blocks.

@@ -7,12 +7,14 @@ use axum::response::Response;
 use synod_api::client::RequestContext;
 use synod_service::ApiError;
 use synod_service::extract::read_body;
+use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 use utoipa_axum::router::UtoipaMethodRouter;
 
 use super::state::ControlState;
 
-/// Makes a route a step. Its handler must not request another step, which would wait for it.
+/// Makes a route a step. Its handler must not request another step, which would wait for it. One that can stop
+/// early takes the request's [`CancellationToken`].
 pub(super) fn step(
     (schemas, paths, router): UtoipaMethodRouter<ControlState>,
 ) -> UtoipaMethodRouter<ControlState> {
@@ -27,7 +29,11 @@ async fn run(
     // A client that sends slowly must not hold up the others.
     let (parts, body) = request.into_parts();
     let body = read_body(Request::from_parts(parts.clone(), body)).await?;
-    let request = Request::from_parts(parts, body.into());
+    let mut request = Request::from_parts(parts, body.into());
+    // This future ends with the connection, unless the request has an idempotency key.
+    let cancelled = CancellationToken::new();
+    request.extensions_mut().insert(cancelled.clone());
+    let _connected = cancelled.drop_guard();
     let (turn, context) = (state.take_turn().await, RequestContext::current());
     let step = async move {
         let _turn = turn;

@@ -168,7 +168,7 @@ pub struct UpArgs {
     /// Threads that mine [default: 1, or as at the last start].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     pub threads: Option<u16>,
-    /// Mine at full speed; otherwise devnet's miner uses 1% of a core.
+    /// Mine at full speed instead of with 1% of a core; a devnet that is created with this has no cap on its difficulty.
     #[arg(long)]
     pub full_speed: bool,
     /// Undo the --full-speed of an earlier start.

@@ -1,19 +1,42 @@
-//! Calibrates the initial target of a new proof-of-work network to its block time.
+//! The difficulty of a new proof-of-work network.
 
 use synod_engine_pow::Pow;
 use synod_miner::kernel::Kernel;
 use synod_primitives::CompactTarget;
 
-use super::miners::cpu_share;
+use super::args::UpArgs;
+use super::miners::THREADS;
 
+/// The cap of the difficulty: 4,096 hashes a block, so that blocks on request take no time.
+const HARDEST_BITS: CompactTarget = CompactTarget(0x1f0f_ffff);
 /// The least work of a block in hashes.
 const MIN_HASHES: u64 = 16;
 
+/// Caps the difficulty, or with `--full-speed` calibrates it to this machine.
+pub(super) fn adjust(pow: Pow, args: &UpArgs) -> Pow {
+    if !args.full_speed {
+        return Pow {
+            start_bits: HARDEST_BITS,
+            hardest_bits: Some(HARDEST_BITS),
+            ..pow
+        };
+    }
+    // A seed gives the same blocks on every machine, so there the preset's target holds.
+    if args.seed.is_some() {
+        return pow;
+    }
+    let threads = args.threads.unwrap_or(THREADS) * args.miners.unwrap_or(1);
+    Pow {
+        start_bits: start_bits(&pow, threads),
+        ..pow
+    }
+}
+
 /// Returns the target at which this machine's miner takes as long for a block as the network has
 /// between two.
-pub(super) fn start_bits(pow: &Pow, threads: u16, is_full_speed: bool) -> CompactTarget {
+fn start_bits(pow: &Pow, threads: u16) -> CompactTarget {
     let speed = u128::from(Kernel::fastest().measure()) * u128::from(threads);
-    let hashes = speed * u128::from(cpu_share(is_full_speed)) * u128::from(pow.spacing_s) / 100;
+    let hashes = speed * u128::from(pow.spacing_s);
     bits_of(u64::try_from(hashes).unwrap_or(u64::MAX).max(MIN_HASHES))
 }
 
@@ -60,8 +83,8 @@ mod tests {
     fn the_first_target_is_one_that_a_devnet_may_have() {
         let mut spec = synod_registry::preset("devnet").expect("a preset");
         let mut pow: Pow = *spec.consensus.engine.downcast().expect("devnet has work");
-        for (threads, is_full_speed) in [(1, false), (256, true)] {
-            pow.start_bits = start_bits(&pow, threads, is_full_speed);
+        for threads in [1, 256] {
+            pow.start_bits = start_bits(&pow, threads);
             let (start, limit) = (pow.start_bits.to_target(), pow.limit.to_target());
             assert!(start.expect("a target") <= limit.expect("a target"));
         }

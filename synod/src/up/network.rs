@@ -11,10 +11,10 @@ use synod_service::{DataDir, WebOrigin};
 
 use super::args::{DEFAULT_NODES, Mine, Preset, UpArgs};
 use super::clock::machine_time;
-use super::difficulty::start_bits;
+use super::difficulty;
 use super::members;
 use super::memory::ServiceMemory;
-use super::miners::{self, THREADS};
+use super::miners;
 use super::sealing::{self, Choices, Sealing};
 use super::{ownership, secrets};
 use crate::control::time::{check_time, reason_for_running_clock};
@@ -329,14 +329,10 @@ fn new_spec(
     if args.test {
         spec.max_data_bytes = ChainSpec::MAX_DATA_BYTES;
     }
-    // A seed gives the same blocks on every machine, so there the preset's target holds.
     if let Some(&pow) = spec.consensus.engine.downcast::<Pow>()
         && pow.retarget
-        && args.seed.is_none()
     {
-        let threads = args.threads.unwrap_or(THREADS) * args.miners.unwrap_or(1);
-        let start_bits = start_bits(&pow, threads, args.full_speed);
-        spec.consensus.engine = EngineSpec::new(Pow { start_bits, ..pow });
+        spec.consensus.engine = EngineSpec::new(difficulty::adjust(pow, args));
     }
     if let Some(bootstrap) = &mut spec.consensus.bootstrap {
         // This dates the last bootstrap block at the network's creation.

@@ -18,6 +18,7 @@ mod failover;
 mod faucet;
 mod faults;
 mod linearizability;
+mod mine;
 mod network_page;
 mod nigiri;
 mod openapi;
