@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 
 use crate::chain::{ChainHandle, EventReceiver, Running, spawn};
 use crate::clock;
-use crate::config::NodeConfig;
+use crate::config::{DevControl, NodeConfig};
 use crate::events;
 use crate::mempool_store::{MempoolJournal, MempoolStore};
 use crate::stake::{self, StakeChannels};
@@ -22,8 +22,8 @@ use crate::tools::network;
 
 /// The most events kept for clients that resume the stream.
 const MAX_EVENTS: usize = 10_000;
-/// The database's page size in a permissioned network, where each vote and each small block is a commit.
-const MEMBER_PAGE_SIZE: u32 = 4 << 10;
+/// The database's page size where commits are many and small: in permissioned networks, and under `synod up`.
+const SMALL_PAGE_SIZE: u32 = 4 << 10;
 /// The name of the operator's token in the data directory.
 pub const TOKEN_FILE: &str = "token";
 
@@ -157,8 +157,8 @@ pub async fn open_node(
         accept_older: config.accept_older,
         ..Options::default()
     };
-    if spec.consensus.engine.kind().has_members {
-        options.page_size = MEMBER_PAGE_SIZE;
+    if spec.consensus.engine.kind().has_members || config.dev_control != DevControl::Off {
+        options.page_size = SMALL_PAGE_SIZE;
     }
     if spec.consensus.engine.kind().is_sealed() {
         // Mapped pages count as resident memory, which would then grow with the file.
