@@ -189,7 +189,11 @@ async fn repair(node: NodeArgs, source: &Path) -> Result<()> {
 }
 
 async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Result<()> {
-    let (config, _) = node.load_with_origins(Table::new())?;
+    let config = if network.is_mined() {
+        without_data(node)?
+    } else {
+        node.load_with_origins(Table::new())?.0
+    };
     println!(
         "{}",
         tools::create_network::run(config, network, file).await?

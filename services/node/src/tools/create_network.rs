@@ -1,8 +1,9 @@
-//! `synod-node create-network`: creates the chain spec and the first blocks of a sealed network.
+//! `synod-node create-network`: creates a chain spec, and the first blocks of a sealed network.
 //!
 //! The key that seals the first blocks is random and is discarded, so no other first blocks can be sealed. They
 //! pay the coins that the network begins with, and the other nodes get them from this node.
 
+mod mined;
 mod staked;
 
 use std::io::Write as _;
@@ -24,20 +25,48 @@ use crate::clock;
 use crate::config::NodeConfig;
 use crate::stake::seal_bootstrap_paying;
 
+/// The default block time of sealed networks.
+const SEALED_BLOCK_TIME_S: u32 = 10;
+/// Four years.
+const DEFAULT_HALVING_S: u32 = 1461 * 86_400;
+/// The shortest period. Less is probably a forgotten unit, and as an unbonding period leaves no time for evidence.
+const MIN_PERIOD_BLOCKS: u32 = 256;
+
 /// The options of a new network.
 #[derive(Clone, Debug, Args)]
 pub struct NewNetwork {
     /// The consensus engine.
-    #[arg(long, value_parser = PossibleValuesParser::new(synod_registry::sealed().map(|kind| kind.name)))]
+    #[arg(long, value_parser = PossibleValuesParser::new(synod_registry::ALL.iter().map(|kind| kind.name)))]
     engine: String,
     /// The network's name.
     #[arg(long, default_value = "consortium")]
     name: String,
-    /// The time after which an idle network makes an empty block, such as 10s or 5m; under pos and dpos, the slot length.
-    #[arg(long, default_value = "10s", value_parser = synod_service::seconds_in(0..=u32::MAX))]
-    block_time: u32,
+    /// The time after which an idle network makes an empty block, such as 10s or 5m; under pos and dpos, the slot length;
+    /// under pow, the mean time between blocks [default: 10s; 1m under pow]
+    #[arg(long, value_parser = synod_service::seconds_in(0..=u32::MAX))]
+    block_time: Option<u32>,
+    /// Under pow, pos and dpos, the time after which the subsidy is halved [default: 1461d]
+    #[arg(long, value_name = "TIME", conflicts_with = "member", value_parser = synod_service::seconds_in(1..=u32::MAX))]
+    halving: Option<u32>,
     #[command(flatten)]
     stake: staked::StakeArgs,
+    #[command(flatten)]
+    mining: mined::MiningArgs,
+}
+
+impl NewNetwork {
+    /// Returns whether the network has miners; it is then created without a data directory.
+    pub(crate) fn is_mined(&self) -> bool {
+        synod_registry::find(&self.engine).is_some_and(|kind| !kind.is_sealed())
+    }
+
+    fn sealed_block_time_s(&self) -> u32 {
+        self.block_time.unwrap_or(SEALED_BLOCK_TIME_S)
+    }
+
+    fn halving_s(&self) -> u32 {
+        self.halving.unwrap_or(DEFAULT_HALVING_S)
+    }
 }
 
 /// Writes the chain spec into a new file and the first blocks into the data directory; returns a
@@ -47,6 +76,13 @@ pub struct NewNetwork {
 /// Something is missing or malformed, the file exists, or the data directory holds a chain already.
 pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
     check_free(file)?;
+    if network.is_mined() {
+        return create_mined(&config, network, file);
+    }
+    ensure!(
+        network.mining == mined::MiningArgs::default(),
+        "--hash-rate and --half-life are for pow"
+    );
     let key = random_key()?;
     let (spec, payouts, summary) =
         if let Some(kind) = synod_registry::staked().find(|kind| kind.name == network.engine) {
@@ -93,6 +129,36 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
     ))
 }
 
+fn create_mined(config: &NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
+    ensure!(
+        config.payout.address.is_empty()
+            && config.member.is_empty()
+            && network.stake.founder.is_empty(),
+        "--payout, --member and --founder are not for pow, where all coins go to miners"
+    );
+    let spec = mined::new_spec(network)?;
+    let mut new_file = create_file(file)?;
+    new_file.write_all(spec.format().as_bytes())?;
+    new_file
+        .commit()
+        .with_context(|| format!("writing {}", file.display()))?;
+    Ok(format!(
+        "{} has the network {} with the chain id {}; start a node with it, and a miner",
+        file.display(),
+        spec.name,
+        spec.chain_id()
+    ))
+}
+
+fn period_blocks(option: &str, seconds: u32, block_time_s: u32) -> Result<u32> {
+    let blocks = seconds.div_ceil(block_time_s);
+    ensure!(
+        blocks >= MIN_PERIOD_BLOCKS,
+        "{option} {seconds}s is shorter than {MIN_PERIOD_BLOCKS} blocks; write days as in 14d"
+    );
+    Ok(blocks)
+}
+
 fn payout_script(payout: &str) -> Result<Script> {
     let address = Address::parse(payout, Network::Regtest)
         .with_context(|| format!("the payout {payout:?}"))?;
@@ -116,6 +182,10 @@ fn permissioned_spec(
         !config.member.is_empty(),
         "name each member with --member; `synod-node member` prints its key"
     );
+    ensure!(
+        network.halving.is_none(),
+        "--halving is for pow, pos and dpos"
+    );
     let members: Vec<String> = config
         .member
         .iter()
@@ -123,12 +193,8 @@ fn permissioned_spec(
         .collect::<Result<_>>()?;
     let base = synod_registry::preset("sealed")?.bootstrap_height().0;
     let time = u32::try_from(clock::now())?.saturating_sub(base);
-    let NewNetwork {
-        engine,
-        name,
-        block_time: block_time_s,
-        ..
-    } = network;
+    let NewNetwork { engine, name, .. } = network;
+    let block_time_s = network.sealed_block_time_s();
     let text = format!(
         "base = \"sealed\"\nname = {name:?}\nengine = {engine:?}\n[{engine}]\nmembers = [{}]\n\
          block_time_s = {block_time_s}\nallow_time_at_median = true\n[bootstrap]\ntime = {time}\nkey = \"{}\"\n",

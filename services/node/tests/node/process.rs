@@ -4,6 +4,7 @@ mod check_record;
 mod compose;
 mod config;
 mod consensus;
+mod create_network;
 mod dashboard;
 mod disk;
 mod import;

@@ -12,15 +12,13 @@ use synod_chainspec::{ChainSpec, EngineKind, StakeSettings};
 use synod_gossip::MemberKey;
 use synod_service::seconds_in;
 
-use super::NewNetwork;
+use super::{NewNetwork, period_blocks};
 use crate::clock;
 
 /// Half of 21 million coins. The founders get one half, and later blocks emit the other.
 const HALF_SUPPLY_SAT: u64 = 1_050_000_000_000_000;
 /// The part of a founder's allocation that is bonded.
 const BONDED_PERCENT: u64 = 90;
-/// The shortest period. Less is probably a forgotten unit, and as an unbonding period leaves no time for evidence.
-const MIN_PERIOD_BLOCKS: u32 = 256;
 
 /// The options of a network with stake.
 #[derive(Clone, Debug, Args)]
@@ -31,9 +29,6 @@ pub(super) struct StakeArgs {
     /// The unbonding period, which is also how long a node can be offline without needing a trusted checkpoint.
     #[arg(long, value_name = "TIME", default_value = "14d", requires = "founder", value_parser = seconds_in(1..=u32::MAX))]
     unbonding: u32,
-    /// The time after which the subsidy is halved.
-    #[arg(long, value_name = "TIME", default_value = "1461d", requires = "founder", value_parser = seconds_in(1..=u32::MAX))]
-    halving: u32,
     /// The most validators at a time [default: 128 under pos, the number of founders under dpos]
     #[arg(long, value_name = "N", requires = "founder")]
     seats: Option<u32>,
@@ -64,12 +59,16 @@ pub(super) fn new_spec(
         "name each founder's file with --founder; `synod-wallet stake founder` prints it"
     );
     ensure!(
-        network.block_time > 0,
+        network.sealed_block_time_s() > 0,
         "--block-time must be at least 1s under {}",
         kind.name
     );
     let share_sat = HALF_SUPPLY_SAT / u64::from(count);
-    let interval = period_blocks("--halving", network.stake.halving, network.block_time)?;
+    let interval = period_blocks(
+        "--halving",
+        network.halving_s(),
+        network.sealed_block_time_s(),
+    )?;
     let mut text = format!(
         "base = \"sealed\"\nname = {:?}\nengine = {:?}\n{}\
          [subsidy]\ninitial_sat = {}\nhalving_interval = {interval}\nbootstrap_sat = {share_sat}\n\
@@ -109,18 +108,13 @@ fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> Resul
         "[{}]\nrules_version = {}\nslot_s = {}\nunbonding_blocks = {}\n{seats}",
         kind.name,
         StakeSettings::LATEST_RULES,
-        network.block_time,
-        period_blocks("--unbonding", network.stake.unbonding, network.block_time)?,
+        network.sealed_block_time_s(),
+        period_blocks(
+            "--unbonding",
+            network.stake.unbonding,
+            network.sealed_block_time_s()
+        )?,
     ))
-}
-
-fn period_blocks(option: &str, seconds: u32, slot_s: u32) -> Result<u32> {
-    let blocks = seconds.div_ceil(slot_s);
-    ensure!(
-        blocks >= MIN_PERIOD_BLOCKS,
-        "{option} {seconds}s is shorter than {MIN_PERIOD_BLOCKS} blocks; write days as in 14d"
-    );
-    Ok(blocks)
 }
 
 fn read(file: &Path) -> Result<Founder> {
