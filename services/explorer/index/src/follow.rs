@@ -14,7 +14,7 @@ mod mempool_updates;
 mod monitor;
 mod run;
 
-pub use handle::{FollowerHandle, Lag, NodeFault, Progress};
+pub use handle::{BroadcastPermit, FollowerHandle, Lag, NodeFault, Progress};
 pub use identity::IdentityError;
 pub use live::Live;
 pub use live::LiveEvent;

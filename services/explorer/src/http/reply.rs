@@ -156,7 +156,9 @@ impl IntoResponse for Refusal {
             (header::CONTENT_TYPE, HeaderValue::from_static(TEXT)),
             (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
         ];
-        (self.status, headers, self.text).into_response()
+        let is_transient = self.status == StatusCode::SERVICE_UNAVAILABLE;
+        let retry = is_transient.then_some([(header::RETRY_AFTER, "1")]);
+        (self.status, headers, retry, self.text).into_response()
     }
 }
 

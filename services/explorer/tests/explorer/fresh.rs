@@ -93,7 +93,10 @@ impl RealNode {
     }
 }
 
-async fn explorer_of(url: &str, catch_up_timeout: Duration) -> (Running, tempfile::TempDir) {
+pub(crate) async fn explorer_of(
+    url: &str,
+    catch_up_timeout: Duration,
+) -> (Running, tempfile::TempDir) {
     let data = tempfile::tempdir().expect("a folder");
     let config = ExplorerConfig {
         catch_up_timeout,

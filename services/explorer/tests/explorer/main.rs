@@ -9,6 +9,7 @@ mod export;
 mod fees;
 mod following;
 mod fresh;
+mod load;
 mod mempool;
 mod openapi;
 mod pages;

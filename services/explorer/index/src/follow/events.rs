@@ -15,7 +15,7 @@ use crate::node::{Node, event_txid};
 const FIRST_WAIT: Duration = Duration::from_millis(100);
 const LONGEST_WAIT: Duration = Duration::from_secs(3);
 /// Updates that may wait for the follower; beyond that the reader of the stream waits too.
-pub(super) const QUEUE: usize = 1024;
+pub(super) const QUEUE: usize = 32_768;
 
 /// What happened at the node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

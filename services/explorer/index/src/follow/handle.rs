@@ -7,7 +7,7 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use synod_api::node::Retarget;
 use synod_primitives::Transaction;
-use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
+use tokio::sync::{Mutex, Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use super::identity::Network;
@@ -15,11 +15,38 @@ use crate::node::Node;
 
 /// How long a request waits for its transaction to be shown.
 const SHOW_TIMEOUT: Duration = Duration::from_secs(5);
+/// Broadcasts that may wait for the node or the index; further ones are refused. It is half of a listener's default
+/// limit of requests, which leaves the other half to reads.
+pub(super) const MAX_BROADCASTS: usize = 128;
 
-/// A transaction that the node accepted, and who waits for it to be shown.
+/// Transactions that the node accepted, parents first. Dropping it releases the request that waits for them.
 pub(super) struct Submitted {
-    pub(super) transaction: Transaction,
-    pub(super) shown: oneshot::Sender<()>,
+    pub(super) transactions: Vec<Transaction>,
+    _capacity: OwnedSemaphorePermit,
+    _shown: oneshot::Sender<()>,
+}
+
+/// The capacity to index one broadcast.
+#[derive(Debug)]
+pub struct BroadcastPermit {
+    queue: mpsc::Sender<Submitted>,
+    capacity: OwnedSemaphorePermit,
+}
+
+impl BroadcastPermit {
+    /// Shows transactions that the node has accepted, parents first; returns when readers see them.
+    pub async fn show(self, transactions: Vec<Transaction>) {
+        let (shown, done) = oneshot::channel();
+        let submitted = Submitted {
+            transactions,
+            _capacity: self.capacity,
+            _shown: shown,
+        };
+        if self.queue.send(submitted).await.is_ok() {
+            // Correctness: the node has the transactions, so the request succeeds even if the index is busy for longer.
+            let _ = timeout(SHOW_TIMEOUT, done).await;
+        }
+    }
 }
 
 /// Why a node that responds cannot be followed.
@@ -161,6 +188,7 @@ impl Shared {
 /// A handle to the follower; clones share it.
 #[derive(Clone, Debug)]
 pub struct FollowerHandle {
+    broadcasts: Arc<Semaphore>,
     submitted: mpsc::Sender<Submitted>,
     shared: Arc<Shared>,
     /// How long a read waits for the node's response, and then for the index.
@@ -174,6 +202,7 @@ impl FollowerHandle {
         catch_up_timeout: Duration,
     ) -> Self {
         Self {
+            broadcasts: Arc::new(Semaphore::new(MAX_BROADCASTS)),
             submitted,
             shared,
             catch_up_timeout,
@@ -205,19 +234,12 @@ impl FollowerHandle {
         }
     }
 
-    /// Shows a transaction that the node has accepted; returns when readers see it.
-    pub async fn show(&self, transaction: Transaction) {
-        let (shown, done) = oneshot::channel();
-        if self
-            .submitted
-            .send(Submitted { transaction, shown })
-            .await
-            .is_ok()
-        {
-            // Correctness: the node has the transaction. If the index is busy for longer than
-            // this, its events bring it.
-            let _ = timeout(SHOW_TIMEOUT, done).await;
-        }
+    /// Reserves the capacity to index a broadcast; `None` while too many are in progress.
+    pub fn reserve_broadcast(&self) -> Option<BroadcastPermit> {
+        Some(BroadcastPermit {
+            capacity: Arc::clone(&self.broadcasts).try_acquire_owned().ok()?,
+            queue: self.submitted.clone(),
+        })
     }
 
     /// Returns whether the index has reached the node's tip since the start.

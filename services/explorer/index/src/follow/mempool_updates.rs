@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use synod_primitives::{Transaction, Txid};
+use synod_primitives::{Block, Transaction, Txid};
 
 use crate::index::PoolUpdate;
 use crate::node::{Node, NodeError};
@@ -44,6 +44,12 @@ impl PendingChanges {
         pool: &PoolView,
     ) -> Result<Option<PoolUpdate>, NodeError> {
         self.added.retain(|txid| pool.get(txid).is_none());
+        if !self.added.is_empty() {
+            // Speed: the index is often ahead of the events, by the blocks that led to this view.
+            let mined = pool.delta.blocks.iter().flat_map(Block::transactions);
+            let mined: HashSet<Txid> = mined.map(Transaction::txid).collect();
+            self.added.retain(|txid| !mined.contains(txid));
+        }
         self.short_lived.retain(|txid| pool.get(txid).is_none());
         self.removed.retain(|txid| pool.get(txid).is_some());
         if self == Self::default() {

@@ -1,24 +1,24 @@
 //! The task that owns the writer.
 
-use std::collections::HashSet;
+mod chain;
+mod mempool;
+
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use synod_primitives::Txid;
 use synod_service::Shutdown;
 use tokio::sync::mpsc;
 
-use super::catch_up::{self, PrefetchedBatch, Step};
+use super::catch_up::PrefetchedBatch;
 use super::events::{self, Change, NodeUpdate};
-use super::handle::{FollowerHandle, Progress, Shared, Submitted};
-use super::identity::{self, FollowError, Network};
-use super::live::{Live, LiveEvent};
-use super::mempool_updates::{MempoolChange, MempoolUpdates, PendingChanges};
+use super::handle::{FollowerHandle, MAX_BROADCASTS, Progress, Shared, Submitted};
+use super::identity::{self, FollowError};
+use super::live::Live;
+use super::mempool_updates::{MempoolChange, MempoolUpdates};
 use super::monitor;
 use crate::clock::{Clock, system_time};
-use crate::index::{Adoption, IndexError, Indexer, PoolUpdate};
-use crate::node::{Node, NodeChain};
+use crate::index::{IndexError, Indexer};
+use crate::node::Node;
 
 /// How often the node is asked although its events say nothing.
 const POLL: Duration = Duration::from_secs(30);
@@ -26,16 +26,8 @@ const POLL: Duration = Duration::from_secs(30);
 const SAMPLE: Duration = Duration::from_secs(60);
 /// The wait after the node or the database failed.
 const RETRY: Duration = Duration::from_millis(500);
-/// The wait before a node is asked again that has moved on meanwhile.
-const MOVED_RETRY: Duration = Duration::from_millis(10);
-/// Transactions that were accepted through this explorer and wait to be shown.
-const SUBMITTED_QUEUE: usize = 1024;
-/// Updates taken at once.
-const UPDATE_BATCH: usize = 512;
 /// Blocks between two lines of the log while an index is migrated.
 const MIGRATION_LOG_INTERVAL: u32 = 10_000;
-/// Blocks that reads do not wait for when more of them are missing.
-const FAR_BEHIND: u32 = 1000;
 
 /// The task.
 pub struct Follower {
@@ -54,8 +46,6 @@ pub struct Follower {
     is_pool_stale: bool,
     /// The sums of the mempool are to be compared with the node's.
     is_pool_unchecked: bool,
-    /// Whether the last comparison of the mempools was put off for a new block.
-    was_reconcile_put_off: bool,
     /// Mempool changes that events reported and the view does not show yet.
     mempool_updates: MempoolUpdates,
     /// They wait for the event of a replacement, so that no view lacks both transactions.
@@ -74,7 +64,7 @@ impl Follower {
         clock: Clock,
         catch_up_timeout: Duration,
     ) -> (Self, FollowerHandle) {
-        let (sender, submitted) = mpsc::channel(SUBMITTED_QUEUE);
+        let (sender, submitted) = mpsc::channel(MAX_BROADCASTS);
         let shared = Arc::new(Shared::new(node.clone()));
         let handle = FollowerHandle::new(sender, shared.clone(), catch_up_timeout);
         let follower = Self {
@@ -89,7 +79,6 @@ impl Follower {
             is_at_tip: false,
             is_pool_stale: true,
             is_pool_unchecked: false,
-            was_reconcile_put_off: false,
             mempool_updates: MempoolUpdates::default(),
             awaits_replacement: false,
             event_id: 0,
@@ -159,47 +148,30 @@ impl Follower {
         updates: &mut mpsc::Receiver<NodeUpdate>,
         shutdown: &Shutdown,
     ) -> Result<(), identity::IdentityError> {
-        // Speed: each new event stream causes a full read of chain and mempool. If one is open already, one read suffices.
-        if let Ok(update) = updates.try_recv() {
-            self.handle_update(update);
-        }
         let mut poll = tokio::time::interval_at(tokio::time::Instant::now() + POLL, POLL);
         poll.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut sample = tokio::time::interval(SAMPLE);
         sample.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut batch = Vec::with_capacity(UPDATE_BATCH);
         loop {
             let has_caught_up = self.shared.progress.borrow().has_caught_up;
-            let result = tokio::select! {
+            let (mut submitted, mut is_sample_due) = (Vec::new(), false);
+            // This only waits: whichever source is ready first, the pass serves them all.
+            tokio::select! {
                 biased;
                 () = shutdown.stopping() => return Ok(()),
-                // Before the work, which never runs out under load.
-                _ = sample.tick(), if has_caught_up => {
-                    let sampled = self.indexer.sample_mempool(system_time()).await;
-                    sampled.map_err(FollowError::from)
-                }
-                Some(submitted) = self.submitted.recv() => self.show(submitted).await,
-                () = std::future::ready(()), if self.has_work() => self.work().await,
-                count = updates.recv_many(&mut batch, UPDATE_BATCH), if !updates.is_closed() => {
-                    if count == 0 { self.is_behind = true; }
-                    for item in batch.drain(..) { self.handle_update(item); }
-                    Ok(())
-                }
-                () = self.shared.recheck.notified() => {
-                    self.is_behind = true;
-                    Ok(())
-                }
-                () = self.indexer.overtaken() => {
-                    self.is_behind = true;
-                    Ok(())
-                }
-                _ = poll.tick() => {
-                    self.is_behind = true;
-                    self.is_pool_unchecked = true;
-                    Ok(())
-                }
-            };
-            match result {
+                _ = sample.tick(), if has_caught_up => is_sample_due = true,
+                _ = poll.tick() => (self.is_behind, self.is_pool_unchecked) = (true, true),
+                () = self.shared.recheck.notified() => self.is_behind = true,
+                () = self.indexer.overtaken() => self.is_behind = true,
+                Some(first) = self.submitted.recv() => submitted.push(first),
+                Some(first) = updates.recv() => self.handle_update(first),
+                () = std::future::ready(()), if self.has_work() => {}
+            }
+            for update in drain(updates) {
+                self.handle_update(update);
+            }
+            submitted.extend(drain(&mut self.submitted));
+            match self.pass(submitted, is_sample_due).await {
                 Ok(()) => self.publish_progress(),
                 Err(FollowError::Identity(error)) => return Err(error),
                 // Another explorer was quicker: what it wrote is taken over with the next step.
@@ -271,196 +243,25 @@ impl Follower {
             || !(self.mempool_updates.is_empty() || self.awaits_replacement)
     }
 
-    /// Does the next piece of work: blocks first, then the mempool.
-    async fn work(&mut self) -> Result<(), FollowError> {
+    /// Serves each source once, so that none can starve another: broadcasts, a batch of blocks, then the mempool.
+    ///
+    /// No event is taken meanwhile, so the pass works towards a fixed position, however fast the node moves on.
+    async fn pass(
+        &mut self,
+        mut submitted: Vec<Submitted>,
+        is_sample_due: bool,
+    ) -> Result<(), FollowError> {
+        if is_sample_due {
+            self.indexer.sample_mempool(system_time()).await?;
+        }
+        self.show(&mut submitted).await?;
         if self.is_behind {
-            self.advance().await
-        } else if self.is_pool_stale {
-            self.reconcile().await
-        } else if self.mempool_updates.is_empty() {
-            self.check_pool().await
-        } else {
-            let changes = self.mempool_updates.take();
-            self.update_pool(changes).await
+            self.advance().await?;
         }
-    }
-
-    async fn advance(&mut self) -> Result<(), FollowError> {
-        let (chain, ()) = tokio::join!(self.node.chain(), self.clock.sync(&self.node));
-        let chain = chain?;
-        self.check_identity(&chain).await?;
-        match self.indexer.adopt().await? {
-            Adoption::Nothing => {}
-            Adoption::Advanced => self.announce(Step::Advanced),
-            Adoption::Moved => {
-                self.is_pool_stale = true;
-                self.announce(Step::Advanced);
-            }
+        if !self.is_behind {
+            self.sync_pool().await?;
         }
-        let finalized = chain.status.finalized.map(|it| Arc::new(it.height));
-        let is_newly_final = self.shared.final_height.swap(finalized.clone()) != finalized;
-        self.indexer.finalize(chain.final_block()).await?;
-        let height = self.indexer.tip().map_or(0, |tip| tip.height);
-        let missing = chain.tip.height.saturating_sub(height);
-        self.change_progress(|progress| progress.is_far_behind = missing > FAR_BEHIND);
-        if self.indexer.tip() == Some(chain.tip) {
-            if is_newly_final {
-                self.live.announce(LiveEvent::Health);
-            }
-            self.is_behind = false;
-            self.is_at_tip = true;
-            return Ok(());
-        }
-        let now = self.clock.now();
-        if catch_up::add_newest(&mut self.indexer, &self.node, &chain, now).await? {
-            // Correctness: an event reports whatever happened after the request.
-            self.is_behind = false;
-            self.is_at_tip = true;
-            self.prefetched = None;
-            self.announce(Step::Advanced);
-            return Ok(());
-        }
-        let switch = catch_up::find_reorg(&self.indexer, &self.node, &chain).await?;
-        if let Some(switch) = switch {
-            if chain.status.initial_sync && switch.fork_height == chain.tip.height {
-                // The node was restarted behind us and is fetching what we have already.
-                self.is_behind = false;
-                return Ok(());
-            }
-            if !self.is_at_tip {
-                let node = self.node.url();
-                identity::check_reset(&self.indexer, &chain, switch.fork_height, &node)?;
-            }
-            if self.indexer.is_shared() && chain.work <= self.indexer.work() {
-                // Another explorer's node is ahead of ours, or stays on the branch that was first.
-                self.is_behind = false;
-                self.is_at_tip = true;
-                return Ok(());
-            }
-        }
-        let (indexer, node) = (&mut self.indexer, &self.node);
-        let step = catch_up::step(indexer, node, &chain, switch, &mut self.prefetched, now).await?;
-        match step {
-            // The node has moved on since it was asked.
-            Step::AtTip => tokio::time::sleep(MOVED_RETRY).await,
-            // What the node did not take back is in no event.
-            Step::Reorganized { .. } => self.is_pool_stale = true,
-            Step::Advanced => {}
-        }
-        self.change_progress(|progress| progress.fault = None);
-        self.announce(step);
         Ok(())
-    }
-
-    fn announce(&self, step: Step) {
-        if let Step::Reorganized { fork_height, depth } = step {
-            tracing::warn!(fork_height, depth, "chain reorganization");
-            self.live.announce(LiveEvent::Reorg { fork_height, depth });
-        }
-        if let (Step::Advanced | Step::Reorganized { .. }, Some(tip)) = (step, self.indexer.tip()) {
-            let hash = tip.hash.to_string();
-            self.live.announce(LiveEvent::Tip {
-                height: tip.height,
-                hash,
-            });
-        }
-    }
-
-    async fn check_identity(&mut self, chain: &NodeChain) -> Result<(), FollowError> {
-        if self
-            .shared
-            .network
-            .load()
-            .as_ref()
-            .is_none_or(|known| **known != Network::of(chain))
-        {
-            let url = self.node.url();
-            identity::check_network(&self.indexer, chain, &url).await?;
-            let retarget = self.node.retarget().await?;
-            self.shared.retarget.store(retarget.map(Arc::new));
-            let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
-            self.shared.can_mine.store(can_mine, Ordering::Relaxed);
-            self.shared
-                .network
-                .store(Some(Arc::new(Network::of(chain))));
-        }
-        self.change_progress(|progress| progress.is_connected = true);
-        Ok(())
-    }
-
-    /// Compares the mempool's sums with the node's, in case an event was lost.
-    async fn check_pool(&mut self) -> Result<(), FollowError> {
-        let pool = self.indexer.pool();
-        let fees = u64::try_from(pool.fees_sat()).unwrap_or(0);
-        let ours = (pool.len() as u64, pool.vsize(), fees);
-        self.is_pool_stale = self.node.mempool_size().await? != ours;
-        self.is_pool_unchecked = false;
-        Ok(())
-    }
-
-    /// Makes the view of the mempool equal to the node's.
-    async fn reconcile(&mut self) -> Result<(), FollowError> {
-        let pool = self.indexer.pool();
-        let theirs = self.node.mempool().await?;
-        let wanted: HashSet<Txid> = theirs.iter().copied().collect();
-        let gone: Vec<Txid> = pool
-            .entries()
-            .map(|entry| entry.transaction.txid())
-            .filter(|txid| !wanted.contains(txid))
-            .collect();
-        if !gone.is_empty() && self.has_new_block_first().await? {
-            return Ok(());
-        }
-        (self.is_pool_stale, self.was_reconcile_put_off) = (false, false);
-        // The list has the result of all events so far, but not the transactions that came and went. The event of such a
-        // removal may still be on its way.
-        let PendingChanges {
-            mut added,
-            mut short_lived,
-            ..
-        } = self.mempool_updates.take();
-        added.retain(|txid| !wanted.contains(txid));
-        short_lived.retain(|txid| !wanted.contains(txid));
-        self.update_pool(PendingChanges {
-            added: [theirs, added].concat(),
-            removed: gone,
-            short_lived,
-        })
-        .await
-    }
-
-    /// Returns whether a block has to be indexed first: what it took from the mempool would else count as dropped, and be
-    /// missed by its audit. Never twice in a row, since blocks may come faster than the mempool is listed.
-    async fn has_new_block_first(&mut self) -> Result<bool, FollowError> {
-        if self.was_reconcile_put_off {
-            return Ok(false);
-        }
-        let is_new = Some(self.node.chain().await?.tip) != self.indexer.tip();
-        self.is_behind |= is_new;
-        self.was_reconcile_put_off = is_new;
-        Ok(is_new)
-    }
-
-    /// Fetches the transactions that the view lacks, and applies all changes at once.
-    async fn update_pool(&mut self, changes: PendingChanges) -> Result<(), FollowError> {
-        let Some(update) = changes.fetch(&self.node, &self.indexer.pool()).await? else {
-            return Ok(());
-        };
-        self.clock.sync_unless_recent(&self.node).await;
-        let unknown = self.indexer.update_pool(update, self.clock.now()).await?;
-        if !unknown.is_empty() {
-            // Their inputs are in a block that the index does not have yet.
-            self.is_behind = true;
-            self.is_pool_stale = true;
-        }
-        self.announce_pool();
-        Ok(())
-    }
-
-    fn announce_pool(&self) {
-        let pool = self.indexer.pool();
-        let (count, vsize) = (pool.len(), pool.vsize());
-        self.live.announce(LiveEvent::Mempool { count, vsize });
     }
 
     /// Applies an event.
@@ -493,33 +294,9 @@ impl Follower {
         };
         self.is_pool_stale |= !is_recorded;
     }
+}
 
-    /// Shows a transaction that the node accepted through this explorer.
-    async fn show(&mut self, submitted: Submitted) -> Result<(), FollowError> {
-        let Submitted { transaction, shown } = submitted;
-        // Speed: the node's event often arrives before its response.
-        if self.indexer.pool().get(&transaction.txid()).is_some() {
-            let _ = shown.send(());
-            return Ok(());
-        }
-        self.clock.sync_unless_recent(&self.node).await;
-        let now = self.clock.now();
-        let update = || PoolUpdate {
-            added: vec![transaction.clone()],
-            ..PoolUpdate::default()
-        };
-        let mut unknown = self.indexer.update_pool(update(), now).await?;
-        if !unknown.is_empty() {
-            // Its parents came to the node by another way: bring blocks and mempool up to date.
-            self.advance().await?;
-            self.reconcile().await?;
-            unknown = self.indexer.update_pool(update(), now).await?;
-        }
-        if unknown.is_empty() {
-            self.announce_pool();
-        }
-        // The caller may have gone.
-        let _ = shown.send(());
-        Ok(())
-    }
+/// Takes what is queued now, and nothing that arrives later.
+fn drain<T>(queue: &mut mpsc::Receiver<T>) -> impl Iterator<Item = T> {
+    (0..queue.len()).map_while(|_| queue.try_recv().ok())
 }

@@ -154,7 +154,8 @@ impl PoolView {
             self.spenders.insert(input.prevout, (txid, vin));
         }
         for script in &entry.scripts {
-            let mut ids = self.by_script.get(script).cloned().unwrap_or_default();
+            // Speed: taken out of the map, the set is copied once per view and not for each transaction.
+            let mut ids = self.by_script.remove(script).unwrap_or_default();
             Arc::make_mut(&mut ids).insert((entry.arrival, txid));
             self.by_script.insert(*script, ids);
         }
@@ -219,13 +220,11 @@ impl PoolView {
     }
 
     fn forget_script(&mut self, script: &[u8; 32], arrival: u64, txid: Txid) {
-        let Some(mut ids) = self.by_script.get(script).cloned() else {
+        let Some(mut ids) = self.by_script.remove(script) else {
             return;
         };
         Arc::make_mut(&mut ids).remove(&(arrival, txid));
-        if ids.is_empty() {
-            self.by_script.remove(script);
-        } else {
+        if !ids.is_empty() {
             self.by_script.insert(*script, ids);
         }
     }

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use bytes::Bytes;
 use synod_api::ClientError;
+use synod_explorer_index::follow::BroadcastPermit;
 use synod_primitives::{Transaction, hex};
 
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
@@ -21,6 +22,7 @@ use crate::http::state::Explorer;
     responses(
         (status = 200, description = "The transaction's id.", body = String, content_type = "text/plain"),
         (status = 400, description = "It is malformed or the node rejects it; the response ends with the reject code.", body = String, content_type = "text/plain"),
+        (status = 503, description = "Too many broadcasts are in progress, or the node is overloaded or unreachable; try again.", body = String, content_type = "text/plain"),
     ),
 )]
 pub(crate) async fn broadcast(State(explorer): State<Explorer>, body: Bytes) -> HandlerResult {
@@ -43,13 +45,23 @@ pub(crate) async fn submit(
     explorer: &Explorer,
     transaction: Transaction,
 ) -> Result<synod_primitives::Txid, Refusal> {
+    let permit = reserve(explorer)?;
     match explorer.node.submit(transaction.raw().clone()).await {
         Ok(txid) => {
-            explorer.follower.show(transaction).await;
+            permit.show(vec![transaction]).await;
             Ok(txid)
         }
         Err(error) => Err(refusal("sendrawtransaction", &error)),
     }
+}
+
+/// Refuses a broadcast beyond the explorer's capacity, before the node sees it.
+pub(super) fn reserve(explorer: &Explorer) -> Result<BroadcastPermit, Refusal> {
+    let busy = "too many broadcasts are in progress, so this one was not submitted; try again";
+    explorer
+        .follower
+        .reserve_broadcast()
+        .ok_or_else(|| Refusal::unavailable(busy))
 }
 
 /// Writes an error of the node as electrs writes those of Core.
@@ -57,9 +69,12 @@ pub(crate) fn rpc_error(method: &str, number: i32, message: &str) -> String {
     format!("{method} RPC error {number}: {message}")
 }
 
-/// Converts the node's error: 400 for a rejection, 503 if it is unreachable.
+/// Converts the node's error: 400 for a rejection, 503 if it is overloaded or unreachable.
 pub(crate) fn refusal(method: &str, error: &ClientError) -> Refusal {
     match error {
+        ClientError::Problem(problem) if problem.status == 429 || problem.code == "overloaded" => {
+            Refusal::unavailable("the node is overloaded; try again")
+        }
         ClientError::Problem(problem) if (400..500).contains(&problem.status) => {
             let (number, message) = match problem.code.as_str() {
                 code @ ("bad-txns-inputs-missingorspent" | "missing-inputs") => (-25, code),

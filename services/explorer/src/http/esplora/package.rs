@@ -106,13 +106,13 @@ pub(crate) async fn submit(
     texts: &[String],
     transactions: Vec<Transaction>,
 ) -> Result<PackageResult, Refusal> {
+    let permit = broadcast::reserve(explorer)?;
     let submitted = explorer.node.submit_package(texts).await;
     let result = submitted.map_err(|error| broadcast::refusal("submitpackage", &error))?;
-    for (transaction, result) in transactions.into_iter().zip(&result.transactions) {
-        if result.accepted {
-            explorer.follower.show(transaction).await;
-        }
-    }
+    let results = transactions.into_iter().zip(&result.transactions);
+    let accepted =
+        results.filter_map(|(transaction, result)| result.accepted.then_some(transaction));
+    permit.show(accepted.collect()).await;
     Ok(result)
 }
 

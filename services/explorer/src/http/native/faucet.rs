@@ -81,8 +81,8 @@ pub(crate) async fn request_coins(
     }
     match explorer.node.transactions(&[id]).await {
         Ok(transactions) => {
-            for transaction in transactions {
-                explorer.follower.show(transaction).await;
+            if let Some(permit) = explorer.follower.reserve_broadcast() {
+                permit.show(transactions).await;
             }
         }
         // The payment is made; the node's events will show it.

@@ -39,6 +39,8 @@ struct Inner {
     fee_rates: Vec<f64>,
     warnings: Vec<String>,
     is_pruned: bool,
+    /// The paths of all requests so far.
+    requests: Vec<String>,
 }
 
 /// The answers of a node whose blocks are sealed.
@@ -81,6 +83,7 @@ impl FakeNode {
             fee_rates: vec![1.0],
             warnings: Vec::new(),
             is_pruned: false,
+            requests: Vec::new(),
         };
         let inner = Arc::new(Mutex::new(inner));
         let node = Self {
@@ -136,6 +139,15 @@ impl FakeNode {
 
     pub(crate) fn chain(&self) -> Chain {
         self.lock().chain.clone()
+    }
+
+    /// Counts the requests whose path starts with `prefix`.
+    pub(crate) fn requests(&self, prefix: &str) -> usize {
+        self.lock()
+            .requests
+            .iter()
+            .filter(|path| path.starts_with(prefix))
+            .count()
     }
 
     pub(crate) fn set_range_blocks(&self, blocks: Option<usize>) {
@@ -253,6 +265,7 @@ impl FakeNode {
 }
 
 async fn unless_away(State(node): State<FakeNode>, request: Request, next: Next) -> Response {
+    node.lock().requests.push(request.uri().path().to_owned());
     if *node.is_away.borrow() {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     }

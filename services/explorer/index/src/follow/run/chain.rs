@@ -1,0 +1,138 @@
+//! The follower's work on blocks.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::Follower;
+use crate::follow::catch_up::{self, Step};
+use crate::follow::identity::{self, FollowError, Network};
+use crate::follow::live::LiveEvent;
+use crate::index::{Adoption, BranchSwitch};
+use crate::node::NodeChain;
+
+/// The wait before a node is asked again that has moved on meanwhile.
+const MOVED_RETRY: Duration = Duration::from_millis(10);
+/// Blocks that reads do not wait for when more of them are missing.
+const FAR_BEHIND: u32 = 1000;
+
+impl Follower {
+    /// Moves the index towards the node's tip, by one batch at most.
+    pub(super) async fn advance(&mut self) -> Result<(), FollowError> {
+        let (chain, ()) = tokio::join!(self.node.chain(), self.clock.sync(&self.node));
+        let chain = chain?;
+        self.check_identity(&chain).await?;
+        match self.indexer.adopt().await? {
+            Adoption::Nothing => {}
+            Adoption::Advanced => self.announce(Step::Advanced),
+            Adoption::Moved => {
+                self.is_pool_stale = true;
+                self.announce(Step::Advanced);
+            }
+        }
+        let finalized = chain.status.finalized.map(|it| Arc::new(it.height));
+        let is_newly_final = self.shared.final_height.swap(finalized.clone()) != finalized;
+        self.indexer.finalize(chain.final_block()).await?;
+        let height = self.indexer.tip().map_or(0, |tip| tip.height);
+        let missing = chain.tip.height.saturating_sub(height);
+        self.change_progress(|progress| progress.is_far_behind = missing > FAR_BEHIND);
+        if self.indexer.tip() == Some(chain.tip) {
+            if is_newly_final {
+                self.live.announce(LiveEvent::Health);
+            }
+            self.is_behind = false;
+            self.is_at_tip = true;
+            return Ok(());
+        }
+        let now = self.clock.now();
+        if catch_up::add_newest(&mut self.indexer, &self.node, &chain, now).await? {
+            // Correctness: an event reports whatever happened after the request.
+            self.is_behind = false;
+            self.is_at_tip = true;
+            self.prefetched = None;
+            self.announce(Step::Advanced);
+            return Ok(());
+        }
+        let switch = catch_up::find_reorg(&self.indexer, &self.node, &chain).await?;
+        if let Some(switch) = switch {
+            if chain.status.initial_sync && switch.fork_height == chain.tip.height {
+                // The node was restarted behind us and is fetching what we have already.
+                self.is_behind = false;
+                return Ok(());
+            }
+            if !self.is_at_tip {
+                let node = self.node.url();
+                identity::check_reset(&self.indexer, &chain, switch.fork_height, &node)?;
+            }
+            if self.indexer.is_shared() && chain.work <= self.indexer.work() {
+                // Another explorer's node is ahead of ours, or stays on the branch that was first.
+                self.is_behind = false;
+                self.is_at_tip = true;
+                return Ok(());
+            }
+        }
+        self.add_batch(&chain, switch).await
+    }
+
+    async fn add_batch(
+        &mut self,
+        chain: &NodeChain,
+        switch: Option<BranchSwitch>,
+    ) -> Result<(), FollowError> {
+        // Blocks that were read ahead may be older than the events taken since.
+        let (is_current, now) = (self.prefetched.is_none(), self.clock.now());
+        let (indexer, node) = (&mut self.indexer, &self.node);
+        let step = catch_up::step(indexer, node, chain, switch, &mut self.prefetched, now).await?;
+        let height = self.indexer.tip().map_or(0, |tip| tip.height);
+        match step {
+            // The node has moved on since it was asked.
+            Step::AtTip => tokio::time::sleep(MOVED_RETRY).await,
+            // What the node did not take back is in no event.
+            Step::Reorganized { .. } => self.is_pool_stale = true,
+            // Correctness: events report later blocks. Asking again would never end on a busy chain.
+            Step::Advanced if is_current && height >= chain.tip.height => {
+                (self.is_behind, self.is_at_tip) = (false, true);
+            }
+            Step::Advanced => {}
+        }
+        self.change_progress(|progress| progress.fault = None);
+        self.announce(step);
+        Ok(())
+    }
+
+    fn announce(&self, step: Step) {
+        if let Step::Reorganized { fork_height, depth } = step {
+            tracing::warn!(fork_height, depth, "chain reorganization");
+            self.live.announce(LiveEvent::Reorg { fork_height, depth });
+        }
+        if let (Step::Advanced | Step::Reorganized { .. }, Some(tip)) = (step, self.indexer.tip()) {
+            let hash = tip.hash.to_string();
+            self.live.announce(LiveEvent::Tip {
+                height: tip.height,
+                hash,
+            });
+        }
+    }
+
+    async fn check_identity(&mut self, chain: &NodeChain) -> Result<(), FollowError> {
+        if self
+            .shared
+            .network
+            .load()
+            .as_ref()
+            .is_none_or(|known| **known != Network::of(chain))
+        {
+            let url = self.node.url();
+            identity::check_network(&self.indexer, chain, &url).await?;
+            let retarget = self.node.retarget().await?;
+            self.shared.retarget.store(retarget.map(Arc::new));
+            let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
+            self.shared.can_mine.store(can_mine, Ordering::Relaxed);
+            self.shared
+                .network
+                .store(Some(Arc::new(Network::of(chain))));
+        }
+        self.change_progress(|progress| progress.is_connected = true);
+        Ok(())
+    }
+}
