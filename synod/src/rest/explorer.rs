@@ -24,8 +24,8 @@ pub(super) async fn show(
 #[utoipa::path(
     put, path = "/control/v1/explorer/node", tag = "nodes", operation_id = "setFollowedNode",
     summary = "Choose the node that the explorer follows",
-    description = "Wallets, the faucet and later steps use this node's side of a partition too. The explorer removes \
-                   the blocks that this node lacks, even if they are final on another side.",
+    description = "Wallets, the faucet and later steps use this node's side of a partition too. The explorer keeps \
+                   the blocks that it has reported as final, even if this node lacks them.",
     security(("bearer" = [])),
     request_body = FollowedNode,
     responses((status = 200, description = "The node", body = FollowedNode), ControlProblem)

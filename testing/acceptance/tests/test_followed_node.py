@@ -12,7 +12,7 @@ def network(tmp_path):
     assert network.stop() == 0
 
 
-def test_a_final_payment_is_undone_in_the_view_of_a_minority_and_paid_only_once(network):
+def test_a_final_payment_stays_final_in_the_view_of_a_minority_and_is_paid_only_once(network):
     control = network.control
     alice, shop = control.create_wallet("alice", 10**8), control.create_wallet("shop")
     address = shop.new_address()
@@ -24,16 +24,25 @@ def test_a_final_payment_is_undone_in_the_view_of_a_minority_and_paid_only_once(
         (txid,) = {inbox.next("payment.final").data["txid"] for inbox in (wallet_inbox, explorer_inbox)}
         before = alice.balance(), shop.balance()
 
-        for node, event, confirmed in ((3, "payment.unconfirmed", 0), (0, "payment.final", 50_000)):
-            tip = get(f"{network.node(node)}/v1/chain").json["best_block_hash"]
-            control.follow(f"node-{node + 1}")
+        tip = get(f"{network.node(0)}/v1/chain").json["best_block_hash"]
+        for node in ("node-4", "node-1"):
+            control.follow(node)
             assert get(f"{network.api}/blocks/tip/hash").text == tip
-            assert shop.balance()["confirmed_sat"] == confirmed
-            assert (alice.payout(payout["id"])["state"] == "confirmed") == bool(confirmed)
-            for inbox in (wallet_inbox, explorer_inbox):
-                assert inbox.next(event).data["txid"] == txid
+            page = get(f"{network.pages}/tx/{txid}").text
+            assert "✓ Final" in page
+            assert ("lacks blocks that are already final" in page) == (node == "node-4")
+            assert shop.balance()["confirmed_sat"] == 50_000
+            assert alice.payout(payout["id"])["state"] == "confirmed"
+        assert get(f"{network.pages}/v1/reorgs").json["items"] == []
 
-    control.heal()
-    control.mine()
-    assert [wallet.balance()["confirmed_sat"] for wallet in (alice, shop)] == [balance["confirmed_sat"] for balance in before]
-    assert [tx["txid"] for tx in get(f"{network.api}/address/{address}/txs").json] == [txid]
+        control.heal()
+        control.mine()
+        assert [wallet.balance()["confirmed_sat"] for wallet in (alice, shop)] == [balance["confirmed_sat"] for balance in before]
+        assert [tx["txid"] for tx in get(f"{network.api}/address/{address}/txs").json] == [txid]
+
+        # Messages are in order, so one that undid the payment would precede that of the next payment.
+        alice.create_payout(address, 20_000)
+        alice.flush_payouts()
+        for inbox in (wallet_inbox, explorer_inbox):
+            while (message := inbox.next()).data["txid"] == txid:
+                assert message.type not in ("payment.unconfirmed", "payment.dropped", "payment.final")

@@ -7,6 +7,7 @@
 
 mod catch_up;
 mod events;
+mod finality;
 mod handle;
 mod identity;
 mod live;

@@ -310,8 +310,10 @@ impl Snapshots {
     }
 
     /// Puts the view on the tip that the index is found at, at the start.
-    pub(crate) fn start_at(&self, tip: Option<Tip>) {
-        self.publish(Arc::new(PoolView::at(tip)));
+    pub(crate) fn start_at(&self, tip: Option<Tip>, final_height: Option<u32>) {
+        let mut view = PoolView::at(tip);
+        view.final_height = final_height;
+        self.publish(Arc::new(view));
     }
 
     /// Closes the readers' connections.

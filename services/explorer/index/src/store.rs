@@ -9,6 +9,7 @@ mod bulk;
 mod connection_string;
 mod disconnect;
 mod fee_rates;
+mod finality;
 mod find;
 mod hash_prefix;
 mod kv_apply;

@@ -172,6 +172,15 @@ impl Page {
         };
         let network = explorer.follower.network();
         let engine = network.as_ref().map(|it| it.engine.as_str());
+        let mut status = Status::new(
+            engine,
+            explorer.consensus_health(),
+            explorer.monitor.latest().as_deref(),
+            t,
+        );
+        if explorer.follower.progress().borrow().held_at.is_some() {
+            status.note_node_behind(t);
+        }
         Self {
             t,
             theme: visit.theme.name(),
@@ -194,12 +203,7 @@ impl Page {
             is_posted: visit.is_posted,
             clock: explorer.clock.clone(),
             role: visit.role,
-            status: Status::new(
-                engine,
-                explorer.consensus_health(),
-                explorer.monitor.latest().as_deref(),
-                t,
-            ),
+            status,
             controls_script: explorer.console.is_some().then(assets::controls_path),
         }
     }

@@ -58,6 +58,17 @@ impl Status {
             is_halted: health.is_halted(),
         }
     }
+
+    /// Adds to the banner that the pages show final blocks which the node lacks.
+    pub(crate) fn note_node_behind(&mut self, t: &Texts) {
+        self.notice = Some(html::labeled(
+            t.node_behind,
+            self.notice.take().unwrap_or_default(),
+        ));
+        if self.class == "ok" {
+            self.class = "pending";
+        }
+    }
 }
 
 /// Returns the color class, the state and its cause.

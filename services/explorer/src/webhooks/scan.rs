@@ -121,9 +121,13 @@ impl Scanner<'_> {
         let Some(height) = self.explorer.follower.final_height() else {
             return Ok(None);
         };
+        let indexed = snapshot.pool.final_height.unwrap_or(0);
+        if indexed >= height {
+            return Ok(Some(indexed));
+        }
         let block = block_at(snapshot, height.min(snapshot.tip.height)).await?;
         if self.finalized != Some(block) && !self.explorer.node.has_block_or_timeout(block).await {
-            return Ok(Some(0));
+            return Ok(Some(indexed));
         }
         self.finalized = Some(block);
         Ok(Some(block.height))

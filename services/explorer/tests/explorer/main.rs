@@ -7,6 +7,7 @@ mod esplora;
 mod examples;
 mod export;
 mod fees;
+mod finality;
 mod following;
 mod fresh;
 mod load;

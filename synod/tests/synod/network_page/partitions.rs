@@ -108,7 +108,7 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
             .await;
         assert!(!text_of(&browser.get("/network").await).contains("node-1 Leader"));
         ask(here, "node follow node-1");
-        assert_eq!(browser.tip_height().await, height);
+        assert_eq!(browser.tip_height().await, height + 2);
 
         ask(here, "node stop node-3");
         browser

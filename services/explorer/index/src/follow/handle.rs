@@ -12,6 +12,8 @@ use tokio::time::timeout;
 
 use super::identity::Network;
 use crate::node::Node;
+use crate::snapshot::Snapshots;
+use crate::store::Tip;
 
 /// How long a request waits for its transaction to be shown.
 const SHOW_TIMEOUT: Duration = Duration::from_secs(5);
@@ -82,6 +84,8 @@ pub struct Progress {
     pub fault: Option<NodeFault>,
     /// Set while the index does not keep up.
     pub lag: Option<Lag>,
+    /// The tip at which the index stays while the node lacks blocks that are final.
+    pub held_at: Option<Tip>,
     /// The node reports its newest event.
     pub(super) reports_newest_event: bool,
     /// So many blocks are missing that reads do not wait for them.
@@ -112,7 +116,9 @@ pub(super) struct Shared {
     pub(super) retarget: ArcSwapOption<Retarget>,
     /// The node mines blocks on request.
     pub(super) can_mine: AtomicBool,
-    /// The height of the last final block.
+    /// A tip of the index that a quorum of members no longer has.
+    pub(super) lost_tip: ArcSwapOption<Tip>,
+    /// The height of the node's last final block.
     pub(super) final_height: ArcSwapOption<u32>,
     /// Makes the follower read the node's chain again.
     pub(super) recheck: Notify,
@@ -143,6 +149,7 @@ impl Shared {
             retarget: ArcSwapOption::default(),
             can_mine: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
+            lost_tip: ArcSwapOption::default(),
             recheck: Notify::new(),
             query: NewestEventQuery {
                 node,
@@ -191,6 +198,7 @@ pub struct FollowerHandle {
     broadcasts: Arc<Semaphore>,
     submitted: mpsc::Sender<Submitted>,
     shared: Arc<Shared>,
+    snapshots: Snapshots,
     /// How long a read waits for the node's response, and then for the index.
     catch_up_timeout: Duration,
 }
@@ -199,12 +207,14 @@ impl FollowerHandle {
     pub(super) fn new(
         submitted: mpsc::Sender<Submitted>,
         shared: Arc<Shared>,
+        snapshots: Snapshots,
         catch_up_timeout: Duration,
     ) -> Self {
         Self {
             broadcasts: Arc::new(Semaphore::new(MAX_BROADCASTS)),
             submitted,
             shared,
+            snapshots,
             catch_up_timeout,
         }
     }
@@ -257,9 +267,10 @@ impl FollowerHandle {
         self.shared.progress.subscribe()
     }
 
-    /// The height of the last final block, as the node said last; `None` where none is final.
+    /// The height of the last final block of the node or the index, whichever is greater; `None` where none is final.
     pub fn final_height(&self) -> Option<u32> {
-        self.shared.final_height.load().as_deref().copied()
+        let reported = self.shared.final_height.load().as_deref().copied();
+        reported.max(self.snapshots.pool().final_height)
     }
 
     /// Returns the difficulty adjustment schedule that the node reported.

@@ -34,6 +34,7 @@ pub(super) async fn run(
             continue;
         }
         let lag = lag(snapshots.pool().tip.map_or(0, |tip| tip.height), &heights);
+        let lag = lag.filter(|_| shared.progress.borrow().held_at.is_none());
         shared
             .progress
             .send_if_modified(|progress| std::mem::replace(&mut progress.lag, lag) != lag);

@@ -15,7 +15,7 @@ use super::handle::{FollowerHandle, MAX_BROADCASTS, Progress, Shared, Submitted}
 use super::identity::{self, FollowError};
 use super::live::Live;
 use super::mempool_updates::{MempoolChange, MempoolUpdates};
-use super::monitor;
+use super::{finality, monitor};
 use crate::clock::{Clock, system_time};
 use crate::index::{IndexError, Indexer};
 use crate::node::Node;
@@ -66,7 +66,12 @@ impl Follower {
     ) -> (Self, FollowerHandle) {
         let (sender, submitted) = mpsc::channel(MAX_BROADCASTS);
         let shared = Arc::new(Shared::new(node.clone()));
-        let handle = FollowerHandle::new(sender, shared.clone(), catch_up_timeout);
+        let handle = FollowerHandle::new(
+            sender,
+            shared.clone(),
+            indexer.snapshots(),
+            catch_up_timeout,
+        );
         let follower = Self {
             indexer,
             node,
@@ -102,11 +107,16 @@ impl Follower {
             self.clock.clone(),
             self.live.clone(),
         ));
+        let loss = tokio::spawn(finality::detect_loss(
+            self.node.clone(),
+            self.shared.clone(),
+        ));
         self.migrate(&shutdown).await;
         let result = self.follow(&mut updates, &shutdown).await;
         drop(updates);
         reader.abort();
         monitor.abort();
+        loss.abort();
         self.indexer.close().await;
         result
     }

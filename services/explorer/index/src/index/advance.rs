@@ -113,13 +113,15 @@ impl Advance {
         follow(&tx, &mut view, &confirmed, dropped, self.now)?;
         tx.keep_left(&view.take_left(), self.now)?;
         view.move_to(end.tip);
-        if let Some(fork) = &self.fork {
-            view.finalize(view.final_height.min(Some(fork.height)));
-        }
-        if let Some(last) = self.final_block
-            && self.blocks.iter().any(|(it, _)| it.hash() == last.hash)
-        {
-            view.finalize(Some(last.height));
+        let is_new = |last: &Tip| self.blocks.iter().any(|(it, _)| it.hash() == last.hash);
+        let final_height = match (self.final_block.filter(is_new), &self.fork) {
+            (Some(last), _) => Some(last.height),
+            (None, Some(fork)) => tx.final_height()?.min(Some(fork.height)),
+            (None, None) => None,
+        };
+        if let Some(height) = final_height {
+            tx.set_final_height(height)?;
+            view.finalize(Some(height));
         }
         view.delta.fork_height = self.fork.map(|fork| fork.height);
         view.delta.blocks = self.blocks.into_iter().map(|(block, _)| block).collect();

@@ -90,7 +90,8 @@ impl Indexer {
         };
         let blocks = indexer.write(|writer| writer.last_blocks(MEDIAN_SPAN));
         indexer.end = End::of(&blocks.await?);
-        indexer.snapshots.start_at(indexer.tip());
+        let final_height = indexer.final_height().await?;
+        indexer.snapshots.start_at(indexer.tip(), final_height);
         Ok(indexer)
     }
 
@@ -144,10 +145,8 @@ impl Indexer {
                 }
             }
             view.move_to(end.tip);
-            if adoption == Adoption::Moved {
-                view.finalize(None);
-                view.delta.is_incomplete = true;
-            }
+            view.finalize(tx.final_height()?);
+            view.delta.is_incomplete = adoption == Adoption::Moved;
             Ok::<_, StoreError>(Some((end, view, adoption)))
         });
         let Some((end, view, adoption)) = found.await? else {
@@ -159,6 +158,7 @@ impl Indexer {
     }
 
     /// Notes the node's last final block. Readers see it as final at once if the index has it, or else together with it.
+    /// A lower block than before changes nothing.
     ///
     /// # Errors
     /// The database failed.
@@ -168,17 +168,36 @@ impl Indexer {
         let Some((block, tip)) = block.zip(self.tip()) else {
             return Ok(());
         };
-        if pool.final_height == Some(block.height) || block.height > tip.height {
+        if pool.final_height >= Some(block.height) || block.height > tip.height {
             return Ok(());
         }
-        if block == tip
-            || self.hashes(block.height, 1).await?.get(&block.height) == Some(&block.hash)
-        {
+        let is_indexed = self.write(move |writer| {
+            let tx = writer.begin()?;
+            let is_indexed = tx
+                .blocks_down_from(block.height, 1)?
+                .iter()
+                .any(|it| it.tip == block);
+            // Another explorer may have stored a greater height.
+            if is_indexed && tx.final_height()? < Some(block.height) {
+                tx.set_final_height(block.height)?;
+                tx.commit()?;
+            }
+            Ok::<_, StoreError>(is_indexed)
+        });
+        if is_indexed.await? {
             let mut view = PoolView::clone(&pool);
             view.finalize(Some(block.height));
             self.snapshots.publish(Arc::new(view));
         }
         Ok(())
+    }
+
+    /// Reads the height up to which any explorer has reported this index as final.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) async fn final_height(&self) -> Result<Option<u32>, IndexError> {
+        Ok(self.write(|writer| writer.begin()?.final_height()).await?)
     }
 
     /// Applies the writes to key-value stores in blocks that an earlier release indexed. Call it before anything else reads

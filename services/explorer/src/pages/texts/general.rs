@@ -53,6 +53,7 @@ catalogue! {
     role_operator: "Operator", "操作员";
     role_viewer_text: "You can read, broadcast signed transactions and use the faucet, if there is one.", "您可以查看数据、广播已签名的交易，以及使用水龙头（如有）。";
     role_editor_text: "You can set names, manage webhooks, and mine on a development node.", "您可以设置名称、管理 Webhook，并在开发节点上挖矿。";
+    node_behind: "The node lacks blocks that are already final. The explorer keeps them and waits for it.", "节点缺少已最终确定的区块。区块浏览器会保留这些区块，并等待节点同步。";
     node_pruned: "The node has pruned blocks that the explorer needs, so this page is out of date. Follow an unpruned node.", "节点已修剪区块浏览器所需的区块，本页内容已过时。请改为跟随未修剪的节点。";
     node_unreachable: "The node is unreachable, so this page may be out of date.", "节点没有响应：此处显示的内容可能已过时。";
     only_genesis: "This chain has only its genesis block. New blocks appear here automatically.", "此链目前只有创世区块，新区块会自动出现在这里。";

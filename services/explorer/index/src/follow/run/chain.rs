@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::Follower;
 use crate::follow::catch_up::{self, Step};
+use crate::follow::finality;
 use crate::follow::identity::{self, FollowError, Network};
 use crate::follow::live::LiveEvent;
 use crate::index::{Adoption, BranchSwitch};
@@ -40,38 +41,72 @@ impl Follower {
             if is_newly_final {
                 self.live.announce(LiveEvent::Health);
             }
-            self.is_behind = false;
-            self.is_at_tip = true;
+            (self.is_behind, self.is_at_tip) = (false, true);
+            self.set_held(false);
             return Ok(());
         }
         let now = self.clock.now();
         if catch_up::add_newest(&mut self.indexer, &self.node, &chain, now).await? {
             // Correctness: an event reports whatever happened after the request.
-            self.is_behind = false;
-            self.is_at_tip = true;
+            (self.is_behind, self.is_at_tip) = (false, true);
             self.prefetched = None;
+            self.set_held(false);
             self.announce(Step::Advanced);
             return Ok(());
         }
         let switch = catch_up::find_reorg(&self.indexer, &self.node, &chain).await?;
-        if let Some(switch) = switch {
-            if chain.status.initial_sync && switch.fork_height == chain.tip.height {
-                // The node was restarted behind us and is fetching what we have already.
-                self.is_behind = false;
-                return Ok(());
-            }
-            if !self.is_at_tip {
-                let node = self.node.url();
-                identity::check_reset(&self.indexer, &chain, switch.fork_height, &node)?;
-            }
-            if self.indexer.is_shared() && chain.work <= self.indexer.work() {
-                // Another explorer's node is ahead of ours, or stays on the branch that was first.
-                self.is_behind = false;
-                self.is_at_tip = true;
-                return Ok(());
-            }
+        if let Some(switch) = switch
+            && self.keeps_branch(&chain, switch.fork_height).await?
+        {
+            self.is_behind = false;
+            return Ok(());
         }
+        self.set_held(false);
         self.add_batch(&chain, switch).await
+    }
+
+    /// Decides whether the index keeps the blocks above `fork_height`, which the node lacks.
+    async fn keeps_branch(
+        &mut self,
+        chain: &NodeChain,
+        fork_height: u32,
+    ) -> Result<bool, FollowError> {
+        if chain.status.initial_sync && fork_height == chain.tip.height {
+            // The node was restarted behind us and is fetching what we have already.
+            return Ok(true);
+        }
+        let (indexer, node) = (&self.indexer, &self.node);
+        if !self.is_at_tip {
+            identity::check_reset(indexer, chain, fork_height, &node.url())?;
+        }
+        // Another explorer's node is ahead of ours, or stays on the branch that was first.
+        let is_overtaken = indexer.is_shared() && chain.work <= indexer.work();
+        if !is_overtaken {
+            if finality::may_disconnect(indexer, node, &self.shared, chain, fork_height).await? {
+                return Ok(false);
+            }
+            self.set_held(true);
+        }
+        self.is_at_tip = true;
+        Ok(true)
+    }
+
+    /// Records whether the index waits for a node that lacks final blocks.
+    fn set_held(&mut self, is_held: bool) {
+        let held_at = self.indexer.tip().filter(|_| is_held);
+        if self.shared.progress.borrow().held_at == held_at {
+            return;
+        }
+        if is_held {
+            tracing::warn!(
+                node = self.node.url(),
+                "the node lacks final blocks; the index keeps them and waits"
+            );
+        }
+        // Transactions that depend on the node's own branch are skipped meanwhile.
+        self.is_pool_stale |= !is_held;
+        self.change_progress(|progress| progress.held_at = held_at);
+        self.live.announce(LiveEvent::Health);
     }
 
     async fn add_batch(

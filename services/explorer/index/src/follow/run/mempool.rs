@@ -112,7 +112,7 @@ impl Follower {
     async fn apply(&mut self, update: PoolUpdate) -> Result<Vec<Txid>, FollowError> {
         self.clock.sync_unless_recent(&self.node).await;
         let unknown = self.indexer.update_pool(update, self.clock.now()).await?;
-        if !unknown.is_empty() {
+        if !unknown.is_empty() && self.shared.progress.borrow().held_at.is_none() {
             // Their parents are in a block or in the node's mempool, and not indexed yet.
             self.is_behind = true;
             self.is_pool_stale = true;
