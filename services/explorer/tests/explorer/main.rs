@@ -14,6 +14,7 @@ mod load;
 mod mempool;
 mod openapi;
 mod pages;
+mod paging;
 mod postgres;
 mod proxy;
 mod readiness;

@@ -115,17 +115,40 @@ impl Snapshot {
             .collect()
     }
 
-    /// Lists those that arrived after one of them; `None` when it is not in the mempool.
-    pub fn script_pool_txs_after(
-        &self,
+    /// Lists a page of a script's history, which has this order: the first `pool_limit` unconfirmed transactions, the
+    /// confirmed ones from the newest, and then the other unconfirmed ones.
+    ///
+    /// Wallets rely on the first page having the newest confirmed transactions, however many are unconfirmed.
+    pub async fn script_txs(
+        &mut self,
         script: &[u8; 32],
-        after: Txid,
-        limit: usize,
-    ) -> Option<Vec<TxView>> {
-        let mut entries = self.pool.of_script(script);
-        entries.find(|entry| entry.transaction.txid() == after)?;
-        let entries = entries.take(limit);
-        Some(entries.map(|entry| Self::pool_view(entry)).collect())
+        after: Option<Txid>,
+        pool_limit: usize,
+        chain_limit: u32,
+    ) -> Result<Vec<TxView>, ExploreError> {
+        let pool = self.pool.clone();
+        let unconfirmed = |start| -> Vec<TxView> {
+            let entries = pool.of_script(script).skip(start).take(pool_limit);
+            entries.map(|entry| Self::pool_view(entry)).collect()
+        };
+        let start = after.map_or(Some(0), |txid| {
+            let position = pool
+                .of_script(script)
+                .position(|entry| entry.transaction.txid() == txid);
+            position.map(|position| position + 1)
+        });
+        if let Some(start) = start {
+            let mut views = unconfirmed(start);
+            if start <= pool_limit {
+                views.extend(self.script_chain_txs(script, None, chain_limit).await?);
+            }
+            return Ok(views);
+        }
+        let mut views = self.script_chain_txs(script, after, chain_limit).await?;
+        if views.len() < chain_limit as usize && self.place_before(script, after).await?.is_some() {
+            views.extend(unconfirmed(pool_limit));
+        }
+        Ok(views)
     }
 
     /// Lists a script's confirmed transactions after one of them, the newest first.

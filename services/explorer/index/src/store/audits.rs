@@ -97,13 +97,17 @@ impl Reader {
     }
 
     /// Lists the newest audits at a height and below.
+    ///
+    /// Competing blocks at the last height may exceed `limit`, since the next page starts below that height.
     pub async fn audits_down_from(
         &mut self,
         height: u32,
         limit: u32,
     ) -> Result<Vec<Audit>, StoreError> {
         let sql = "SELECT hash, height, expected_count, expected_weight, expected_fees, missing, early, unseen
-                   FROM audits WHERE height <= $1 ORDER BY height DESC LIMIT $2";
+                   FROM audits WHERE height <= $1 AND height >= (SELECT min(height) FROM
+                       (SELECT height FROM audits WHERE height <= $1 ORDER BY height DESC LIMIT $2) AS page)
+                   ORDER BY height DESC";
         let rows = query(sql).bind(height).bind(limit);
         let rows = rows.fetch_all(&mut self.tx).await?;
         rows.iter().map(audit).collect()

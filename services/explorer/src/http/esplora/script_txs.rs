@@ -21,8 +21,8 @@ pub(crate) struct AfterQuery {
 
 /// List transactions of an address
 ///
-/// Up to 50 unconfirmed ones, then the 25 newest confirmed ones; with `after_txid` those that follow it in
-/// this order.
+/// Up to 50 unconfirmed ones, then the 25 newest confirmed ones. Set `after_txid` to the last id of each page to get
+/// the older confirmed ones, and after them the remaining unconfirmed ones.
 #[utoipa::path(
     get,
     path = "/address/{address}/txs",
@@ -46,8 +46,8 @@ pub(crate) async fn address_txs(
 
 /// List transactions of a script
 ///
-/// Up to 50 unconfirmed ones, then the 25 newest confirmed ones; with `after_txid` those that follow it in
-/// this order.
+/// Up to 50 unconfirmed ones, then the 25 newest confirmed ones. Set `after_txid` to the last id of each page to get
+/// the older confirmed ones, and after them the remaining unconfirmed ones.
 #[utoipa::path(
     get,
     path = "/scripthash/{hash}/txs",
@@ -73,14 +73,8 @@ async fn list(explorer: &Explorer, key: [u8; 32], query: &AfterQuery) -> Handler
     // What is no id is read as none, as in the pages of the chain.
     let after: Option<Txid> = query.after_txid.as_ref().and_then(|it| it.parse().ok());
     let mut snapshot = explorer.snapshot().await?;
-    let unconfirmed = match after {
-        None => Some(snapshot.script_pool_txs(&key, MEMPOOL_PAGE)),
-        Some(txid) => snapshot.script_pool_txs_after(&key, txid, MEMPOOL_PAGE),
-    };
-    let (mut views, after) = match unconfirmed {
-        Some(views) => (views, None),
-        None => (Vec::new(), after),
-    };
-    views.extend(snapshot.script_chain_txs(&key, after, CHAIN_PAGE).await?);
+    let views = snapshot
+        .script_txs(&key, after, MEMPOOL_PAGE, CHAIN_PAGE)
+        .await?;
     Reply::json(&TxBody::list(&views), CachePolicy::Revalidate)
 }
