@@ -4,6 +4,9 @@
 //! a user without a host, so they are split here into one plain URL for each host. sqlx adds what the `PG*` variables
 //! and `~/.pgpass` say.
 
+mod passfile;
+mod restricted;
+
 use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
@@ -19,7 +22,9 @@ use super::open::STATEMENTS;
 /// Parameters that sqlx interprets.
 const FORWARDED: &str = "user password dbname options application_name sslmode";
 /// Parameters that are interpreted here, with the variables that supply their defaults.
-const VARIABLES: [(&str, &str); 6] = [
+const VARIABLES: [(&str, &str); 8] = [
+    ("password", "PGPASSWORD"),
+    ("requiressl", "PGREQUIRESSL"),
     ("host", "PGHOST"),
     ("hostaddr", "PGHOSTADDR"),
     ("sslmode", "PGSSLMODE"),
@@ -31,7 +36,8 @@ const VARIABLES: [(&str, &str); 6] = [
 pub(super) const SYSTEM_ROOTS: &str = "system";
 /// Parameters that are accepted and have no effect.
 const IGNORED: &str = "keepalives keepalives_idle keepalives_interval keepalives_retries keepalives_count \
-    tcp_user_timeout target_session_attrs load_balance_hosts sslnegotiation channel_binding";
+    tcp_user_timeout target_session_attrs load_balance_hosts sslnegotiation sslcompression \
+    client_encoding fallback_application_name gsslib gssdelegation krbsrvname";
 const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Parameters = Vec<(String, String)>;
@@ -103,6 +109,12 @@ impl std::str::FromStr for ConnectionString {
     type Err = StoreError;
 
     fn from_str(text: &str) -> Result<Self, StoreError> {
+        Self::parse(text, |variable| std::env::var(variable).ok())
+    }
+}
+
+impl ConnectionString {
+    fn parse(text: &str, environment: impl Fn(&str) -> Option<String>) -> Result<Self, StoreError> {
         let url = text.strip_prefix("postgres://");
         let parameters = match url.or_else(|| text.strip_prefix("postgresql://")) {
             Some(rest) => url_parameters(rest),
@@ -111,16 +123,14 @@ impl std::str::FromStr for ConnectionString {
         let malformed = "expected postgres://user@host/name or host=HOST user=USER dbname=NAME";
         let parameters = parameters.ok_or_else(|| malformed.to_owned());
         parameters
-            .and_then(|given| Self::of(&with_defaults(given)))
+            .and_then(|given| Self::of(&with_defaults(given, environment)))
             .map_err(StoreError::ConnectionString)
     }
-}
 
-impl ConnectionString {
     fn of(parameters: &Parameters) -> Result<Self, String> {
         let mut url = Url::parse("postgres://").expect("a constant URL");
         let (mut hosts, mut addresses, mut ports) = (Vec::new(), Vec::new(), Vec::new());
-        let mut tls = TlsFiles::default();
+        let (mut tls, mut passfile) = (TlsFiles::default(), None);
         let mut connect_timeout = DEFAULT_CONNECT_TIMEOUT;
         for (key, value) in parameters {
             let is_among = |keys: &str| keys.split_whitespace().any(|it| it == key);
@@ -138,37 +148,51 @@ impl ConnectionString {
                     Ok(_) => {}
                     Err(_) => return Err("connect_timeout is not a number of seconds".into()),
                 },
-                "channel_binding" if value == "require" => {
-                    return Err("channel binding is not supported; use sslmode=verify-full".into());
-                }
+                "passfile" => passfile = Some(value),
+                // `with_defaults` has translated it to `sslmode`.
+                "requiressl" => {}
                 _ if is_among(FORWARDED) => drop(url.query_pairs_mut().append_pair(key, value)),
                 _ if is_among(IGNORED) => {}
-                _ => return Err(format!("unknown parameter {key:?}")),
+                _ => restricted::check(key, value)?,
             }
         }
         let hosts = align(hosts, addresses, ports)?
             .into_iter()
             .map(|[name, address, port]| Host::new(&url, name, address, port, &tls));
+        let mut hosts: Vec<Host> = hosts.collect::<Result<_, _>>()?;
+        if let Some(path) = passfile
+            && parameters.iter().all(|(key, _)| key != "password")
+        {
+            passfile::apply(path, &mut hosts)?;
+        }
         Ok(Self {
-            hosts: hosts.collect::<Result<_, _>>()?,
+            hosts,
             connect_timeout,
         })
     }
 }
 
 /// Drops empty parameters, and adds those that the environment or another parameter implies.
-fn with_defaults(mut parameters: Parameters) -> Parameters {
+fn with_defaults(
+    mut parameters: Parameters,
+    environment: impl Fn(&str) -> Option<String>,
+) -> Parameters {
     let lacks = |parameters: &Parameters, key: &str| parameters.iter().all(|(name, _)| name != key);
     parameters.retain(|(_, value)| !value.is_empty());
-    for (key, variable) in VARIABLES {
-        let value = std::env::var(variable).unwrap_or_default();
+    for (key, variable) in VARIABLES.into_iter().chain(restricted::variables()) {
+        let value = environment(variable).unwrap_or_default();
         if !value.is_empty() && lacks(&parameters, key) {
             parameters.push((key.to_owned(), value));
         }
     }
-    let system = ("sslrootcert".to_owned(), SYSTEM_ROOTS.to_owned());
-    if parameters.contains(&system) && lacks(&parameters, "sslmode") {
-        parameters.push(("sslmode".to_owned(), "verify-full".to_owned()));
+    for (key, value, mode) in [
+        ("sslrootcert", SYSTEM_ROOTS, "verify-full"),
+        ("requiressl", "1", "require"),
+    ] {
+        if parameters.contains(&(key.to_owned(), value.to_owned())) && lacks(&parameters, "sslmode")
+        {
+            parameters.push(("sslmode".to_owned(), mode.to_owned()));
+        }
     }
     parameters
 }
@@ -218,16 +242,13 @@ fn options(mut url: Url, host: &str, port: &str) -> Result<PgConnectOptions, Str
 
 /// Splits `[user[:password]@][host[:port],...][/dbname][?key=value&...]`.
 fn url_parameters(text: &str) -> Option<Parameters> {
-    let (credentials, rest) = text.split_once('@').unwrap_or(("", text));
+    let (credentials, rest) = split_credentials(text).unwrap_or(("", text));
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
     let (authority, dbname) = rest.split_once('/').unwrap_or((rest, ""));
     let (mut hosts, mut ports) = (Vec::new(), Vec::new());
     for server in authority.split(',') {
-        let (host, port) = match server.rsplit_once(':') {
-            Some(split) if !server.ends_with(']') => split,
-            _ => (server, ""),
-        };
+        let (host, port) = split_port(server);
         hosts.push(host.trim_matches(['[', ']']));
         ports.push(port);
     }
@@ -243,6 +264,36 @@ fn url_parameters(text: &str) -> Option<Parameters> {
     let decode = |text| Some(percent_decode_str(text).decode_utf8().ok()?.into_owned());
     let decoded = |(key, value)| Some((decode(key)?, decode(value)?));
     pairs.into_iter().map(decoded).collect()
+}
+
+fn split_port(server: &str) -> (&str, &str) {
+    match server.rsplit_once(':') {
+        Some(split) if !server.ends_with(']') => split,
+        _ => (server, ""),
+    }
+}
+
+/// Splits a URL at the `@` that ends its credentials; `None` if it has none.
+///
+/// Security: errors name user, host and database, so a wrong split would print the password. An `@` may also be in the
+/// password, the database name or the query, and a password may have an unescaped `/` or `?`.
+fn split_credentials(text: &str) -> Option<(&str, &str)> {
+    let (before, after) = text.split_once('@')?;
+    let is_server = |server: &str| {
+        split_port(server)
+            .1
+            .bytes()
+            .all(|byte| byte.is_ascii_digit())
+    };
+    let is_in_query = before.split_once('?').is_some_and(|(start, query)| {
+        query.contains('=') && (start.contains('/') || start.split(',').all(is_server))
+    });
+    if is_in_query || before.split(':').next()?.contains('/') {
+        return None;
+    }
+    let authority_end = before.len() + 1 + after.find(['/', '?']).unwrap_or(after.len());
+    let at = text[..authority_end].rfind('@')?;
+    Some((&text[..at], &text[at + 1..]))
 }
 
 /// Splits `key=value key = 'a value'`; a backslash escapes the next character.
@@ -273,63 +324,4 @@ fn keyword_parameters(text: &str) -> Option<Parameters> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn servers(text: &str) -> String {
-        let parsed: ConnectionString = text.parse().expect(text);
-        let describe = |host: &Host| super::super::postgres::describe(&host.options);
-        let servers: Vec<String> = parsed.hosts.iter().map(describe).collect();
-        servers.join("; ")
-    }
-
-    #[test]
-    fn all_forms_of_libpq_are_accepted() {
-        for text in [
-            "postgres://ann@db:1/shop",
-            "postgresql://ann@db/shop?port=1&connect_timeout=5&keepalives=0",
-            "postgres://ann:p#s/w?rd@db:1/shop",
-            "postgres://ann@/shop?host=db&port=1",
-            "postgres://%61nn@db:1?dbname=shop&hostaddr=127.0.0.1",
-            "host=db port=1 user=ann dbname=shop",
-            r" host = db  port='1' password='it\'s a secret' user=a\nn dbname=shop ",
-        ] {
-            assert_eq!(servers(text), "ann@db:1/shop", "{text}");
-        }
-        for (text, expected) in [
-            ("postgres://a@[::1]:1/d", "a@::1:1/d"),
-            ("postgres://a@%2Frun%2Fpg:1/d", "a@/run/pg:1/d"),
-            ("postgres://a@x:1,y:2/d", "a@x:1/d; a@y:2/d"),
-            ("user=a host=x,y port=1 dbname=d", "a@x:1/d; a@y:1/d"),
-            ("postgres://a@x:1?dbname=c++", "a@x:1/c++"),
-        ] {
-            assert_eq!(servers(text), expected);
-        }
-    }
-
-    #[test]
-    fn parse_errors_name_the_cause_and_omit_the_password() {
-        for (text, expected) in [
-            ("mysql://a:hunter2@db/d?x=1", "expected postgres://"),
-            ("password='hunter2", "expected postgres://"),
-            ("", "expected postgres://"),
-            ("pasword=hunter2", "unknown parameter \"pasword\""),
-            ("postgres://a:hunter2/d", "the port is not a number"),
-            ("postgres://a:hunter2@db/d?sslmode=on", "ssl_mode"),
-            ("host=x,y,z port=1,2", "2 ports for 3 hosts"),
-            ("host=x,y hostaddr=::1", "1 addresses for 2 hosts"),
-            ("hostaddr=db", "not an IP address"),
-            ("hostaddr=::1 sslmode=verify-full", "needs a host name"),
-            (
-                "sslrootcert=system sslmode=require",
-                "needs sslmode=verify-full",
-            ),
-            ("channel_binding=require", "not supported"),
-        ] {
-            let error = text.parse::<ConnectionString>().err().expect(text);
-            let error = error.to_string();
-            assert!(error.contains(expected), "{error}");
-            assert!(!error.contains("hunter2"), "{error}");
-        }
-    }
-}
+mod tests;
