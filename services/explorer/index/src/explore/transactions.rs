@@ -333,8 +333,6 @@ impl Snapshot {
 
     /// Lists the transactions that arrived last: of the mempool, then of the last blocks.
     pub async fn latest_txs(&mut self, limit: usize) -> Result<Vec<TxView>, ExploreError> {
-        /// Blocks that are looked at for payments.
-        const LOOK_BACK: u32 = 200;
         let pool = self.pool.clone();
         let mut views: Vec<TxView> = pool
             .recent()
@@ -343,10 +341,7 @@ impl Snapshot {
             .collect();
         let rest = u32::try_from(limit - views.len()).unwrap_or(0);
         if rest > 0 {
-            let stored = self
-                .reader
-                .latest_payments(self.tip.height, LOOK_BACK, rest)
-                .await?;
+            let stored = self.reader.latest_payments(rest).await?;
             views.extend(self.views(stored).await?);
         }
         Ok(views)

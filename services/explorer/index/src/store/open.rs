@@ -57,6 +57,11 @@ static SCHEMA: Schema = Schema::new(
             "key-value stores",
             include_str!("../../../../../migrations/explorer/0008_key_value_stores.sql"),
         ),
+        (
+            9,
+            "blocks with payments",
+            include_str!("../../../../../migrations/explorer/0009_blocks_with_payments.sql"),
+        ),
     ],
 );
 

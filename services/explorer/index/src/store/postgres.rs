@@ -40,6 +40,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../migrations/explorer-postgres/0002_tx_keys.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0003_webhook_outbox.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0004_key_value_stores.sql"),
+    include_str!("../../../../../migrations/explorer-postgres/0005_blocks_with_payments.sql"),
 ];
 
 /// A database server and the readers' connections to it.

@@ -7,7 +7,7 @@ use synod_primitives::{Transaction, Txid};
 
 use super::bulk::Bulk;
 use super::query::query;
-use super::value::{Row, bytes_column};
+use super::value::{Row, bytes_column, number_column};
 use super::{HashPrefix, Reader, StoreError, TxNumber};
 
 /// A transaction of the active chain.
@@ -132,22 +132,21 @@ impl Reader {
         Ok(found)
     }
 
-    /// Lists the last transactions of the active chain that are no coinbases, the newest first,
-    /// looking back over `heights` blocks.
+    /// Lists the last transactions of the active chain that are no coinbases, the newest first.
     pub(crate) async fn latest_payments(
         &mut self,
-        tip: u32,
-        heights: u32,
         limit: u32,
     ) -> Result<Vec<StoredTransaction>, StoreError> {
-        let rows = query(
-            "SELECT id, txid, fee_sat, raw FROM transactions
-             WHERE id >= $1 AND (id & 1048575) > 0 ORDER BY id DESC LIMIT $2",
-        )
-        .bind(TxNumber::new(tip.saturating_sub(heights), 0).column())
-        .bind(i64::from(limit))
-        .fetch_all(&mut self.tx)
-        .await?;
-        rows.iter().map(stored).collect()
+        let sql =
+            "SELECT height, tx_count FROM blocks WHERE tx_count > 1 ORDER BY height DESC LIMIT $1";
+        let blocks = query(sql).bind(limit).fetch_all(&mut self.tx).await?;
+        let mut numbers = Vec::new();
+        for block in &blocks {
+            let height = number_column(block, "blocks", "height")?;
+            let count: u32 = number_column(block, "blocks", "tx_count")?;
+            let positions = (1..count).rev().take(limit as usize - numbers.len());
+            numbers.extend(positions.map(|position| TxNumber::new(height, position)));
+        }
+        self.transactions(&numbers).await
     }
 }
