@@ -13,6 +13,13 @@ async function explore(page) {
   const details = page.getByRole('region', { name: 'node-2', exact: true });
   const command = await details.locator('pre').first().innerText();
   assert.equal((await (await fetch(command.replace('curl ', ''))).json()).engine, 'raft');
+  const hashes = await details.evaluate(drawer => [...drawer.querySelectorAll('.short')].map(hash => {
+    window.getSelection().selectAllChildren(hash);
+    return [window.getSelection().toString(), hash.title];
+  }));
+  assert.ok(hashes.length > 0);
+  for (const [copied, whole] of hashes) assert.equal(copied, whole);
+  await page.evaluate(() => window.getSelection().removeAllRanges());
   await press(page, 'Follow node-2');
   await page.locator('#consensus', { hasText: 'node-2' }).waitFor();
   await page.keyboard.press('Escape');

@@ -18,9 +18,10 @@ use super::chart;
 use super::coins::{self, Coins};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
+use super::inputs_outputs::type_facts;
 use super::naming::Naming;
 use super::page::{Page, Visit, respond};
-use super::parts::{Fact, ROWS, fact, height_with_finality, mono};
+use super::parts::{Fact, ROWS, height_with_finality, mono};
 use super::qr::qr;
 use super::search_input;
 use super::texts::Texts;
@@ -192,7 +193,7 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
     let page = AddressPage {
         page: Page::new(explorer, visit, title).api(api),
         sums: Sums::of(&sums),
-        facts: facts(&key, script.as_ref(), t),
+        facts: facts(explorer, &key, script.as_ref(), t),
         qr: match subject.is_address {
             true => qr(&subject.name, t),
             false => Html::default(),
@@ -263,10 +264,15 @@ async fn history(
     })
 }
 
-fn facts(key: &[u8; 32], script: Option<&synod_primitives::Script>, t: &Texts) -> Vec<Fact> {
+fn facts(
+    explorer: &Explorer,
+    key: &[u8; 32],
+    script: Option<&synod_primitives::Script>,
+    t: &Texts,
+) -> Vec<Fact> {
     let mut facts = Vec::new();
     if let Some(script) = script {
-        facts.push(fact(t.script_type, text::script_kind(script.as_bytes())));
+        facts.extend(type_facts(script.as_bytes(), explorer, t));
         facts.push(mono(t.script, Asm(script.as_bytes())));
     }
     facts.push(mono(t.script_hash, hex::encode(key)));

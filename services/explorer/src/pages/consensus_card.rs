@@ -121,12 +121,14 @@ fn mining(explorer: &Explorer, recent: &[(&BlockRecord, &BlockRecord)], page: &P
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="mono zeros" title="{{ hex }}"><mark>{{ zeros }}</mark>{{ digits }}…</span>"#
+    source = r#"<span class="mono zeros" title="{{ hex }}"><mark>{{ zeros }}</mark>{{ digits }}<i>{{ rest }}</i></span>"#
 )]
 struct LeadingZeros<'a> {
     hex: &'a str,
     zeros: &'a str,
     digits: &'a str,
+    /// Invisible, but copied with the others.
+    rest: &'a str,
 }
 
 /// The first digits of a block's target and hash, to compare by eye.
@@ -138,9 +140,14 @@ fn hash_and_target(block: &BlockRecord, page: &Page) -> Vec<Fact> {
     let (target, hash) = (target.to_string(), block.hash.to_string());
     let length = (count_zeros(&target) + 4).max(10);
     let show = |hex: &str| {
-        let start = hex.get(..length).unwrap_or(hex);
+        let (start, rest) = hex.split_at(length.min(hex.len()));
         let (zeros, digits) = start.split_at(count_zeros(start));
-        Html::of(&LeadingZeros { hex, zeros, digits })
+        Html::of(&LeadingZeros {
+            hex,
+            zeros,
+            digits,
+            rest,
+        })
     };
     vec![
         rich(page.t.target, show(&target)),

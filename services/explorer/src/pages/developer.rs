@@ -181,7 +181,7 @@ impl Preview {
     ) -> Result<Self, synod_explorer_index::explore::ExploreError> {
         let view = snapshot.preview(transaction).await?;
         let spends = vec![None; view.transaction.outputs().len()];
-        let mut outputs = OutputItem::list(&view, &spends, 0, &explorer.names, t);
+        let mut outputs = OutputItem::list(&view, &spends, 0, explorer, t);
         // A preview has no spending status.
         outputs.iter_mut().for_each(|it| it.state = Html::default());
         let transaction = &view.transaction;
@@ -209,7 +209,7 @@ impl Preview {
                 fact(t.version, transaction.version()),
                 mono(t.raw, hex::encode(transaction.raw())),
             ],
-            inputs: InputItem::list(&view, 0, &explorer.names, t),
+            inputs: InputItem::list(&view, 0, explorer, t),
             outputs,
         })
     }

@@ -12,6 +12,7 @@ use super::html::{self, Html};
 use super::parts::{Fact, ROWS, fact, mono, rich};
 use super::texts::Texts;
 use crate::http::esplora::body::{address_of, inner_scripts};
+use crate::http::state::Explorer;
 
 /// Bytes of a script or data that a page shows; the raw link has the rest.
 const MAX_SHOWN: usize = 2_000;
@@ -62,7 +63,7 @@ pub(crate) struct InputItem {
 
 impl InputItem {
     /// The inputs of a page, from one of them on.
-    pub(crate) fn list(view: &TxView, first: usize, names: &Names, t: &Texts) -> Vec<Self> {
+    pub(crate) fn list(view: &TxView, first: usize, explorer: &Explorer, t: &Texts) -> Vec<Self> {
         let inputs = view
             .transaction
             .inputs()
@@ -76,7 +77,7 @@ impl InputItem {
                 let is_coinbase = view.transaction.is_coinbase();
                 let who = match prevout {
                     _ if is_coinbase => html::badge("new", t.new_coins),
-                    Some(output) => owner_with_address(&output.script_pubkey, names, t),
+                    Some(output) => owner_with_address(&output.script_pubkey, &explorer.names, t),
                     None => html::text("?"),
                 };
                 let from = if is_coinbase {
@@ -91,7 +92,7 @@ impl InputItem {
                     value: prevout
                         .as_ref()
                         .map(|output| html::amount(output.value.sat())),
-                    facts: input_facts(input, prevout.as_ref(), is_coinbase, t),
+                    facts: input_facts(input, prevout.as_ref(), is_coinbase, explorer, t),
                 }
             })
             .collect()
@@ -107,7 +108,13 @@ struct WitnessItems {
     items: Vec<String>,
 }
 
-fn input_facts(input: &TxIn, prevout: Option<&TxOut>, is_coinbase: bool, t: &Texts) -> Vec<Fact> {
+fn input_facts(
+    input: &TxIn,
+    prevout: Option<&TxOut>,
+    is_coinbase: bool,
+    explorer: &Explorer,
+    t: &Texts,
+) -> Vec<Fact> {
     let mut facts = vec![mono(t.sequence, format!("0x{:08x}", input.sequence))];
     if is_coinbase {
         facts.push(fact(
@@ -116,10 +123,7 @@ fn input_facts(input: &TxIn, prevout: Option<&TxOut>, is_coinbase: bool, t: &Tex
         ));
     }
     if let Some(output) = prevout {
-        facts.push(fact(
-            t.script_type,
-            text::script_kind(output.script_pubkey.as_bytes()),
-        ));
+        facts.extend(type_facts(output.script_pubkey.as_bytes(), explorer, t));
         facts.push(mono(t.locking, asm(output.script_pubkey.as_bytes())));
     }
     if !input.script_sig.is_empty() && !is_coinbase {
@@ -164,7 +168,7 @@ impl OutputItem {
         view: &TxView,
         spends: &[Option<Outspend>],
         first: usize,
-        names: &Names,
+        explorer: &Explorer,
         t: &Texts,
     ) -> Vec<Self> {
         let outputs = view.transaction.outputs().iter().zip(spends).enumerate();
@@ -174,19 +178,16 @@ impl OutputItem {
             .map(|(index, (output, spend))| {
                 let script = output.script_pubkey.as_bytes();
                 let data = op_return_data(script);
-                let mut facts = vec![
-                    fact(t.value, html::sats(output.value.sat())),
-                    fact(t.script_type, text::script_kind(script)),
-                    mono(t.script, asm(script)),
-                    mono(t.hex, shown_hex(script)),
-                ];
+                let mut facts = vec![fact(t.value, html::sats(output.value.sat()))];
+                facts.extend(type_facts(script, explorer, t));
+                facts.extend([mono(t.script, asm(script)), mono(t.hex, shown_hex(script))]);
                 let note = data.as_deref().and_then(text::readable).map(str::to_owned);
                 if let Some(data) = &data {
                     facts.push(mono(t.op_return, shown_hex(data)));
                 }
                 Self {
                     index,
-                    who: owner_with_address(&output.script_pubkey, names, t),
+                    who: owner_with_address(&output.script_pubkey, &explorer.names, t),
                     value: html::amount(output.value.sat()),
                     state: output_state(view, script, spend.as_ref(), t),
                     note,
@@ -197,18 +198,28 @@ impl OutputItem {
     }
 }
 
-/// Names the validator that an output is bonded to; `None` where it holds none.
-pub(crate) fn stake_fact(script: &[u8], names: &Names, t: &Texts) -> Option<Fact> {
-    let program = StakeProgram::of_script(script)?;
-    if program.delegate.0 == [0; 20] {
-        return Some(rich(t.stake, html::text(t.stake_reward)));
-    }
-    let words = match program.kind {
-        StakeKind::Bonded => t.stake_bonded,
-        StakeKind::Unbonding => t.stake_unbonding,
+/// Names the type of a locking script, and for stake its validator. Without stake rules such a script means nothing.
+pub(super) fn type_facts(script: &[u8], explorer: &Explorer, t: &Texts) -> Vec<Fact> {
+    let has_stake = explorer
+        .follower
+        .network()
+        .is_some_and(|it| it.has_validators());
+    let Some(program) = StakeProgram::of_script(script).filter(|_| has_stake) else {
+        return vec![fact(t.script_type, text::script_kind(script))];
     };
-    let delegate = super::stake::delegate_link(program.delegate, names);
-    Some(rich(t.stake, html::labeled(words, delegate)))
+    let (kind, words) = match program.kind {
+        StakeKind::Bonded => (t.type_bonded, t.stake_bonded),
+        StakeKind::Unbonding => (t.type_unbonding, t.stake_unbonding),
+    };
+    let stake = if program.delegate.0 == [0; 20] {
+        html::text(t.stake_reward)
+    } else {
+        html::labeled(
+            words,
+            super::stake::delegate_link(program.delegate, &explorer.names),
+        )
+    };
+    vec![fact(t.script_type, kind), rich(t.stake, stake)]
 }
 
 #[derive(Template)]

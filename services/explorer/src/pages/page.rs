@@ -187,7 +187,7 @@ impl Page {
             title: title.into(),
             network: network
                 .as_ref()
-                .map_or_else(String::new, |it| it.name.clone()),
+                .map_or_else(String::new, |it| network_name(&it.name, &it.engine)),
             has_faucet: explorer.faucet.is_some(),
             has_validators: network.as_ref().is_some_and(|it| it.has_validators()),
             has_members: network.as_ref().is_some_and(|it| it.has_members()),
@@ -244,6 +244,11 @@ impl Page {
         self.api = is_served.then(|| path.to_owned());
         self
     }
+}
+
+/// Five engines share the preset `sealed`, so its name does not identify a network.
+fn network_name(name: &str, engine: &str) -> String {
+    if name == "sealed" { engine } else { name }.to_owned()
 }
 
 /// Responds with a rendered page.

@@ -3,21 +3,21 @@
 use askama::Template;
 use axum::extract::Path;
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
 use synod_explorer_index::explore::{ExploreError, Outspend, TxStatus, TxView};
 use synod_explorer_index::pool::is_replaceable;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Dropped;
 use synod_explorer_index::text;
-use synod_primitives::Txid;
+use synod_primitives::{OutPoint, Txid};
 
 use super::channel;
 use super::conflicts::Conflicts;
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::flow;
 use super::html::{self, Html};
-use super::inputs_outputs::{InputItem, OutputItem, lock_time, stake_fact};
+use super::inputs_outputs::{InputItem, OutputItem, lock_time, output_path};
 use super::naming::Naming;
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, depth, fact, mono, rich};
@@ -108,7 +108,7 @@ struct UnknownPage {
     txid: String,
 }
 
-/// Shows a transaction.
+/// Shows a transaction, or redirects `TXID:N` to that output.
 pub(crate) async fn transaction(
     WithRole(explorer): WithRole,
     visit: Visit,
@@ -116,6 +116,9 @@ pub(crate) async fn transaction(
     PageQuery(rows): PageQuery<RowsQuery>,
 ) -> Response {
     let t = visit.language.texts();
+    if let Ok(outpoint) = txid.parse::<OutPoint>() {
+        return Redirect::to(&output_path(outpoint)).into_response();
+    }
     let Ok(txid) = txid.parse::<Txid>() else {
         return not_found_page(&explorer, &visit, t.not_found, t.search_none);
     };
@@ -172,7 +175,7 @@ fn ends(
     rows: RowsQuery,
     t: &Texts,
 ) -> Ends {
-    let (transaction, names) = (&view.transaction, &explorer.names);
+    let transaction = &view.transaction;
     let (txid, RowsQuery { inputs, outputs }) = (transaction.txid(), rows);
     let inputs_part = Part::with(inputs, transaction.inputs().len(), |row| {
         format!("/tx/{txid}?inputs={row}&outputs={outputs}#inputs")
@@ -180,18 +183,9 @@ fn ends(
     let outputs_part = Part::with(outputs, transaction.outputs().len(), |row| {
         format!("/tx/{txid}?inputs={inputs}&outputs={row}#outputs")
     });
-    let mut items = OutputItem::list(view, spends, outputs_part.first, names, t);
-    let network = explorer.follower.network();
-    if network.is_some_and(|it| it.has_validators()) {
-        let outputs = &transaction.outputs()[outputs_part.first..];
-        for (item, output) in items.iter_mut().zip(outputs) {
-            let fact = stake_fact(output.script_pubkey.as_bytes(), names, t);
-            item.facts.extend(fact);
-        }
-    }
     Ends {
-        inputs: InputItem::list(view, inputs_part.first, names, t),
-        outputs: items,
+        inputs: InputItem::list(view, inputs_part.first, explorer, t),
+        outputs: OutputItem::list(view, spends, outputs_part.first, explorer, t),
         inputs_part,
         outputs_part,
     }

@@ -2,11 +2,13 @@
 
 mod consensus;
 mod engines;
+mod home;
 mod links;
 mod lists;
 mod members;
 mod network;
 mod nodes;
+mod outputs;
 mod payments;
 mod searching;
 mod sizes;

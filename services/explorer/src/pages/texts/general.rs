@@ -468,6 +468,8 @@ catalogue! {
     legend_square: "One square for each transaction, sized by its virtual size.", "每个方块代表一笔交易，方块越大，虚拟大小越大。";
     network: "Network", "网络";
     in_time: "in", "还有";
+    type_bonded: "Bonded stake", "质押中的权益";
+    type_unbonding: "Unbonding stake", "解除质押中的权益";
     stake_bonded: "Bonded to", "质押给";
     stake_unbonding: "Unbonding from", "解除质押中，原属";
     ago_s: "s ago", "秒前";

@@ -71,7 +71,7 @@ async fn mined_blocks_show_their_target_and_the_legend_has_only_their_colors() {
     chain.mine(p2wpkh(1), vec![payment]);
     let (explorer, _node, _data) = serve("pow", chain).await;
     assert_shows(&explorer, "/block/1", "Nonce").await;
-    assert_shows(&explorer, "/", "Target 7fffff0000…").await;
+    assert_shows(&explorer, "/", &format!("Target {:0<64}", "7fffff")).await;
     assert_shows(&explorer, "/", "Target 1.0 bit").await;
     for path in ["/", "/blocks"] {
         assert_shows(&explorer, path, "No payments 12–30 sat/vB Color").await;

@@ -305,7 +305,7 @@ async fn chain(State(node): State<FakeNode>) -> Json<Value> {
     });
     let members = inner.members.as_ref().and_then(|it| it["engine"].as_str());
     Json(json!({
-        "network": "regtest", "chain_id": inner.chain_id,
+        "network": stake.map_or("regtest", |_| "sealed"), "chain_id": inner.chain_id,
         "engine": stake.map_or(members.unwrap_or("pow"), |it| it.engine), "stake": terms,
         "height": inner.chain.height(), "best_block_hash": tip.hash().to_string(),
         "chainwork": work(&inner.chain.blocks).to_string(), "median_time": tip.header().time,
