@@ -4,11 +4,11 @@ mod amount;
 mod columns;
 #[cfg(test)]
 mod properties;
+mod units;
 mod vocabulary;
 
 use synod_wallet_core::{
     payment_text::{PaymentText, parse_address},
-    text,
     wallet::MAX_RECIPIENTS,
 };
 use synod_wallet_offline::{
@@ -19,7 +19,8 @@ use synod_wallet_offline::{
 use self::{
     amount::{Notation, is_number},
     columns::Columns,
-    vocabulary::{is_address_title, unit_in_text, words},
+    units::Encoding,
+    vocabulary::{is_address_title, words},
 };
 
 /// The largest file, in bytes.
@@ -42,24 +43,20 @@ struct Row {
 /// Reads the payees of a file, or of standard input for `-`.
 pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
     let bytes = read_input(file, MAX_FILE_BYTES)?;
-    // Excel's plain CSV has a legacy code page, which can affect labels only.
-    let text = text::decode(&bytes).unwrap_or_else(|_| {
-        let latin1: String = bytes.iter().copied().map(char::from).collect();
-        latin1.replace("\r\n", "\n").replace('\r', "\n")
-    });
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         let message = format!("{file} is a workbook; save the sheet as CSV");
         return Err(Failure::new(Exit::InvalidData, "payees-invalid", message));
     }
-    parse(&text).map_err(|(line, reason)| {
+    parse(&bytes).map_err(|(line, reason)| {
         let message = format!("{file}, line {line}: {reason}");
         Failure::new(Exit::InvalidData, "payees-invalid", message)
     })
 }
 
-fn parse(text: &str) -> Result<Vec<PaymentText>, LineError> {
+fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
+    let (text, encoding) = Encoding::decode(bytes);
     // The delimiter is the first under which most rows have an address in a cell of its own.
-    let tables = DELIMITERS.into_iter().rev().map(|it| (it, rows(text, it)));
+    let tables = DELIMITERS.into_iter().rev().map(|it| (it, rows(&text, it)));
     let best = tables.max_by_key(|(_, rows)| {
         let split = rows
             .iter()
@@ -71,7 +68,7 @@ fn parse(text: &str) -> Result<Vec<PaymentText>, LineError> {
     });
     let (delimiter, rows) = best.unwrap_or_default();
     let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
-    let (columns, data) = table(&rows, &comments)?;
+    let (columns, data) = table(&rows, &comments, encoding)?;
     if let Some(row) = data.get(MAX_RECIPIENTS) {
         return Err((
             row.line,
@@ -87,14 +84,18 @@ fn parse(text: &str) -> Result<Vec<PaymentText>, LineError> {
     let notation = Notation::detect(data.iter().map(|row| row.cell(columns.amount)), delimiter);
     let payee = |row: &Row| {
         columns
-            .payee(row, notation)
+            .payee(row, notation, encoding)
             .map_err(|reason| (row.line, reason))
     };
     data.iter().map(payee).collect()
 }
 
 /// Finds the columns and the rows with payees.
-fn table<'r>(rows: &'r [Row], comments: &[Row]) -> Result<(Columns, &'r [Row]), LineError> {
+fn table<'r>(
+    rows: &'r [Row],
+    comments: &[Row],
+    encoding: Encoding,
+) -> Result<(Columns, &'r [Row]), LineError> {
     let first = rows.iter().position(Row::has_address);
     let (before, data) = rows.split_at(first.unwrap_or(rows.len()));
     let header = before
@@ -123,12 +124,8 @@ fn table<'r>(rows: &'r [Row], comments: &[Row]) -> Result<(Columns, &'r [Row]), 
             )
         }
     };
-    columns.unit_in_notes = above
-        .iter()
-        .chain(comments)
-        .flat_map(|row| &row.cells)
-        .find_map(|cell| unit_in_text(cell))
-        .map(str::to_owned);
+    let notes = Vec::from_iter(above.iter().chain(comments));
+    columns.find_other_unit(&notes, data, encoding);
     Ok((columns, data))
 }
 
@@ -261,7 +258,7 @@ mod tests {
     const A: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 
     fn amounts(text: &str) -> Result<Vec<u64>, LineError> {
-        let payees = parse(&text.replace('@', A))?.into_iter();
+        let payees = parse(text.replace('@', A).as_bytes())?.into_iter();
         Ok(payees.filter_map(|it| Some(it.amount?.to_sat())).collect())
     }
 
@@ -284,6 +281,9 @@ mod tests {
             "address,amount_sat,Payment due\n@,\"50,000\",May\n@,1250000,June",
             "Bitcoin payroll\n# batch 0123456789abcdef0123456789abcdef\n@,50000,ALL staff\n@,1250000,BTC meetup",
             "address,amount_sat,asset\n@,50000,BTC,\n@,1250000,BTC,\n# total,1300000",
+            "Paid in May\nAmounts in sats\n@,50000,李明\n@,1250000,Zoë",
+            "# address,amount,label\n@,50000,Salary\n@,1250000,Salary",
+            "address,amount,status\n@,50000,checked\n@,1250000,checked",
             "@,50000,Bob\n@,1250000,IBM",
             "@,50000sat,USD\n@,0.0125btc,EUR",
         ] {
@@ -332,6 +332,7 @@ mod tests {
             ("address,amount_btc,label\n@,1,5", 2, "two cells"),
             ("address,usd,sat,label\n@,1,500,90000", 2, "two cells"),
             ("@,4500,USD", 1, "'USD' may be the unit"),
+            ("address,amount,Währung\n@,4500,Taler", 2, "neither"),
             ("@,4500,mBTC", 1, "may be the unit"),
             ("@,4500,Ann\n@,4500,Bo,€", 2, "may be the unit"),
             ("Amounts in SEK\naddress,amount\n@,4500", 3, "'SEK'"),
@@ -373,6 +374,61 @@ mod tests {
         assert_eq!(
             amounts(&"@,5000\n".repeat(1001)).map_err(|it| it.0),
             Err(1001)
+        );
+    }
+
+    #[test]
+    fn a_currency_is_refused_in_every_code_page() {
+        let signs: [(&str, &[u8]); 11] = [
+            ("euro, Windows-1252", b"\x80"),
+            ("euro, Mac Roman", b"\xdb"),
+            ("euro, DOS 858", b"\xd5"),
+            ("zloty, Windows-1250", b"z\xb3"),
+            ("ruble, Windows-1251", b"\xf0\xf3\xe1."),
+            ("yen, Shift JIS", b"\x89\x7e"),
+            ("yen sign, Shift JIS", b"\\"),
+            ("yuan, GBK", b"\xd4\xaa"),
+            ("not in the code page", b"?"),
+            ("dram, UTF-8", "֏".as_bytes()),
+            ("yen, ASCII", b"Yen"),
+        ];
+        for (layout, line) in [
+            ("@;4500;*", 1),
+            ("Payroll (*)\naddress;amount\n@;4500", 3),
+            ("address;Amount (*)\n@;4500", 1),
+            ("address;amount;Cur\n@;4500;*", 2),
+            ("@;*4500", 1),
+        ] {
+            let text = layout.replace('@', A);
+            let (before, after) = text.split_once('*').expect("a place");
+            for (name, sign) in signs {
+                let read = parse(&[before.as_bytes(), sign, after.as_bytes()].concat());
+                assert_eq!(read.err().map(|it| it.0), Some(line), "{name}: {layout}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_unknown_word_in_the_place_of_a_unit_is_refused() {
+        for text in [
+            "@,4500,zorkmid\n@,900,zorkmid",
+            "address,,amount\n@,zorkmid,4500\n@,zorkmid,900",
+            "Payroll in zorkmid\n@,4500",
+            "All amounts are in zorkmid, net\naddress,amount\n@,4500",
+            "Currency:,zorkmid\naddress,amount\n@,4500",
+            "# address,amount_zorkmid\n@,4500",
+        ] {
+            let (_, message) = amounts(text).expect_err(text);
+            assert!(message.contains("'zorkmid' may be the unit"), "{message}");
+        }
+    }
+
+    #[test]
+    fn labels_in_windows_1252_keep_their_characters() {
+        let payees = parse(&[A.as_bytes(), b";4500;Zo\xeb O\x92Neil \x96 \x8aime"].concat());
+        assert_eq!(
+            payees.expect("valid")[0].label.as_deref(),
+            Some("Zoë O’Neil – Šime")
         );
     }
 }

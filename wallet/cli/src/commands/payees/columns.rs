@@ -9,8 +9,11 @@ use super::{
     LineError, NAME_COLUMNS, Row,
     amount::{self, Notation, Unit, is_number},
     has_address,
+    units::{self, Encoding},
     vocabulary::{self, is_address_title, is_amount_title, is_other_unit, is_unit_title, words},
 };
+
+const LABEL_TITLES: [&str; 5] = ["label", "memo", "note", "description", "name"];
 
 /// Which column holds what.
 pub(super) struct Columns {
@@ -27,8 +30,8 @@ pub(super) struct Columns {
     width: usize,
     /// The cells of the header, where there is one.
     titles: Option<Vec<String>>,
-    /// A unit other than sat that a title or comment names.
-    pub(super) unit_in_notes: Option<String>,
+    /// What the file as a whole suggests as a unit other than sat.
+    other_unit: Option<String>,
 }
 
 impl Columns {
@@ -53,7 +56,7 @@ impl Columns {
         Ok(Self {
             address: only(header.columns(is_address_title), "address")?,
             amount,
-            label: header.named(&["label", "memo", "note", "description", "name"]),
+            label: header.named(&LABEL_TITLES),
             unit: words(header.cell(amount))
                 .iter()
                 .find_map(|word| Unit::parse(word)),
@@ -63,7 +66,7 @@ impl Columns {
             asset: header.named(&vocabulary::ASSET_TITLES),
             width: header.width,
             titles: Some(header.cells.clone()),
-            unit_in_notes: None,
+            other_unit: None,
         })
     }
 
@@ -83,11 +86,43 @@ impl Columns {
             asset: None,
             width: row.width,
             titles: None,
-            unit_in_notes: None,
+            other_unit: None,
         }
     }
 
-    pub(super) fn payee(&self, row: &Row, notation: Notation) -> Result<PaymentText, String> {
+    /// Looks for a unit in the titles and comments, and in untitled columns beside the amounts.
+    pub(super) fn find_other_unit(&mut self, notes: &[&Row], data: &[Row], encoding: Encoding) {
+        let mut cells = notes.iter().flat_map(|row| &row.cells);
+        let mut texts = notes.iter().filter(|row| Self::of_header(row).is_err());
+        let beside = [self.amount + 1, self.amount.saturating_sub(1)].into_iter();
+        self.other_unit = cells
+            .find_map(|cell| vocabulary::unit_in_text(cell).map(str::to_owned))
+            .or_else(|| texts.find_map(|row| units::in_note(row, encoding)))
+            .or_else(|| {
+                beside
+                    .filter(|at| self.title(*at).is_empty())
+                    .find_map(|at| units::repeated(data, at))
+            });
+    }
+
+    fn title(&self, column: usize) -> &str {
+        let title = self.titles.as_ref().and_then(|titles| titles.get(column));
+        title.map_or("", String::as_str)
+    }
+
+    /// Returns whether the header declares a column to hold free text.
+    fn is_text(&self, column: usize) -> bool {
+        words(self.title(column))
+            .iter()
+            .any(|word| LABEL_TITLES.contains(&word.as_str()))
+    }
+
+    pub(super) fn payee(
+        &self,
+        row: &Row,
+        notation: Notation,
+        encoding: Encoding,
+    ) -> Result<PaymentText, String> {
         row.check_syntax()?;
         if row.cell(self.address).is_empty() {
             return Err(
@@ -103,7 +138,7 @@ impl Columns {
         let has_unit = unit.is_some() || amount::has_unit(row.cell(self.amount));
         self.check_other_amounts(row, has_unit)?;
         if !has_unit {
-            self.check_default_unit(row)?;
+            self.check_default_unit(row, encoding)?;
         }
         let dust = address.script_pubkey().minimal_non_dust();
         if amount < dust {
@@ -137,17 +172,20 @@ impl Columns {
     }
 
     /// Refuses to read a number without a unit as satoshis if the file suggests another unit.
-    fn check_default_unit(&self, row: &Row) -> Result<(), String> {
+    fn check_default_unit(&self, row: &Row, encoding: Encoding) -> Result<(), String> {
         let number = row.cell(self.amount);
         if self.currency.is_some() {
             return Err(format!(
                 "the unit of '{number}' is missing; fill in sat or BTC"
             ));
         }
-        let mut texts = row.cells.iter().chain(&self.unit_in_notes);
-        match texts.find(|text| vocabulary::is_unit_cell(text)) {
+        let is_sign = |cell: &str| matches!(Vec::from_iter(vocabulary::tokens(cell))[..], [word] if encoding.may_be_sign(word));
+        let in_row = row.cells.iter().enumerate().find(|(at, cell)| {
+            vocabulary::is_unit_cell(cell) || (!self.is_text(*at) && is_sign(cell))
+        });
+        match in_row.map(|(_, cell)| cell).or(self.other_unit.as_ref()) {
             Some(unit) => Err(format!(
-                "'{unit}' may be the unit of '{number}'; write the amount with sat or btc after it, converted if necessary"
+                "'{unit}' may be the unit of '{number}'; write the amount with sat or btc after it, converted if necessary, or name its column amount_sat"
             )),
             None => Ok(()),
         }

@@ -65,7 +65,7 @@ fn table(
 }
 
 fn amounts(text: &str) -> Option<Vec<u64>> {
-    parse(text)
+    parse(text.as_bytes())
         .ok()?
         .iter()
         .map(|payee| Some(payee.amount?.to_sat()))
@@ -131,7 +131,7 @@ fn a_damaged_file_loses_no_payee_silently() {
                 text.insert_str(at, pick(&mut rng, &noise));
             }
         }
-        match parse(&text) {
+        match parse(text.as_bytes()) {
             Ok(payees) => assert_eq!(payees.len(), expected.len(), "{text}"),
             Err((line, _)) => assert!((1..=text.lines().count() as u64).contains(&line), "{text}"),
         }

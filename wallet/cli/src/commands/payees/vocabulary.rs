@@ -14,13 +14,15 @@ const TOTALS: &str = "total net gross due owed pay payable send amt";
 const IDENTIFIERS: &str = "# № id no nr number ref reference date";
 /// Words in the titles of numbers that often accompany an amount.
 const DETAILS: &str = "fee fees price rate balance";
-const UNIT_TITLES: &str = "unit currency ccy denomination";
+const UNIT_TITLES: &str = "unit currency ccy denomination währung devise moneda moeda valuta waluta валюта 通貨 货币 币种";
 /// Titles of a column that says what is paid, but not in which unit.
 pub(super) const ASSET_TITLES: [&str; 5] = ["asset", "coin", "token", "ticker", "symbol"];
 /// Units in any letter case.
 const OTHER_UNITS: &str = "mbtc ubtc µbtc μbtc bits msat msats ksat ksats usd eur gbp jpy cny rmb chf cad aud inr brl mxn \
     dollar dollars euro euros pounds cents usdt usdc eth ltc bch xmr doge xrp \
-    sek nok dkk pln czk huf nzd hkd sgd zar krw kr zł rupees francs pesos 元 円";
+    sek nok dkk pln czk huf nzd hkd sgd zar krw kr zł rupees francs pesos 元 円 \
+    yen yuan renminbi won baht rupee rupiah ringgit peso reais lira naira shekels dirhams rubles roubles hryvnia zloty \
+    forint kronor kroner kč руб грн 원 千円 万円 日元 美元 人民币";
 /// Further currency codes (ISO 4217), in capitals only: many are also names or words.
 const CURRENCY_CODES: &str = "AED AFN ALL AMD ANG AOA ARS AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF \
     CLP COP CRC CUP CVE CZK DJF DKK DOP DZD EGP ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS IQD IRR \
@@ -28,20 +30,20 @@ const CURRENCY_CODES: &str = "AED AFN ALL AMD ANG AOA ARS AWG AZN BAM BBD BDT BG
     MZN NAD NGN NIO NOK NPR NZD OMR PAB PEN PGK PHP PKR PLN PYG QAR RON RSD RUB RWF SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD \
     SSP STN SYP SZL THB TJS TMT TND TOP TRY TTD TWD TZS UAH UGX UYU UZS VES VND VUV WST XAF XBT XCD XOF XPF YER ZAR ZMW ZWG";
 
-fn is_in(list: &str, word: &str) -> bool {
+pub(super) fn is_in(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
-fn has_any(title: &[String], list: &str) -> bool {
+pub(super) fn has_any(title: &[String], list: &str) -> bool {
     title.iter().any(|word| is_in(list, word))
 }
 
 /// Splits a text at spaces and punctuation. Symbols, such as `#`, `%` and currency signs, are kept.
-fn tokens(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| {
         c.is_whitespace()
-            || (c.is_ascii_punctuation() && !"#%$".contains(c))
-            || "–—（）".contains(c)
+            || (c.is_ascii_punctuation() && !"#%$?\\".contains(c))
+            || "–—（）：".contains(c)
     })
     .filter(|token| !token.is_empty())
 }

@@ -1,0 +1,85 @@
+//! Evidence that a number without a unit is not in satoshis. No list of currencies is complete, so these rules go by the form
+//! and position of a text.
+
+use super::{
+    Row,
+    amount::Unit,
+    vocabulary::{has_any, is_in, tokens, words},
+};
+
+/// Words that a unit follows, as in "Currency: X".
+const INTRODUCTIONS: &str = "amount amounts values figures currency unit units";
+/// Words that follow "in" without being a unit.
+const MONTHS: &str =
+    "january february march april may june july august september october november december";
+/// The longest sign with its country, as in US$.
+const MAX_SIGN_CHARS: usize = 3;
+/// The characters 0x80 to 0x9f of Windows-1252, where it differs from Latin-1.
+const WINDOWS_1252: &str = "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
+
+/// How a file was decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Encoding {
+    Unicode,
+    /// A code page, as in Excel's plain CSV. The file does not say which; it is read as Windows-1252.
+    Legacy,
+}
+
+impl Encoding {
+    pub(super) fn decode(bytes: &[u8]) -> (String, Self) {
+        if let Ok(text) = synod_wallet_core::text::decode(bytes) {
+            return (text, Self::Unicode);
+        }
+        let special = |byte: u8| WINDOWS_1252.chars().nth(byte.checked_sub(0x80)?.into());
+        let text: String = bytes
+            .iter()
+            .map(|byte| special(*byte).unwrap_or(char::from(*byte)))
+            .collect();
+        (text.replace("\r\n", "\n").replace('\r', "\n"), Self::Legacy)
+    }
+
+    /// Returns whether a word may be a currency sign, or what a code page has left of one.
+    pub(super) fn may_be_sign(self, word: &str) -> bool {
+        let foreign = word.chars().filter(|c| !c.is_ascii());
+        let length = word.chars().count();
+        let is_symbol = length <= MAX_SIGN_CHARS
+            && foreign
+                .clone()
+                .any(|c| !c.is_alphanumeric() && !"№°·•…‘’“”«»".contains(c));
+        // Excel writes `?` for a sign that the code page lacks. Yen and won have the code of the backslash.
+        let is_substitute = word.chars().all(|c| matches!(c, '?' | '\\'));
+        // Words in Western languages are mostly ASCII. A single character of a code page can be valid UTF-8 by chance.
+        let is_unreadable = (self == Self::Legacy || length == 1) && 2 * foreign.count() >= length;
+        is_symbol || is_substitute || is_unreadable
+    }
+}
+
+/// Returns what a title or comment has in the place of a unit, unless that is sat.
+pub(super) fn in_note(note: &Row, encoding: Encoding) -> Option<String> {
+    let text = note.cells.join(" ");
+    let all = Vec::from_iter(tokens(&text));
+    let is_about_amounts = has_any(&words(&text), INTRODUCTIONS);
+    let introduced = (1..all.len()).filter(|at| {
+        let is_last = at + 1 == all.len();
+        match all[at - 1].to_lowercase().as_str() {
+            "in" | "en" => is_last || is_about_amounts,
+            before => is_last && is_in(INTRODUCTIONS, before),
+        }
+    });
+    let unknown = introduced.map(|at| all[at]).find(|word| {
+        Unit::parse(word) != Some(Unit::Sat)
+            && !is_in(MONTHS, &word.to_lowercase())
+            && !matches!(word.parse::<u16>(), Ok(2000..2100))
+    });
+    let sign = all.iter().copied().find(|word| encoding.may_be_sign(word));
+    unknown.or(sign).map(str::to_owned)
+}
+
+/// Returns the word that a column has in each of several rows, as a unit would, unless that is sat.
+pub(super) fn repeated(rows: &[Row], column: usize) -> Option<String> {
+    let [first, _, ..] = rows else { return None };
+    let cell = first.cell(column);
+    let is_word = tokens(cell).count() == 1 && !cell.contains(char::is_numeric);
+    let is_repeated = rows.iter().all(|row| row.cell(column) == cell);
+    (is_word && is_repeated && Unit::parse(cell) != Some(Unit::Sat)).then(|| cell.to_owned())
+}
