@@ -9,7 +9,10 @@ use bdk_wallet::bitcoin::{
     hex::FromHex,
 };
 
-use super::{PsbtError, version2::to_version_0};
+use super::{
+    PsbtError,
+    version2::{check_version_0, to_version_0},
+};
 use crate::{codes, text};
 
 /// Longest PSBT that is read, in bytes of any encoding.
@@ -62,8 +65,10 @@ pub fn decode(bytes: &[u8]) -> Result<Psbt, PsbtError> {
 
 fn read(binary: &[u8]) -> Result<Psbt, PsbtError> {
     let brought = to_version_0(binary)?;
-    Psbt::deserialize(brought.as_deref().unwrap_or(binary))
-        .map_err(|e| PsbtError::Malformed(e.to_string()))
+    let psbt = Psbt::deserialize(brought.as_deref().unwrap_or(binary))
+        .map_err(|e| PsbtError::Malformed(e.to_string()))?;
+    check_version_0(&psbt)?;
+    Ok(psbt)
 }
 
 /// Writes a PSBT in base64, one line.

@@ -4,7 +4,7 @@
 //! fields unchanged.
 
 use bdk_wallet::bitcoin::{
-    Amount, OutPoint, ScriptBuf, Sequence, TxIn, TxOut, Txid,
+    Amount, OutPoint, Psbt, ScriptBuf, Sequence, TxIn, TxOut, Txid,
     absolute::LOCK_TIME_THRESHOLD,
     consensus::{encode, serialize},
     hashes::Hash,
@@ -84,6 +84,33 @@ pub(super) fn to_version_0(psbt: &[u8]) -> Result<Option<Vec<u8>>, PsbtError> {
     global.write(&mut written);
     written.extend(maps);
     Ok(Some(written))
+}
+
+/// Refuses the fields that BIP370 excludes from version 0. Another program could read a different transaction from them.
+pub(super) fn check_version_0(psbt: &Psbt) -> Result<(), PsbtError> {
+    let global = (&psbt.unknown, field::TX_VERSION..=field::TX_MODIFIABLE);
+    let inputs = psbt.inputs.iter().map(|input| {
+        (
+            &input.unknown,
+            field::PREVIOUS_TXID..=field::REQUIRED_HEIGHT,
+        )
+    });
+    let outputs = psbt
+        .outputs
+        .iter()
+        .map(|output| (&output.unknown, field::AMOUNT..=field::SCRIPT));
+    for (fields, excluded) in inputs.chain(outputs).chain([global]) {
+        // With key data it is another field, as in a valid test vector of BIP174.
+        if fields
+            .keys()
+            .any(|it| it.key.is_empty() && excluded.contains(&it.type_value))
+        {
+            return Err(malformed(
+                "it is version 0 but has a field of version 2; export it again",
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn input(map: &mut Map<'_>) -> Result<TxIn, PsbtError> {
@@ -210,7 +237,7 @@ fn malformed(what: &str) -> PsbtError {
 
 #[cfg(test)]
 mod tests {
-    use bdk_wallet::bitcoin::{Psbt, absolute};
+    use bdk_wallet::bitcoin::{absolute, psbt::raw::Key};
 
     use super::{
         super::{decode, encode_binary, tests::payment},
@@ -304,5 +331,37 @@ mod tests {
         let bytes = [MAGIC, &[1, field::VERSION, 4, 3, 0, 0, 0, 0]].concat();
         let error = decode(&bytes).expect_err("version 3");
         assert!(error.to_string().contains("version 3"), "{error}");
+    }
+
+    #[test]
+    fn version_0_is_refused_with_exactly_the_fields_of_version_2() {
+        let original = payment(ScriptKind::Wpkh);
+        let is_read = |map: &str, type_value: u8, key: &[u8]| {
+            let mut psbt = original.clone();
+            let fields = match map {
+                "global" => &mut psbt.unknown,
+                "input" => &mut psbt.inputs[0].unknown,
+                _ => &mut psbt.outputs[1].unknown,
+            };
+            fields.insert(
+                Key {
+                    type_value,
+                    key: key.to_vec(),
+                },
+                vec![2, 0, 0, 0],
+            );
+            decode(&encode_binary(&psbt)).is_ok()
+        };
+        for (map, excluded) in [
+            ("global", 0x02..=0x06),
+            ("input", 0x0e..=0x12),
+            ("output", 0x03..=0x04),
+        ] {
+            for number in excluded {
+                assert!(!is_read(map, number, &[]), "{map} {number}");
+            }
+            assert!(is_read(map, 0xf0, &[]), "{map}");
+        }
+        assert!(is_read("input", 0x0f, &[1, 2, 3]));
     }
 }
