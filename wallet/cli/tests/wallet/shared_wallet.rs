@@ -202,3 +202,34 @@ fn ten_thousand_coins_are_counted_and_spent() {
     let whole = group.ok("alice", &["psbt", "sign", "b"]);
     assert_eq!(whole["is_complete"], true);
 }
+
+#[test]
+fn a_cosigner_without_the_shared_wallet_is_told_to_import_it() {
+    for kind in ["wsh", "tr"] {
+        let group = Group::with_shared(kind);
+        group.ok("bob", &["delete", "shared", "--yes"]);
+        group.mock.fund(&group.new_address("alice"), &[1_000_000]);
+        let to = format!("{ELSEWHERE}:300000");
+        group.ok(
+            "alice",
+            &["-w", "shared", "psbt", "create", "--to", &to, "-o", "psbt"],
+        );
+        let (exit, result) = group.run("bob", &["psbt", "sign", "psbt"]);
+        let error = result["error"].to_string();
+        assert!(
+            exit == 5
+                && error.contains("create NAME --watch-only FILE")
+                && !error.contains("--allow"),
+            "{error}"
+        );
+        group.ok(
+            "alice",
+            &["-w", "shared", "export", "watch-only", "-o", "setup"],
+        );
+        group.ok("bob", &["create", "shared", "--watch-only", "setup"]);
+        assert_eq!(
+            group.ok("bob", &["psbt", "sign", "psbt"])["missing_signatures"],
+            1
+        );
+    }
+}

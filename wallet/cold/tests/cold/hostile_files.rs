@@ -105,3 +105,37 @@ fn k14_a_signer_shows_the_whole_address_that_is_paid() {
     let shown = String::from_utf8(shown.expect("runs").stdout).expect("text");
     assert!(shown.contains(&grouped(address)), "{shown}");
 }
+
+#[test]
+fn coins_sent_to_an_unspendable_or_unknown_script_need_acceptance() {
+    let program = ColdProgram::with_wallet("wpkh");
+    let pay = write_payment(&program, "pay.psbt", (400_000, 2));
+    let write = |script: &str, sat: u64| {
+        let mut changed = psbt::decode(&fs::read(&pay).expect("file")).expect("a PSBT");
+        let value = Amount::from_sat(sat);
+        changed.unsigned_tx.output[0].value -= value;
+        changed.unsigned_tx.output.push(TxOut {
+            value,
+            script_pubkey: ScriptBuf::from_hex(script).expect("hex"),
+        });
+        changed.outputs.push(PsbtOutput::default());
+        fs::write(program.path("changed"), psbt::encode_binary(&changed)).expect("file");
+    };
+    for (script, sat) in [("6a0100", 0), ("51024e73", 240)] {
+        write(script, sat);
+        assert_eq!(
+            program.ok(&["psbt", "inspect", "changed"])["findings"],
+            serde_json::json!([])
+        );
+    }
+    for (script, sat, code) in [
+        ("6a0100", 1, "unspendable-output"),
+        ("", 5_000, "unknown-script"),
+        ("6002ffff", 5_000, "unknown-script"),
+        ("51024e73", 241, "unknown-script"),
+    ] {
+        write(script, sat);
+        assert_eq!(program.fails(&["psbt", "sign", "changed"], 5), code);
+    }
+    program.ok(&["psbt", "sign", "changed", "--yes"]);
+}

@@ -72,6 +72,17 @@ pub enum Finding {
          may not be found again"
     )]
     BeyondScan(usize, u32),
+    /// An `OP_RETURN` output has an amount: output, satoshis.
+    #[error("output {0} destroys {amount}: an OP_RETURN output can never be spent", amount = format_btc(*.1))]
+    UnspendableOutput(usize, u64),
+    /// An output pays a non-standard script or an undefined witness program: output, satoshis.
+    #[error("output {0} sends {amount} to a script of an unknown type, which may be unspendable or spendable by anyone", amount = format_btc(*.1))]
+    UnknownScript(usize, u64),
+    /// The inputs name this wallet's key as one of several, and the shared wallet's descriptors are not known.
+    #[error(
+        "the PSBT spends from a shared wallet that has not been imported, so its inputs and change cannot be verified"
+    )]
+    SharedWalletMissing,
     /// The lock time is far in the future.
     #[error("the transaction cannot be confirmed until {}", lock_text(*.0))]
     DistantLock(absolute::LockTime),
@@ -181,6 +192,9 @@ impl Finding {
             Self::FalseChange(_) => "false-change",
             Self::FarIndex(..) => "far-index",
             Self::BeyondScan(..) => "beyond-scan",
+            Self::UnspendableOutput(..) => "unspendable-output",
+            Self::UnknownScript(..) => "unknown-script",
+            Self::SharedWalletMissing => "shared-wallet-missing",
             Self::DistantLock(_) => "distant-lock-time",
             Self::DistantDelay(..) => "distant-relative-lock",
             Self::TooLarge(_) => "tx-too-large",
@@ -212,6 +226,8 @@ impl Finding {
         match self {
             Self::FalseInput(_)
             | Self::BeyondScan(..)
+            | Self::UnspendableOutput(..)
+            | Self::UnknownScript(..)
             | Self::DistantLock(_)
             | Self::DistantDelay(..)
             | Self::ForeignInputs(_)
@@ -225,10 +241,17 @@ impl Finding {
 
     /// Returns the way out where it is not a flag.
     pub fn hint(&self) -> Option<&'static str> {
-        matches!(self, Self::MissingPreviousTransaction(_)).then_some(
-            "have the program that created the PSBT include it (non_witness_utxo); `synod-wallet(hot) psbt sign FILE` \
-         adds it for coins that it finds through the explorer",
-        )
+        match self {
+            Self::MissingPreviousTransaction(_) => Some(
+                "have the program that created the PSBT include it (non_witness_utxo); `synod-wallet(hot) psbt sign FILE` \
+                 adds it for coins that it finds through the explorer",
+            ),
+            Self::SharedWalletMissing => Some(
+                "import its descriptor or BSMS file with `synod-wallet create NAME --watch-only FILE`, compare the first \
+                 address with the other signers, then sign again",
+            ),
+            _ => None,
+        }
     }
 
     /// Returns the name of the flag that allows a refused finding; `None` where nothing does.

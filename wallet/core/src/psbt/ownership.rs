@@ -191,6 +191,9 @@ pub(super) fn output_views(
             None => (false, None),
         };
         let stake = stake_of(output, index);
+        if stake.is_none() {
+            findings.extend(script_finding(index, output));
+        }
         let role = match place {
             Some(place) if is_far(place, context.revealed) => {
                 findings.push(Finding::FarIndex(index, place.index));
@@ -226,6 +229,57 @@ pub(super) fn output_views(
         });
     }
     views
+}
+
+/// Warns about coins sent to a script that is not known to have an owner.
+fn script_finding(index: usize, output: &TxOut) -> Option<Finding> {
+    let (script, sat) = (&output.script_pubkey, output.value.to_sat());
+    let is_standard = script.is_p2wpkh()
+        || script.is_p2wsh()
+        || script.is_p2tr()
+        || script.is_p2sh()
+        || script.is_p2pkh()
+        || script.is_p2pk()
+        || script.is_multisig();
+    // Anyone can spend a fee anchor, so it should hold no more than relay requires.
+    let is_anchor = *script == ScriptBuf::new_p2a() && output.value <= script.minimal_non_dust();
+    if sat == 0 || is_standard || is_anchor {
+        None
+    } else if script.is_op_return() {
+        Some(Finding::UnspendableOutput(index, sat))
+    } else {
+        Some(Finding::UnknownScript(index, sat))
+    }
+}
+
+/// Reports a missing shared wallet in place of its symptoms: to a signer's own wallet, its inputs and change look forged.
+pub(super) fn check_cosigner(psbt: &Psbt, inputs: &[InputView], findings: &mut Vec<Finding>) {
+    if inputs.iter().any(|input| input.is_own) {
+        return;
+    }
+    let is_shared = psbt.inputs.iter().enumerate().any(|(index, input)| {
+        let is_script_of_coin = input.witness_script.as_ref().is_none_or(|script| {
+            [
+                Address::p2wsh(script, NETWORK),
+                Address::p2shwsh(script, NETWORK),
+            ]
+            .map(|address| Some(address.to_string()))
+            .contains(&inputs[index].address)
+        });
+        let keys = input.bip32_derivation.len() + input.tap_key_origins.len();
+        keys > 1 && is_script_of_coin && findings.contains(&Finding::FalseInput(index))
+    });
+    if is_shared {
+        findings.retain(|finding| {
+            !matches!(
+                finding,
+                Finding::FalseInput(_)
+                    | Finding::FalseChange(_)
+                    | Finding::MissingPreviousTransaction(_)
+            )
+        });
+        findings.insert(0, Finding::SharedWalletMissing);
+    }
 }
 
 /// Security: change at an index that no scan reaches is money held to ransom.

@@ -10,7 +10,7 @@ use super::{
     context::{Context, KeychainPosition},
     contract::{ContractView, OwnContract, own_contracts, witness_size_vb},
     fees::{OutputSums, check_fee, expected_size_vb, fee},
-    ownership::{check_inputs, input_positions, input_views, output_views},
+    ownership::{check_cosigner, check_inputs, input_positions, input_views, output_views},
     record::RecordView,
     search::search,
     stake::{OwnStake, RegistrationView, check_outputs, check_stake, own_stakes, registration},
@@ -152,6 +152,9 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
     for (input, contract) in inputs.iter_mut().zip(&contracts) {
         input.is_own |= contract.is_some();
     }
+    if shared.is_none() {
+        check_cosigner(&psbt, &inputs, &mut findings);
+    }
     let mut review = Review {
         txid: psbt.unsigned_tx.compute_txid(),
         inputs,
@@ -167,12 +170,7 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
         lock_time: psbt.unsigned_tx.lock_time.to_consensus_u32(),
         locks: lock_texts(&psbt.unsigned_tx),
         is_replaceable: psbt.unsigned_tx.is_explicitly_rbf(),
-        registration: registration(&psbt).map(|it| RegistrationView {
-            delegate: it.delegate(),
-            anchor: it.anchor().to_lower_hex_string(),
-            name: it.name().map(str::to_owned),
-            commission_percent: it.commission_percent(),
-        }),
+        registration: registration_view(&psbt),
         contracts: contracts
             .iter()
             .flatten()
@@ -192,6 +190,15 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
     review.check_history(context.signed);
     review.set_chain_state(ChainState::default());
     review
+}
+
+fn registration_view(psbt: &Psbt) -> Option<RegistrationView> {
+    registration(psbt).map(|it| RegistrationView {
+        delegate: it.delegate(),
+        anchor: it.anchor().to_lower_hex_string(),
+        name: it.name().map(str::to_owned),
+        commission_percent: it.commission_percent(),
+    })
 }
 
 /// Returns whether a PSBT spends coins of a wallet, by the scripts that the wallet derives.
