@@ -137,14 +137,26 @@ impl FromStr for CodeFormat {
 /// # Errors
 /// [`CodeError::TooLarge`] when it needs more than [`MAX_PARTS`] codes.
 pub fn write(psbt: &[u8], format: CodeFormat) -> Result<Vec<String>, CodeError> {
+    write_within(psbt, format, usize::MAX)
+}
+
+/// As [`write()`], with at most `max_chars` characters in a code. Limits below 80 cannot be met.
+///
+/// # Errors
+/// As [`write()`].
+pub fn write_within(
+    psbt: &[u8],
+    format: CodeFormat,
+    max_chars: usize,
+) -> Result<Vec<String>, CodeError> {
     match format {
-        CodeFormat::Ur => ur::write(psbt),
-        CodeFormat::Bbqr => bbqr::write(psbt),
+        CodeFormat::Ur => ur::write(psbt, max_chars),
+        CodeFormat::Bbqr => bbqr::write(psbt, max_chars),
     }
 }
 
 /// Chooses how much a code holds: the least that needs few codes. The three sizes are those of versions 8, 12 and 17, of
-/// which the first fits on every terminal and suits plain cameras.
+/// which the first suits plain cameras.
 fn part_bytes(document: usize, sizes: [usize; 3]) -> usize {
     let is_enough = |size: &usize| document.div_ceil(*size) <= PREFERRED_MAX_PARTS;
     sizes.into_iter().find(is_enough).unwrap_or(sizes[2])

@@ -22,13 +22,15 @@ pub(super) fn is_part(text: &str) -> bool {
     text.len() >= HEADER && start.is_some_and(|start| start.eq_ignore_ascii_case(START))
 }
 
-pub(super) fn write(psbt: &[u8]) -> Result<Vec<String>, CodeError> {
+pub(super) fn write(psbt: &[u8], max_chars: usize) -> Result<Vec<String>, CodeError> {
     let small = compress(psbt).filter(|small| small.len() < psbt.len());
     let (encoding, bytes) = match &small {
         Some(small) => ('Z', small.as_slice()),
         None => ('2', psbt),
     };
-    let total = bytes.len().div_ceil(part_bytes(bytes.len(), PART_BYTES));
+    let fitting = max_chars.saturating_sub(HEADER) / 8 * 5;
+    let size = fitting.clamp(5, part_bytes(bytes.len(), PART_BYTES));
+    let total = bytes.len().div_ceil(size);
     if total > MAX_PARTS {
         return Err(CodeError::TooLarge);
     }

@@ -23,6 +23,8 @@ const KIND: &str = "crypto-psbt";
 const KINDS: [&str; 3] = [KIND, "psbt", "bytes"];
 /// Bytes in a fragment, by the size of its QR code.
 const PART_BYTES: [usize; 3] = [90, 200, 400];
+/// The most characters of a code besides its fragment: type, sequence numbers, CBOR header and checksum.
+const OVERHEAD_CHARS: usize = 74;
 
 /// The endless sequence of codes: each fragment once, then mixtures.
 pub struct Fountain(ur::Encoder<'static>);
@@ -33,7 +35,16 @@ impl Fountain {
     /// # Errors
     /// [`CodeError::TooLarge`] when it has more than [`MAX_PARTS`] fragments.
     pub fn new(psbt: &[u8]) -> Result<Self, CodeError> {
-        let size = part_bytes(psbt.len(), PART_BYTES);
+        Self::within(psbt, usize::MAX)
+    }
+
+    /// As [`Self::new`], with at most `max_chars` characters in a code.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn within(psbt: &[u8], max_chars: usize) -> Result<Self, CodeError> {
+        let fitting = max_chars.saturating_sub(OVERHEAD_CHARS) / 2;
+        let size = fitting.clamp(1, part_bytes(psbt.len(), PART_BYTES));
         let encoder = ur::Encoder::new(&wrap(psbt), size, KIND).ok();
         let encoder = encoder.filter(|it| it.fragment_count() <= MAX_PARTS);
         encoder.map(Self).ok_or(CodeError::TooLarge)
@@ -64,8 +75,8 @@ fn wrap(psbt: &[u8]) -> Vec<u8> {
     minicbor::to_vec(<&ByteSlice>::from(psbt)).expect("writing to a vector cannot fail")
 }
 
-pub(super) fn write(psbt: &[u8]) -> Result<Vec<String>, CodeError> {
-    let fountain = Fountain::new(psbt)?;
+pub(super) fn write(psbt: &[u8], max_chars: usize) -> Result<Vec<String>, CodeError> {
+    let fountain = Fountain::within(psbt, max_chars)?;
     let count = fountain.parts();
     if count == 1 {
         let text = ur::encode(&wrap(psbt), &ur::Type::Custom(KIND));
