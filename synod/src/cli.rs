@@ -10,8 +10,8 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use synod_lab::commands::{attack, compare, sim};
 
 use crate::control::{
-    down, env, faucet, fees, load, logs, members, mempool, mine, net, node, reorg, snapshot,
-    status, time, tx, wait,
+    balance, down, env, faucet, fees, load, logs, members, mempool, mine, net, node, reorg,
+    snapshot, status, time, tx, wait,
 };
 use crate::failure::{Exit, Failure};
 use crate::output::{self, CommandOutput};
@@ -58,6 +58,8 @@ enum Command {
     Members(members::MembersArgs),
     /// Send coins of a running network to an address.
     Faucet(faucet::FaucetArgs),
+    /// Show the balance of any address.
+    Balance(balance::BalanceArgs),
     /// Double-spend a payment, or drop it from all mempools.
     #[command(subcommand)]
     Tx(tx::TxCommand),
@@ -165,6 +167,7 @@ async fn execute(command: Command, words: &[OsString]) -> Result<CommandOutput, 
         Command::Sim(command) => return lab::run(|| sim::run(&command)),
         Command::Compare(args) => return lab::run(|| compare::run(&args)),
         Command::Faucet(args) => return faucet::run(&args).await,
+        Command::Balance(args) => return balance::run(&args).await,
         Command::Tx(command) => return tx::run(&command).await,
         Command::Fees(command) => return fees::run(&command).await,
         Command::Mempool(command) => return mempool::run(&command).await,

@@ -1,5 +1,6 @@
 //! The commands that control a running network: each locates it and calls its services over REST.
 
+pub mod balance;
 mod branch;
 mod changes;
 mod condition;

@@ -4,15 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+pub(crate) use synod_wallet::network::{DEFAULT_DATA, ENDPOINTS_FILE, SEED_FILE};
 
-/// Where a network's files are stored by default.
-pub(crate) const DEFAULT_DATA: &str = ".synod";
-/// The file that lists the services' endpoints.
-pub(crate) const ENDPOINTS_FILE: &str = "endpoints.json";
 /// The file of the chain spec in the data directory.
 pub(crate) const SPEC_FILE: &str = "network.toml";
-/// The file of the seed in the data directory.
-pub(crate) const SEED_FILE: &str = "faucet.seed";
 /// The token of the control plane.
 pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
 /// The folder, or the link to one, that holds all files of an ephemeral network.

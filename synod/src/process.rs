@@ -17,13 +17,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use synod_service::Shutdown;
+pub(crate) use synod_wallet::network::SOCKET_FILE;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, watch};
 
-/// The socket in the data directory.
-pub(crate) const SOCKET_FILE: &str = "control.sock";
 /// The maximum portable length of a Unix socket path.
 const MAX_SOCKET_PATH: usize = 103;
 /// The most connections at once; further ones wait.

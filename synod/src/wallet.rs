@@ -30,7 +30,7 @@ pub(crate) fn run(args: WalletArgs) -> ExitCode {
         .filter(|name| network.as_ref().is_some_and(|data| is_seeded(data, name)));
     let mut words = vec![OsString::from(PROGRAM)];
     words.extend(args.arguments);
-    let exit = synod_wallet::cli::run_with(PROGRAM, words, network);
+    let exit = synod_wallet::cli::run_with(PROGRAM, words);
     if let Some(name) = seeded.filter(|_| exit == ExitCode::from(NOT_FOUND)) {
         // Standard error may be closed.
         let _ = writeln!(

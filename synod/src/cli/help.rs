@@ -1,7 +1,5 @@
 //! The overview of `synod --help`, with the commands grouped by task. clap lists subcommands only under one heading.
 
-use std::fmt::Write as _;
-
 use clap::Command;
 
 const GROUPS: [(&str, &[&str]); 6] = [
@@ -9,7 +7,10 @@ const GROUPS: [(&str, &[&str]); 6] = [
         "Run a network",
         &["up", "down", "status", "env", "top", "logs"],
     ),
-    ("Pay and mine", &["wallet", "faucet", "mine", "wait"]),
+    (
+        "Pay and mine",
+        &["wallet", "faucet", "balance", "mine", "wait"],
+    ),
     (
         "Set up a test",
         &[
@@ -33,23 +34,10 @@ const EXAMPLE: &str = "  synod up --detach --test      # a network that mines on
 
 /// Replaces the flat list of commands by the groups.
 pub(super) fn grouped(command: Command) -> Command {
-    let styles = command.get_styles();
-    let (header, literal) = (styles.get_header(), styles.get_literal());
-    // The list has no blank lines, since scripts read it up to the first one.
-    let mut list = String::new();
-    for (title, names) in GROUPS {
-        // Writing to a string does not fail.
-        let _ = writeln!(list, " {header}{title}{header:#}");
-        for listed in names
-            .iter()
-            .filter_map(|name| command.find_subcommand(name))
-        {
-            let (name, about) = (listed.get_name(), listed.get_about().unwrap_or_default());
-            let _ = writeln!(list, "  {literal}{name:<8}{literal:#}  {about}");
-        }
-    }
+    let header = command.get_styles().get_header();
+    let list = synod_wallet::help::list_commands(&command, &GROUPS);
     let template = format!(
-        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{header}Commands:{header:#}\n{list}\n\
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}\n\
          {header}Options:{header:#}\n{{options}}\n\n{header}Example:{header:#}\n{EXAMPLE}"
     );
     command.help_template(template)

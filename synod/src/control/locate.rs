@@ -1,15 +1,13 @@
 //! Finds the data directory of the network that a command controls.
 
-use std::fs;
-use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::MetadataExt as _;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 
 use super::LocalNetwork;
 use crate::failure::{Exit, Failure};
-use crate::layout::{DEFAULT_DATA, SEED_FILE, files_of};
+use crate::layout::files_of;
 
 /// The hint when no network is found.
 pub(super) const START_ONE: &str = "start one with `synod up`";
@@ -84,21 +82,12 @@ impl NetworkArgs {
     }
 }
 
-/// Finds the nearest data directory: inside a directory, the directory itself, or in a parent.
-///
-/// Security: parent directories such as /tmp may be writable by others. A network that the user does not own is
-/// skipped, so that other users cannot redirect payments and stop requests to their services.
+/// Finds the user's nearest data directory, as the wallet does.
 fn nearest(here: &Path, user: u32) -> Result<PathBuf, Failure> {
-    let mut foreign = None;
-    for folder in here.ancestors() {
-        for data in [folder.join(DEFAULT_DATA), folder.to_owned()] {
-            match fs::metadata(data.join(SEED_FILE)) {
-                Ok(seed) if seed.uid() == user => return Ok(data),
-                Err(error) if error.kind() != ErrorKind::PermissionDenied => {}
-                _ => foreign = foreign.or(Some(data)),
-            }
-        }
-    }
+    let foreign = match synod_wallet::network::nearest(here, user) {
+        Ok(data) => return Ok(data),
+        Err(foreign) => foreign,
+    };
     let message = match foreign {
         Some(data) => format!(
             "there is no network of yours in {} or above, and {} belongs to another user",
@@ -113,7 +102,11 @@ fn nearest(here: &Path, user: u32) -> Result<PathBuf, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::os::unix::fs::MetadataExt as _;
+
     use super::*;
+    use crate::layout::{DEFAULT_DATA, SEED_FILE};
 
     #[test]
     fn the_nearest_network_is_found_by_searching_upward_and_must_belong_to_the_user() {

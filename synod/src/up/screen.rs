@@ -71,7 +71,12 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: b
     let url_width = rows.iter().map(|(_, url, _)| url.len()).max().unwrap_or(0);
     let mut out = String::new();
     let seconds = endpoints.ready_ms as f64 / 1000.0;
-    let head = format!("{} is up after {seconds:.2} s", endpoints.network);
+    let engine = &endpoints.engine;
+    let head = match endpoints.network.as_str() {
+        // This preset is shared by all engines without mining.
+        "sealed" => format!("{engine} network is up after {seconds:.2} s"),
+        name => format!("{name} is up after {seconds:.2} s with {engine}"),
+    };
     // Writing to a string does not fail.
     let _ = writeln!(out, "\n{}   chain id {}\n", bold(&head), endpoints.chain_id);
     for (name, url, what) in rows {

@@ -41,14 +41,40 @@ fn synod_wallet_uses_the_network_of_its_directory() {
     let new = ask(here, &wallet("address new"));
     let address = new["address"].as_str().expect("an address");
     ask(here, &format!("faucet {address} 0.5btc"));
+    let balance = || {
+        let sums = ask(here, &format!("balance {address}"));
+        ["confirmed_sat", "unconfirmed_sat", "total_sat"].map(|name| sums[name].clone())
+    };
+    assert_eq!(balance(), [0, 50_000_000, 50_000_000]);
     ask(here, "mine");
     assert_eq!(ask(here, &wallet("balance"))["confirmed_sat"], 50_000_000);
+    let sent = type_in(
+        here,
+        &wallet("send --data .synod --to bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk:0.1btc"),
+    );
+    let review = String::from_utf8_lossy(&sent.stderr);
+    assert!(review.contains("(pow network in .synod)"), "{review}");
+    assert_eq!(balance(), [50_000_000, -50_000_000, 0]);
     let missing = type_in(here, &wallet("-w bob balance"));
     let hint = String::from_utf8_lossy(&missing.stderr);
     assert!(hint.contains("`synod wallet list --dir wallets"), "{hint}");
     let help = type_in(here, "wallet send --help");
     let help = String::from_utf8_lossy(&help.stdout);
     assert!(help.contains("Usage: synod wallet send"), "{help}");
+}
+
+#[test]
+fn the_banner_names_the_engine() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let _end = StopAtEnd(folder.path());
+    let output = type_in(
+        folder.path(),
+        "up --detach --test --ports auto --engine raft",
+    );
+    assert!(
+        String::from_utf8_lossy(&output.stdout).contains("raft network is up"),
+        "{output:?}"
+    );
 }
 
 #[tokio::test]

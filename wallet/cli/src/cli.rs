@@ -3,7 +3,7 @@
 use std::{ffi::OsString, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, discover};
+use synod_wallet_hot::explorer::Explorer;
 use synod_wallet_offline::{
     cli::{CommonArgs, GLOBAL_OPTIONS, exit_codes, parse},
     commands::{
@@ -19,6 +19,7 @@ use crate::commands::{
     HotSession, address, amend, backup, contract, create, history, label, manage, money, payout,
     psbt, record, reserves, send, serve, stake, stamp, sweep, tx,
 };
+use crate::{help, interrupt, network::Network};
 
 #[derive(Debug, Parser)]
 #[command(
@@ -41,8 +42,10 @@ struct Cli {
 /// Options of commands that query the explorer.
 #[derive(Debug, Clone, Args)]
 struct NetworkArgs {
-    /// URL of the explorer's Esplora API [default: that of the network in the current directory, else
-    /// http://127.0.0.1:9332/api]
+    /// The network's data directory [default: $SYNOD_DATA, else the nearest .synod, from here upwards]
+    #[arg(long, value_name = "DIR", global = true)]
+    data: Option<PathBuf>,
+    /// URL of the explorer's Esplora API [default: that of the network, else http://127.0.0.1:9332/api]
     #[arg(long, value_name = "URL", global = true, env = "SYNOD_EXPLORER")]
     explorer: Option<String>,
     /// Timeout of each request to the explorer
@@ -141,28 +144,32 @@ enum Command {
 /// Describes the command line, for man pages and completions.
 #[must_use]
 pub fn command() -> clap::Command {
-    Cli::command()
+    help::grouped(Cli::command(), "synod-wallet")
 }
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    run_with("synod-wallet", std::env::args_os().collect(), None)
+    run_with("synod-wallet", std::env::args_os().collect())
 }
 
-/// Runs a command line, whose hints name `program`. Unless it names an explorer, that of the network in the directory
-/// `network` is used.
-pub fn run_with(program: &'static str, words: Vec<OsString>, network: Option<PathBuf>) -> ExitCode {
-    let (mut cli, as_json) = match parse::<Cli>(words) {
+/// Runs a command line, whose hints name `program`.
+pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
+    let (mut cli, as_json) = match parse::<Cli>(help::grouped(Cli::command(), program), words) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
     };
-    let explorer = cli.network.explorer.take();
-    let invocation = Invocation::new(program, &cli.common).with(
-        "--explorer",
-        "SYNOD_EXPLORER",
-        explorer.as_ref(),
-    );
-    cli.network.explorer = explorer.or_else(|| discover::api_of(&network?));
+    let is_service = matches!(cli.command, Command::Serve(_));
+    if is_service {
+        // `serve` has its own `--data`: the directory of its token.
+        cli.network.data = None;
+    }
+    let invocation = Invocation::new(program, &cli.common)
+        .with(
+            "--explorer",
+            "SYNOD_EXPLORER",
+            cli.network.explorer.as_ref(),
+        )
+        .with("--data", "SYNOD_DATA", cli.network.data.as_ref());
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -174,14 +181,12 @@ pub fn run_with(program: &'static str, words: Vec<OsString>, network: Option<Pat
         }
     };
     let outcome = runtime.block_on(async {
+        let command = Box::pin(execute(cli, &invocation));
         // The service turns Ctrl-C into an orderly stop by itself.
-        if matches!(cli.command, Command::Serve(_)) {
-            return execute(cli, &invocation).await;
+        if is_service {
+            return command.await;
         }
-        tokio::select! {
-            outcome = execute(cli, &invocation) => outcome,
-            () = crate::interrupt::aborted() => Err(Failure::new(Exit::Interrupted, "interrupted", "interrupted")),
-        }
+        interrupt::abortable(command, as_json).await
     });
     let exit = output::print(invocation.complete(outcome), as_json);
     // An interrupted request of the blocking client must not keep the process.
@@ -196,11 +201,11 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
     let mut session = cli.common.session()?;
     session.opened = Some(label::take_sealed);
     let timeout = Duration::from_secs(cli.network.explorer_timeout);
-    let url = cli
-        .network
-        .explorer
-        .or_else(|| discover::api_of(&std::env::current_dir().ok()?));
-    let url = url.unwrap_or_else(|| DEFAULT_URL.to_owned());
+    let Network {
+        explorer: url,
+        name,
+    } = Network::select(cli.network.explorer.as_deref(), cli.network.data.as_deref())?;
+    session.network = Some(name);
     let explorer = Explorer::new(&url, timeout)
         .map_err(|e| synod_wallet_hot::failure::explorer_failure(&e))?;
     let hot = HotSession {

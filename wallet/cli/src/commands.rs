@@ -2,6 +2,7 @@
 
 pub(crate) mod address;
 pub(crate) mod amend;
+mod attempts;
 pub(crate) mod backup;
 pub(crate) mod contract;
 pub(crate) mod create;

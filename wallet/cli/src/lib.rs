@@ -2,4 +2,6 @@
 
 pub mod cli;
 mod commands;
+pub mod help;
 mod interrupt;
+pub mod network;

@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, process::ExitCode};
 
-use clap::{Args, Parser};
+use clap::{Args, Command, FromArgMatches};
 use serde_json::json;
 
 use crate::{
@@ -47,6 +47,7 @@ impl CommonArgs {
             password: self.password.clone(),
             yes: self.yes,
             opened: None,
+            network: None,
         })
     }
 }
@@ -55,9 +56,14 @@ impl CommonArgs {
 ///
 /// # Errors
 /// The exit code that the process ends with.
-pub fn parse<C: Parser>(words: Vec<OsString>) -> Result<(C, bool), ExitCode> {
+pub fn parse<C: FromArgMatches>(
+    command: Command,
+    words: Vec<OsString>,
+) -> Result<(C, bool), ExitCode> {
     let as_json = words.iter().any(|word| word == "--json");
-    C::try_parse_from(words)
+    command
+        .try_get_matches_from(words)
+        .and_then(|matches| C::from_arg_matches(&matches))
         .map(|cli| (cli, as_json))
         .map_err(|error| {
             if as_json && error.use_stderr() {

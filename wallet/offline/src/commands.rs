@@ -44,6 +44,8 @@ pub struct Session {
     pub yes: bool,
     /// What is done with every keystore that was opened.
     pub opened: Option<Opened>,
+    /// How reviews name the network; the cold wallet knows none.
+    pub network: Option<String>,
 }
 
 /// See [`Session::opened`].

@@ -97,6 +97,11 @@ pub struct Failure {
 }
 
 impl Failure {
+    /// Returns the failure of a command that Ctrl-C has ended.
+    pub fn interrupted() -> Self {
+        Self::new(Exit::Interrupted, "interrupted", "interrupted")
+    }
+
     /// Makes a failure with its stable code and a sentence for people.
     pub fn new(exit: Exit, code: &str, message: impl fmt::Display) -> Self {
         let message = message

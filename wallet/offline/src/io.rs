@@ -6,9 +6,13 @@ use std::{
     path::Path,
 };
 
-use synod_wallet_core::text;
+use synod_wallet_core::{
+    psbt::{self, MAX_PSBT_BYTES, PsbtError},
+    text,
+};
 use zeroize::Zeroizing;
 
+pub use crate::secret_prompt::restore_terminal;
 use crate::{
     exit::{Exit, Failure},
     secret_prompt,
@@ -38,6 +42,25 @@ pub fn read_input(name: &str, limit: usize) -> Result<Vec<u8>, Failure> {
         ));
     }
     Ok(bytes)
+}
+
+/// As [`read_input`], for a PSBT or transaction. On a terminal it prompts, because line editing would truncate a long paste.
+///
+/// # Errors
+/// As [`read_input`], and on Ctrl-C.
+pub fn read_or_paste(name: &str, limit: usize) -> Result<Vec<u8>, Failure> {
+    if name != "-" || !is_interactive() || File::open(TERMINAL).is_err() {
+        return read_input(name, limit);
+    }
+    let is_partial = |text: &str| {
+        !matches!(
+            psbt::decode(text.as_bytes()),
+            Ok(_) | Err(PsbtError::NoMagic)
+        )
+    };
+    let prompt = "Paste, then press Enter (the text is not shown): ";
+    let text = secret_prompt::read(prompt, limit.min(MAX_PSBT_BYTES), is_partial)?;
+    Ok(text.as_bytes().to_vec())
 }
 
 /// Reads a text file, or standard input for `-`.

@@ -14,6 +14,7 @@ use zeroize::Zeroizing;
 use crate::{
     exit::{Exit, Failure},
     io::is_interactive,
+    secret_prompt,
 };
 
 /// The sources of a password; without any it is prompted for.
@@ -149,12 +150,12 @@ pub(crate) fn prompt(question: &str) -> Result<Zeroizing<String>, Failure> {
             "use --password-file, --password-fd, --password-stdin or SYNOD_WALLET_PASSWORD_FILE",
         ));
     }
-    let password = rpassword::prompt_password(question).map(Zeroizing::new);
-    let password = password.map_err(|e| {
-        locked(
+    let password = secret_prompt::read_line(question).map_err(|error| match error.kind() {
+        io::ErrorKind::Interrupted => Failure::interrupted(),
+        _ => locked(
             "password-source",
-            format!("cannot read from the terminal: {e}"),
-        )
+            format!("cannot read from the terminal: {error}"),
+        ),
     })?;
     if password.is_empty() {
         return Err(locked("empty-password", "the password must not be empty"));

@@ -1,11 +1,12 @@
-//! A hidden prompt for secrets that may have several lines.
+//! Hidden prompts for passwords, and for secrets and PSBTs that may be long or have several lines.
 //!
-//! Security: the shell runs whatever a program leaves unread on the terminal, and saves it in its history. So this prompt
+//! Security: the shell runs whatever a program leaves unread on the terminal, and saves it in its history. So [`read`]
 //! consumes all of a paste, even one that is invalid or too long.
 
 use std::{
     fs::File,
     io::{self, Read, Write},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use rustix::termios::{
@@ -28,6 +29,51 @@ const CTRL_U: u8 = 21;
 const CTRL_W: u8 = 23;
 const ESCAPE: u8 = 27;
 const DELETE: u8 = 127;
+/// The longest password or passphrase that can be typed, in bytes.
+const MAX_LINE_BYTES: usize = 64 * 1024;
+
+/// The terminal and its original settings, while a prompt is open.
+static SAVED: Mutex<Option<(File, Termios)>> = Mutex::new(None);
+
+fn saved() -> MutexGuard<'static, Option<(File, Termios)>> {
+    SAVED.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Restores the terminal if a hidden prompt is open, for a process that exits without returning from it.
+pub fn restore_terminal() {
+    restore(OptionalActions::Flush);
+}
+
+fn restore(when: OptionalActions) {
+    if let Some((terminal, original)) = saved().take() {
+        // It fails only if the terminal is gone.
+        let _ = tcsetattr(&terminal, when, &original);
+    }
+}
+
+/// Reads one line without its control characters. What was typed ahead is left for the next prompt.
+pub(crate) fn read_line(prompt: &str) -> io::Result<Zeroizing<String>> {
+    let mut input = HiddenInput::open(MAX_LINE_BYTES)?;
+    input.terminal.write_all(prompt.as_bytes())?;
+    let ended = loop {
+        match input.next_byte()? {
+            Some(b'\n' | b'\r') => break Ok(()),
+            Some(CTRL_C) => break Err(io::ErrorKind::Interrupted),
+            Some(END_OF_INPUT) if input.bytes.is_empty() => {
+                break Err(io::ErrorKind::UnexpectedEof);
+            }
+            Some(ESCAPE) => input.skip_escape_sequence()?,
+            None | Some(b'\t') => {}
+            Some(byte) => input.edit(byte),
+        }
+    };
+    input.terminal.write_all(b"\n")?;
+    ended?;
+    let mut line = Zeroizing::new(input.text()?.to_owned());
+    line.retain(|c| !c.is_control());
+    restore(OptionalActions::Now);
+    Ok(line)
+}
 
 /// Reads a line and all lines that are pasted with it, up to `limit` bytes. If `is_partial` holds for that text, it reads on
 /// until an empty line.
@@ -44,7 +90,7 @@ pub(crate) fn read(
         Ok(Zeroizing::new(terminal.text()?.to_owned()))
     };
     read().map_err(|error| match error.kind() {
-        io::ErrorKind::Interrupted => Failure::new(Exit::Interrupted, "interrupted", "interrupted"),
+        io::ErrorKind::Interrupted => Failure::interrupted(),
         _ => Failure::new(Exit::Usage, "terminal", error),
     })
 }
@@ -52,7 +98,6 @@ pub(crate) fn read(
 /// The terminal without echo, and what was read from it.
 struct HiddenInput {
     terminal: File,
-    original: Termios,
     /// At most `limit + 1` bytes, so that no reallocation leaves a copy behind.
     bytes: Zeroizing<Vec<u8>>,
     limit: usize,
@@ -67,11 +112,11 @@ impl HiddenInput {
             LocalModes::ECHO | LocalModes::ECHONL | LocalModes::ICANON | LocalModes::ISIG;
         hidden.special_codes[SpecialCodeIndex::VMIN] = 0;
         hidden.special_codes[SpecialCodeIndex::VTIME] = PASTE_TIMEOUT;
+        *saved() = Some((terminal.try_clone()?, original));
         tcsetattr(&terminal, OptionalActions::Now, &hidden)?;
         let bytes = Zeroizing::new(Vec::with_capacity(limit + 1));
         Ok(Self {
             terminal,
-            original,
             bytes,
             limit,
         })
@@ -163,7 +208,7 @@ impl HiddenInput {
 
 impl Drop for HiddenInput {
     fn drop(&mut self) {
-        // This also discards unread input. It fails only if the terminal is gone.
-        let _ = tcsetattr(&self.terminal, OptionalActions::Flush, &self.original);
+        // This also discards unread input.
+        restore_terminal();
     }
 }

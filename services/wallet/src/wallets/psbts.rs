@@ -54,6 +54,7 @@ impl Wallets {
             password: PasswordArgs::default(),
             yes: false,
             opened: None,
+            network: None,
         };
         let owner = match shared::find(&session, &psbt)? {
             Some(shared) => self.find(shared.public.name.as_str()).await?,

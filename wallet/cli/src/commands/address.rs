@@ -14,13 +14,17 @@ use synod_wallet_offline::{
     output::{Output, table},
 };
 
-use super::{HotSession, failure};
+use super::{HotSession, failure, label::parse_label};
 
 /// The address commands.
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum AddressCommand {
     /// Generate a new receiving address
-    New,
+    New {
+        /// Label of the address; payments to it inherit the label
+        #[arg(long, value_name = "TEXT", value_parser = parse_label)]
+        label: Option<String>,
+    },
     /// Show the first unused receiving address
     Unused,
     /// List the generated receiving addresses
@@ -35,7 +39,7 @@ pub(crate) enum AddressCommand {
 
 pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Output, Failure> {
     match command {
-        AddressCommand::New => new(hot).await,
+        AddressCommand::New { label } => new(hot, label.as_deref()).await,
         AddressCommand::Unused => {
             let wallet = hot.fresh_wallet().await?;
             given(&wallet, &wallet.unused_address().await.map_err(failure)?).await
@@ -53,9 +57,16 @@ async fn given(wallet: &HotWallet, at: &IndexedAddress) -> Result<Output, Failur
     Ok(Output::new(address_body(at, label.as_deref()), address))
 }
 
-async fn new(hot: &HotSession) -> Result<Output, Failure> {
+async fn new(hot: &HotSession, label: Option<&str>) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
-    let output = given(&wallet, &wallet.new_address().await.map_err(failure)?).await?;
+    let new = wallet.new_address().await.map_err(failure)?;
+    if let Some(label) = label {
+        wallet
+            .set_label(&new.address.to_string(), label)
+            .await
+            .map_err(failure)?;
+    }
+    let output = given(&wallet, &new).await?;
     let warning = wallet.read(gap_warning).await.map_err(failure)?;
     let warning =
         warning.map(|text| format!("{text}; `synod-wallet address unused` returns an earlier one"));

@@ -100,7 +100,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         is_stdin_taken: args.file == "-",
     };
     if args.dry_run {
-        return submission.preview().await;
+        return submission.preview(None).await;
     }
     if hot.session.yes {
         // The terms are shown in any case: the address does not reveal them.

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     keystore::Keystore,
-    labels::{LabelKind, clean, normal_reference},
+    labels::{LabelKind, MAX_LABEL_CHARS, clean, normal_reference},
     text::{counted, displayable},
 };
 use synod_wallet_hot::hot::{HotError, HotWallet};
@@ -57,6 +57,14 @@ pub(crate) async fn run(hot: &HotSession, command: &LabelCommand) -> Result<Outp
             let labels = hot.wallet().await?.export_labels().await.map_err(failure)?;
             offline::export(&labels, args)
         }
+    }
+}
+
+/// Parses the value of `--label`.
+pub(super) fn parse_label(text: &str) -> Result<String, String> {
+    match clean(text) {
+        (label, false) => Ok(label),
+        (_, true) => Err(format!("a label has at most {MAX_LABEL_CHARS} characters")),
     }
 }
 

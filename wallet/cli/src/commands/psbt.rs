@@ -11,7 +11,7 @@ use synod_wallet_core::{
 use synod_wallet_hot::{inputs::lacks_proof, store::PaymentRow};
 use synod_wallet_offline::{
     commands::psbt::{self as offline, OutputArgs, psbt_output, render},
-    exit::{Exit, Failure},
+    exit::Failure,
     output::Output,
 };
 
@@ -56,20 +56,14 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
             let chain_state = chain_state(hot, &psbt).await;
             return offline::run_sign(&hot.session, &args, psbt, chain_state);
         }
-        PsbtCommand::Local(command @ offline::PsbtCommand::Qr(_)) => {
-            // Codes may be shown for long: Ctrl-C must be handled meanwhile.
-            let session = hot.session.clone();
-            let shown = tokio::task::spawn_blocking(move || offline::run(&session, &command));
-            return shown
-                .await
-                .map_err(|e| Failure::new(Exit::Internal, "runtime", e))?;
-        }
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
     };
     let wallet = hot.fresh_wallet().await?;
     let order = args.payment.order(hot, &wallet).await?;
-    let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
-    let output = draft_output(&preview.review, &payment, &args.output);
+    let repeated = args.payment.repeated_file(&wallet, &order).await?;
+    let (mut preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
+    preview.review.findings.extend(repeated);
+    let output = draft_output(hot, &preview.review, &payment, &args.output);
     release_on_failure(hot, payment.id, output).await
 }
 
@@ -100,12 +94,13 @@ async fn chain_state(hot: &HotSession, psbt: &Psbt) -> ChainState {
 
 /// Prints the review of an unsigned payment and returns its PSBT.
 pub(crate) fn draft_output(
+    hot: &HotSession,
     review: &Review,
     payment: &PaymentRow,
     output: &OutputArgs,
 ) -> Result<Output, Failure> {
     // The reader of a long review may quit early; the signer shows it again.
-    let _ = writeln!(std::io::stderr(), "{}", render(review));
+    let _ = writeln!(std::io::stderr(), "{}", render(&hot.session, review));
     let data =
         json!({"payment": payment.id, "fee_sat": review.fee_sat, "held_until": payment.expires_at});
     let warnings = review.warnings();

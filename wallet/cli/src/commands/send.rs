@@ -8,10 +8,11 @@ use synod_wallet_core::{
     bitcoin::{FeeRate, OutPoint},
     labels::clean,
     payment_text::PaymentText,
+    psbt::Finding,
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
-    hot::{HotWallet, Order, PayRequest},
+    hot::{HotWallet, Intent, Order, PayRequest},
     inputs::outpoint,
 };
 use synod_wallet_offline::{
@@ -20,10 +21,7 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{
-    HotSession, failure, payees,
-    submit::{Submission, payment_output},
-};
+use super::{HotSession, attempts, failure, label::parse_label, payees, submit::Submission};
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -39,6 +37,9 @@ pub(crate) struct PaymentArgs {
     /// Recipients from a CSV file with the columns address, amount and optionally label; - for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "max")]
     payees: Option<String>,
+    /// Label of the transaction [default: the labels of the recipients]
+    #[arg(long, value_name = "TEXT", value_parser = parse_label)]
+    label: Option<String>,
     /// Fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
@@ -129,14 +130,33 @@ impl PaymentArgs {
             .fetch_funding_ancestors(hot.network(), &request.funding)
             .await
             .map_err(failure)?;
-        let order = request.order();
-        let intent = order
-            .intent()
-            .with_fee_rate(self.fee_rate.is_some().then_some(fee_rate));
-        let mut order = order.with_intent(intent);
-        order.label = label(&payees);
+        let given_label = self.label.clone().filter(|text| !text.is_empty());
+        let intent = Intent::payment(
+            None,
+            &request.recipients,
+            &request.funding,
+            given_label.as_deref(),
+        )
+        .with_fee_rate(self.fee_rate.is_some().then_some(fee_rate));
+        let mut order = request.order().with_intent(intent);
+        order.label = given_label.or_else(|| label(&payees));
         order.payees = payees;
         Ok(order)
+    }
+
+    /// Returns a warning if the payee file was paid before. A request id states by itself whether a payment is a repeat.
+    pub(crate) async fn repeated_file(
+        &self,
+        wallet: &HotWallet,
+        order: &Order,
+    ) -> Result<Option<Finding>, Failure> {
+        if self.payees.is_none() || order.request_id.is_some() {
+            return Ok(None);
+        }
+        let earlier = attempts::same_payment(wallet, order)
+            .await
+            .map_err(failure)?;
+        Ok(earlier.map(Finding::SamePaymentSigned))
     }
 }
 
@@ -177,6 +197,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     let wallet = hot.fresh_wallet().await?;
     let mut order = args.payment.order(hot, &wallet).await?;
     order.request_id.clone_from(&args.request_id);
+    let repeated = args.payment.repeated_file(&wallet, &order).await?;
     let submission = Submission {
         hot,
         wallet: &wallet,
@@ -184,11 +205,10 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         is_stdin_taken: args.payment.payees.as_deref() == Some("-"),
     };
     if args.dry_run {
-        return submission.preview().await;
+        return submission.preview(repeated.as_ref()).await;
     }
     hot.session.check_signers()?;
-    let (paid, _) = submission.pay().await?;
-    payment_output(&paid)
+    submission.pay_with(repeated.as_ref()).await
 }
 
 #[cfg(test)]

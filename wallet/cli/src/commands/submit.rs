@@ -2,7 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
-use synod_wallet_core::psbt::{Overrides, PsbtError, Review};
+use synod_wallet_core::psbt::{Finding, Overrides, PsbtError, Review};
 use synod_wallet_hot::{
     hot::{HotWallet, Order, Paid, Prepared, Preview},
     responses::{payment_body, with_fields},
@@ -64,46 +64,54 @@ impl Submission<'_> {
         prepare: impl FnOnce(&Review) -> Result<(), Failure>,
     ) -> Result<Output, Failure> {
         if args.dry_run {
-            return self.preview().await;
+            return self.preview(None).await;
         }
         if !args.wants_psbt() {
-            let (paid, notes) = self.pay_after(prepare).await.map_err(suggest_psbt)?;
+            let (paid, notes) = self.pay_after(None, prepare).await.map_err(suggest_psbt)?;
             return Ok(payment_output(&paid)?.warn_all(notes));
         }
         let drafted = self.wallet.draft_order(self.order).await;
         let (preview, payment) = drafted.map_err(failure)?;
         let output = prepare(&preview.review)
-            .and_then(|()| draft_output(&preview.review, &payment, &args.output));
+            .and_then(|()| draft_output(self.hot, &preview.review, &payment, &args.output));
         let output = release_on_failure(self.hot, payment.id, output).await?;
         Ok(output.warn_all(cancellations(&preview)))
     }
 
-    /// Returns the review of a transaction that is neither signed nor sent.
-    pub(crate) async fn preview(&self) -> Result<Output, Failure> {
-        let preview = self
+    /// Returns the review of a transaction that is neither signed nor sent, with a warning of the command added.
+    pub(crate) async fn preview(&self, warning: Option<&Finding>) -> Result<Output, Failure> {
+        let mut preview = self
             .wallet
             .preview_order(self.order)
             .await
             .map_err(failure)?;
-        let output = Output::new(&preview.review, render(&preview.review));
+        preview.review.findings.extend(warning.cloned());
+        let output = Output::new(&preview.review, render(&self.hot.session, &preview.review));
         Ok(output.warn_all(cancellations(&preview)))
     }
 
     /// Builds the transaction, has it reviewed, and signs and sends exactly that one. If it has become invalid meanwhile, a new
     /// one is built and reviewed. Returns the notes of the review too.
     pub(crate) async fn pay(&self) -> Result<(Paid, Vec<String>), Failure> {
-        self.pay_after(|_| Ok(())).await
+        self.pay_after(None, |_| Ok(())).await
+    }
+
+    /// As `pay`, with a warning of the command added to the review.
+    pub(crate) async fn pay_with(&self, warning: Option<&Finding>) -> Result<Output, Failure> {
+        let (paid, _) = self.pay_after(warning, |_| Ok(())).await?;
+        Ok(payment_output(&paid)?.warn_all(warning.map(ToString::to_string)))
     }
 
     async fn pay_after(
         &self,
+        warning: Option<&Finding>,
         prepare: impl FnOnce(&Review) -> Result<(), Failure>,
     ) -> Result<(Paid, Vec<String>), Failure> {
         let (wallet, explorer) = (self.wallet, self.hot.network());
         let is_prompted = is_prompted(&self.hot.session, self.is_stdin_taken);
         let mut unlocked = None;
         for _ in 0..MAX_REVIEWS {
-            let ready = match wallet
+            let mut ready = match wallet
                 .prepare(explorer, self.order)
                 .await
                 .map_err(failure)?
@@ -111,6 +119,7 @@ impl Submission<'_> {
                 Prepared::Ready(ready) => *ready,
                 Prepared::Repeat(paid) => return Ok((*paid, Vec::new())),
             };
+            ready.preview.review.findings.extend(warning.cloned());
             // Without a prompt nothing waits the second time, so the wallet stays locked against other payments.
             let (ready, keys) = if let (Some(keys), false) = (&unlocked, is_prompted) {
                 self.review(&ready.preview)?;

@@ -67,7 +67,7 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
         )
     });
     if args.dry_run {
-        return Ok(Output::new(data, render(review)).warn_all(left));
+        return Ok(Output::new(data, render(&hot.session, review)).warn_all(left));
     }
     let refusals = review.refusals(args.allow.overrides());
     if !refusals.is_empty() {

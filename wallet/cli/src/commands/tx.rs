@@ -1,6 +1,8 @@
 //! `tx broadcast|status|wait`, which need no wallet, and `tx list|drop`.
 
-use std::{collections::BTreeSet, time::Duration};
+mod track;
+
+use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -16,23 +18,20 @@ use synod_wallet_hot::{
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
-    io::read_input,
+    io::read_or_paste,
     output::Output,
 };
 
 use super::{HotSession, explorer_failure, failure};
-
-/// Pause between two looks at the explorer.
-const POLL: Duration = Duration::from_millis(250);
 
 /// The transaction commands.
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum TxCommand {
     /// Send a transaction (hex, or a fully signed PSBT) to the network
     Broadcast(BroadcastArgs),
-    /// Show whether a transaction is confirmed
+    /// Show whether a transaction, or its fee bump, is confirmed
     Status(StatusArgs),
-    /// Wait until a transaction has a number of confirmations
+    /// Wait until a transaction, or its fee bump, has a number of confirmations
     Wait(WaitArgs),
     /// List this wallet's payments and their states, including rejected and lost ones
     List(ListArgs),
@@ -98,20 +97,11 @@ pub(crate) struct DropArgs {
     txid: Txid,
 }
 
-/// Whether and where a transaction is confirmed.
-struct TransactionStatus {
-    height: Option<u32>,
-    confirmations: u32,
-    /// Its block can never be reverted.
-    is_final: bool,
-    block: Option<String>,
-}
-
 pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output, Failure> {
     match command {
         TxCommand::Broadcast(args) => broadcast(hot, args).await,
-        TxCommand::Status(args) => status(hot, args).await,
-        TxCommand::Wait(args) => wait(hot, args).await,
+        TxCommand::Status(args) => track::status(hot, args).await,
+        TxCommand::Wait(args) => track::wait(hot, args).await,
         TxCommand::List(args) => list(hot, args).await,
         TxCommand::Drop(args) => give_up(hot, args.txid).await,
     }
@@ -196,7 +186,7 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
 }
 
 fn read_transaction(file: &str) -> Result<Transaction, Failure> {
-    let bytes = read_input(file, MAX_PSBT_BYTES)?;
+    let bytes = read_or_paste(file, MAX_PSBT_BYTES)?;
     match psbt::decode(&bytes) {
         Ok(psbt) => return Ok(psbt::finalize(psbt)?.1),
         Err(PsbtError::NoMagic) => {}
@@ -211,82 +201,4 @@ fn read_transaction(file: &str) -> Result<Transaction, Failure> {
             "invalid transaction (expected hex or a PSBT)",
         )
     })
-}
-
-async fn status(hot: &HotSession, args: &StatusArgs) -> Result<Output, Failure> {
-    let status = look_up(hot, args.txid).await?.ok_or_else(|| {
-        Failure::new(
-            Exit::NotFound,
-            "tx-unknown",
-            format!("transaction {} not found", args.txid),
-        )
-    })?;
-    Ok(output(args.txid, &status))
-}
-
-async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Failure> {
-    let reached = async {
-        loop {
-            if let Some(status) = look_up(hot, args.txid).await?
-                && status.confirmations >= args.conf
-            {
-                return Ok(output(args.txid, &status));
-            }
-            tokio::time::sleep(POLL).await;
-        }
-    };
-    match tokio::time::timeout(Duration::from_secs(args.timeout), reached).await {
-        Ok(outcome) => outcome,
-        Err(_) => {
-            let message = format!(
-                "{} did not reach {} confirmations within {} s",
-                args.txid, args.conf, args.timeout
-            );
-            Err(Failure::new(Exit::Timeout, "wait-timeout", message))
-        }
-    }
-}
-
-async fn look_up(hot: &HotSession, txid: Txid) -> Result<Option<TransactionStatus>, Failure> {
-    let explorer = &hot.explorer;
-    let Some(status) = explorer
-        .status(txid)
-        .await
-        .map_err(|e| explorer_failure(&e))?
-    else {
-        return Ok(None);
-    };
-    let height = status.block_height.filter(|_| status.confirmed);
-    let confirmations = match height {
-        Some(height) => {
-            (explorer.height().await.map_err(|e| explorer_failure(&e))? + 1).saturating_sub(height)
-        }
-        None => 0,
-    };
-    let is_final = match height {
-        Some(height) => Some(height) <= explorer.final_height().await,
-        None => false,
-    };
-    Ok(Some(TransactionStatus {
-        height,
-        is_final,
-        confirmations,
-        block: status.block_hash.map(|hash| hash.to_string()),
-    }))
-}
-
-fn output(txid: Txid, status: &TransactionStatus) -> Output {
-    let data = json!({
-        "txid": txid, "confirmed": status.height.is_some(), "confirmations": status.confirmations,
-        "height": status.height, "block_hash": status.block, "final": status.is_final,
-    });
-    let text = match status.height {
-        Some(height) if status.is_final => format!("{txid}  height {height}, final"),
-        Some(height) => format!(
-            "{txid}  height {height}, {} confirmations",
-            status.confirmations
-        ),
-        None => format!("{txid}  unconfirmed"),
-    };
-    Output::new(data, text)
 }

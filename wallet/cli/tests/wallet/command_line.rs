@@ -5,6 +5,7 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use serde_json::Value;
 
 use crate::hot_program::HotProgram;
+use crate::mock_explorer::MockExplorer;
 use crate::support::ELSEWHERE;
 
 #[test]
@@ -25,6 +26,55 @@ fn in_the_directory_of_a_network_its_explorer_is_found() {
         (exit, &answer["data"]["spendable_sat"]),
         (0, &1_000_000.into())
     );
+}
+
+#[test]
+fn the_network_is_selected_by_options_then_variables_then_the_nearest_directory() {
+    let program = HotProgram::funded(&[1_000_000]);
+    let other = MockExplorer::start();
+    let txid = program
+        .mock
+        .pay(&program.new_address("shop"), &[5_000])
+        .to_string();
+    for (data, mock) in [(".", &other), ("shop/.synod", &program.mock)] {
+        let endpoints = serde_json::json!({
+            "network": "sealed", "engine": "bft", "chain_id": "00".repeat(32), "nodes": [],
+            "explorer": {"url": "", "api": mock.url(), "esplora_root": ""},
+            "wallet": {"url": "", "token": ""}, "ready_ms": 1,
+        });
+        fs::create_dir_all(program.path(data)).expect("created");
+        program.write(&format!("{data}/faucet.seed"), "");
+        let file = format!("{data}/endpoints.json");
+        program.write(&file, endpoints.to_string());
+        fs::set_permissions(program.path(&file), fs::Permissions::from_mode(0o600))
+            .expect("private");
+    }
+    fs::create_dir(program.path("shop/src")).expect("created");
+    let (data, explorer) = (
+        ("SYNOD_DATA", "shop/.synod"),
+        ("SYNOD_EXPLORER", other.url()),
+    );
+    for (here, variables, options, exit) in [
+        (".", &[][..], &[][..], 3),
+        ("shop/src", &[], &[], 0),
+        (".", &[data], &[], 0),
+        (".", &[data, explorer], &[], 3),
+        (".", &[explorer], &["--data", data.1], 0),
+        (".", &[], &["--data", data.1, "--explorer", other.url()], 3),
+        ("shop", &[], &["--data", "mistyped"], 7),
+    ] {
+        let mut command = program.command(&["tx", "status", &txid]);
+        command
+            .env_remove("SYNOD_EXPLORER")
+            .envs(variables.iter().copied())
+            .args(options)
+            .current_dir(program.path(here));
+        assert_eq!(
+            program.run(command).0,
+            exit,
+            "{here} {variables:?} {options:?}"
+        );
+    }
 }
 
 #[test]
@@ -290,7 +340,7 @@ fn a_fee_is_raised() {
     );
     let bumped = program.ok(&["bump", txid, "--fee-rate", "5"]);
     assert_ne!(bumped["txid"].as_str(), Some(txid));
-    assert_eq!(program.fails(&["tx", "status", txid], 3), "tx-unknown");
+    assert_eq!(program.ok(&["tx", "status", txid])["txid"], bumped["txid"]);
 }
 
 #[test]

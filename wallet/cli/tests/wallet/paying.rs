@@ -435,3 +435,24 @@ fn a_psbt_is_reviewed_in_the_order_of_the_payee_file_and_keeps_its_labels() {
         );
     }
 }
+
+#[test]
+fn new_addresses_and_payments_take_a_label() {
+    let program = HotProgram::funded(&[900_000]);
+    let new = program.ok(&["address", "new", "--label", "Invoice 17"]);
+    program
+        .mock
+        .fund(&address(&text(&new["address"])), &[20_000]);
+    let to = format!("bitcoin:{ELSEWHERE}?amount=0.001&label=Landlord");
+    program.ok(&["send", "--to", &to, "--label", "Rent"]);
+    let history = program.ok(&["history"]).to_string();
+    assert!(
+        history.contains("Invoice 17") && history.contains("Rent"),
+        "{history}"
+    );
+    program.ok(&["address", "new", "--label", &"é".repeat(255)]);
+    assert_eq!(
+        program.fails(&["address", "new", "--label", &"é".repeat(256)], 2),
+        "usage"
+    );
+}

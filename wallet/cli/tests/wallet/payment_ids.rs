@@ -79,3 +79,78 @@ async fn retries_and_bumped_deposits_keep_their_id_and_are_found_by_filters() {
     assert_eq!((seen[1].0, seen[2].0), (seen[0].1, seen[2].1));
     running.stop().await;
 }
+
+#[test]
+fn status_and_wait_follow_fee_bumps_but_not_a_cancellation() {
+    let program = HotProgram::funded(&[900_000]);
+    let send = || text(&program.ok(&["send", "--to", &format!("{ELSEWHERE}:50000")])["txid"]);
+    let first = send();
+    let second = text(&program.ok(&["bump", &first, "--fee-rate", "5"])["txid"]);
+    let third = text(&program.ok(&["bump", &second, "--fee-rate", "9"])["txid"]);
+    program.mock.mine();
+    let cancelled = send();
+    let cancellation = text(&program.ok(&["cancel", &cancelled])["txid"]);
+    program.mock.mine();
+    // With two wallets none is selected.
+    program.ok(&["create", "other"]);
+    for words in [
+        &["tx", "status", &second][..],
+        &["tx", "wait", &first, "--timeout", "20"],
+    ] {
+        let status = program.ok(words);
+        assert_eq!(status["txid"], third);
+        assert_eq!(status["confirmations"], 2);
+    }
+    let (exit, result) = program.run(program.command(&["tx", "status", &cancelled]));
+    assert!(
+        exit == 3 && text(&result["error"]["hint"]).contains(&cancellation),
+        "{result}"
+    );
+}
+
+#[test]
+fn status_follows_a_deposit_that_its_sender_has_bumped() {
+    let program = HotProgram::funded(&[900_000]);
+    let mock = &program.mock;
+    let mut deposit = mock.transaction(mock.pay(&address(ELSEWHERE), &[70_000, 30_000]));
+    deposit.output[0].script_pubkey = program.new_address("shop").script_pubkey();
+    let mut bump = || {
+        deposit.output[1].value -= Amount::from_sat(1_000);
+        mock.chain()
+            .accept(deposit.clone())
+            .expect("accepted")
+            .to_string()
+    };
+    let first = bump();
+    program.ok(&["sync"]);
+    let second = bump();
+    assert_eq!(program.ok(&["tx", "status", &first])["txid"], second);
+}
+
+#[test]
+fn a_payee_file_that_was_paid_needs_confirmation_in_any_row_order() {
+    let program = HotProgram::funded(&[900_000]);
+    let send = ["send", "--payees", "payees.csv"];
+    program.write(
+        "payees.csv",
+        format!("{ELSEWHERE},50000\n{ELSEWHERE},60000"),
+    );
+    program.ok(&["cancel", &text(&program.ok(&send)["txid"])]);
+    let paid = text(&program.ok(&send)["txid"]);
+    assert_eq!(program.fails(&send, 5), "same-payment-signed");
+    program.ok(&["bump", &paid, "--fee-rate", "20"]);
+    program.mock.mine();
+    program.write(
+        "payees.csv",
+        format!("{ELSEWHERE},60000\n{ELSEWHERE},50000"),
+    );
+    assert_eq!(program.fails(&send, 5), "same-payment-signed");
+    program.ok(&[&send[..], &["--request-id", "june"]].concat());
+    for words in [[&send[..], &["--yes"]], [&["psbt", "create"], &send[1..]]] {
+        let (exit, result) = program.run(program.command(&words.concat()));
+        assert!(
+            exit == 0 && result["warnings"].to_string().contains("same payment"),
+            "{result}"
+        );
+    }
+}

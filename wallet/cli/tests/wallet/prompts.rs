@@ -243,3 +243,92 @@ fn a_psbt_reserves_coins_only_if_it_was_written() {
         assert_eq!(program.ok(&["balance"])["held_sat"], held);
     }
 }
+
+#[test]
+fn ctrl_c_ends_every_prompt_and_restores_the_terminal() {
+    let program = HotProgram::funded(&[900_000]);
+    let send = format!("send --to {ELSEWHERE}:50000");
+    for (command, prompt) in [
+        (format!("{send} --password-file password"), "[y/N] "),
+        (format!("{send} --yes"), "Password: "),
+        ("delete shop".to_owned(), "[y/N] "),
+        ("psbt inspect -".to_owned(), "shown): "),
+    ] {
+        let line = format!(
+            "trap : INT; timeout --foreground -s KILL 30 $WALLET {command}; echo \"exit $?\"; stty -a; echo finished"
+        );
+        let mut terminal = Terminal::start(&program, &line);
+        terminal.read_until(prompt);
+        write!(terminal.0.stdin.as_mut().expect("piped"), "\x03").expect("typed");
+        let shown = terminal.read_until("finished");
+        assert!(
+            shown.contains("exit 130") && !shown.contains("-icanon"),
+            "{command}: {shown}"
+        );
+    }
+    assert!(posted(&program).is_empty());
+}
+
+#[test]
+fn a_password_can_be_corrected_and_typed_ahead() {
+    let program = HotProgram::new();
+    let mut terminal = Terminal::start(
+        &program,
+        "timeout --foreground 30 $WALLET create shop --offline",
+    );
+    terminal.read_until("password: ");
+    terminal.reply("wrong\x15ri\tghé\x7f\x1b[Dt\nright");
+    terminal.read_until("bcrt1");
+    assert_eq!(terminal.exit_code(), Some(0));
+    program.ok(&["seed"]);
+}
+
+#[test]
+fn a_pasted_psbt_may_be_longer_than_a_terminal_line() {
+    let program = HotProgram::funded(&[50_000; 20]);
+    let created = program.ok(&["psbt", "create", "--max", "--to", ELSEWHERE]);
+    let psbt = text(&created["psbt"]);
+    assert!(psbt.len() > 4 * 4096);
+    let mut terminal = Terminal::start(
+        &program,
+        "timeout --foreground 30 $WALLET psbt sign - -o signed --password-file password",
+    );
+    terminal.read_until("shown): ");
+    terminal.reply(&psbt);
+    assert_eq!(terminal.reviewed(), created["txid"]);
+    terminal.reply("y");
+    assert_eq!(terminal.exit_code(), Some(0));
+}
+
+#[test]
+fn qr_codes_fit_the_terminal_with_their_caption() {
+    let program = HotProgram::funded(&[50_000; 3]);
+    let created = program.ok(&["psbt", "create", "--max", "--to", ELSEWHERE, "-o", "psbt"]);
+    for (format, columns, rows) in [("ur", 80, 24), ("bbqr", 80, 24), ("bbqr", 50, 60)] {
+        let line = format!(
+            "stty cols {columns} rows {rows}; $WALLET psbt qr psbt --format {format} --json"
+        );
+        let mut terminal = Terminal::start(&program, &line);
+        let output =
+            std::io::read_to_string(terminal.0.stdout.as_mut().expect("piped")).expect("text");
+        let shown: serde_json::Value = serde_json::from_str(&output).expect("JSON");
+        let list = |name: &str| {
+            Vec::from_iter(
+                shown["data"][name]
+                    .as_array()
+                    .expect("a list")
+                    .iter()
+                    .map(text),
+            )
+        };
+        for code in list("qr") {
+            assert!(code.lines().count() < rows, "{format}\n{code}");
+            assert!(code.lines().all(|line| line.chars().count() <= columns));
+        }
+        program.write("scanned", list("parts").join("\n"));
+        assert_eq!(
+            program.ok(&["psbt", "inspect", "scanned"])["txid"],
+            created["txid"]
+        );
+    }
+}

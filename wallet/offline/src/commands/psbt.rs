@@ -35,7 +35,7 @@ use super::{PublicWallet, Session, shared};
 use crate::{
     exit::{Exit, Failure},
     hints::quote_file,
-    io::read_input,
+    io::read_or_paste,
     output::Output,
 };
 
@@ -178,7 +178,7 @@ pub fn offline_chain_state() -> ChainState {
 /// # Errors
 /// When it is missing, too long or invalid.
 pub fn read_psbt(file: &str) -> Result<Psbt, Failure> {
-    Ok(psbt::decode(&read_input(file, MAX_IMAGE_BYTES)?)?)
+    Ok(psbt::decode(&read_or_paste(file, MAX_IMAGE_BYTES)?)?)
 }
 
 /// Finds the wallet that a PSBT is reviewed for. Without one, all inputs and outputs count as foreign.
@@ -228,7 +228,7 @@ pub fn inspect(
     let mut data = json!(review);
     data["is_complete"] = json!(is_complete);
     data["wallet"] = json!(public.as_ref().map(|public| public.name.as_str()));
-    let mut text = render(&review);
+    let mut text = render(session, &review);
     if let Some(missing) = review.missing_signatures() {
         data["missing_signatures"] = json!(missing);
         text = format!("{text}\n{}", missing_text(missing, is_complete));

@@ -114,7 +114,7 @@ async fn finish(
 ) -> Result<Output, Failure> {
     if args.submit.dry_run {
         let review = review(hot, &draft)?;
-        return Ok(Output::new(&review, render(&review)));
+        return Ok(Output::new(&review, render(&hot.session, &review)));
     }
     let is_wanted = args.submit.wants_psbt();
     if !is_wanted && party.is_alone(branch) {
@@ -188,7 +188,7 @@ fn sign(
         let (signed, warnings) = offline::sign(&hot.session, draft.psbt, approval)?;
         return Ok((signed.psbt, warnings));
     }
-    eprintln!("{}", render(&review(hot, &draft)?));
+    eprintln!("{}", render(&hot.session, &review(hot, &draft)?));
     Ok((draft.psbt, Vec::new()))
 }
 

@@ -4,17 +4,20 @@ use std::fmt::Write;
 
 use synod_wallet_core::{
     amount::{format_btc, format_rate},
-    psbt::{Review, Role, Severity},
+    psbt::{OutputView, Review, Role, Severity},
     text::grouped,
 };
 
-use super::{contract, stake};
+use super::{Session, contract, stake};
 
 /// Renders a review.
-pub fn render(review: &Review) -> String {
+pub fn render(session: &Session, review: &Review) -> String {
     let mut text = format!("transaction  {}\n", review.txid);
     // Writing into a string cannot fail.
-    let _ = writeln!(text, "network      regtest");
+    let _ = match &session.network {
+        Some(network) => writeln!(text, "network      regtest ({network})"),
+        None => writeln!(text, "network      regtest"),
+    };
     for input in &review.inputs {
         let amount = input.amount_sat.map_or("unknown".to_owned(), format_btc);
         let proof = if input.is_proven {
@@ -34,26 +37,7 @@ pub fn render(review: &Review) -> String {
     let mut outputs: Vec<_> = review.outputs.iter().collect();
     outputs.sort_by_key(|output| output.payee.unwrap_or(usize::MAX));
     for output in outputs {
-        let role = match output.role {
-            Role::Payment => "pays       ".to_owned(),
-            Role::Change { index } => format!("change {index:<4}"),
-            Role::Own { index } => format!("own {index:<7}"),
-            Role::Stake => "locks      ".to_owned(),
-            Role::Registration => "registers  ".to_owned(),
-        };
-        let target = output
-            .address
-            .as_deref()
-            .map_or_else(|| format!("script {}", output.script), grouped);
-        let label = output
-            .label
-            .as_ref()
-            .map_or_else(String::new, |label| format!("  \"{label}\""));
-        let _ = writeln!(
-            text,
-            "{role}  {}  to {target}{label}",
-            format_btc(output.amount_sat)
-        );
+        text.push_str(&output_text(output));
     }
     text.push_str(&record_text(review));
     text.push_str(&contract::render(review));
@@ -79,6 +63,28 @@ pub fn render(review: &Review) -> String {
     }
     text.truncate(text.trim_end().len());
     text
+}
+
+fn output_text(output: &OutputView) -> String {
+    let role = match output.role {
+        Role::Payment => "pays       ".to_owned(),
+        Role::Change { index } => format!("change {index:<4}"),
+        Role::Own { index } => format!("own {index:<7}"),
+        Role::Stake => "locks      ".to_owned(),
+        Role::Registration => "registers  ".to_owned(),
+    };
+    let target = output
+        .address
+        .as_deref()
+        .map_or_else(|| format!("script {}", output.script), grouped);
+    let label = output
+        .label
+        .as_ref()
+        .map_or_else(String::new, |label| format!("  \"{label}\""));
+    format!(
+        "{role}  {}  to {target}{label}\n",
+        format_btc(output.amount_sat)
+    )
 }
 
 fn record_text(review: &Review) -> String {

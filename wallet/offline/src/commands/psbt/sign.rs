@@ -148,7 +148,7 @@ impl Approval {
         review.set_chain_state(self.chain_state);
         let refusals = review.refusals(self.allow.overrides());
         if !refusals.is_empty() {
-            eprintln!("{}", render(review));
+            eprintln!("{}", render(session, review));
             return Err(PsbtError::Refused(refusals).into());
         }
         ask(session, review, self.is_stdin_taken, "Sign this?")?;
@@ -174,7 +174,7 @@ pub fn ask(
 ) -> Result<(), Failure> {
     // Contract terms and record operations are always shown: addresses and amounts do not reveal them.
     if !session.yes || !review.contracts.is_empty() || review.record_operation.is_some() {
-        eprintln!("{}", render(review));
+        eprintln!("{}", render(session, review));
     }
     if is_prompted(session, is_stdin_taken) {
         confirm(question)

@@ -1,0 +1,89 @@
+//! The transactions of one payment: its first attempt, retries and fee bumps.
+
+use synod_api::{
+    HashHex,
+    wallet::{FullWalletPayment, WalletPaymentState as State},
+};
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
+use synod_wallet_hot::{
+    hot::{HotError, HotWallet, Order, PageRange, PaymentFilter},
+    store::{MAX_PAYMENTS_LISTED, Store},
+};
+
+use super::HotSession;
+
+/// How many wallets are searched for a transaction when none is selected.
+const MAX_WALLETS: usize = 100;
+/// How many attempts of a payment are read, newest first.
+const MAX_ATTEMPTS: usize = 100;
+
+/// Opens the wallets that know a transaction: the selected one, or else any in the directory.
+pub(super) async fn wallets_with(hot: &HotSession, txid: Txid) -> Vec<HotWallet> {
+    let (home, selected) = (&hot.session.home, hot.session.wallet.as_deref());
+    let mut names = home.wallets().unwrap_or_default();
+    names.retain(|(name, _)| {
+        selected.is_none_or(|it| it == name.as_str())
+            && Store::path(home.dir(), name.as_str()).exists()
+    });
+    let (mut candidate, mut found) = (hot.clone(), Vec::new());
+    for (name, _) in names.iter().take(MAX_WALLETS) {
+        candidate.session.wallet = Some(name.as_str().to_owned());
+        // Looking up a transaction needs no wallet, so a damaged one is skipped.
+        let Ok(wallet) = candidate.wallet().await else {
+            continue;
+        };
+        match wallet.describe_payments(&[txid], None).await.as_deref() {
+            Ok([_]) => found.push(wallet),
+            _ => wallet.close().await,
+        }
+    }
+    found
+}
+
+/// Returns the stored attempts of the payment that a transaction belongs to, newest first.
+pub(super) async fn of(wallet: &HotWallet, txid: Txid) -> Result<Vec<FullWalletPayment>, HotError> {
+    let Some(payment) = wallet.describe_payments(&[txid], None).await?.pop() else {
+        return Ok(Vec::new());
+    };
+    let filter = PaymentFilter {
+        payment_id: Some(to_txid(payment.payment_id)),
+        ..PaymentFilter::default()
+    };
+    let range = PageRange {
+        from: None,
+        limit: MAX_ATTEMPTS,
+    };
+    Ok(wallet.list_payments(&filter, range, None).await?.items)
+}
+
+/// Finds a recent payment with the recipients and amounts of an order that is confirmed or on its way.
+pub(super) async fn same_payment(
+    wallet: &HotWallet,
+    order: &Order,
+) -> Result<Option<Txid>, HotError> {
+    let wanted = recipients(&order.intent().request);
+    let mut rows = wallet.payments(None, MAX_PAYMENTS_LISTED).await?;
+    rows.retain(|row| wanted.is_some() && recipients(&row.request) == wanted);
+    for row in rows {
+        for attempt in of(wallet, row.txid).await? {
+            if matches!(
+                attempt.state,
+                State::Unsent | State::Pending | State::Confirmed
+            ) {
+                return Ok(Some(to_txid(attempt.txid)));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the sorted addresses and amounts of a stored request; `None` unless it is a plain payment.
+fn recipients(request: &str) -> Option<Vec<(String, u64)>> {
+    let mut recipients: Vec<_> = serde_json::from_str(request).ok()?;
+    recipients.sort_unstable();
+    Some(recipients)
+}
+
+pub(super) fn to_txid(hash: HashHex) -> Txid {
+    Txid::from_byte_array(hash.to_internal())
+}

@@ -1,0 +1,192 @@
+//! `tx status` and `tx wait`. If the explorer lacks a transaction, they follow the fee bumps that a wallet knows.
+
+use std::time::Duration;
+
+use serde_json::json;
+use synod_api::wallet::{FullWalletPayment, PaymentDirection, WalletPaymentState};
+use synod_wallet_core::bitcoin::Txid;
+use synod_wallet_hot::hot::HotWallet;
+use synod_wallet_offline::{
+    exit::{Exit, Failure},
+    output::Output,
+};
+
+use super::{StatusArgs, WaitArgs};
+use crate::commands::{
+    HotSession,
+    attempts::{self, to_txid},
+    explorer_failure, failure,
+};
+
+/// Pause between two requests to the explorer.
+const POLL: Duration = Duration::from_millis(250);
+
+/// Whether and where a transaction is confirmed.
+struct TransactionStatus {
+    txid: Txid,
+    height: Option<u32>,
+    confirmations: u32,
+    /// Its block can never be reverted.
+    is_final: bool,
+    block: Option<String>,
+}
+
+/// Follows a payment from one of its transactions.
+struct Tracker<'a> {
+    hot: &'a HotSession,
+    txid: Txid,
+    /// The wallets that know the transaction, opened when the explorer first lacks it.
+    wallets: Option<Vec<HotWallet>>,
+    /// The newest attempt, while the explorer has none of them.
+    missing: Option<FullWalletPayment>,
+}
+
+impl<'a> Tracker<'a> {
+    fn new(hot: &'a HotSession, txid: Txid) -> Self {
+        Self {
+            hot,
+            txid,
+            wallets: None,
+            missing: None,
+        }
+    }
+
+    /// Returns the status of the attempt that the network has.
+    async fn poll(&mut self) -> Result<Option<TransactionStatus>, Failure> {
+        let found = match look_up(self.hot, self.txid).await? {
+            None => self.other_attempt().await?,
+            found => found,
+        };
+        if found.is_some() {
+            self.missing = None;
+        }
+        Ok(found)
+    }
+
+    async fn other_attempt(&mut self) -> Result<Option<TransactionStatus>, Failure> {
+        if self.wallets.is_none() {
+            self.wallets = Some(attempts::wallets_with(self.hot, self.txid).await);
+        }
+        for wallet in self.wallets.iter().flatten() {
+            let mut known = attempts::of(wallet, self.txid).await.map_err(failure)?;
+            // Only a sync finds the fee bump of a sender.
+            if known
+                .iter()
+                .any(|it| it.direction == PaymentDirection::Incoming)
+                && let Some(explorer) = self.hot.network()
+                && wallet.refresh(explorer).await.is_ok()
+            {
+                known = attempts::of(wallet, self.txid).await.map_err(failure)?;
+            }
+            for txid in known
+                .iter()
+                .map(|it| to_txid(it.txid))
+                .filter(|it| *it != self.txid)
+            {
+                if let Some(status) = look_up(self.hot, txid).await? {
+                    return Ok(Some(status));
+                }
+            }
+            self.missing = known.into_iter().next();
+        }
+        Ok(None)
+    }
+
+    /// Adds what the wallet knows about a payment that the network lacks.
+    fn explain(&self, failure: Failure) -> Failure {
+        let Some(payment) = &self.missing else {
+            return failure;
+        };
+        failure.hint(match (payment.replaced_by, payment.state) {
+            (Some(other), _) => format!("it was cancelled or double-spent by {other}"),
+            (None, WalletPaymentState::Unsent) => {
+                "do not pay again: it is signed and stored, and `synod-wallet sync` sends it"
+                    .to_owned()
+            }
+            (None, _) => format!(
+                "`synod-wallet tx list --payment-id {}` shows its state",
+                payment.payment_id
+            ),
+        })
+    }
+}
+
+pub(super) async fn status(hot: &HotSession, args: &StatusArgs) -> Result<Output, Failure> {
+    let mut tracker = Tracker::new(hot, args.txid);
+    let Some(status) = tracker.poll().await? else {
+        let message = format!("transaction {} not found", args.txid);
+        return Err(tracker.explain(Failure::new(Exit::NotFound, "tx-unknown", message)));
+    };
+    Ok(output(args.txid, &status))
+}
+
+pub(super) async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Failure> {
+    let mut tracker = Tracker::new(hot, args.txid);
+    let reached = async {
+        loop {
+            if let Some(status) = tracker.poll().await?
+                && status.confirmations >= args.conf
+            {
+                return Ok(output(args.txid, &status));
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    };
+    let outcome = tokio::time::timeout(Duration::from_secs(args.timeout), reached).await;
+    outcome.unwrap_or_else(|_| {
+        let message = format!(
+            "{} did not reach {} confirmations within {} s",
+            args.txid, args.conf, args.timeout
+        );
+        Err(tracker.explain(Failure::new(Exit::Timeout, "wait-timeout", message)))
+    })
+}
+
+async fn look_up(hot: &HotSession, txid: Txid) -> Result<Option<TransactionStatus>, Failure> {
+    let explorer = &hot.explorer;
+    let Some(status) = explorer
+        .status(txid)
+        .await
+        .map_err(|e| explorer_failure(&e))?
+    else {
+        return Ok(None);
+    };
+    let height = status.block_height.filter(|_| status.confirmed);
+    let confirmations = match height {
+        Some(height) => {
+            (explorer.height().await.map_err(|e| explorer_failure(&e))? + 1).saturating_sub(height)
+        }
+        None => 0,
+    };
+    let is_final = match height {
+        Some(height) => Some(height) <= explorer.final_height().await,
+        None => false,
+    };
+    Ok(Some(TransactionStatus {
+        txid,
+        height,
+        is_final,
+        confirmations,
+        block: status.block_hash.map(|hash| hash.to_string()),
+    }))
+}
+
+fn output(requested: Txid, status: &TransactionStatus) -> Output {
+    let txid = status.txid;
+    let data = json!({
+        "txid": txid, "confirmed": status.height.is_some(), "confirmations": status.confirmations,
+        "height": status.height, "block_hash": status.block, "final": status.is_final,
+        "requested_txid": requested,
+    });
+    let text = match status.height {
+        Some(height) if status.is_final => format!("{txid}  height {height}, final"),
+        Some(height) => format!(
+            "{txid}  height {height}, {} confirmations",
+            status.confirmations
+        ),
+        None => format!("{txid}  unconfirmed"),
+    };
+    let replaced = (txid != requested)
+        .then(|| format!("{requested} was replaced by {txid}, which makes the same payment"));
+    Output::new(data, text).warn_all(replaced)
+}
