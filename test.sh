@@ -4,7 +4,7 @@
 #   ./test.sh                  formatting, lints, all Rust tests, and third-party clients against running networks
 #   ./test.sh --quick          without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
 #   ./test.sh --changed [REV]  the tests that the changes since REV (default: HEAD) can affect; see testing/affected.sh
-#   ./test.sh --extended       the rest: earlier releases, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
+#   ./test.sh --extended       the rest: earlier releases, more restarts, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
 #   ./test.sh --lint-separate  formatting and lints of the separate workspaces that --extended tests
 #   ./test.sh --prebuild       builds those workspaces at the lowest priority, and tests nothing
 set -uo pipefail
@@ -126,6 +126,7 @@ case "$*" in
     else
         skip "earlier releases" "this checkout lacks their commits"
     fi
+    suite "random restarts" env SYNOD_RESTART_SEEDS=5 testing/acceptance/run.sh tests/test_restarts.py -k random
     check "fuzzer" "${fuzzer[@]}" 10
     check "API documentation" env RUSTDOCFLAGS="-D warnings" cargo doc "${workspace[@]}" --no-deps --keep-going
     ;;

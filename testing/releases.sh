@@ -57,7 +57,8 @@ acceptance() {
     # These check the release's own sources, generated files and images, or repeat today's tests of older data.
     local ignored=(lint steps reference install containers container_files releases released_features surface)
     ignored=("${ignored[@]/#/--ignore=tests/test_}")
-    "$work/$1/testing/acceptance/run.sh" tests -n 2 --durations=10 "${ignored[@]/%/.py}" "${@:2}"
+    mapfile -t corrected < <(sed -n 's/^tests/--deselect=&/p' testing/corrected-tests.txt)
+    "$work/$1/testing/acceptance/run.sh" tests -n 2 --durations=10 "${ignored[@]/%/.py}" "${corrected[@]}" "${@:2}"
 }
 
 # The release has these tests in the crate of its program. In a package of their own, they run without building that.
