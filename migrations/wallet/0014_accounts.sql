@@ -46,6 +46,9 @@ CREATE TABLE account_events (
 CREATE INDEX account_events_by_entry ON account_events (entry);
 CREATE INDEX superseded_account_events ON account_events (superseded_at) WHERE superseded_at IS NOT NULL;
 
+-- The request ids of withdrawals that were reported as cancelled. They may have been refunded, so they are never retried.
+CREATE TABLE cancelled_requests (request_id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+
 -- The kinds of events that a webhook gets, and the last account event that was considered for it.
 ALTER TABLE webhooks ADD COLUMN topics TEXT NOT NULL DEFAULT 'payment';
 ALTER TABLE webhooks ADD COLUMN account_sequence INTEGER NOT NULL DEFAULT 0;

@@ -323,3 +323,29 @@ async fn only_superseded_events_expire() {
     );
     reader.running.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rejected_request_is_retried_only_until_its_withdrawal_is_reported_as_cancelled() {
+    let mut reader = Reader::start().await;
+    let client = reader.running.client();
+    let (retried, refunded) = (payment(300_000), payment(200_000));
+    reader.running.mock.chain().rejects = Some("min relay fee not met");
+    assert_eq!(
+        code(client.pay("faucet", &retried, Some("order")).await).0,
+        422
+    );
+    assert_eq!(
+        code(client.pay("faucet", &refunded, Some("refunded")).await).0,
+        422
+    );
+    reader.running.mock.chain().rejects = None;
+    reader.pay().await;
+    assert_eq!(
+        reader.events().await,
+        "withdrawal.pending withdrawal.cancelled"
+    );
+    let refusal = code(client.pay("faucet", &refunded, Some("refunded")).await);
+    assert_eq!(refusal.1, "payment-failed");
+    assert_eq!(reader.events().await, "");
+    reader.running.stop().await;
+}

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     explorer::ExplorerError,
-    store::{PaymentRow, PaymentState},
+    store::{PaymentRow, PaymentState, accounts::AccountStore},
 };
 
 /// What a caller requests, in the form that is compared when its request id is reused.
@@ -136,7 +136,7 @@ impl HotWallet {
             }
         }
         let Some(newest) = rows.first() else {
-            return Ok(RequestOutcome::Unpaid(rows));
+            return self.allow_attempt(intent, rows).await;
         };
         let attempts = rows.iter().filter_map(Attempt::stored).collect();
         let attempts = self.with_bumps(wallet, attempts).await?;
@@ -163,7 +163,22 @@ impl HotWallet {
                 .unwrap_or("it was cancelled, or other payments spent its coins");
             return Err(HotError::RequestFailed(reason.to_owned()));
         }
-        Ok(RequestOutcome::Unpaid(rows))
+        self.allow_attempt(intent, rows).await
+    }
+
+    /// Allows another attempt of an unpaid request, unless its withdrawal may have been refunded.
+    async fn allow_attempt(
+        &self,
+        intent: &Intent,
+        earlier: Vec<PaymentRow>,
+    ) -> Result<RequestOutcome, HotError> {
+        if let Some(id) = &intent.id
+            && AccountStore(&self.store).is_request_cancelled(id).await?
+        {
+            let reason = "its withdrawal was reported as cancelled; unless that was refunded, pay with a new request id";
+            return Err(HotError::RequestFailed(reason.to_owned()));
+        }
+        Ok(RequestOutcome::Unpaid(earlier))
     }
 
     /// Returns a transaction or its fee bump, if one is in the network or is being delivered.

@@ -241,6 +241,22 @@ impl AccountStore<'_> {
             .await
     }
 
+    /// Prevents further attempts of a request. Returns `false` if it has one after the payment with the number `newest`.
+    pub(crate) async fn cancel_request(self, id: &str, newest: i64) -> Result<bool, StoreError> {
+        let insert = "INSERT OR IGNORE INTO cancelled_requests SELECT ?1 \
+             WHERE NOT EXISTS (SELECT 1 FROM payments WHERE request_id = ?1 AND id > ?2)";
+        sqlx::query(insert)
+            .bind(id)
+            .bind(newest)
+            .execute(&mut *self.0.connection().await?)
+            .await?;
+        self.is_request_cancelled(id).await
+    }
+
+    pub(crate) async fn is_request_cancelled(self, id: &str) -> Result<bool, StoreError> {
+        is_request_cancelled(&mut *self.0.connection().await?, id).await
+    }
+
     /// Returns the sequence number of an event.
     pub(crate) async fn find_sequence(self, id: &str) -> Result<Option<i64>, StoreError> {
         let query = sqlx::query_scalar("SELECT sequence FROM account_events WHERE id = ?").bind(id);
@@ -304,6 +320,15 @@ async fn revise(
             .await?;
     }
     Ok(())
+}
+
+/// Returns whether the withdrawal of a request was reported as cancelled.
+pub(super) async fn is_request_cancelled(
+    connection: &mut SqliteConnection,
+    id: &str,
+) -> Result<bool, StoreError> {
+    let query = sqlx::query("SELECT 1 FROM cancelled_requests WHERE request_id = ?").bind(id);
+    Ok(query.fetch_optional(connection).await?.is_some())
 }
 
 /// Ends the events of a payout that was just cancelled in a restored queue.

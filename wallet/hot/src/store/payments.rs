@@ -154,6 +154,12 @@ impl Store {
         let revision = self
             .write(async |connection| {
                 save_changes(connection, changes).await?;
+                // Correctness: the request may have been cancelled while this retry was built.
+                if let Some(request_id) = &draft.request_id
+                    && super::accounts::is_request_cancelled(connection, request_id).await?
+                {
+                    return Err(StoreError::RequestIdTaken);
+                }
                 id = insert(connection, draft).await?;
                 super::payouts::assign(connection, id, draft).await?;
                 if let Some(psbt) = &draft.unsigned {

@@ -55,7 +55,8 @@ impl<'a> Accounts<'a> {
             withdrawal.state = match current {
                 Some(attempt) => attempt.state,
                 None if self.may_be_paid(&attempts).await? => State::Suspended,
-                None => State::Cancelled,
+                None if self.prevent_retries(&attempts).await? => State::Cancelled,
+                None => State::Suspended,
             };
             withdrawal.metadata = attempts
                 .iter()
@@ -128,6 +129,17 @@ impl<'a> Accounts<'a> {
             }
         }
         Ok(attempts)
+    }
+
+    /// Keeps a repeated request from paying a withdrawal after its refund. Returns `false` if a retry has just been stored.
+    async fn prevent_retries(self, attempts: &[Attempt]) -> Result<bool, HotError> {
+        let rows = attempts.iter().filter_map(|attempt| attempt.row.as_ref());
+        let newest = rows.map(|row| row.id).max().unwrap_or_default();
+        let first = attempts.first().and_then(|attempt| attempt.row.as_ref());
+        match first.and_then(|row| row.request_id.as_deref()) {
+            Some(id) => Ok(self.store().cancel_request(id, newest).await?),
+            None => Ok(true),
+        }
     }
 
     /// Returns whether an attempt can still confirm, or another program's replacement pays one of the recipients.
