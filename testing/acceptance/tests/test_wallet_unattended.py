@@ -98,7 +98,7 @@ def test_a_restored_wallet_refuses_a_later_cursor_and_reports_no_refund_of_a_pai
     with pytest.raises(ControlError) as refusal:
         wallet.account_events(cursor)
     assert refusal.value.code == "cursor-gone"
-    wallet.cancel_payout(payout["id"])
+    assert "may have been paid" in wallet.cancel_payout(payout["id"])["error"]
     assert "payout.cancelled" not in [event["type"] for event in wallet.account_events()]
     wallet.call("DELETE", "?confirmed=true")
 

@@ -15,6 +15,8 @@ use super::{
 /// The most payouts that wait for a batch; further ones are refused.
 pub const MAX_QUEUED_PAYOUTS: u32 = 10_000;
 
+const RECONCILED: &str =
+    "it was cancelled after a restore and may have been paid; check the history before a refund";
 const TABLE: &str = "payouts";
 
 macro_rules! select {
@@ -61,7 +63,7 @@ pub(crate) struct PayoutRow {
     pub(crate) request: NewPayout,
     pub(crate) created_at: u64,
     pub(crate) is_cancelled: bool,
-    /// Why it was set aside while it was queued.
+    /// Why it was set aside while it was queued, or why its cancellation allows no refund.
     pub(crate) error: Option<String>,
     /// The number of the newest payment of its batch.
     pub(crate) attempt: Option<i64>,
@@ -230,10 +232,11 @@ impl Store {
         id: i64,
         attempt: Option<i64>,
     ) -> Result<(), StoreError> {
-        let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL \
+        let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL, \
+             error = (SELECT ? FROM payout_queue WHERE is_restored) \
              WHERE id = ? AND attempt IS ? AND stage != 'cancelled'";
         self.write_unversioned(async |connection| {
-            let cancel = sqlx::query(update).bind(id).bind(attempt);
+            let cancel = sqlx::query(update).bind(RECONCILED).bind(id).bind(attempt);
             if cancel.execute(&mut *connection).await?.rows_affected() == 1 {
                 super::accounts::close_reconciled(connection, id).await?;
             }

@@ -227,9 +227,10 @@ fn payout_body(
             .map_or(0, |height| batch.tip.saturating_sub(height) + 1);
         payout.is_final = batch.height.is_some() && batch.height <= final_height;
         payout.error.clone_from(&batch.error);
-    } else if row.is_cancelled {
-        payout.state = PayoutState::Cancelled;
     } else {
+        if row.is_cancelled {
+            payout.state = PayoutState::Cancelled;
+        }
         payout.error = row.error;
     }
     payout.id = row.id;
