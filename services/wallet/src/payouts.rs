@@ -27,9 +27,12 @@ pub(crate) enum Selection {
     Retry(i64),
 }
 
-/// Returns a wallet's queue, and whether the wallet is locked.
+/// Returns a wallet's queue, with what keeps the service from paying it.
 pub(crate) async fn describe_queue(wallet: &OpenWallet) -> Result<PayoutQueue, ApiError> {
     let mut queue = wallet.hot().payout_queue().await.map_err(of_hot)?;
+    if queue.error.is_none() {
+        queue.error = wallet.hot().batch_refusal().await.map_err(of_hot)?;
+    }
     queue.locked = Some(!wallet.is_watch_only() && wallet.keys().is_err());
     Ok(queue)
 }

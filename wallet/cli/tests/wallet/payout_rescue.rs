@@ -41,6 +41,8 @@ async fn a_batch_that_is_refused_or_evicted_at_its_rate_is_replaced_at_the_estim
             (state().await == PayoutState::Unsent).then_some(())
         })
         .await;
+        let error = async || client.payout_queue("faucet").await.expect("a queue").error;
+        assert!(error().await.is_some_and(|it| it.contains("fee")));
 
         (settings.max_fee_rate_sat_vb, settings.retry_failed) = (Some(Some(10.0)), Some(true));
         client
@@ -51,6 +53,7 @@ async fn a_batch_that_is_refused_or_evicted_at_its_rate_is_replaced_at_the_estim
             (state().await == PayoutState::Pending).then_some(())
         })
         .await;
+        assert_eq!(error().await, None);
         mock.chain().min_fee_sat = 0;
         mock.mine();
         let total = client.balance("faucet").await.expect("a balance").total_sat;

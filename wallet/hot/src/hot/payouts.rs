@@ -122,6 +122,24 @@ impl HotWallet {
         Ok(queue)
     }
 
+    /// Returns why nodes refuse a signed batch, if they refuse any.
+    pub async fn batch_refusal(&self) -> Result<Option<String>, HotError> {
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        for transaction in wallet.undelivered() {
+            let txid = transaction.compute_txid();
+            let stored = self.newest_row(txid).await?.and_then(|row| row.error);
+            if let Some(reason) = wallet.refusal(txid).or(stored.as_deref())
+                && self.is_batch(self.payment_id(wallet, txid).await?).await?
+            {
+                return Ok(Some(format!(
+                    "the network does not accept batch {txid} yet: {reason}"
+                )));
+            }
+        }
+        Ok(None)
+    }
+
     /// Changes the given settings of the payout queue. A restored queue starts only with `is_reconciled`, because applications
     /// may set their settings at each start.
     pub async fn configure_payouts(
