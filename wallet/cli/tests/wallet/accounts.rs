@@ -349,3 +349,21 @@ async fn a_rejected_request_is_retried_only_until_its_withdrawal_is_reported_as_
     assert_eq!(reader.events().await, "");
     reader.running.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_suspended_withdrawal_needs_no_request_of_its_own() {
+    let mut reader = Reader::start().await;
+    let id = reader.pay().await;
+    assert_eq!(reader.amend(id, "cancel", 9).await, 201);
+    reader.running.mock.chain().requests.clear();
+    assert_eq!(reader.events().await, "withdrawal.suspended");
+    let requests = reader.running.mock.chain().requests.clone();
+    assert_eq!(
+        requests
+            .iter()
+            .filter(|path| path.ends_with("/stake"))
+            .count(),
+        1
+    );
+    reader.running.stop().await;
+}

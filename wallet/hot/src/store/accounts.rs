@@ -166,17 +166,20 @@ impl AccountStore<'_> {
             .await
     }
 
-    /// Returns the open entries after a position, without the payouts that are still queued as reported.
+    /// Returns the open entries after a position, without the payouts that are still queued as reported. If the wallet
+    /// `is_unchanged` since the last update, the states that only its changes can end are left out too.
     pub(crate) async fn open_entries(
         self,
         after: i64,
         limit: u32,
+        is_unchanged: bool,
     ) -> Result<Vec<Entry>, StoreError> {
         let query = "SELECT * FROM account_entries AS entry INDEXED BY open_account_entries WHERE is_open AND position > ? \
              AND NOT (state IS 'queued' AND (SELECT stage FROM payouts WHERE id = CAST(entry.id AS INTEGER)) IS 'queued') \
-             ORDER BY position LIMIT ?";
+             AND NOT (? AND coalesce(state, '') IN ('draft', 'pending', 'suspended')) ORDER BY position LIMIT ?";
         let rows = sqlx::query(query)
             .bind(after)
+            .bind(is_unchanged)
             .bind(limit)
             .fetch_all(&mut *self.0.connection().await?)
             .await?;

@@ -43,19 +43,23 @@ impl AccountIndex {
     /// When the database or a request to the explorer fails.
     pub fn update<'a>(&'a mut self, accounts: Accounts<'a>) -> BoxFuture<'a, Result<(), HotError>> {
         Box::pin(async move {
+            let was_completed = self.marks.is_some();
             let marks = match self.marks.take() {
                 Some(marks) => marks,
                 None => accounts.store().marks().await?,
             };
             let mut update = Update { accounts, marks };
             let version = Some((accounts.hot.revision().await?, accounts.final_height));
+            // The refusal of an evicted payment changes its state, but not the revision.
+            let is_delivered = accounts.hot.read(|wallet| wallet.undelivered().is_empty());
+            let is_unchanged = is_delivered.await? && was_completed && self.compared == version;
             if self.compared != version {
                 update.open_changed().await?;
                 update.open_new_payments().await?;
                 self.compared = version;
             }
             accounts.store().index_payouts().await?;
-            update.revise_open().await?;
+            update.revise_open(is_unchanged).await?;
             self.marks = Some(update.marks);
             Ok(())
         })
@@ -139,7 +143,7 @@ impl Update<'_> {
         Ok(entries)
     }
 
-    async fn revise_open(&self) -> Result<(), HotError> {
+    async fn revise_open(&self, is_unchanged: bool) -> Result<(), HotError> {
         let (
             Accounts {
                 hot, final_height, ..
@@ -148,7 +152,7 @@ impl Update<'_> {
         ) = (self.accounts, self.accounts.store());
         let mut after = 0;
         loop {
-            let entries = store.open_entries(after, STEP).await?;
+            let entries = store.open_entries(after, STEP, is_unchanged).await?;
             let Some(last) = entries.last() else {
                 return Ok(());
             };

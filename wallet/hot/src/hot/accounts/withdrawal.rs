@@ -164,7 +164,9 @@ impl<'a> Accounts<'a> {
         {
             return Ok(true);
         }
-        let exposed = self.hot.exposed_attempts(suspended, Some(self.explorer));
+        let exposed = self
+            .hot
+            .exposed_above(self.final_height, suspended, Some(self.explorer));
         Ok(!exposed.await?.is_empty())
     }
 }

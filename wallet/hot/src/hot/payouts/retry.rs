@@ -65,8 +65,19 @@ impl HotWallet {
     }
 
     /// Returns the attempts that could still confirm, now or after a reorganization.
-    pub(in crate::hot) async fn exposed_attempts(
+    pub(super) async fn exposed_attempts(
         &self,
+        attempts: Vec<Transaction>,
+        explorer: Option<&Explorer>,
+    ) -> Result<Vec<Transaction>, HotError> {
+        let final_height = self.final_height(explorer).await?;
+        self.exposed_above(final_height, attempts, explorer).await
+    }
+
+    /// As [`Self::exposed_attempts`], with a final height that the caller knows.
+    pub(in crate::hot) async fn exposed_above(
+        &self,
+        final_height: Option<u32>,
         attempts: Vec<Transaction>,
         explorer: Option<&Explorer>,
     ) -> Result<Vec<Transaction>, HotError> {
@@ -74,7 +85,7 @@ impl HotWallet {
             .read(Wallet::height)
             .await?
             .checked_sub(CONFLICT_CONFIRMATIONS - 1);
-        let settled_height = deep_height.max(self.final_height(explorer).await?);
+        let settled_height = deep_height.max(final_height);
         let mut exposed = Vec::new();
         for attempt in attempts {
             let obstacle = self.read(|wallet| wallet.obstacle(&attempt)).await?;
