@@ -44,24 +44,26 @@ class Exchange:
                 raise ValueError(f"{customer} cannot withdraw {amount_sat} sat")
 
     def sync(self) -> None:
-        """Queues the new withdrawals, and applies the new events in one transaction with their cursor."""
+        """Applies the new events in one transaction with their cursor, and queues the new withdrawals."""
         with self.database:
-            for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state = 'new'").fetchall():
-                self._queue(*row)
             for event in self._new_events():
                 if deposit := event.get("deposit"):
                     self.database.execute("REPLACE INTO deposits VALUES (:id, :address, :amount_sat, :state)", deposit)
                 if payout := event.get("payout"):
                     self.database.execute("UPDATE withdrawals SET state = :state WHERE id = :request_id AND state != 'cancelled'", payout)
                 self.database.execute("UPDATE progress SET cursor = :id", event)
+        for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state = 'new'").fetchall():
+            with self.database:
+                self.database.execute("UPDATE withdrawals SET state = ? WHERE id = ?", [self._queue(*row), row[0]])
 
-    def _queue(self, request_id: str, address: str, amount_sat: int) -> None:
+    def _queue(self, request_id: str, address: str, amount_sat: int) -> str:
         try:
             self.wallet.create_payout(address, amount_sat, idempotency_key=request_id)
         except ControlError as error:
-            if error.status != 422:
+            if error.status not in (400, 413, 422):
                 raise
-            self.database.execute("UPDATE withdrawals SET state = 'cancelled' WHERE id = ?", [request_id])
+            return "cancelled"
+        return "queued"
 
     def _new_events(self) -> list[dict[str, Any]]:
         [cursor] = self.database.execute("SELECT cursor FROM progress").fetchone()

@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import random
+import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,6 +12,7 @@ from synod_client import WALLET_PASSPHRASE, ControlError, Network
 from synod_client.service import Service
 
 from drop_in import bitcoind
+from exchange.customers import Exchange
 from network import PATIENCE_S, SOMEBODY, Process, bearer, free_port, get, program, wait_for
 
 PASSPHRASE = {"passphrase": WALLET_PASSPHRASE}
@@ -213,3 +215,18 @@ def test_the_service_reads_a_file_below_its_variables_and_options(network, tmp_p
         assert (tmp_path / "wallets").is_dir()
     finally:
         service.stop()
+
+
+def test_the_example_refunds_an_invalid_withdrawal_and_serves_the_next(network):
+    wallet = network.create_wallet("example")
+    with contextlib.closing(sqlite3.connect(":memory:")) as database:
+        exchange = Exchange(wallet, database)
+        network.faucet(exchange.deposit_address("alice"), 1_000_000)
+        network.mine(6)
+        exchange.sync()
+        for request_id, address in ("x" * 200, SOMEBODY), ("mistyped", "bcrt1"), ("valid", SOMEBODY):
+            exchange.withdraw(request_id, "alice", address, 100_000)
+        exchange.sync()
+        assert exchange.balance_sat("alice") == 900_000
+    assert [payout["request_id"] for payout in wallet.payouts()] == ["valid"]
+    wallet.call("DELETE", "?confirmed=true")
