@@ -53,7 +53,11 @@ pub async fn run() -> Result<ExitCode> {
             directory,
             no_verify,
         } => backup(node, &directory, !no_verify).await?,
-        Command::Repair { node, source } => repair(node, &source).await?,
+        Command::Repair {
+            node,
+            source,
+            reindex,
+        } => repair(node, &source, reindex).await?,
         Command::CreateNetwork {
             node,
             network,
@@ -68,17 +72,13 @@ pub async fn run() -> Result<ExitCode> {
             add,
             file,
         } => {
-            recover(
-                node,
-                &Changes {
-                    remove,
-                    add,
-                    renew_keys,
-                    resume_finality,
-                },
-                &file,
-            )
-            .await?;
+            let changes = Changes {
+                remove,
+                add,
+                renew_keys,
+                resume_finality,
+            };
+            recover(node, &changes, &file).await?;
         }
         Command::CheckFinality { node, file } => {
             println!(
@@ -131,7 +131,7 @@ async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {
     let checked = config.check_peers();
     checked.map_err(|(name, error)| origins.refuse(name, &format!("{error:#}")))?;
     if run.reindex {
-        tools::reindex::run(&config).await?;
+        tools::reindex::run(&config, None).await?;
     }
     serve(config).await.map_err(|error| match error.downcast_ref() {
         Some(StorageError::Corrupt(_)) => anyhow!(
@@ -182,8 +182,13 @@ async fn backup(node: NodeArgs, directory: &Path, verifies: bool) -> Result<()> 
     Ok(())
 }
 
-async fn repair(node: NodeArgs, source: &Path) -> Result<()> {
-    let blocks = tools::repair::run(&node.load().await?, source).await?;
+async fn repair(node: NodeArgs, source: &Path, reindexes: bool) -> Result<()> {
+    let config = node.load().await?;
+    let blocks = if reindexes {
+        tools::repair::rebuild(&config, source).await?
+    } else {
+        tools::repair::run(&config, source).await?
+    };
     println!("blocks repaired: {blocks}; the database is sound");
     Ok(())
 }

@@ -102,7 +102,7 @@ impl Salvage {
         self.state.as_ref()?.tip.map(|(_, hash)| hash)
     }
 
-    /// Reads stored blocks, as [`crate::Reader::stored_blocks`] does.
+    /// Reads stored blocks, as [`crate::Reader::stored_blocks`] does, and continues after a damaged page.
     ///
     /// # Errors
     /// The database failed.
@@ -111,7 +111,25 @@ impl Salvage {
         after: u64,
         limit: u32,
     ) -> Result<Vec<(u64, Result<Bytes, StoreError>)>, StoreError> {
-        blocks::load_after(&mut self.connection, after, limit).await
+        let headers = self.state.as_ref().map(|state| state.headers);
+        let mut found = Vec::new();
+        let mut last = after;
+        while found.len() < limit as usize {
+            let next = match (
+                blocks::load_after(&mut self.connection, last, 1).await,
+                headers,
+            ) {
+                // A block has the id of its header, so their number ends the search for a readable page.
+                (Err(error @ StoreError::Corrupt { .. }), Some(headers)) => {
+                    (last < headers).then_some((last + 1, Err(error)))
+                }
+                (read, _) => read?.pop(),
+            };
+            let Some((id, block)) = next else { break };
+            last = id;
+            found.push((id, block));
+        }
+        Ok(found)
     }
 
     /// Reads the records of the consensus engine.

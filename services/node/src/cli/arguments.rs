@@ -79,6 +79,9 @@ pub(super) enum Command {
         node: NodeArgs,
         /// A backup, or the data directory of another node; it is only read.
         source: PathBuf,
+        /// Rebuild the database, which also repairs damaged pages, headers and coins.
+        #[arg(long)]
+        reindex: bool,
     },
     /// Create a network of miners, members or founding validators: its chain spec and, except under pow, its first blocks.
     CreateNetwork {

@@ -4,6 +4,8 @@
 //! is killed before, the next `--reindex` continues. The old one is deleted only if all its blocks
 //! and records were carried over.
 
+mod gaps;
+
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
@@ -12,7 +14,9 @@ use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis};
 use synod_node_core::{Durability, Node, Placement};
 use synod_primitives::Header;
-use synod_sqlite::{Maintenance, REINDEX_DIRECTORY, Salvage, install_rebuilt, keep_replaced};
+use synod_sqlite::{
+    Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Salvage, install_rebuilt, keep_replaced,
+};
 use tokio::runtime::Handle;
 
 use super::{network, recover};
@@ -36,6 +40,8 @@ pub struct ReindexReport {
     pub damaged: u64,
     /// Blocks that break a rule, or whose ancestors are missing.
     pub refused: u64,
+    /// Blocks that were taken from another data directory.
+    pub copied: usize,
     /// The height of the new chain.
     pub height: u32,
     /// Whether the end of the old chain is missing.
@@ -50,15 +56,18 @@ impl ReindexReport {
     }
 }
 
-/// Rebuilds the database in the data directory from the blocks that it holds.
+/// Rebuilds the database in the data directory from the blocks that it holds. Those that it cannot read are taken from
+/// `source`; with one, a shorter chain is always refused.
 ///
 /// # Errors
 /// There is no database, or it is in use or of another network; its old blocks were pruned; no
 /// block connects; a node without peers would lose the end of its chain;
 /// a member's votes cannot be read; the disk is full or broken.
 /// The old database stays unchanged.
-pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
+pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<ReindexReport> {
     let spec = config.spec()?;
+    let has_peers = !config.peer.is_empty() || !spec.peers.is_empty();
+    let may_truncate = source.is_none() && (has_peers || config.accept_older);
     let stored = network::of_directory(&config.data).await.ok().flatten();
     let mut old = Salvage::open(&config.data, &identity_of(&spec)).await?;
     if let (Some(stored), Some(tip)) = (stored, old.height()) {
@@ -93,6 +102,7 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
             node,
             maintenance,
             runtime,
+            source,
             report: ReindexReport::default(),
         };
         let done = rebuild.submit_all(&mut old, records);
@@ -112,7 +122,7 @@ pub async fn run(config: &NodeConfig) -> Result<ReindexReport> {
     maintenance.close().await?;
     old.close().await?;
     done?;
-    finish(config, &built, report, before.map(|it| it.0)).await
+    finish(config, &built, report, before.map(|it| it.0), may_truncate).await
 }
 
 /// What does not follow from the blocks.
@@ -146,14 +156,13 @@ impl Records {
 }
 
 /// Refuses a shorter chain unless peers can supply the rest: a lone node would mine or seal a fork on it.
-fn check_result(config: &NodeConfig, report: &ReindexReport, before: Option<u32>) -> Result<()> {
-    let has_peers = !config.peer.is_empty() || !config.spec()?.peers.is_empty();
-    if report.is_truncated && !has_peers && !config.accept_older {
+fn check_result(report: &ReindexReport, before: Option<u32>, may_truncate: bool) -> Result<()> {
+    if report.is_truncated && !may_truncate {
         let tip = before.map_or_else(|| "the tip".to_owned(), |height| height.to_string());
         bail!(
             "reindexing would drop the blocks from height {} to {tip}, because the first of them is damaged or \
-             refused; the old database stays. Replace that block with `synod-node repair`, add a --peer that has \
-             the chain, or add --accept-older to continue without them",
+             refused; the old database stays. Run `synod-node repair --reindex` with a backup that has the damaged \
+             blocks, or `synod-node run --reindex` with a --peer that has the chain, or with --accept-older to drop them",
             report.height + 1
         );
     }
@@ -171,8 +180,9 @@ async fn finish(
     built: &Path,
     report: ReindexReport,
     before: Option<u32>,
+    may_truncate: bool,
 ) -> Result<ReindexReport> {
-    if let Err(error) = check_result(config, &report, before) {
+    if let Err(error) = check_result(&report, before, may_truncate) {
         // It holds only copies, and the refusal is the error to report.
         let _ = std::fs::remove_dir_all(built);
         return Err(error);
@@ -202,6 +212,7 @@ struct Rebuild {
     node: Node,
     maintenance: Maintenance,
     runtime: Handle,
+    source: Option<ReadOnlyStore>,
     report: ReindexReport,
 }
 
@@ -228,11 +239,14 @@ impl Rebuild {
                     }
                 }
             }
-            self.submit(raws)?;
+            self.submit_with_ancestors(&raws)?;
             if batch % BATCHES_PER_CHECKPOINT == 0 {
                 self.runtime.block_on(self.maintenance.checkpoint())?;
                 tracing::info!(height = self.node.view().height.0, "rebuilding");
             }
+        }
+        if let Some(tip) = old.tip() {
+            self.fill_gap(tip)?;
         }
         self.copy_records(records)?;
         self.node.flush()?;

@@ -4,13 +4,13 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use synod_ledger::Rules;
 use synod_node_core::BlockCopy;
 use synod_primitives::BlockHash;
-use synod_sqlite::{Options, ReadOnlyStore, Store};
+use synod_sqlite::{Options, ReadOnlyStore, Store, VerifyLevel};
 
-use super::check_database_exists;
+use super::{check_database_exists, reindex};
 use crate::app::identity_of;
 use crate::config::NodeConfig;
 use crate::damage;
@@ -26,6 +26,18 @@ pub async fn run(config: &NodeConfig, source: &Path) -> Result<usize> {
     let mut copies = ReadOnlyStore::open(source).await?;
     let mut store = Store::open(&config.data, &identity_of(&spec), &Options::default()).await?;
     let progress = |step: &'static str| tracing::info!(step, "checking");
+    // Correctness: a write into damaged pages could destroy sound ones, and a damaged header hides the blocks after it.
+    let structure = store
+        .maintenance
+        .verify_level(VerifyLevel::Structure, progress)
+        .await?;
+    if !structure.is_sound() {
+        store.close().await?;
+        bail!(
+            "pages, headers or records of {} are damaged; repeat this command with --reindex",
+            config.data.display()
+        );
+    }
     let mut report = store.maintenance.verify(progress).await?;
     let mut repaired = 0;
     for hash in &report.damaged_blocks {
@@ -51,6 +63,17 @@ pub async fn run(config: &NodeConfig, source: &Path) -> Result<usize> {
         "blocks repaired: {repaired}, but other data is damaged; start the node with --reindex\n{report}"
     );
     Ok(repaired)
+}
+
+/// Rebuilds the database with the help of `source`; returns the number of blocks that were taken from it.
+///
+/// # Errors
+/// As [`reindex::run`]; the old database then stays.
+pub async fn rebuild(config: &NodeConfig, source: &Path) -> Result<usize> {
+    let copies = ReadOnlyStore::open(source).await?;
+    let report = reindex::run(config, Some(copies)).await?;
+    damage::save_list(&config.data, &[]);
+    Ok(report.copied)
 }
 
 async fn replace(

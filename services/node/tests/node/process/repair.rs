@@ -68,6 +68,60 @@ async fn blocks_that_a_reindex_drops_and_no_peer_has_are_recovered_from_the_kept
     assert_eq!(Process::start(&data.path()).height().await, 40);
 }
 
+/// Zeroes the first sector of each page that holds these bytes.
+fn damage_page(data: &Path, needle: &[u8]) {
+    let path = data.join("node.sqlite");
+    let mut bytes = std::fs::read(&path).expect("a database");
+    let page_size = usize::from(u16::from_be_bytes([bytes[16], bytes[17]]));
+    for page in bytes.chunks_mut(page_size) {
+        let is_leaf = page[0] == 13;
+        if is_leaf && page.windows(needle.len()).any(|it| it == needle) {
+            page[..512].fill(0);
+        }
+    }
+    std::fs::write(&path, bytes).expect("written");
+}
+
+#[tokio::test]
+async fn a_bad_sector_or_header_is_repaired_from_an_older_backup_without_losing_later_blocks() {
+    let data = Data::new();
+    let (early, old, full) = (
+        data.beside("early"),
+        data.beside("old"),
+        data.beside("full"),
+    );
+    let node = Process::start(&data.path());
+    assert_succeeds(&data.path(), &["backup", text(&early)]);
+    let raw = node.raw(node.mine(130).await[19]).await;
+    assert_succeeds(&data.path(), &["backup", text(&old)]);
+    let tip = node.raw(node.mine(10).await[9]).await;
+    node.stop();
+    let [header, last, peered] = ["header", "last", "peered"].map(|name| data.beside(name));
+    for copy in [&full, &header, &last, &peered] {
+        assert_succeeds(&data.path(), &["backup", text(copy)]);
+    }
+    damage_page(&data.path(), &raw);
+    damage_page(&last, &tip);
+    // Both the header's row and the block have these bytes.
+    damage(&header, &raw[..80]);
+    for (damaged, source) in [(&data.path(), &old), (&header, &old), (&last, &full)] {
+        assert_fails(damaged, &["repair", text(source)], "with --reindex");
+        assert_fails(
+            damaged,
+            &["repair", "--reindex", text(&early)],
+            "would drop",
+        );
+        assert_succeeds(damaged, &["repair", "--reindex", text(source)]);
+        assert_succeeds(damaged, &["verify"]);
+        assert_eq!(Process::start(damaged).height().await, 140);
+    }
+
+    damage_page(&peered, &raw);
+    let peer = Process::start(&full);
+    let node = Process::start_with(&peered, &["--reindex", "--peer", &peer.url]);
+    node.until_height(140).await;
+}
+
 #[tokio::test]
 async fn damage_is_reported_across_restarts_until_the_exact_block_is_submitted() {
     let (data, raw) = damaged_chain().await;
