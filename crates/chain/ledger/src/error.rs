@@ -95,8 +95,8 @@ pub enum HeaderError {
     /// The first block of a period is more than 600 s older than its parent (BIP94).
     #[error("the period's first block is more than 600 s older than its parent")]
     TimewarpAttack,
-    /// The time is more than two hours ahead of the clock.
-    #[error("the block's time is more than two hours ahead")]
+    /// The time is further ahead of the clock than the chain allows.
+    #[error("the block's time is too far ahead of this node's clock")]
     TimeTooNew,
     /// The version is too low at this height.
     #[error("block version {0} is outdated")]
