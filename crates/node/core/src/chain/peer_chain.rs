@@ -5,6 +5,9 @@ use synod_primitives::{BlockHash, Height, Work};
 
 use super::Chain;
 
+/// How many headers count as one step of a sync where they cost no work.
+const HEADERS_PER_STEP: u32 = 1024;
+
 /// The tip that a peer claims; none of it is verified.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PeerTip {
@@ -55,10 +58,11 @@ impl Chain {
                 || self.engine().is_worth_fetching(&candidate, &active))
     }
 
-    /// Returns a number that grows with each header up to `best` and each block that is connected towards it; `None`
+    /// Returns a number that grows with the headers up to `best` and each block that is connected towards it; `None`
     /// unless those headers show that this node is behind.
     ///
-    /// Security: where headers cost no work, anyone can make a longer fork. Only an extension of the tip counts there.
+    /// Security: where headers cost no work, anyone can make a longer fork. Only an extension of the tip counts there,
+    /// and only in large steps: a validator can extend a block that it withholds by a header in every slot.
     #[must_use]
     pub fn sync_progress(&self, best: BlockHash) -> Option<u64> {
         let (id, tip) = (self.tree.find(best)?, self.tree.tip());
@@ -66,6 +70,11 @@ impl Chain {
         let is_behind = theirs.chainwork > own.chainwork
             && !theirs.status.is_failed()
             && (self.engine().follows_work() || self.tree.fork_point(id) == tip);
-        is_behind.then(|| u64::from(theirs.height.0) + u64::from(own.height.0))
+        let step = if self.engine().follows_work() {
+            1
+        } else {
+            HEADERS_PER_STEP
+        };
+        is_behind.then(|| u64::from(theirs.height.0.div_ceil(step)) + u64::from(own.height.0))
     }
 }

@@ -183,3 +183,23 @@ fn a_recovery_resumes_finality_after_votes_were_lost() {
         assert_a_new_node_finalizes(&mut chain);
     }
 }
+
+#[test]
+fn a_header_in_each_slot_is_no_sync_progress_without_the_blocks() {
+    for engine in ENGINES {
+        let (mut peer, mut own) = (Chain::new(spec(engine, 2)), Chain::new(spec(engine, 2)));
+        let blocks = peer.run(8);
+        let mut progress = Vec::new();
+        for block in &blocks {
+            let chain = own.node.chain_mut();
+            let header = (*block.header(), chain.engine().proof_of(block));
+            chain
+                .insert_headers(&[header], peer.now())
+                .expect("a valid header");
+            progress.push(chain.sync_progress(block.hash()).expect("it is behind"));
+        }
+        assert_eq!(progress.first(), progress.last(), "{engine}");
+        submit(&mut own.node, &blocks[0], peer.now()).expect("a valid block");
+        assert!(own.node.chain().sync_progress(peer.node.view().hash) > progress.pop());
+    }
+}
