@@ -11,16 +11,16 @@ use bytes::Bytes;
 use synod_api::node::{Duties, SealDuty};
 use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
-use synod_primitives::Block;
+use synod_primitives::{Block, tagged_hash};
 use synod_seal::Seal;
 use synod_service::atomic_file::{self, Mode, private};
 
 use crate::signer::Signer;
 
-/// The duties of those blocks, by key and slot.
+/// The duties of those blocks, by file name.
 pub(crate) struct UnsentBlocks {
     directory: Option<PathBuf>,
-    duties: BTreeMap<(HashHex, u64), SealDuty>,
+    duties: BTreeMap<String, SealDuty>,
 }
 
 /// Decodes a duty; `None` if it is malformed.
@@ -39,40 +39,44 @@ impl UnsentBlocks {
             .filter_map(|file| {
                 serde_json::from_slice::<SealDuty>(&fs::read(file.path()).ok()?).ok()
             })
-            .map(|duty| ((duty.key, duty.slot), duty))
+            .map(|duty| (Self::file_name(&duty), duty))
             .collect();
         Self { directory, duties }
     }
 
+    /// Nodes can request different blocks for one slot, and only slashing protection knows which one was signed.
     fn file_name(duty: &SealDuty) -> String {
-        format!("{}-{}.json", duty.key, duty.slot)
+        let id = tagged_hash(
+            "synod/unsent",
+            &[duty.seal.as_bytes(), duty.block.as_bytes()],
+        );
+        format!("{}-{}.json", duty.slot, HashHex::from_bytes(id))
     }
 
-    /// Records a block that is about to be signed, unless its slot has one.
+    /// Records a block that is about to be signed.
     pub(crate) async fn insert(&mut self, duty: &SealDuty, seal: &Seal) -> io::Result<()> {
-        if self.duties.contains_key(&(duty.key, duty.slot)) {
+        let name = Self::file_name(duty);
+        if self.duties.contains_key(&name) {
             return Ok(());
         }
         if let Some(directory) = self.directory.clone().filter(|_| seal.mode.has_heights()) {
-            let (path, json) = (
-                directory.join(Self::file_name(duty)),
-                serde_json::to_vec(duty)?,
-            );
+            let (path, json) = (directory.join(&name), serde_json::to_vec(duty)?);
             let write = move || {
                 private::create_directory(&directory)?;
                 atomic_file::replace(&path, &json, Mode::Private)
             };
             tokio::task::spawn_blocking(write).await??;
         }
-        self.duties.insert((duty.key, duty.slot), duty.clone());
+        self.duties.insert(name, duty.clone());
         Ok(())
     }
 
     pub(crate) fn remove(&mut self, duty: &SealDuty) {
-        self.duties.remove(&(duty.key, duty.slot));
+        let name = Self::file_name(duty);
+        self.duties.remove(&name);
         if let Some(directory) = &self.directory {
             // A file that stays only makes the next start post its block again.
-            let _ = fs::remove_file(directory.join(Self::file_name(duty)));
+            let _ = fs::remove_file(directory.join(name));
         }
     }
 
@@ -84,7 +88,8 @@ impl UnsentBlocks {
         keys: &[ValidatorKey],
         open: &Duties,
     ) {
-        for (place, duty) in self.duties.clone() {
+        for duty in self.duties.clone().into_values() {
+            let place = (duty.key, duty.slot);
             if open.seals.iter().any(|it| (it.key, it.slot) == place) {
                 continue;
             }

@@ -98,6 +98,33 @@ async fn a_delegates_block_that_no_node_received_is_posted_after_a_restart() {
 }
 
 #[tokio::test]
+async fn a_lost_block_is_posted_again_although_another_one_was_refused_in_its_slot() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (node, key) = (FakeNode::new(), sealing_key(1));
+    node.chain().lost = Some(0);
+    // The key has no reveal for the first block.
+    node.want_seal(&SealPlan {
+        before: [1; 32],
+        ..SealPlan::new(&key, 5)
+    });
+    node.want_seal(&SealPlan {
+        height: 18,
+        ..SealPlan::new(&key, 5)
+    });
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    node.wait_for(|chain| chain.lost > Some(0)).await;
+    node.chain().seals.clear();
+    let asked = node.chain().asked;
+    node.wait_for(|chain| chain.asked > asked + 1).await;
+    node.chain().lost = None;
+    let asked = node.chain().asked;
+    node.wait_for(|chain| chain.asked > asked + 3).await;
+    assert_eq!(node.chain().posted.len(), 1);
+    validator.stop().await;
+}
+
+#[tokio::test]
 async fn s01_two_blocks_for_one_slot_get_one_seal() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, key) = (FakeNode::new(), sealing_key(1));
