@@ -1,6 +1,6 @@
 //! The task that fetches and performs duties.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -65,6 +65,8 @@ pub(crate) struct RoundState {
     guard: ClockGuard,
     watch: DoppelgangerWatch,
     done: VecDeque<Duty>,
+    /// The error of each kind of duty whose last attempt failed.
+    failures: BTreeMap<&'static str, String>,
     /// How long to wait for a new duty; none is [`MIN_DUTY_WAIT`].
     wait: Option<Duration>,
 }
@@ -306,6 +308,7 @@ impl Worker {
             tracing::info!("signing");
             progress.phase = ValidatorPhase::Active;
             progress.last_error = None;
+            self.memory.failures.clear();
         }
         is_running
     }
@@ -355,6 +358,10 @@ impl Worker {
         if let Err(error) = result {
             tracing::warn!(kind, %error, "signing duty failed");
             progress.last_error = Some(error.to_string());
+            self.memory.failures.insert(kind, error.to_string());
+        } else {
+            self.memory.failures.remove(kind);
+            progress.last_error = self.memory.failures.values().next().cloned();
         }
         is_over
     }

@@ -6,6 +6,9 @@ use synod_api::node::KeyState;
 use synod_api::validator::ValidatorPhase;
 use synod_api::{ClientError, NodeClient, ValidatorClient};
 
+/// The start of a warning that a chain has for good, whether or not it makes progress.
+const LEGACY_RULES: &str = "This chain has stake rules version 1";
+
 /// What keeps one service from making progress.
 #[derive(Serialize)]
 pub(super) struct Diagnosis {
@@ -56,6 +59,7 @@ async fn node_problems(url: &str) -> Result<Vec<String>, ClientError> {
         .or(syncing)
         .into_iter()
         .chain(chain.warnings)
+        .filter(|warning| !warning.starts_with(LEGACY_RULES))
         .collect())
 }
 
@@ -64,18 +68,21 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
     let status = report.status;
     let remedy = match status.phase {
         ValidatorPhase::Active => {
-            // The error is about a key if one cannot seal, and otherwise about a past duty.
+            // The error is about a key if one cannot seal, and otherwise about the last seal or vote.
             let is_disabled = report.key_states.values().any(|state| {
                 matches!(
                     state,
                     KeyState::Jailed | KeyState::Exhausted | KeyState::Excluded | KeyState::Slashed
                 )
             });
-            return Ok(status
-                .last_error
-                .filter(|_| is_disabled)
-                .into_iter()
-                .collect());
+            let problem = status.last_error.map(|error| {
+                if is_disabled {
+                    error
+                } else {
+                    failed_duty(&error, status.refused)
+                }
+            });
+            return Ok(problem.into_iter().collect());
         }
         ValidatorPhase::Paused => {
             return Ok(vec![
@@ -88,6 +95,16 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
     };
     let cause = status.last_error.as_deref().unwrap_or("it is starting");
     Ok(vec![format!("It does not sign: {cause}; {remedy}")])
+}
+
+fn failed_duty(error: &str, refused: u64) -> String {
+    let remedy = if refused == 0 {
+        "if this stays, check its log, its disk and its nodes"
+    } else {
+        "if its node has lost blocks or votes, connect it to one that has them. Under pos, if none has, \
+         run `synod-node recover --resume-finality`. Do not reset the slashing protection"
+    };
+    format!("Its last duty failed: {error}; {remedy}")
 }
 
 /// Formats a service with its problems.

@@ -6,12 +6,13 @@ SYNOD_RESTART_SEEDS is the number of random plans for each engine, and SYNOD_RES
 import contextlib
 import os
 import random
+import shutil
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from network import PATIENCE_S, SOMEBODY, Network, bearer, get, program, request, wait_for
+from network import PATIENCE_S, SOMEBODY, Network, Node, bearer, get, program, request, wait_for
 
 STAKED = ("pos", "dpos")
 FIRST_SEED = int(os.environ.get("SYNOD_RESTART_FIRST_SEED", "1"))
@@ -261,14 +262,15 @@ def test_resuming_finality_by_a_recovery_accuses_no_key(tmp_path):
     play(tmp_path, "pos", [("run", 6), ("stop", 1, 2, 3), ("run", 12), ("outage", 60, False, recover)])
 
 
+def doctor(*options):
+    done = subprocess.run([program("synod"), "doctor", *options], capture_output=True, text=True, timeout=PATIENCE_S)
+    return done.returncode, done.stdout + done.stderr
+
+
 def test_doctor_names_the_cause_and_the_remedy(tmp_path):
     network = Network(tmp_path, "--engine", "pos", "--nodes", "1", "--validators", "1", "--mine", "manual")
     [validator] = network.endpoints["validators"]
     services = ["--node", network.node(), "--validator", validator["url"]]
-
-    def doctor(*options):
-        done = subprocess.run([program("synod"), "doctor", *options], capture_output=True, text=True, timeout=PATIENCE_S)
-        return done.returncode, done.stdout + done.stderr
 
     try:
         assert doctor(*services)[0] == 0
@@ -277,5 +279,32 @@ def test_doctor_names_the_cause_and_the_remedy(tmp_path):
         assert code != 0 and "It is paused; resume it" in text
         assert "It is paused; resume it" in doctor("--data", tmp_path / "data")[1]
         wait_for("the metric", lambda: 'validator_phase{phase="paused"} 1' in get(f"{validator['url']}/metrics").text)
+    finally:
+        network.stop()
+
+
+def test_doctor_passes_a_node_with_stake_rules_version_1(tmp_path):
+    node = Node(tmp_path, "sealed", "--trust-checkpoint", "tip")
+    try:
+        assert "stake rules version 1" in node.chain()["warnings"][0]
+        assert doctor("--node", node.url)[0] == 0
+    finally:
+        node.stop()
+
+
+def test_doctor_reports_a_validator_whose_duties_fail_until_one_succeeds(tmp_path):
+    network = Network(tmp_path, "--engine", "dpos", "--nodes", "1", "--validators", "1", "--mine", "manual")
+    url, unsent = network.endpoints["validators"][0]["url"], tmp_path / "data/validators/1/unsent"
+    try:
+        shutil.rmtree(unsent, ignore_errors=True)
+        unsent.touch()
+        with ThreadPoolExecutor() as pool:
+            mined = pool.submit(call, network.endpoints["control"], "/control/v1/mine", {"blocks": 1})
+            wait_for("the failure", lambda: get(f"{url}/v1/status").json["last_error"])
+            code, text = doctor("--validator", url)
+            unsent.unlink()
+        assert code != 0 and "Its last duty failed: cannot store the block" in text
+        assert mined.result().status == 200
+        wait_for("a clean report", lambda: doctor("--validator", url)[0] == 0)
     finally:
         network.stop()

@@ -125,6 +125,23 @@ async fn a_lost_block_is_posted_again_although_another_one_was_refused_in_its_sl
 }
 
 #[tokio::test]
+async fn a_refused_vote_is_reported_until_a_vote_succeeds() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (node, key) = (FakeNode::new(), sealing_key(1));
+    node.want_vote(key.public(), 2, 3, 1);
+    node.want_vote(key.public(), 1, 4, 1);
+    node.want_seal(&SealPlan::new(&key, 5));
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    let status = validator.wait_for(|it| it.sealed == 1).await;
+    assert!(status.refused == 1 && status.last_error.is_some());
+    node.want_vote(key.public(), 3, 5, 1);
+    let status = validator.wait_for(|it| it.voted == 2).await;
+    assert_eq!(status.last_error, None);
+    validator.stop().await;
+}
+
+#[tokio::test]
 async fn s01_two_blocks_for_one_slot_get_one_seal() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, key) = (FakeNode::new(), sealing_key(1));
