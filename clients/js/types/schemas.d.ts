@@ -560,6 +560,8 @@ export interface components {
         FullWalletPayment: components["schemas"]["WalletPayment"] & {
             /** @description The txid of the payment's first attempt. Its retries and fee bumps have the same id. */
             payment_id: components["schemas"]["HashHex"];
+            /** @description The PSBT of a `draft` in Base64; only in `GET /v1/wallets/{name}/payments/{txid}`. */
+            psbt?: string | null;
         };
         /**
          * @description A 32-byte hash as text: 64 lower-case hex digits in display order.
@@ -714,7 +716,7 @@ export interface components {
              * @description When it was queued, in Unix seconds.
              */
             created_at: number;
-            /** @description Why it is `unsent` or `failed`. */
+            /** @description Why it is `unsent` or `failed`, or is `queued` and set aside. */
             error?: string | null;
             /** @description True when members or validators have made its block final. */
             final: boolean;
@@ -753,6 +755,8 @@ export interface components {
             due_at?: number | null;
             /** @description Why the queued payouts are delayed. */
             error?: string | null;
+            /** @description Whether the service needs the wallet's passphrase before it can pay; absent on the command line. */
+            locked?: boolean | null;
             /**
              * Format: int64
              * @description The number of queued payouts.
@@ -760,6 +764,11 @@ export interface components {
             queued: number;
             /** @description Their sum. */
             queued_sat: components["schemas"]["AmountSat"];
+            /**
+             * Format: int64
+             * @description The queued payouts that cannot be paid now; each has its reason in `error`.
+             */
+            set_aside?: number;
             /** @description Its settings. */
             settings: components["schemas"]["PayoutSettings"];
         };
@@ -784,10 +793,21 @@ export interface components {
              */
             max_age_s?: number;
             /**
+             * Format: double
+             * @description Raises the fee of waiting batches to the estimate, up to this rate in sat/vB; absent if fees are not raised.
+             * @default null
+             */
+            max_fee_rate_sat_vb?: number | null;
+            /**
              * @description Pays batches only on request.
              * @default false
              */
             paused?: boolean;
+            /**
+             * @description Retries each failed batch as soon as that is safe; absent if false.
+             * @default false
+             */
+            retry_failed?: boolean;
         };
         /**
          * @description The state of a payout: `queued`, `cancelled`, or that of its batch: `draft` (a PSBT), `unsent` (signed; the wallet retries
@@ -1267,6 +1287,8 @@ export interface components {
             pending: number;
             /** @description The signing secret, only in the response that generated it. */
             secret?: string | null;
+            /** @description The kinds of objects whose events are posted. */
+            topics: string[];
             /** @description Where messages are posted. */
             url: string;
         };

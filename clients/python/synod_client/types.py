@@ -156,7 +156,9 @@ class PayoutSettings(TypedDict):
     batch_size: NotRequired[int]
     fee_rate_sat_vb: NotRequired[float | None]
     max_age_s: NotRequired[int]
+    max_fee_rate_sat_vb: NotRequired[float | None]
     paused: NotRequired[bool]
+    retry_failed: NotRequired[bool]
 
 
 class PsbtBody(TypedDict):
@@ -280,6 +282,7 @@ class WalletWebhook(TypedDict):
     id: int
     pending: int
     secret: NotRequired[str | None]
+    topics: list[str]
     url: str
 
 
@@ -494,8 +497,10 @@ class PayoutQueue(TypedDict):
 
     due_at: NotRequired[int | None]
     error: NotRequired[str | None]
+    locked: NotRequired[bool | None]
     queued: int
     queued_sat: int
+    set_aside: NotRequired[int]
     settings: PayoutSettings
 
 
@@ -630,6 +635,7 @@ class FullWalletPayment(WalletPayment):
     """A payment to or from a wallet, with its stable id."""
 
     payment_id: str
+    psbt: NotRequired[str | None]
 
 
 class PayoutBatch(TypedDict):
