@@ -1,6 +1,6 @@
 //! The limits that nodes put on chains of unconfirmed transactions (Bitcoin Core 28: `limitancestorcount` and the like).
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use bdk_wallet::bitcoin::{Amount, OutPoint, Txid};
 
@@ -34,27 +34,36 @@ impl ChainSize {
     }
 }
 
-/// The known unconfirmed transactions, each with the size of it and its descendants.
+/// The known unconfirmed transactions, linked in both directions.
 pub(super) struct ChainLimits<'a> {
     ancestry: &'a Ancestry,
-    descendants: HashMap<Txid, ChainSize>,
+    /// Each parent with each of its children, sorted.
+    links: Vec<(Txid, Txid)>,
 }
 
 impl<'a> ChainLimits<'a> {
     pub(super) fn new(ancestry: &'a Ancestry) -> Self {
-        let mut descendants = HashMap::<Txid, ChainSize>::new();
-        for (txid, cost) in &ancestry.0 {
-            for ancestor in ancestors(&ancestry.0, [*txid]) {
-                descendants
-                    .entry(ancestor)
-                    .or_default()
-                    .include(cost.size_vb);
+        let mut links = Vec::new();
+        for (child, cost) in &ancestry.0 {
+            links.extend(cost.parents.iter().map(|parent| (*parent, *child)));
+        }
+        links.sort_unstable();
+        Self { ancestry, links }
+    }
+
+    /// Returns the size of a transaction with its descendants.
+    fn descendants(&self, txid: Txid) -> ChainSize {
+        let (mut size, mut seen, mut waiting) = (ChainSize::default(), BTreeSet::new(), vec![txid]);
+        while let Some(next) = waiting.pop() {
+            if seen.insert(next) {
+                size.include(self.ancestry.0[&next].size_vb);
+                let first = self.links.partition_point(|(parent, _)| *parent < next);
+                let links = self.links[first..].iter();
+                waiting
+                    .extend(links.map_while(|(parent, child)| (*parent == next).then_some(*child)));
             }
         }
-        Self {
-            ancestry,
-            descendants,
-        }
+        size
     }
 
     /// Returns whether nodes accept a further chain that spends from these transactions.
@@ -62,7 +71,7 @@ impl<'a> ChainLimits<'a> {
         let (package, mut total) = (&self.ancestry.0, ChainSize::default());
         ancestors(package, parents).iter().all(|txid| {
             total.include(package[txid].size_vb);
-            total.admits(added) && self.descendants[txid].admits(added)
+            total.admits(added) && self.descendants(*txid).admits(added)
         })
     }
 }
@@ -73,8 +82,12 @@ impl Wallet {
         let ancestry = self.ancestry();
         let limits = ChainLimits::new(&ancestry);
         let coins = self.spendable_coins(&[]).into_iter();
+        let mut is_admitted = BTreeMap::new();
         coins
-            .filter(|coin| !limits.admit([coin.outpoint.txid], added))
+            .filter(|coin| {
+                let known = is_admitted.entry(coin.outpoint.txid);
+                !*known.or_insert_with_key(|txid| limits.admit([*txid], added))
+            })
             .map(|coin| (coin.outpoint, coin.output.value))
             .collect()
     }
