@@ -65,7 +65,8 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
         to: args.to.clone(),
         node: args.node.clone(),
     };
-    let mining = step::request(&args.network, Method::POST, "mine", &request);
+    let path = "mine?cancel_on_disconnect=true";
+    let mining = step::request(&args.network, Method::POST, path, &request);
     let mined: NetworkBlocks = progress::show_while(args, mining).await?;
     let text = match mined.blocks.as_slice() {
         [] => String::new(),

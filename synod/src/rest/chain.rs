@@ -2,33 +2,48 @@
 
 use axum::Extension;
 use axum::extract::State;
+use serde::Deserialize;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks, ReplaceBlocks, ReplacedBlocks};
 use synod_api::miner::MAX_MINE_BLOCKS;
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
 use tokio_util::sync::CancellationToken;
+use utoipa::IntoParams;
 
 use super::problems::{ControlProblem, check_range};
 use super::state::ControlState;
 use crate::control::mine;
 use crate::control::reorg::{self, MAX_DEPTH};
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct MineOptions {
+    /// Stop mining when the connection closes. A request with an idempotency key always runs to its end.
+    #[serde(default)]
+    cancel_on_disconnect: bool,
+}
+
 /// Mines blocks.
 #[utoipa::path(
     post, path = "/control/v1/mine", tag = "network", operation_id = "mineNetworkBlocks",
     summary = "Mine blocks",
     description = "Mines blocks with the payments that wait in the mempools of all nodes. The response is sent when \
-                   all nodes and the explorer have the last one. Closing the connection stops the mining, unless the \
-                   request has an idempotency key.",
+                   all nodes and the explorer have the last one.",
+    params(MineOptions),
     security(("bearer" = [])),
     request_body = MineNetworkBlocks,
     responses((status = 200, description = "The blocks", body = NetworkBlocks), ControlProblem)
 )]
 pub(super) async fn mine(
     State(state): State<ControlState>,
-    Extension(cancelled): Extension<CancellationToken>,
+    Extension(disconnected): Extension<CancellationToken>,
+    Query(options): Query<MineOptions>,
     Json(request): Json<MineNetworkBlocks>,
 ) -> Result<Json<NetworkBlocks>, ApiError> {
     check_range("blocks", request.blocks, MAX_MINE_BLOCKS)?;
+    let cancelled = match options.cancel_on_disconnect {
+        true => disconnected,
+        false => CancellationToken::new(),
+    };
     Ok(Json(
         mine::execute(&state.network(), &request, &cancelled).await?,
     ))
