@@ -81,7 +81,7 @@ async fn a_delegates_block_that_no_node_received_is_posted_after_a_restart() {
     let signer = local_signer(folder.path(), 1).await;
     let start = || {
         Validator::start(&nodes, Signer::Local(signer.clone()), |config| {
-            config.data = Some(folder.path().to_owned())
+            config.data = Some(folder.path().to_owned());
         })
     };
     let validator = start().await;

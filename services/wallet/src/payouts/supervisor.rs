@@ -147,7 +147,7 @@ impl Tried {
                         break;
                     }
                     Err(error) => {
-                        tracing::warn!(wallet = hot.name(), payout, %error, "batch still waiting")
+                        tracing::warn!(wallet = hot.name(), payout, %error, "batch still waiting");
                     }
                 }
             }

@@ -192,7 +192,7 @@ impl Update<'_> {
             Some(deposit.address.clone()),
         );
         Ok(revision(entry, snapshot, is_closed, |event| {
-            event.deposit = Some(deposit)
+            event.deposit = Some(deposit);
         }))
     }
 
@@ -205,7 +205,7 @@ impl Update<'_> {
             || (state == WithdrawalState::Confirmed && self.is_in_block(txid));
         let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
         Ok(revision(entry, snapshot, is_closed, |event| {
-            event.withdrawal = Some(withdrawal)
+            event.withdrawal = Some(withdrawal);
         }))
     }
 
@@ -215,7 +215,7 @@ impl Update<'_> {
             || (state == PayoutState::Confirmed && self.is_in_block(txid));
         let snapshot = snapshot(state, txid, payout.request_id.clone());
         revision(entry, snapshot, is_closed, |event| {
-            event.payout = Some(payout)
+            event.payout = Some(payout);
         })
     }
 
