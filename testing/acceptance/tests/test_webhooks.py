@@ -366,7 +366,8 @@ def test_a_payment_that_is_dropped_during_a_bump_that_fails_is_sent_again(networ
     network.mine()
     drain(shop)
     assert get(f"{network.api}/mempool/txids").json == [txid]
-    assert [event["type"] for event in receiver.events] == ["payment.seen", "payment.failed"]
+    # The payment goes on, so its refused bump is no failure.
+    assert [event["type"] for event in receiver.events] == ["payment.seen"]
     assert list(receiver.books()) == [txid]
 
 
