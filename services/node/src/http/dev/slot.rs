@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use axum::extract::State;
-use synod_api::node::{DevClock, DevForward};
+use synod_api::node::{DevClock, DevForward, SealDuty};
 use synod_service::{ApiError, Json};
 use tokio::time::{sleep, timeout};
 
@@ -15,6 +15,8 @@ use crate::state::AppState;
 
 /// How long validators have for the duties of a slot. One that is stopped or refuses misses the slot.
 const DUTY_LIMIT: Duration = Duration::from_secs(5);
+/// The further wait for a requested block, which may have been signed in time and still be on its way.
+const GRACE_PER_BYTE: Duration = Duration::from_micros(10);
 /// How often the duties are checked meanwhile.
 const DUTY_POLL: Duration = Duration::from_millis(1);
 
@@ -23,8 +25,8 @@ const DUTY_POLL: Duration = Duration::from_millis(1);
     post, path = "/dev/v1/slot", tag = "dev", operation_id = "runSlot",
     summary = "Run the next slot",
     description = "Moves the clock to the first slot that begins after the given time, and responds when this node's \
-                   validators have done their duties in it, or after five seconds. Send the same request to all nodes. \
-                   Only for `pos` and `dpos` under `synod up`.",
+                   validators have done their duties in it, or after five seconds, and ten more for each MB of a late block. \
+                   Send the same request to all nodes. Only for `pos` and `dpos` under `synod up`.",
     security(("bearer" = [])),
     request_body = DevForward,
     responses((status = 200, description = "The clock", body = DevClock), DevControlProblem)
@@ -46,6 +48,7 @@ pub(crate) async fn run_slot(
     let barrier = || state.chain.query(|_, _| Ok(()));
     barrier().await.map_err(error::unavailable)?;
     let duties = &state.stake.duties;
+    let requested = duties.open(&duties.subscribed_keys(), true, slots.slot_start_ms(slot));
     let done = async {
         loop {
             let open = duties.open(&duties.subscribed_keys(), true, clock::now_ms());
@@ -56,7 +59,21 @@ pub(crate) async fn run_slot(
         }
     };
     let _ = timeout(DUTY_LIMIT, done).await;
+    for duty in &requested.seals {
+        wait_for_late_block(&state, duty).await;
+    }
     // A duty is removed just before readers see its block.
     barrier().await.map_err(error::unavailable)?;
     Ok(super::time::get_time().await)
+}
+
+/// Correctness: a caller that sees no block runs another slot, and would get two blocks for one.
+async fn wait_for_late_block(state: &AppState, duty: &SealDuty) {
+    let size = u32::try_from(duty.block.as_bytes().len()).unwrap_or(u32::MAX);
+    let arrived = async {
+        while state.chain.view().height.0 < duty.height {
+            sleep(DUTY_POLL).await;
+        }
+    };
+    let _ = timeout(GRACE_PER_BYTE * size, arrived).await;
 }
