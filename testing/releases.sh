@@ -33,6 +33,22 @@ describe() (
     mv "$CARGO_TARGET_DIR/doc" "$2"
 )
 
+# compare COMMIT FILE
+compare() {
+    local report broken
+    echo "${2%.json} against $1"
+    # Without the release type, any change would be allowed between versions 0.x.
+    report=$("$work/tools/bin/cargo-semver-checks" semver-checks --color never --release-type minor \
+        --baseline-rustdoc "$work/$1.api/$2" --current-rustdoc "$work/current.api/$2" 2>&1) && return
+    broken=$(sed -n 's/^--- failure \([a-z_]*\):.*/\1/p' <<<"$report")
+    # 7ddf885 released new fields of exhaustive structs, and an Author that is not UnwindSafe. The comparison with
+    # 7ddf885 finds any further change of these kinds.
+    case "$1 $2 $broken" in
+    "82bae49 synod_api.json constructible_struct_adds_field" | "82bae49 synod_testkit.json auto_trait_impl_removed") ;;
+    *) echo "$report" && return 1 ;;
+    esac
+}
+
 crates() {
     local status=0
     cargo install --quiet --locked --debug --config profile.dev.debug=false --root "$work/tools" "cargo-semver-checks@$semver_checks_version"
@@ -41,10 +57,7 @@ crates() {
         unpack "$release"
         [ -d "$work/$release.api" ] || describe "$work/$release" "$work/$release.api"
         for baseline in "$work/$release.api"/synod_*.json; do
-            echo "$(basename "$baseline" .json) against $release"
-            # Without the release type, any change would be allowed between versions 0.x.
-            "$work/tools/bin/cargo-semver-checks" semver-checks --release-type minor \
-                --baseline-rustdoc "$baseline" --current-rustdoc "$work/current.api/$(basename "$baseline")" || status=1
+            compare "$release" "$(basename "$baseline")" || status=1
         done
     done
     return $status
