@@ -55,14 +55,14 @@ acceptance_and_lints() {
 
 # A build of the workspace compiles only what has changed; the selection saves the time of the tests.
 changed_tests() {
-    local paths affected packages files
-    paths=$(git diff --name-only --no-renames "$1" -- && git ls-files --others --exclude-standard) || exit 2
+    local base paths affected packages files git=(git -c core.quotePath=false)
+    base=$(git rev-parse --quiet --verify --end-of-options "$1^{commit}") || { echo "--changed: $1 is not a commit" >&2 && exit 2; }
+    paths=$("${git[@]}" diff --name-only --no-renames "$base" -- && "${git[@]}" ls-files --others --exclude-standard) || exit 2
     affected=$(testing/affected.sh <<<"$paths") || exit 2
     packages=($(sed -n 's/^crate /--package=/p' <<<"$affected"))
     files=($(sed -n 's/^acceptance //p' <<<"$affected"))
     echo "Affected by the changes since $1:" && echo "${affected:-nothing}"
-    check "formatting" cargo fmt --all --check
-    [ -n "$affected" ] || return
+    [ -n "$affected" ] || { skip "all tests" "nothing has changed" && return; }
     timed "installation" testing/install.sh
     build "${with_core[@]}"
     if [ ${#packages[@]} -gt 0 ]; then
@@ -70,7 +70,7 @@ changed_tests() {
         packages+=(--package=synod-features --package=synod-client --locked)
         [[ $affected != *synod-differential* ]] || packages+=(--features synod-differential/bitcoin-core)
         workspace_tests "${packages[@]}"
-        check "lints" cargo clippy "${with_core[@]}" --all-targets -- -D warnings
+        lints "${with_core[@]}"
     fi
     [ ${#files[@]} -eq 0 ] || suite "acceptance tests" testing/acceptance/run.sh "${files[@]}" -n 2 --durations=10
     skip "other tests" "./test.sh runs all acceptance tests and PostgreSQL, and --extended the separate workspaces"

@@ -11,8 +11,8 @@ tree() { cargo tree --locked --workspace --prefix none "$@" | awk 'NF { print "c
 # Prints the name of the crate that contains a path, if any.
 crate_of() {
     local directory=$1
-    until directory=$(dirname "$directory") && [ -f "$directory/Cargo.toml" ]; do :; done
-    sed -n '/^\[package\]/,/^$/s/^name = "\(.*\)"/\1/p' "$directory/Cargo.toml"
+    until directory=$(dirname -- "$directory") && [ -f "$directory/Cargo.toml" ]; do :; done
+    sed -n '/^\[package\]/,/^$/s/^name = "\(.*\)"/\1/p' "./$directory/Cargo.toml"
 }
 
 # Prints the Rust files that read a file or its directory, such as a migration or a page of the manual.
