@@ -17,6 +17,8 @@ use crate::state::AppState;
 const DUTY_LIMIT: Duration = Duration::from_secs(5);
 /// The further wait for a requested block, which may have been signed in time and still be on its way.
 const GRACE_PER_BYTE: Duration = Duration::from_micros(10);
+/// Its limit, which keeps the response within a client's timeout of 30 seconds.
+const MAX_GRACE: Duration = Duration::from_secs(15);
 /// How often the duties are checked meanwhile.
 const DUTY_POLL: Duration = Duration::from_millis(1);
 
@@ -25,7 +27,7 @@ const DUTY_POLL: Duration = Duration::from_millis(1);
     post, path = "/dev/v1/slot", tag = "dev", operation_id = "runSlot",
     summary = "Run the next slot",
     description = "Moves the clock to the first slot that begins after the given time, and responds when this node's \
-                   validators have done their duties in it, or after five seconds, and ten more for each MB of a late block. \
+                   validators have done their duties in it, or after five seconds, and up to 15 more for a large block. \
                    Send the same request to all nodes. Only for `pos` and `dpos` under `synod up`.",
     security(("bearer" = [])),
     request_body = DevForward,
@@ -59,7 +61,7 @@ pub(crate) async fn run_slot(
         }
     };
     let _ = timeout(DUTY_LIMIT, done).await;
-    for duty in &requested.seals {
+    if let Some(duty) = requested.seals.last() {
         wait_for_late_block(&state, duty).await;
     }
     // A duty is removed just before readers see its block.
@@ -75,5 +77,5 @@ async fn wait_for_late_block(state: &AppState, duty: &SealDuty) {
             sleep(DUTY_POLL).await;
         }
     };
-    let _ = timeout(GRACE_PER_BYTE * size, arrived).await;
+    let _ = timeout(MAX_GRACE.min(GRACE_PER_BYTE * size), arrived).await;
 }
