@@ -75,6 +75,7 @@ def site(tmp_path_factory):
             control.mine()
         for wallet, rate in zip(wallets, (1.4, 3.5, 22, 2), strict=True):
             txid = wallet.pay(SOMEBODY, 10_000, fee_rate=rate)
+        replaced_vsize = get(f"{network.node()}/v1/transactions/{txid}").json["vsize"]
         wallets[-1].bump(txid, fee_rate=26)
         pending = {path: get(network.pages + path) for path in ("/mempool", "/mempool/block/0", "/api/v1/fees/mempool-blocks")}
         control.advance_time(8)
@@ -83,6 +84,7 @@ def site(tmp_path_factory):
         assert len(blocks[-1].payments) == 4
         yield types.SimpleNamespace(
             get=lambda path: get(network.pages + path, headers={"Accept": "text/html,*/*"}), pending=pending, blocks=blocks, tip=blocks[-1],
+            replaced_vsize=replaced_vsize,
         )
     finally:
         assert network.stop() == 0
@@ -190,6 +192,9 @@ def test_block_charts_and_their_table(site, span, seconds):
 
 def test_mempool_charts_show_a_peak_between_two_samples(site):
     page = site.get("/charts").text
-    peaks = {"Unconfirmed": 4, "Virtual size": sum(tx.vsize for tx in site.tip.payments), "Total fees": site.tip.fees}
+    # The replacement's signature is sometimes shorter than that of the payment that it replaced.
+    replacement, *others = site.tip.payments
+    vsize = max(replacement.vsize, site.replaced_vsize) + sum(tx.vsize for tx in others)
+    peaks = {"Unconfirmed": 4, "Virtual size": vsize, "Total fees": site.tip.fees}
     for title, peak in peaks.items():
         assert_shown(chart(page, title)[0], 0, peak)
