@@ -129,7 +129,7 @@ def test_a_webhook_gets_only_the_events_of_its_topics(network):
     assert (default["type"], chosen["type"], chosen["data"]["deposit"]["label"]) == ("payment.seen", "deposit.pending", "bob")
 
 
-def test_the_queue_leaves_room_in_its_chain_and_raises_fees_up_to_its_cap(network):
+def test_the_queue_leaves_capacity_in_its_chain_and_raises_fees_up_to_its_cap(network):
     wallet = network.create_wallet("stuck", 100_000_000)
     wallet.configure_payouts(paused=True, batch_size=1)
     for _ in range(21):
@@ -164,7 +164,7 @@ def test_payouts_that_cannot_be_paid_are_set_aside_and_a_stalled_queue_shows(net
     assert wallet.payout_queue()["locked"]
 
 
-def test_a_transaction_is_found_at_every_moment_while_it_is_mined(tmp_path, request):
+def test_a_transaction_is_always_found_while_it_is_mined(tmp_path, request):
     # Unlike a test network, this one waits for the disk, which widens the race.
     network = Network.up(tmp_path, "--preset", "regtest", "--nodes", "1", "--mine", "manual")
     request.addfinalizer(network.stop)

@@ -72,7 +72,7 @@ impl<A> WithAncestors<A> {
             .first()
             .map_or(Weight::ZERO, |coin| coin.satisfaction_weight);
         let input_vb = (TxIn::default().segwit_weight() + signature).to_vbytes_ceil();
-        // One more input stands for the change.
+        // The change output is counted as one more input.
         let size = |inputs: usize| ChainSize {
             count: 1,
             size_vb: self.base_vb + input_vb * (inputs as u64 + 1),

@@ -16,7 +16,7 @@ use super::{
 /// How long an event is kept after the next one of its object, in seconds (30 days).
 const RETENTION: i64 = 30 * 24 * 3600;
 
-/// What an entry stands for.
+/// What an entry represents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {
