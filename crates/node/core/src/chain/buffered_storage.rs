@@ -211,11 +211,9 @@ impl BufferedStorage {
         if let Some(lowest) = unverified {
             self.blocks = split_off(&mut blocks, lowest);
             self.undo = split_off(&mut undo, lowest);
-            let stays = |id: &EntryId| {
-                let hash = tree.entry(*id).record.hash;
-                let mut waiting = self.blocks.iter().chain(&self.undo);
-                waiting.any(|(at, _)| *at == hash)
-            };
+            let waiting = self.blocks.iter().chain(&self.undo);
+            let waiting: BTreeSet<_> = waiting.map(|(hash, _)| *hash).collect();
+            let stays = |id: &EntryId| waiting.contains(&tree.entry(*id).record.hash);
             self.changed = changed.extract_if(.., stays).collect();
         }
         let waiting = self.blocks.iter().chain(&self.undo);
