@@ -17,9 +17,9 @@ fn start(here: &Path, options: &str) -> Network {
     Network::start(&here.join(".synod"), &options)
 }
 
-#[tokio::test]
-async fn coins_can_be_spent_as_soon_as_wait_returns_under_every_engine() {
-    for options in [
+#[test]
+fn coins_can_be_spent_as_soon_as_wait_returns_under_every_engine() {
+    let networks = [
         "--preset=devnet",
         "--preset=regtest --block-time=1s",
         "--engine=pos --slot-time=1s --validators=1",
@@ -27,31 +27,40 @@ async fn coins_can_be_spent_as_soon_as_wait_returns_under_every_engine() {
         "--engine=bft",
         "--engine=raft",
         "--engine=paxos",
-    ] {
-        let folder = tempfile::tempdir().expect("a folder");
-        let here = folder.path();
-        let network = start(
-            here,
-            &format!("{options} --nodes=2 --wallet=a=1000sat --wallet=b=1000sat"),
-        );
-        let wallets = network.wallets();
-        let by_url = format!("--explorer {}", network.endpoints.explorer.url);
-        for (wallet, place) in [("a", ""), ("b", by_url.as_str())] {
-            let address = wallets.new_address(wallet, None).await;
-            let address = address.expect("an address").address;
-            ask(here, &format!("faucet {address} 1btc --wait {place}"));
-            let payment = CreatePayment {
-                recipients: vec![Recipient {
-                    address: SOMEBODY.to_owned(),
-                    amount_sat: amount(50_000),
-                }],
-                ..CreatePayment::default()
-            };
-            let paid = wallets.pay(wallet, &payment, None).await;
-            assert!(paid.is_ok(), "{options} {place}: {paid:?}");
+    ];
+    // Each of them mostly waits for blocks.
+    std::thread::scope(|scope| {
+        for options in networks {
+            scope.spawn(|| spend_after_waiting(options));
         }
-        network.stop();
+    });
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn spend_after_waiting(options: &str) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let network = start(
+        here,
+        &format!("{options} --nodes=2 --wallet=a=1000sat --wallet=b=1000sat"),
+    );
+    let wallets = network.wallets();
+    let by_url = format!("--explorer {}", network.endpoints.explorer.url);
+    for (wallet, place) in [("a", ""), ("b", by_url.as_str())] {
+        let address = wallets.new_address(wallet, None).await;
+        let address = address.expect("an address").address;
+        ask(here, &format!("faucet {address} 1btc --wait {place}"));
+        let payment = CreatePayment {
+            recipients: vec![Recipient {
+                address: SOMEBODY.to_owned(),
+                amount_sat: amount(50_000),
+            }],
+            ..CreatePayment::default()
+        };
+        let paid = wallets.pay(wallet, &payment, None).await;
+        assert!(paid.is_ok(), "{options} {place}: {paid:?}");
     }
+    network.stop();
 }
 
 #[test]
