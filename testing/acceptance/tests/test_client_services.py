@@ -197,3 +197,13 @@ def test_payouts_are_paid_in_a_batch_which_a_wallet_webhook_reports(synod_networ
         shop.resend_delivery(webhook["id"], json.loads(seen.body)["sequence"])
         assert inbox.next("payment.seen").body == seen.body
     assert shop.webhooks() == []
+
+
+@pytest.mark.parametrize("timeout_s", [0, 0.1])
+def test_an_event_stream_goes_on_after_a_timeout(synod_network, timeout_s):
+    with synod_network.events() as events:
+        for _ in range(2):
+            with pytest.raises(TimeoutError):
+                events.next("block_connected", timeout_s=timeout_s)
+            for block in synod_network.mine(2):
+                assert events.next("block_connected")["hash"] == block
