@@ -1,10 +1,12 @@
 /** Requests to the control plane of a network. */
 
-import * as http from 'node:http';
-import * as https from 'node:https';
+'use strict';
+
+const http = require('node:http');
+const https = require('node:https');
 
 /** The network did not do what it was asked for. */
-export class ControlError extends Error {
+class ControlError extends Error {
   constructor(status, code, message, hint) {
     super(`${message} (${code})${hint ? ` ${hint}` : ''}`);
     this.name = 'ControlError';
@@ -15,7 +17,7 @@ export class ControlError extends Error {
 }
 
 /** Sends requests to `/control/v1`. */
-export class Control {
+class Control {
   #root;
   #token;
 
@@ -45,7 +47,7 @@ export class Control {
   }
 }
 
-export function failure(status, text) {
+function failure(status, text) {
   try {
     const { code, detail, hint } = JSON.parse(text);
     return new ControlError(status, code, detail, hint);
@@ -53,3 +55,5 @@ export function failure(status, text) {
     return new ControlError(status, 'unknown', text);
   }
 }
+
+module.exports = { ControlError, Control, failure };

@@ -1,8 +1,10 @@
 /** Server-sent events of a node, the explorer or a wallet. */
 
-import { createInterface } from 'node:readline';
+'use strict';
 
-import { checkOptions } from './options.js';
+const { createInterface } = require('node:readline');
+
+const { checkOptions } = require('./options.js');
 
 /** Attempts to resume a stream. A revert may reset the first new connection. */
 const RECONNECTS = 3;
@@ -11,7 +13,7 @@ const RECONNECTS = 3;
  * The events since it was opened, in order, also across snapshots. An open stream does not keep the process alive.
  * @template {{ type: string }} Event
  */
-export class EventStream {
+class EventStream {
   /** @type {Event[]} */
   #events = [];
   /** @type {Error | undefined} */
@@ -126,3 +128,5 @@ export class EventStream {
     this.#wake();
   }
 }
+
+module.exports = { EventStream };

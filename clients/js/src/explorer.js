@@ -1,10 +1,12 @@
 /** The explorer: the chain, its events and webhooks. */
 
-import { ControlError } from './control.js';
-import { EventStream } from './events.js';
-import { Inbox } from './inbox.js';
-import { checkOptions } from './options.js';
-import { WebhookService } from './webhooks.js';
+'use strict';
+
+const { ControlError } = require('./control.js');
+const { EventStream } = require('./events.js');
+const { Inbox } = require('./inbox.js');
+const { checkOptions } = require('./options.js');
+const { WebhookService } = require('./webhooks.js');
 
 /** @import * as schemas from '../types/schemas.js' */
 /** @typedef {{ consistency?: 'latest' | 'confirmed' | 'final' | 'linearizable' }} ReadOptions */
@@ -13,7 +15,7 @@ import { WebhookService } from './webhooks.js';
 const storePath = (store) => `/v1/stores/${encodeURIComponent(store)}`;
 
 /** The explorer of a network. */
-export class Explorer extends WebhookService {
+class Explorer extends WebhookService {
   /** The height of the tip. */
   async height() {
     return Number(await this.call('GET', '/api/blocks/tip/height'));
@@ -188,3 +190,5 @@ export class Explorer extends WebhookService {
     return Inbox.listen(this, options);
   }
 }
+
+module.exports = { Explorer };

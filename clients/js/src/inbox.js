@@ -1,10 +1,12 @@
 /** A webhook receiver for tests. */
 
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import { text } from 'node:stream/consumers';
+'use strict';
 
-import { EventStream } from './events.js';
+const { once } = require('node:events');
+const { createServer } = require('node:http');
+const { text } = require('node:stream/consumers');
+
+const { EventStream } = require('./events.js');
 
 /**
  * A message as it was posted.
@@ -19,7 +21,7 @@ import { EventStream } from './events.js';
  * Receives the messages of one webhook on a free loopback port. An open inbox does not keep the process alive.
  * @extends {EventStream<WebhookMessage>}
  */
-export class Inbox extends EventStream {
+class Inbox extends EventStream {
   /** The key of the signatures, `whsec_...`. */
   secret = '';
   #remove = async () => {};
@@ -65,3 +67,5 @@ export class Inbox extends EventStream {
     });
   }
 }
+
+module.exports = { Inbox };

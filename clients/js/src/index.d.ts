@@ -104,14 +104,17 @@ export interface Endpoints {
   control: { url: string; token: string };
 }
 
-/** Brings up a network for one test of node's runner, which stops it and removes its files. */
+/** Brings up a network for one test of node's runner or Vitest, which stops it and removes its files. */
 export function networkFor(
-  test: { after(hook: () => Promise<void>): void },
+  test: { after(hook: () => Promise<void>): void } | { onTestFinished(hook: () => Promise<void>): void },
   ...options: string[]
 ): Promise<Network>;
 
 /** As `networkFor`, but each option changes only its own default, and the network keeps nothing on disk. */
 export const testNetwork: typeof networkFor;
+
+/** Runs a function with a network like that of `testNetwork`, then stops and removes it. Works under any runner. */
+export function withTestNetwork<Result>(use: (network: Network) => Result | Promise<Result>, ...options: string[]): Promise<Result>;
 
 /** Controls a running network. */
 export class Network {

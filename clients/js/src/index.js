@@ -1,5 +1,9 @@
 /** Brings up private Bitcoin-format networks in tests, and controls them. */
 
-export { ControlError } from './control.js';
-export { Network, networkFor, testNetwork } from './network.js';
-export { WALLET_PASSPHRASE } from './wallet.js';
+'use strict';
+
+const { ControlError } = require('./control.js');
+const { Network, networkFor, testNetwork, withTestNetwork } = require('./network.js');
+const { WALLET_PASSPHRASE } = require('./wallet.js');
+
+module.exports = { ControlError, Network, networkFor, testNetwork, withTestNetwork, WALLET_PASSPHRASE };

@@ -1,29 +1,35 @@
 /** A network: brought up for a test, or found where it runs. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { open, mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
+'use strict';
 
-import { Control } from './control.js';
-import { EventStream } from './events.js';
-import { Explorer } from './explorer.js';
-import { checkOptions } from './options.js';
-import { Service } from './service.js';
-import { WALLET_PASSPHRASE, Wallet } from './wallet.js';
+const { spawn } = require('node:child_process');
+const { once } = require('node:events');
+const { open, mkdtemp, readFile, rm } = require('node:fs/promises');
+const { tmpdir } = require('node:os');
+const { join } = require('node:path');
+const { createInterface } = require('node:readline');
+
+const { Control } = require('./control.js');
+const { EventStream } = require('./events.js');
+const { Explorer } = require('./explorer.js');
+const { checkOptions } = require('./options.js');
+const { Service } = require('./service.js');
+const { WALLET_PASSPHRASE, Wallet } = require('./wallet.js');
 
 /** How long services may take to end in order. */
 const STOP_MS = 60_000;
 /** Regtest's rules, and no blocks but those that are asked for. */
 const QUIET = ['--preset', 'regtest', '--block-time', '86400s'];
 
-/** Brings up a network for one test of node's runner, which stops it and removes its files. */
-export async function networkFor(test, ...options) {
+/** Brings up a network for one test of node's runner or Vitest, which stops it and removes its files. */
+async function networkFor(test, ...options) {
+  const after = test?.onTestFinished ?? test?.after;
+  if (!after) {
+    throw new TypeError('the first argument must be the test context of node:test or Vitest; under other runners, use withTestNetwork');
+  }
   const folder = await mkdtemp(join(tmpdir(), 'synod-'));
   let network;
-  test.after(async () => {
+  after.call(test, async () => {
     await network?.stop();
     await rm(folder, { recursive: true });
   });
@@ -32,12 +38,28 @@ export async function networkFor(test, ...options) {
 }
 
 /** As `networkFor`, but each option changes only its own default, and the network keeps nothing on disk. */
-export function testNetwork(test, ...options) {
+function testNetwork(test, ...options) {
   return networkFor(test, '--test', ...options);
 }
 
+/**
+ * Runs a function with a network like that of `testNetwork`, then stops and removes it. Works under any runner.
+ * @template Result
+ * @param {(network: Network) => Result | Promise<Result>} use
+ * @param {...string} options
+ * @returns {Promise<Result>}
+ */
+async function withTestNetwork(use, ...options) {
+  let cleanUp;
+  try {
+    return await use(await testNetwork({ after: (hook) => (cleanUp = hook) }, ...options));
+  } finally {
+    await cleanUp?.();
+  }
+}
+
 /** Controls a running network. */
-export class Network {
+class Network {
   #control;
   #stop;
 
@@ -75,9 +97,10 @@ export class Network {
     try {
       const [line] = await Promise.race([
         once(createInterface({ input: child.stdout }), 'line'),
-        ended.then((why) => [why instanceof Error ? why : undefined]),
+        // Under Jest, the errors of Node.js are not instances of the test's `Error`.
+        ended.then((why) => [why?.message ? why : undefined]),
       ]);
-      if (line instanceof Error) {
+      if (line?.message) {
         throw new Error(`the program synod does not start; SYNOD_BIN names its folder: ${line.message}`);
       }
       if (line === undefined) {
@@ -287,3 +310,5 @@ async function stop(child, ended) {
     throw new Error(`the network did not end within ${STOP_MS / 1000} s`);
   }
 }
+
+module.exports = { networkFor, testNetwork, withTestNetwork, Network };

@@ -1,5 +1,7 @@
 /** Validation of optional arguments. */
 
+'use strict';
+
 /**
  * Returns the options, or throws a `TypeError` unless they are an object with only these names.
  * @template {object} Options
@@ -7,7 +9,7 @@
  * @param {...string} names
  * @returns {Options}
  */
-export function checkOptions(options, ...names) {
+function checkOptions(options, ...names) {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw new TypeError(`expected an object of options: { ${names.join(', ')} }`);
   }
@@ -17,3 +19,5 @@ export function checkOptions(options, ...names) {
   }
   return options;
 }
+
+module.exports = { checkOptions };

@@ -1,13 +1,15 @@
 /** HTTP requests to one service of a network. */
 
-import * as http from 'node:http';
-import * as https from 'node:https';
-import { text } from 'node:stream/consumers';
+'use strict';
 
-import { failure } from './control.js';
+const http = require('node:http');
+const https = require('node:https');
+const { text } = require('node:stream/consumers');
+
+const { failure } = require('./control.js');
 
 /** Sends requests to the routes below a URL. */
-export class Service {
+class Service {
   #token;
 
   /**
@@ -87,3 +89,5 @@ export class Service {
     }
   }
 }
+
+module.exports = { Service };

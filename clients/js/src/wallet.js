@@ -1,10 +1,12 @@
 /** A wallet of the wallet service. */
 
-import { EventStream } from './events.js';
-import { Inbox } from './inbox.js';
-import { checkOptions } from './options.js';
-import { Service } from './service.js';
-import { WebhookService } from './webhooks.js';
+'use strict';
+
+const { EventStream } = require('./events.js');
+const { Inbox } = require('./inbox.js');
+const { checkOptions } = require('./options.js');
+const { Service } = require('./service.js');
+const { WebhookService } = require('./webhooks.js');
 
 /** @import * as schemas from '../types/schemas.js' */
 /** @typedef {{ feeRate?: number, idempotencyKey?: string }} SpendOptions */
@@ -12,7 +14,7 @@ import { WebhookService } from './webhooks.js';
 /** @typedef {{ state?: string, requestId?: string, paymentId?: string }} ListFilter */
 
 /** The passphrase of the wallets that `Network.createWallet` creates; their coins are worth nothing. */
-export const WALLET_PASSPHRASE = 'a wallet for tests';
+const WALLET_PASSPHRASE = 'a wallet for tests';
 
 /**
  * @param {ListFilter} filter
@@ -29,7 +31,7 @@ function listQuery(filter, address) {
  * One wallet. Amounts are in satoshis and fee rates in sat/vB.
  * A method that moves money returns the transaction's id. Repeated with the same `idempotencyKey`, it pays only once.
  */
-export class Wallet extends WebhookService {
+class Wallet extends WebhookService {
   #service;
 
   /**
@@ -369,3 +371,5 @@ export class Wallet extends WebhookService {
     return (await this.call('POST', path, { ...body, fee_rate_sat_vb: feeRate }, idempotencyKey)).txid;
   }
 }
+
+module.exports = { WALLET_PASSPHRASE, Wallet };

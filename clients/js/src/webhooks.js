@@ -1,11 +1,13 @@
 /** The webhook routes that the explorer and wallets share. */
 
-import { Service } from './service.js';
+'use strict';
+
+const { Service } = require('./service.js');
 
 /** @import * as schemas from '../types/schemas.js' */
 
 /** A service that posts messages to webhooks. */
-export class WebhookService extends Service {
+class WebhookService extends Service {
   /** @protected */
   webhooksPath = '/v1/webhooks';
 
@@ -46,3 +48,5 @@ export class WebhookService extends Service {
     await this.call('DELETE', `${this.webhooksPath}/${id}`);
   }
 }
+
+module.exports = { WebhookService };

@@ -30,5 +30,5 @@ export class WebhookService extends Service {
      */
     removeWebhook(id: number): Promise<void>;
 }
-import { Service } from './service.js';
+import { Service } from "./service.js";
 import type * as schemas from '../types/schemas.js';
