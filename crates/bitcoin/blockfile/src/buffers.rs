@@ -9,18 +9,18 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 
-/// The most bytes of buffers that wait for a block.
+/// The maximum total capacity of idle buffers, in bytes.
 const MAX_IDLE_BYTES: usize = 16 << 20;
 
-/// Buffers that wait for a block.
+/// Idle buffers, ready for reuse.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BufferPool(Arc<Mutex<Vec<Vec<u8>>>>);
 
 impl BufferPool {
-    /// Smaller blocks get memory of their own, which allocators give without new pages.
+    /// Smaller blocks bypass the pool, because the allocator serves them without page faults.
     pub(crate) const MIN_BYTES: usize = 64 << 10;
 
-    /// Takes an empty buffer, or makes one for so many bytes.
+    /// Takes an idle buffer, or allocates one with `capacity` bytes.
     pub(crate) fn take(&self, capacity: usize) -> Vec<u8> {
         let idle = self.idle(Vec::pop);
         idle.unwrap_or_else(|| Vec::with_capacity(capacity))

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use crate::files::{KEY_FILE, read_key};
 use crate::{FRAME_HEADER_SIZE, MAGIC, ReadError, Report};
 
-/// How much of a file is looked at: the frame and the header of its first block.
+/// The number of bytes inspected: the frame header and block header of the first block.
 const HEAD_SIZE: usize = FRAME_HEADER_SIZE + 80;
-/// Where the parent's hash is in a file: of the genesis block it is all zeros.
+/// The position of the first block's parent hash, which is all zeros in the genesis block.
 const PARENT: std::ops::Range<usize> = FRAME_HEADER_SIZE + 4..FRAME_HEADER_SIZE + 36;
 
-/// What archives and other files begin with, and what people call them.
+/// The signatures of archives and other file types, each with its description.
 const KINDS: [(&[u8], &str); 8] = [
     (&[0x1f, 0x8b], "compressed with gzip: unpack it first"),
     (b"PK\x03\x04", "a zip archive: unpack it first"),
@@ -63,7 +63,7 @@ pub enum Fault {
         /// The network.
         network: &'static str,
     },
-    /// Its blocks are masked, and the key is not there.
+    /// Its blocks are obfuscated, and `xor.dat` is missing.
     #[error(
         "no block of {0} can be read: Bitcoin Core masks its block files with the key in xor.dat; \
          copy that file beside it"
@@ -87,10 +87,9 @@ pub enum Fault {
     },
 }
 
-/// Returns the fault of a file that was read to its end; `is_alone` where no other file gave a
-/// block either.
+/// Returns the fault of a fully read file. `is_alone` means that no other file had a block either.
 ///
-/// Core sets space aside in advance, so one of many files may hold nothing yet.
+/// Core preallocates block files, so one of several may still be empty.
 pub(crate) fn of_report(
     path: &Path,
     report: &Report,

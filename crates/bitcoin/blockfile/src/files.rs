@@ -15,7 +15,7 @@ pub(crate) const KEY_FILE: &str = "xor.dat";
 /// Where Core keeps its block files in a data directory.
 const CORE_DIRECTORY: &str = "blocks";
 
-/// A block that was found, and where.
+/// A block and its location.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoredBlock {
     /// The index of the file in [`BlockFiles::paths`].
@@ -34,8 +34,8 @@ pub struct BlockFiles {
 }
 
 impl BlockFiles {
-    /// Takes one file, or of a directory all `blk*.dat` by their numbers; of Core's own data
-    /// directory those in `blocks`.
+    /// Finds the files to read: `path` itself, or all `blk*.dat` in that directory in numeric order. For a
+    /// Core data directory, it searches `blocks`.
     ///
     /// # Errors
     /// There is no such file, or none in the directory.
@@ -94,7 +94,7 @@ pub struct Import {
     next: usize,
     /// The size of the files that were read to their end.
     passed_bytes: u64,
-    /// Which files that were, beside their reports.
+    /// The indexes of the fully read files, parallel to `reports`.
     ended: Vec<usize>,
     reports: Vec<Report>,
 }
@@ -112,7 +112,7 @@ impl Import {
         self.passed_bytes + self.current.as_ref().map_or(0, Scanner::offset)
     }
 
-    /// Returns what was met besides blocks, for each file that was read to its end.
+    /// Returns the scan report of each fully read file.
     #[must_use]
     pub fn reports(&self) -> &[Report] {
         &self.reports
@@ -199,8 +199,8 @@ fn open(path: &Path) -> Result<Scanner<File>, ReadError> {
         .read_to_end(&mut start)
         .and_then(|_| file.rewind())
         .map_err(failed(path))?;
-    // A plain file (bootstrap.dat) may be beside the key of others: no key but zeros turns
-    // a magic into a magic.
+    // A plain file (bootstrap.dat) may share a directory with xor.dat. A file that starts with the magic is
+    // treated as not obfuscated.
     let key = if start == MAGIC {
         None
     } else {
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
     use crate::BlockFileWriter;
 
-    /// A block with no transactions: the least that decodes.
+    /// A block without transactions, the smallest that decodes.
     fn raw(byte: u8) -> Vec<u8> {
         let mut raw = vec![byte; 81];
         raw[80] = 0;

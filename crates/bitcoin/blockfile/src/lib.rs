@@ -23,10 +23,10 @@ use std::path::PathBuf;
 /// What every frame starts with: the magic of regtest, which all presets share.
 pub const MAGIC: [u8; 4] = [0xfa, 0xbf, 0xb5, 0xda];
 
-/// The greatest block that a frame may hold, in bytes (Core: `MAX_BLOCK_SERIALIZED_SIZE`).
+/// The largest block that a frame may hold, in bytes (Core: `MAX_BLOCK_SERIALIZED_SIZE`).
 pub const MAX_BLOCK_SIZE: usize = 4_000_000;
 
-/// The fewest bytes of a block: a header and a count.
+/// The minimum size of a block: a header and a count.
 const MIN_BLOCK_SIZE: usize = 81;
 
 /// The magic and the length.
@@ -66,7 +66,7 @@ pub enum ReadError {
     Io {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         source: std::io::Error,
     },
     /// A directory has no block file.

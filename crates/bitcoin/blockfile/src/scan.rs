@@ -8,20 +8,19 @@ use synod_primitives::Block;
 use crate::buffers::BufferPool;
 use crate::{FRAME_HEADER_SIZE, MAGIC, MAX_BLOCK_SIZE, MIN_BLOCK_SIZE, XorKey};
 
-/// How many bytes are read at once, unless a block takes more: the rest of that is read straight to
-/// where it stays.
+/// The size of one read. The remainder of a larger block is read directly into its final buffer.
 const CHUNK_SIZE: usize = 64 << 10;
 
-/// A frame that the file ends within.
+/// A frame truncated by the end of the file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TornEnd {
     /// The position of its magic in the file.
     pub offset: u64,
-    /// The bytes of the frame that are there.
+    /// The number of its bytes that are present.
     pub present: u64,
 }
 
-/// What was met besides blocks.
+/// Statistics of a scan: blocks, padding, garbage and truncation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Report {
     /// The number of blocks found.
@@ -30,16 +29,15 @@ pub struct Report {
     pub padding_bytes: u64,
     /// Other bytes outside of blocks.
     pub garbage_bytes: u64,
-    /// The frame that the file ends within.
+    /// The truncated last frame, if any.
     pub torn: Option<TornEnd>,
 }
 
 /// Reads the blocks of one file, in bounded memory.
 ///
-/// Between frames it goes byte by byte to the next magic. A frame counts when its length is
-/// possible and another frame or the end follows; where something else does (the zeros at
-/// the end of a file too), it counts if its content decodes as a block. So stale bytes that
-/// look like a frame hide no block behind them.
+/// Between frames it searches for the next magic. A frame with a plausible length is accepted if another
+/// frame or the end of the file follows. Otherwise, including before trailing zeros, its content must decode
+/// as a block. Stale bytes that resemble a frame therefore cannot hide a later block.
 #[derive(Debug)]
 pub struct Scanner<R> {
     input: R,
@@ -105,7 +103,7 @@ impl<R: Read> Scanner<R> {
         Ok(None)
     }
 
-    /// Returns what was met so far.
+    /// Returns the statistics so far.
     #[must_use]
     pub fn report(&self) -> Report {
         self.report
@@ -166,10 +164,10 @@ impl<R: Read> Scanner<R> {
         Block::decode(&Bytes::copy_from_slice(content)).is_ok()
     }
 
-    /// Takes the block of a frame out and moves behind it.
+    /// Extracts the block of a frame and advances past it.
     ///
-    /// It comes in a buffer of its own: all slices of a buffer count their owners in one place, which
-    /// threads that work on different blocks would take from one another.
+    /// Each block gets its own buffer. Slices of one buffer share a reference count, on which threads that
+    /// process different blocks would contend.
     fn extract_block(&mut self, frame: usize) -> Bytes {
         let content = self.position + FRAME_HEADER_SIZE..self.position + frame;
         self.position = content.end;
@@ -202,7 +200,7 @@ impl<R: Read> Scanner<R> {
         self.position += count;
     }
 
-    /// Reads on until `wanted` bytes are there, or the file ends.
+    /// Reads until `wanted` bytes are buffered or the file ends.
     fn fill(&mut self, wanted: usize) -> io::Result<()> {
         if self.is_ended || self.available() >= wanted {
             return Ok(());

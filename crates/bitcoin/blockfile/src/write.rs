@@ -24,7 +24,7 @@ pub struct BlockFileWriter<W> {
 }
 
 impl<W: Write> BlockFileWriter<W> {
-    /// Starts a file. With a key, it has to be readable to the reader as `xor.dat`.
+    /// Starts a file. If there is a key, the caller must store it in `xor.dat` for readers.
     pub fn new(output: W, key: Option<XorKey>) -> Self {
         Self {
             output,

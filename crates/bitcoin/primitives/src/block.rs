@@ -38,7 +38,7 @@ impl fmt::Debug for Block {
     }
 }
 
-/// The fewest bytes that a transaction takes: version, two counts, lock time.
+/// The minimum size of a transaction: version, two counts, lock time.
 const MIN_TRANSACTION_SIZE: usize = 10;
 
 impl Block {
@@ -63,7 +63,7 @@ impl Block {
     /// Decodes exactly one block.
     ///
     /// # Errors
-    /// Bytes that are no block, or that go on after it.
+    /// The bytes are not a valid encoding, or have trailing data.
     pub fn decode(bytes: &Bytes) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let header = Header::read(&mut reader)?;
@@ -136,7 +136,7 @@ impl Block {
         )
     }
 
-    /// Computes the root over the ids with witness, the coinbase's counted as zero (BIP141).
+    /// Computes the Merkle root of the wtxids, with zero for the coinbase (BIP141).
     #[must_use]
     pub fn witness_root(&self) -> merkle::Root {
         let ids = self.transactions.iter().enumerate();

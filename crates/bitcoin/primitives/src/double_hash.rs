@@ -1,9 +1,8 @@
 //! SHA-256 and double SHA-256 of many messages, two at a time where the processor has SHA extensions.
 //!
-//! One round instruction waits for the one before it for longer than it occupies its unit, so a
-//! single message leaves the unit idle half of the time. Two messages whose rounds alternate fill
-//! it. Messages of different lengths are kept in two lanes, each of which takes the next message
-//! as soon as it has finished one.
+//! Each round instruction depends on the previous one, and its latency leaves the execution unit idle half of
+//! the time. Interleaving two messages fills those cycles. Each of the two lanes starts the next message as
+//! soon as it finishes one, so their lengths may differ.
 //!
 //! Without SHA extensions, and for single messages, `sha2` does the work.
 
@@ -60,8 +59,8 @@ fn portable_each<'a>(
 
 /// Hashes the two halves of each pair together, twice with SHA-256: a row of a Merkle tree.
 ///
-/// The hash of the pair at `2i` takes the place `i`. A last node without a partner is paired with
-/// itself. Returns the number of hashes, which are at the start of the row.
+/// The hash of the pair at `2i` is written to index `i`. An odd last node is paired with itself. Returns the
+/// number of hashes, which are at the start of the row.
 pub fn sha256d_pairs(row: &mut [[u8; 32]]) -> usize {
     let is_paired = row.len().is_multiple_of(2);
     let pairs = row.len() / 2;

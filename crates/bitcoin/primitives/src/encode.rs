@@ -5,10 +5,10 @@
 
 use bytes::Bytes;
 
-/// The greatest count or length that the encoding may announce (Core: `MAX_SIZE`).
+/// The maximum encoded count or length (Core: `MAX_SIZE`).
 pub const MAX_SIZE: u64 = 0x0200_0000;
 
-/// Bytes that are no valid encoding.
+/// Bytes that are not a valid encoding.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DecodeError {
     /// The bytes end before the object does.
@@ -20,7 +20,7 @@ pub enum DecodeError {
     /// A count announces more than [`MAX_SIZE`].
     #[error("count exceeds the limit of {MAX_SIZE}")]
     CountTooLarge,
-    /// The marker of a witness is there, all witnesses are empty (BIP144).
+    /// The witness marker is present, but all witnesses are empty (BIP144).
     #[error("superfluous witness record")]
     SuperfluousWitness,
     /// The flag after a witness marker is not 1 (BIP144).
@@ -57,7 +57,7 @@ impl<'a> Reader<'a> {
         self.bytes.len() - self.position
     }
 
-    /// Ends the reading.
+    /// Checks that all bytes were consumed.
     ///
     /// # Errors
     /// [`DecodeError::TrailingBytes`] when bytes are left.
@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
         Ok(slice)
     }
 
-    /// Shares the next `length` bytes.
+    /// Returns the next `length` bytes without copying.
     ///
     /// # Errors
     /// [`DecodeError::Truncated`] when fewer are left.
@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Shares the bytes between two positions that were already read.
+    /// Returns a range that was already read, without copying.
     ///
     /// # Panics
     /// When the range was not read yet, which is a bug of the caller.
@@ -187,7 +187,7 @@ impl<'a> Reader<'a> {
         Ok(count)
     }
 
-    /// Shares a string of bytes that its length precedes.
+    /// Reads a length-prefixed byte string without copying.
     ///
     /// # Errors
     /// As [`Reader::read_count`] and [`Reader::read_bytes`].
@@ -216,7 +216,7 @@ pub fn write_count(out: &mut Vec<u8>, count: usize) {
     }
 }
 
-/// Writes a string of bytes after its length.
+/// Writes a length-prefixed byte string.
 pub fn write_var_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     write_count(out, bytes.len());
     out.extend_from_slice(bytes);

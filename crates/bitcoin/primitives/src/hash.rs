@@ -58,7 +58,7 @@ impl Sha256d {
         self.0.update(data);
     }
 
-    /// Ends and gives the double hash.
+    /// Returns the double hash.
     #[must_use]
     pub fn finalize(self) -> [u8; 32] {
         Sha256::digest(self.0.finalize()).into()

@@ -38,7 +38,7 @@ impl Header {
         out
     }
 
-    /// Decodes the 80 bytes of a header; every such string is one.
+    /// Decodes a header. Any 80 bytes are a valid encoding.
     #[must_use]
     pub fn decode(bytes: &[u8; Self::SIZE]) -> Self {
         let word = |at: usize| [bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]];

@@ -24,7 +24,7 @@ pub enum HexError {
 /// Decodes hex digits of either case; no prefix, no white space.
 ///
 /// # Errors
-/// An odd number of digits, or a character that is none.
+/// The number of digits is odd, or a character is not a hex digit.
 pub fn decode(text: &str) -> Result<Vec<u8>, HexError> {
     if !text.len().is_multiple_of(2) {
         return Err(HexError::OddLength);
@@ -38,7 +38,7 @@ pub fn decode(text: &str) -> Result<Vec<u8>, HexError> {
 /// Decodes exactly `N` bytes from `2 * N` hex digits.
 ///
 /// # Errors
-/// Another number of digits, or a character that is none.
+/// The length is wrong, or a character is not a hex digit.
 pub fn decode_array<const N: usize>(text: &str) -> Result<[u8; N], HexError> {
     if text.len() != 2 * N {
         return Err(HexError::Length {

@@ -3,7 +3,7 @@
 use crate::double_hash::sha256d_pairs;
 use crate::hash::sha256d;
 
-/// A root together with the finding whether its tree is ambiguous.
+/// A Merkle root, and whether its tree is mutated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Root {
     /// The root hash; zero for a tree without leaves.
@@ -55,8 +55,7 @@ pub fn branch(mut row: Vec<[u8; 32]>, mut position: usize) -> Vec<[u8; 32]> {
     branch
 }
 
-/// A tree whose rows are kept, so that another list of leaves costs what follows the first
-/// difference.
+/// A Merkle tree that caches its rows, so that an update rehashes only from the first changed leaf.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Tree {
     /// The leaves, then each row above; the last has one hash. None without leaves.
@@ -64,7 +63,7 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Puts other leaves in the place of all from `kept` on.
+    /// Replaces all leaves from index `kept` on.
     pub fn replace_after(&mut self, kept: usize, leaves: impl Iterator<Item = [u8; 32]>) {
         if self.rows.is_empty() {
             self.rows.push(Vec::new());
@@ -195,7 +194,7 @@ mod tests {
         assert_eq!((tree.root(), tree.branch(0)), ([0; 32], Vec::new()));
         let mut kept: Vec<[u8; 32]> = Vec::new();
         for step in 0..400u32 {
-            // Lengths and first differences that have nothing to do with each other.
+            // Vary the length and the first changed leaf independently.
             let length = (step * 7 % 37) as usize;
             let from = (step * 11 % 41) as usize % (kept.len() + 1);
             kept.truncate(from);
@@ -248,7 +247,7 @@ mod tests {
         let other = hash_pair(&[3; 32], &[4; 32]);
         assert_eq!(fold_branch(inner, 0, &[other]), root);
         assert!(!is_in_tree(inner, 0, &[other], 4, &root));
-        // The honest transaction of 64 bytes at position 0 is two hashes to its forger.
+        // An attacker presents the 64-byte transaction at position 0 as an inner node.
         let forged = [5; 32];
         let honest = hash_pair(&forged, &[6; 32]);
         let row = vec![honest, [2; 32], [3; 32], [4; 32]];

@@ -6,8 +6,7 @@
 use crate::hash::Txid;
 use crate::transaction::Transaction;
 
-/// Returns the canonical order of these transactions, as their indexes: first those that spend
-/// nothing of the others, then those that spend only of the first, and so on; among equals by
+/// Returns the indexes of the transactions in canonical order: by dependency depth within the list, then by
 /// the bytes of the txid.
 ///
 /// It does not depend on the order in which they come, costs `O(n log n)` in transactions and
@@ -33,13 +32,13 @@ pub fn canonical_order(transactions: &[&Transaction]) -> Vec<u32> {
     order
 }
 
-/// The first bytes of a txid, which order nearly all: they are compared without following a pointer.
+/// The first eight bytes of a txid, which decide nearly all comparisons without following a pointer.
 fn start(txid: &Txid) -> u64 {
     let start = txid.as_bytes().first_chunk().expect("a txid has 32 bytes");
     u64::from_be_bytes(*start)
 }
 
-/// Finds a transaction among those in the order of their txids.
+/// Finds a transaction by binary search in `by_txid`.
 fn find(transactions: &[&Transaction], by_txid: &[(u64, u32)], txid: &Txid) -> Option<u32> {
     let wanted = start(txid);
     let from = by_txid.partition_point(|it| it.0 < wanted);
@@ -48,8 +47,8 @@ fn find(transactions: &[&Transaction], by_txid: &[(u64, u32)], txid: &Txid) -> O
     found.map(|it| it.1)
 }
 
-/// Computes how many of the others lie before each one at the most; `None` when none spends of
-/// another.
+/// Computes the length of each transaction's longest ancestor chain within the list; `None` if there are no
+/// dependencies.
 fn depths(transactions: &[&Transaction], by_txid: &[(u64, u32)]) -> Option<Vec<u32>> {
     let mut spends: Vec<(u32, u32)> = Vec::new();
     for (transaction, child) in transactions.iter().zip(0..) {

@@ -16,7 +16,7 @@ use crate::weight::Weight;
 pub(crate) use drafts::Drafts;
 use drafts::{Parts, Span};
 
-/// The bytes of a script; what they mean is the script crate's knowledge.
+/// The raw bytes of a script, which the script crate interprets.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Script(pub Bytes);
 
@@ -52,7 +52,7 @@ impl fmt::Debug for Script {
     }
 }
 
-/// The name of an output: the transaction that made it and its index there.
+/// A reference to an output: its transaction and its index.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct OutPoint {
     /// The transaction.
@@ -65,13 +65,13 @@ impl OutPoint {
     /// The encoded size in bytes.
     pub const SIZE: usize = 36;
 
-    /// What a coinbase input names: no transaction and the greatest index.
+    /// The prevout of a coinbase input: a zero txid and the maximum index.
     pub const NULL: Self = Self {
         txid: Txid::ZERO,
         vout: u32::MAX,
     };
 
-    /// Names an output.
+    /// Creates an outpoint.
     #[must_use]
     pub const fn new(txid: Txid, vout: u32) -> Self {
         Self { txid, vout }
@@ -130,7 +130,7 @@ impl FromStr for OutPoint {
 /// Kept as its encoding, so that a witness of any shape costs no allocation.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Witness {
-    /// The items, each after its length; without the count.
+    /// The length-prefixed items, without the count.
     items: Bytes,
     count: u32,
 }
@@ -239,7 +239,7 @@ impl fmt::Debug for Witness {
     }
 }
 
-/// An input: the output that it spends and the proof of the right to.
+/// An input: the output that it spends and the data that unlocks it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct TxIn {
     /// The output spent.
@@ -274,7 +274,7 @@ impl TxOut {
     /// Reads an output.
     ///
     /// # Errors
-    /// Bytes that are no output.
+    /// Bytes that are not an output.
     pub fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let value = Amount::from_sat(reader.read_i64()?);
         Ok(Self {
@@ -358,7 +358,7 @@ impl Transaction {
     /// Decodes exactly one transaction.
     ///
     /// # Errors
-    /// Bytes that are no transaction, or that go on after it.
+    /// The bytes are not a valid encoding, or have trailing data.
     pub fn decode(bytes: &Bytes) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let transaction = Self::read(&mut reader)?;
@@ -370,7 +370,7 @@ impl Transaction {
     /// empty list of inputs for the marker of a witness).
     ///
     /// # Errors
-    /// Bytes that are no transaction.
+    /// Bytes that are not a transaction.
     pub fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let mut read = Drafts::read(reader, 1)?.into_transactions();
         Ok(read.pop().expect("one was read"))
@@ -400,13 +400,13 @@ impl Transaction {
         self.lock_time
     }
 
-    /// Returns the id without witness.
+    /// Returns the txid, which excludes the witness.
     #[must_use]
     pub fn txid(&self) -> Txid {
         self.txid
     }
 
-    /// Returns the id with witness (BIP141); the txid's bytes where there is none.
+    /// Returns the wtxid (BIP141), which equals the txid if there is no witness.
     #[must_use]
     pub fn wtxid(&self) -> Wtxid {
         self.wtxid
@@ -460,7 +460,7 @@ impl Transaction {
         matches!(self.inputs(), [input] if input.prevout.is_null())
     }
 
-    /// Names the output at `vout`.
+    /// Returns the outpoint of output `vout`.
     #[must_use]
     pub fn outpoint(&self, vout: u32) -> OutPoint {
         OutPoint::new(self.txid, vout)

@@ -10,7 +10,7 @@ pub struct Weight(pub u64);
 pub const WITNESS_SCALE_FACTOR: u64 = 4;
 
 impl Weight {
-    /// The greatest weight of a block (BIP141).
+    /// The maximum weight of a block (BIP141).
     pub const MAX_BLOCK: Self = Self(4_000_000);
 
     /// Computes the weight from the sizes in bytes without and with witness data.

@@ -94,7 +94,7 @@ impl CompactTarget {
 }
 
 impl Target {
-    /// The greatest target, 2^256 - 1.
+    /// The maximum target, 2^256 - 1.
     pub const MAX: Self = Self(U256::MAX);
 
     /// Writes the target in its compact form, rounded down to 23 bits of mantissa (Core:

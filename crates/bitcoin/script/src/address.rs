@@ -40,8 +40,8 @@ pub struct WitnessAddress {
 }
 
 impl WitnessAddress {
-    /// Makes the address of a program; `None` unless it is one that can be paid to: version 0 to
-    /// 16, 2 to 40 bytes, version 0 of 20 or 32 bytes.
+    /// Creates the address of a witness program. Returns `None` unless the version is 0 to 16 and the program
+    /// has 2 to 40 bytes, or 20 or 32 for version 0 (BIP141).
     #[must_use]
     pub fn new(version: u8, program: &[u8]) -> Option<Self> {
         let is_payable = match version {
@@ -80,7 +80,7 @@ impl fmt::Debug for WitnessAddress {
     }
 }
 
-/// Text that is no address of the network.
+/// Text that is not an address of the network.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AddressError {
     /// An address, but of another network.
@@ -92,13 +92,13 @@ pub enum AddressError {
     /// More characters than any address has.
     #[error("an address has at most {MAX_ADDRESS_LENGTH} characters")]
     TooLong,
-    /// It begins like a witness address and is none.
+    /// It has a bech32 prefix, but is not a valid witness address.
     #[error("not a valid witness address: {0}")]
     Bech32(String),
     /// Neither form of address.
     #[error("not an address: {0}")]
     Base58(String),
-    /// Base58Check of another number of bytes than an address has.
+    /// The Base58Check payload has the wrong length.
     #[error("invalid address length of {0} bytes (expected {BASE58_SIZE})")]
     Length(usize),
     /// Base58Check with a prefix that denotes no kind of address.

@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use crate::instruction::Instructions;
 use crate::opcode::Opcode;
 
-/// A script to be written as text: names of opcodes, data in hex, parted by spaces.
+/// A script to be written as text: names of opcodes, data in hex, separated by spaces.
 ///
 /// ```
 /// use synod_script::Asm;
@@ -37,7 +37,7 @@ impl fmt::Display for Asm<'_> {
     }
 }
 
-/// Writes a truncated push, of which the opcode and perhaps the length are there.
+/// Writes a truncated push. `head` is its opcode and, if complete, its length.
 ///
 /// rust-bitcoin writes neither a space nor the opcode before a length that is cut off; explorers
 /// show it so, and so do we.

@@ -82,7 +82,7 @@ impl ScriptBuilder {
     }
 }
 
-/// Returns the bytes that announce a push of `length` bytes, and how many they are.
+/// Returns the opcode and length prefix for a push of `length` bytes, and their size.
 pub(crate) fn push_head(length: usize) -> ([u8; 5], usize) {
     let digits = (length as u64).to_le_bytes();
     match length {

@@ -14,13 +14,13 @@ pub trait SignatureChecks {
 
     /// Verifies a check now, or keeps it for later and returns true.
     ///
-    /// Who keeps it must fail the input when it turns out false.
+    /// An implementation that defers a check must reject the input if the check later fails.
     fn defer(&mut self, check: Check) -> bool {
         self.check(check)
     }
 }
 
-/// Verifies every check at once.
+/// Verifies every check immediately.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Immediate;
 
@@ -30,7 +30,7 @@ impl SignatureChecks for Immediate {
     }
 }
 
-/// Verifies at once what has to be, and queues all others.
+/// Queues the checks that can be deferred, and verifies the others immediately.
 ///
 /// An input is valid when [`verify_input`](crate::verify_input) accepts it and every check of the
 /// queue holds. The name of the error may differ from that of [`Immediate`], since a script goes

@@ -25,7 +25,7 @@ pub fn hash160(data: &[u8]) -> [u8; 20] {
     ripemd160(&sha256(data))
 }
 
-/// SHA-256 after a tag of BIP340, whose block is hashed once for all.
+/// The SHA-256 midstate after a BIP340 tag, computed once.
 pub(crate) struct Tag(LazyLock<Sha256>);
 
 pub(crate) static TAP_LEAF: Tag = Tag(LazyLock::new(|| tagged("TapLeaf")));

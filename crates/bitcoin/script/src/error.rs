@@ -34,7 +34,7 @@ script_errors! {
     ScriptSize, "SCRIPT_SIZE", "Script is too big";
     /// An item is longer than 520 bytes.
     PushSize, "PUSH_SIZE", "Push value size limit exceeded";
-    /// More than 201 opcodes that are no pushes.
+    /// More than 201 non-push opcodes.
     OpCount, "OP_COUNT", "Operation limit exceeded";
     /// More than 1,000 items.
     StackSize, "STACK_SIZE", "Stack size limit exceeded";
@@ -42,17 +42,17 @@ script_errors! {
     SigCount, "SIG_COUNT", "Signature count negative or greater than pubkey count";
     /// The number of keys is negative or above 20.
     PubkeyCount, "PUBKEY_COUNT", "Pubkey count negative or limit exceeded";
-    /// VERIFY met false.
+    /// The operand of VERIFY is false.
     Verify, "VERIFY", "Script failed an OP_VERIFY operation";
-    /// EQUALVERIFY met two different items.
+    /// The operands of EQUALVERIFY differ.
     EqualVerify, "EQUALVERIFY", "Script failed an OP_EQUALVERIFY operation";
     /// CHECKMULTISIGVERIFY failed.
     CheckMultisigVerify, "CHECKMULTISIGVERIFY", "Script failed an OP_CHECKMULTISIGVERIFY operation";
     /// CHECKSIGVERIFY failed.
     CheckSigVerify, "CHECKSIGVERIFY", "Script failed an OP_CHECKSIGVERIFY operation";
-    /// NUMEQUALVERIFY met two different numbers.
+    /// The operands of NUMEQUALVERIFY differ.
     NumEqualVerify, "NUMEQUALVERIFY", "Script failed an OP_NUMEQUALVERIFY operation";
-    /// An opcode without meaning, or a push past the end.
+    /// An undefined opcode, or a truncated push.
     BadOpcode, "BAD_OPCODE", "Opcode missing or not understood";
     /// A disabled opcode is in the script.
     DisabledOpcode, "DISABLED_OPCODE", "Attempted to use a disabled opcode";
@@ -62,9 +62,9 @@ script_errors! {
     InvalidAltstackOperation, "INVALID_ALTSTACK_OPERATION", "Operation not valid with the current altstack size";
     /// IF, ELSE and ENDIF do not match.
     UnbalancedConditional, "UNBALANCED_CONDITIONAL", "Invalid OP_IF construction";
-    /// A lock time below zero.
+    /// A negative lock time (BIP65, BIP112).
     NegativeLocktime, "NEGATIVE_LOCKTIME", "Negative locktime";
-    /// The transaction's lock time or sequence is not as demanded.
+    /// The transaction's lock time (BIP65) or sequence (BIP112) does not satisfy the script.
     UnsatisfiedLocktime, "UNSATISFIED_LOCKTIME", "Locktime requirement not satisfied";
     /// The hash type is not defined (STRICTENC).
     SigHashtype, "SIG_HASHTYPE", "Signature hash type missing or not understood";
@@ -96,33 +96,33 @@ script_errors! {
     DiscourageOpSuccess, "DISCOURAGE_OP_SUCCESS", "OP_SUCCESSx reserved for soft-fork upgrades";
     /// A key of an unknown type in tapscript.
     DiscourageUpgradablePubkeyType, "DISCOURAGE_UPGRADABLE_PUBKEYTYPE", "Public key version reserved for soft-fork upgrades";
-    /// A version 0 program is neither 20 nor 32 bytes.
+    /// A version 0 program is neither 20 nor 32 bytes (BIP141).
     WitnessProgramWrongLength, "WITNESS_PROGRAM_WRONG_LENGTH", "Witness program has incorrect length";
-    /// The witness is empty.
+    /// The witness is empty (BIP141, BIP341).
     WitnessProgramWitnessEmpty, "WITNESS_PROGRAM_WITNESS_EMPTY", "Witness program was passed an empty witness";
-    /// The witness does not belong to the program.
+    /// The witness does not match the program (BIP141, BIP341).
     WitnessProgramMismatch, "WITNESS_PROGRAM_MISMATCH", "Witness program hash mismatch";
-    /// The unlocking script of a witness program is not empty.
+    /// The unlocking script of a witness program is not empty (BIP141).
     WitnessMalleated, "WITNESS_MALLEATED", "Witness requires empty scriptSig";
-    /// The unlocking script is not exactly the push of the redeem script.
+    /// The unlocking script is not exactly the push of the redeem script (BIP141).
     WitnessMalleatedP2sh, "WITNESS_MALLEATED_P2SH", "Witness requires only-redeemscript scriptSig";
-    /// A witness where none belongs.
+    /// An input has a witness, but does not spend a witness program (BIP141).
     WitnessUnexpected, "WITNESS_UNEXPECTED", "Witness provided for non-witness script";
     /// A key that is not compressed in a version 0 witness script.
     WitnessPubkeyType, "WITNESS_PUBKEYTYPE", "Using non-compressed keys in segwit";
-    /// A BIP340 signature of neither 64 nor 65 bytes.
+    /// A Schnorr signature has neither 64 nor 65 bytes (BIP341).
     SchnorrSigSize, "SCHNORR_SIG_SIZE", "Invalid Schnorr signature size";
-    /// The hash type of a BIP340 signature is not defined.
+    /// The hash type of a Schnorr signature is invalid (BIP341).
     SchnorrSigHashtype, "SCHNORR_SIG_HASHTYPE", "Invalid Schnorr signature hash type";
     /// A BIP340 signature that fails.
     SchnorrSig, "SCHNORR_SIG", "Invalid Schnorr signature";
-    /// A control block that is too short, too long or of a broken length.
+    /// The size of a control block is not 33 bytes plus up to 128 hashes of 32 (BIP341).
     TaprootWrongControlSize, "TAPROOT_WRONG_CONTROL_SIZE", "Invalid Taproot control block size";
     /// More signatures than the witness' size allows (BIP342).
     TapscriptValidationWeight, "TAPSCRIPT_VALIDATION_WEIGHT", "Too much signature validation relative to witness weight";
-    /// CHECKMULTISIG in tapscript.
+    /// CHECKMULTISIG is disabled in tapscript (BIP342).
     TapscriptCheckMultisig, "TAPSCRIPT_CHECKMULTISIG", "OP_CHECKMULTISIG(VERIFY) is not available in tapscript";
-    /// The argument of IF is neither empty nor 1 in tapscript.
+    /// The argument of IF is neither empty nor 1 in tapscript (BIP342).
     TapscriptMinimalIf, "TAPSCRIPT_MINIMALIF", "OP_IF/NOTIF argument must be minimal in tapscript";
     /// CODESEPARATOR in a script without witness (CONST_SCRIPTCODE).
     OpCodeSeparator, "OP_CODESEPARATOR", "Using OP_CODESEPARATOR in non-witness script";

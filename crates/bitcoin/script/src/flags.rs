@@ -5,8 +5,8 @@ use std::ops::BitOr;
 
 /// A set of verification flags, with the bits that Core gives them.
 ///
-/// Each flag only ever makes the rules stricter. Two flags lean on others: [`Flags::WITNESS`]
-/// expects [`Flags::P2SH`], and [`Flags::CLEANSTACK`] expects both.
+/// Each flag only ever makes the rules stricter. Two flags depend on others: [`Flags::WITNESS`] expects
+/// [`Flags::P2SH`], and [`Flags::CLEANSTACK`] expects both.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Flags(u32);
 
@@ -54,7 +54,7 @@ flags! {
     NULLFAIL = 14;
     /// Demands compressed keys in version 0 witness scripts.
     WITNESS_PUBKEYTYPE = 15;
-    /// Refuses CODESEPARATOR and found signatures in scripts without witness.
+    /// Rejects a non-witness script that contains CODESEPARATOR or the signature being checked.
     CONST_SCRIPTCODE = 16;
     /// Switches taproot and tapscript on (BIP341, BIP342).
     TAPROOT = 17;
@@ -70,7 +70,7 @@ impl Flags {
     /// No flag.
     pub const NONE: Self = Self(0);
 
-    /// What every block has to obey (Core: `MANDATORY_SCRIPT_VERIFY_FLAGS`).
+    /// The consensus flags (Core: `MANDATORY_SCRIPT_VERIFY_FLAGS`).
     pub const MANDATORY: Self = Self::P2SH
         .union(Self::DERSIG)
         .union(Self::NULLDUMMY)
@@ -79,7 +79,7 @@ impl Flags {
         .union(Self::WITNESS)
         .union(Self::TAPROOT);
 
-    /// What relayed transactions have to obey (Core: `STANDARD_SCRIPT_VERIFY_FLAGS`).
+    /// The relay policy flags (Core: `STANDARD_SCRIPT_VERIFY_FLAGS`).
     pub const STANDARD: Self = Self::MANDATORY
         .union(Self::STRICTENC)
         .union(Self::MINIMALDATA)
@@ -128,7 +128,7 @@ impl Flags {
         Self(self.0 | other.0)
     }
 
-    /// Returns the flags that `other` has not.
+    /// Returns these flags without those of `other`.
     #[must_use]
     pub const fn difference(self, other: Self) -> Self {
         Self(self.0 & !other.0)
@@ -151,7 +151,7 @@ impl BitOr for Flags {
 }
 
 impl fmt::Display for Flags {
-    /// Writes the names, parted by commas; `NONE` for none.
+    /// Writes the names, separated by commas; `NONE` for none.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parting = "";
         for (name, flag) in Self::NAMED {

@@ -14,7 +14,7 @@ pub struct Instruction<'s> {
 impl Instruction<'_> {
     /// Returns whether no shorter opcode would push the same data (BIP62 rule 3).
     ///
-    /// True for everything that is no push of data.
+    /// Returns true for opcodes that push no data.
     #[must_use]
     pub fn is_minimal_push(&self) -> bool {
         let opcode = self.opcode.0;

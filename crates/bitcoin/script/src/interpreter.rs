@@ -28,15 +28,15 @@ use crate::sighash::SpendContext;
 use machine::{Machine, Role};
 use stack::Stack;
 
-/// The longest script in bytes; tapscripts have no such limit.
+/// The maximum script size in bytes; tapscripts are exempt (BIP342).
 pub const MAX_SCRIPT_SIZE: usize = 10_000;
 /// The longest item on the stack, in bytes.
 pub const MAX_ITEM_SIZE: usize = 520;
-/// The most opcodes in a script, pushes apart; tapscripts have no such limit.
+/// The maximum number of non-push opcodes in a script; tapscripts are exempt (BIP342).
 pub const MAX_OPS_PER_SCRIPT: usize = 201;
-/// The most keys of a CHECKMULTISIG.
+/// The maximum number of keys of a CHECKMULTISIG.
 pub const MAX_KEYS_PER_MULTISIG: u8 = 20;
-/// The most items on both stacks together.
+/// The maximum number of items on both stacks together.
 pub const MAX_STACK_SIZE: usize = 1_000;
 
 /// What all scripts of one input have in common.
@@ -49,7 +49,7 @@ struct Spend<'e, 'c> {
 
 /// Verifies that an input may spend its output (Core: `VerifyScript`).
 ///
-/// Signatures are handed to `checks`; where it defers them, the result is theirs as well.
+/// Signatures are passed to `checks`. If it defers any, the input is valid only once those pass too.
 ///
 /// # Errors
 /// The first rule that the input breaks.
@@ -85,7 +85,7 @@ pub fn verify_input(
 }
 
 impl<'e> Spend<'e, '_> {
-    /// Executes unlocking and locking script and what they lead to.
+    /// Executes the unlocking script, the locking script, and any redeem script.
     fn verify_scripts(
         &mut self,
         script_sig: &'e [u8],
@@ -95,7 +95,7 @@ impl<'e> Spend<'e, '_> {
         if flags.contains(Flags::SIGPUSHONLY) && !is_push_only(script_sig) {
             return Err(ScriptError::SigPushOnly);
         }
-        // Consensus: one after the other on one stack, never as one script (CVE-2010-5141).
+        // Consensus: the scripts run in sequence on one stack, never concatenated (CVE-2010-5141).
         let mut stack = Stack::default();
         Machine::new(self, script_sig, Role::Unlocking, &mut stack).run()?;
         let pays_to_script = flags.contains(Flags::P2SH) && is_p2sh(script_pubkey);

@@ -1,8 +1,14 @@
 //! Bitcoin Script: the interpreter, signature hashes, standard templates and addresses.
 //!
 //! [`verify_input`] verifies an input exactly as Bitcoin Core 28 does, for every combination of [`Flags`],
-//! and with Core's errors. Signature checks are values that the caller verifies at once ([`Immediate`]) or
-//! collects ([`Deferred`]).
+//! and with Core's errors:
+//!
+//! 1. The caller creates a [`SpendContext`] from the transaction and its prevouts. It caches shared hashes.
+//! 2. The unlocking script runs, then the locking script on the same stack, then any redeem script (BIP16).
+//! 3. A witness program is verified as version 0 (BIP141, BIP143) or taproot (BIP341, BIP342).
+//!
+//! Signature checks are values that the caller verifies on the spot ([`Immediate`]) or queues for a batch
+//! ([`Deferred`]). With a queue, the input is valid only once all its checks have passed too.
 //!
 //! May depend on: `synod-primitives`, `synod-sigcheck`, hash and text encoding crates.
 //! Must never know: blocks, coins, the mempool, policy beyond its flags, secret keys, IO, time.

@@ -4,7 +4,7 @@ use crate::error::ScriptError;
 
 /// The longest number that arithmetic takes, in bytes.
 pub const MAX_NUMBER_SIZE: usize = 4;
-/// The longest number that lock times take, in bytes: they reach past 2038.
+/// The maximum size of a lock time operand in bytes; four would overflow in 2038 (BIP65).
 pub const MAX_LOCK_TIME_NUMBER_SIZE: usize = 5;
 /// The longest encoding of a 64-bit number, in bytes.
 const MAX_ENCODED_SIZE: usize = 9;
@@ -69,8 +69,8 @@ impl ScriptNum {
     }
 }
 
-/// Returns whether the last byte is needed: it is not zero but for the sign, or carries the sign of a
-/// byte before it that has its highest bit set.
+/// Returns whether the encoding is minimal. The last byte may hold only the sign if the previous byte has its
+/// high bit set.
 fn is_minimal(bytes: &[u8]) -> bool {
     match *bytes {
         [.., before, last] => last & 0x7f != 0 || before & 0x80 != 0,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// One byte of a script that is no data.
+/// A script opcode.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Opcode(pub u8);
 
@@ -16,8 +16,7 @@ macro_rules! opcodes {
 
             /// Returns Core's name with its `OP_` before it.
             ///
-            /// The pushes of 1 to 75 bytes have the name `OP_PUSHBYTES`, what has no meaning yet
-            /// is `OP_UNKNOWN`.
+            /// Direct pushes of 1 to 75 bytes are named `OP_PUSHBYTES`, and undefined opcodes `OP_UNKNOWN`.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {

@@ -28,7 +28,7 @@ pub const SIGHASH_DEFAULT: u8 = 0;
 /// The bits that choose the outputs in ECDSA hash types.
 const OUTPUT_MASK: u32 = 0x1f;
 
-/// How an ECDSA hash type reads.
+/// A decoded ECDSA hash type.
 #[derive(Clone, Copy)]
 struct HashType {
     is_single: bool,

@@ -14,11 +14,11 @@ pub const WITNESS_SCALE_FACTOR: u64 = 4;
 
 /// Counts the signature operations of a script, up to its first truncated push.
 ///
-/// A CHECKMULTISIG counts as 20; where `accurate` and the number of keys precedes it as a
-/// small number, as that number.
+/// CHECKMULTISIG counts as 20. If `accurate` is set and `OP_1` to `OP_16` precedes it, it counts as that
+/// number (BIP16).
 #[must_use]
 pub fn count_sigops(script: &[u8], accurate: bool) -> u64 {
-    // A version and a push: most scripts need no further look.
+    // Fast path: a witness program has no signature opcodes.
     if witness_program(script).is_some() {
         return 0;
     }
@@ -40,8 +40,7 @@ pub fn count_sigops(script: &[u8], accurate: bool) -> u64 {
     count
 }
 
-/// Counts the signature operations of the redeem script that an input brings; 0 when the output
-/// that it spends is no pay-to-script-hash.
+/// Counts the signature operations of an input's redeem script (BIP16); 0 unless it spends P2SH.
 #[must_use]
 pub fn p2sh_sigops(script_sig: &[u8], script_pubkey: &[u8]) -> u64 {
     if !is_p2sh(script_pubkey) {
@@ -50,8 +49,8 @@ pub fn p2sh_sigops(script_sig: &[u8], script_pubkey: &[u8]) -> u64 {
     redeem_script(script_sig).map_or(0, |script| count_sigops(script, true))
 }
 
-/// Counts the signature operations of an input's witness program, bare or under
-/// pay-to-script-hash; 0 without [`Flags::WITNESS`].
+/// Counts the signature operations of an input's native or P2SH-wrapped witness program (BIP141); 0 without
+/// [`Flags::WITNESS`].
 #[must_use]
 pub fn witness_sigops(
     script_sig: &[u8],
@@ -84,8 +83,7 @@ fn program_sigops(program: WitnessProgram<'_>, witness: &Witness) -> u64 {
 
 /// Returns what the signature operations of a transaction cost (Core: `GetTransactionSigOpCost`).
 ///
-/// `spent_outputs` are the outputs that its inputs spend, in their order; those of a coinbase are
-/// not looked at.
+/// `spent_outputs` are the outputs that its inputs spend, in their order; those of a coinbase are ignored.
 #[must_use]
 pub fn transaction_sigop_cost<S: SpentOutputs + ?Sized>(
     tx: &Transaction,

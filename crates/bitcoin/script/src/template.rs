@@ -23,7 +23,7 @@ pub enum ScriptType {
     P2pkh,
     /// The hash of a script (BIP16).
     P2sh,
-    /// Some of several keys and CHECKMULTISIG.
+    /// Bare m-of-n multisig (BIP11).
     Multisig,
     /// Data that can never be spent.
     OpReturn,
@@ -33,7 +33,7 @@ pub enum ScriptType {
     P2wsh,
     /// A taproot output key, witness version 1.
     P2tr,
-    /// Anyone can spend it, to pay a higher fee.
+    /// Pay-to-anchor: anyone can spend it, to bump the fee by CPFP.
     Anchor,
     /// A witness program of an unknown version or length.
     WitnessUnknown,
@@ -46,7 +46,7 @@ impl ScriptType {
         solve(script).script_type()
     }
 
-    /// Returns the name of Core's RPC.
+    /// Returns the name used in Core's RPC.
     #[must_use]
     pub const fn core_name(self) -> &'static str {
         match self {

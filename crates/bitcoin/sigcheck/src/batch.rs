@@ -26,13 +26,13 @@ const ORDER: FieldElement = FieldElement::from_words([
     0xffff_ffff_ffff_ffff,
 ]);
 
-/// `p - n`: an X below it is also that of a point whose X was reduced modulo the group order.
+/// `p - n`. If `r` is below it, the point's X coordinate may be `r + n` as well as `r`.
 const FIELD_LESS_ORDER: [u8; 32] = [
     0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x01,
     0x45, 0x51, 0x23, 0x19, 0x50, 0xb7, 0x5f, 0xc4, 0x40, 0x2d, 0xa1, 0x72, 0x2f, 0xc9, 0xba, 0xee,
 ];
 
-/// What the point of an equation has to be.
+/// The condition that the computed point must satisfy.
 enum Claim {
     /// Its X modulo the group order is this (ECDSA).
     XModuloOrder([u8; 32]),

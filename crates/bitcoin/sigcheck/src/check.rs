@@ -28,7 +28,7 @@ pub(crate) struct Ecdsa {
     pub(crate) digest: [u8; 32],
 }
 
-/// A BIP340 statement, with every field as it came.
+/// A BIP340 statement, whose fields are not range-checked yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Schnorr {
     pub(crate) key: [u8; 32],
@@ -43,7 +43,7 @@ pub(crate) struct Schnorr {
 /// equal values.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Message {
-    /// 32 bytes, which is all that transactions ever have; needs no memory of its own.
+    /// A 32-byte hash, as in all transactions; stored inline.
     Hash([u8; 32]),
     /// Bytes of any other length.
     Bytes(Box<[u8]>),
@@ -69,9 +69,9 @@ impl Message {
 impl Check {
     /// States that `signature` is an ECDSA signature over `digest` by `public_key`.
     ///
-    /// `public_key` is SEC1: 33 bytes `02`/`03`, or 65 bytes `04` or the hybrid `06`/`07`.
-    /// `signature` is DER without the hash type byte, read by Bitcoin's lax rules (those of nodes
-    /// before BIP66); a high S counts as its low twin.
+    /// `public_key` is SEC1: 33 bytes `02`/`03`, or 65 bytes `04` or the hybrid `06`/`07`. `signature` is DER
+    /// without the hash type byte, read by Bitcoin's lax rules (those of nodes before BIP66); a high S is
+    /// normalized to low S.
     ///
     /// `None` when the key or the signature cannot be parsed at all, which is a failed check.
     /// Whether the key is on the curve is checked during verification.

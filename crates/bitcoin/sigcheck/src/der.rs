@@ -12,8 +12,8 @@ const INTEGER: u8 = 0x02;
 
 /// Reads `r` and `s`, big-endian.
 ///
-/// `None` when the shape is not even laxly DER. An integer of more than 256 bits or not below the
-/// group order makes both zero: readable, and no signature at all.
+/// Returns `None` if even lax parsing fails. If an integer is not below the group order, both are set to
+/// zero, so the signature parses but never verifies.
 pub(crate) fn parse_lax(input: &[u8]) -> Option<([u8; 32], [u8; 32])> {
     let rest = skip_sequence_header(input)?;
     let (r, rest) = split_integer(rest)?;
@@ -24,7 +24,7 @@ pub(crate) fn parse_lax(input: &[u8]) -> Option<([u8; 32], [u8; 32])> {
     }
 }
 
-/// Skips the sequence's tag and length; the length's value is not looked at.
+/// Skips the sequence's tag and length; the length's value is ignored.
 fn skip_sequence_header(input: &[u8]) -> Option<&[u8]> {
     let rest = input.strip_prefix(&[SEQUENCE])?;
     let (&length, rest) = rest.split_first()?;

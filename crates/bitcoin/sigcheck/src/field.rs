@@ -118,7 +118,7 @@ impl FieldElement {
         self.normalize().0[0] & 1 == 1
     }
 
-    /// The element of magnitude 1, or its negative, whichever has this parity; zero stays.
+    /// Returns this element (of magnitude 1) or its negation, whichever has the given parity. Zero stays zero.
     pub(crate) fn with_parity(&self, is_odd: bool) -> FieldElement {
         if self.is_odd() == is_odd {
             *self
@@ -145,7 +145,7 @@ impl FieldElement {
         ])
     }
 
-    /// The negative of an element of at most `magnitude`; it has one more.
+    /// Negates an element of at most `magnitude`. The result has `magnitude + 1`.
     #[inline(always)]
     pub(crate) fn negate(&self, magnitude: u64) -> FieldElement {
         debug_assert!(self.is_within(magnitude));
@@ -163,7 +163,7 @@ impl FieldElement {
     /// Half of the element; the magnitude is halved, rounded down, plus 1.
     #[inline(always)]
     pub(crate) fn half(&self) -> FieldElement {
-        // An odd value becomes even by p, whose limbs are masked in.
+        // Add p to an odd value to make it even, using a mask instead of a branch.
         let mask = (self.0[0] & 1).wrapping_neg() >> 12;
         let [a, b, c, d, e] = self.0;
         let a = a.wrapping_add(P[0] & mask);

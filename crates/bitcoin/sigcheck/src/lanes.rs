@@ -1,9 +1,9 @@
 //! Four equations in lockstep, one in each 64-bit lane of AVX2 vectors.
 //!
-//! Every lane runs the same instructions, so the digits of all scalars are in fixed windows and
-//! are never zero; the formulas are those of [`crate::point`] and leave a zero denominator where
-//! they do not hold. Functions here require AVX2 in their signature and are safe to call from one
-//! another; [`evaluate`] is the only way in and looks at the processor first.
+//! Every lane runs the same instructions, so the digits of all scalars are in fixed windows and are never
+//! zero; the formulas are those of [`crate::point`] and leave a zero denominator where they do not hold.
+//! Functions here require AVX2 in their signature and are safe to call from one another; [`evaluate`] is the
+//! only entry point and checks the CPU features first.
 
 mod field;
 mod point;
@@ -27,7 +27,7 @@ pub(crate) fn evaluate(equations: &[&Equation; LANES]) -> Option<[Evaluation; LA
         unsafe_code,
         reason = "vector instructions are called after CPU feature detection"
     )]
-    // SAFETY: AVX2, the only feature that the callee requires, is there.
+    // SAFETY: the callee requires only AVX2, which was detected above.
     let evaluations = unsafe { evaluate_with_avx2(equations) };
     Some(evaluations)
 }

@@ -186,7 +186,7 @@ fn large_blocks_and_small_ones_follow_one_another() {
         let key = XorKey::new([1, 2, 3, 4, 5, 6, 7, 8]).expect("a key");
         key.apply(0, &mut file);
         let (found, _) = scan_in(CHUNK_SIZE, &file, Some(key));
-        // They may be held as long as anyone likes.
+        // Blocks stay valid after the scanner has moved on.
         let found: Vec<Bytes> = found.into_iter().map(|(_, raw)| raw).collect();
         assert_eq!(found, blocks);
     }

@@ -3,10 +3,10 @@
 use super::Message;
 use super::rounds::{Block, State, Words, compress, is_available, words_of};
 
-/// What the length of a message takes at the end of its last block.
+/// The size of the length field at the end of the padding.
 const LENGTH_SIZE: usize = 8;
 
-/// A message on its way through the first and the second hash.
+/// The state of a message that is being hashed.
 struct Lane<'a> {
     index: usize,
     state: State,
@@ -20,11 +20,11 @@ struct Lane<'a> {
 enum Step {
     /// Bytes of the message, or its end.
     Body,
-    /// The padding after an end that left no space for the length.
+    /// An extra padding block, if the length field did not fit in the previous one.
     Length,
-    /// The first hash.
+    /// The first digest, as input of the second hash.
     Second,
-    /// None: the hash is there.
+    /// No block is left; the digest is complete.
     Done,
 }
 
@@ -44,7 +44,7 @@ impl<'a> Lane<'a> {
 
     /// Prepares the next block; a whole one within a piece is read in place.
     ///
-    /// `after` is the step behind the first hash.
+    /// `after` is the step that follows the first hash.
     #[target_feature(enable = "sha,ssse3,sse4.1")]
     #[inline]
     fn next_block(&mut self, after: Step) -> Words {
@@ -122,7 +122,7 @@ pub(super) fn hash_each<'a>(
         unsafe_code,
         reason = "vector instructions are called after the processor was asked"
     )]
-    // SAFETY: all features that the callee requires are there.
+    // SAFETY: the assertion above checked all CPU features that the callee requires.
     unsafe {
         hash_in_lanes(messages.enumerate(), after, sink);
     }

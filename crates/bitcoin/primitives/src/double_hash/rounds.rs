@@ -1,9 +1,9 @@
 //! The rounds of SHA-256 (FIPS 180-4, section 6.2.2) by SHA extensions, for one block or two
 //! blocks of different messages with their rounds alternating.
 //!
-//! States and blocks stay in registers between compressions. Functions here require SHA extensions
-//! in their signature and are safe to call from one another; [`sha256d_pairs`] and
-//! [`super::lanes::hash_each`] are the ways in and look at the processor first.
+//! States and blocks stay in registers between compressions. Functions here require SHA extensions in their
+//! signature and are safe to call from one another; [`sha256d_pairs`] and [`super::lanes::hash_each`] are the
+//! entry points and check the CPU features first.
 
 use std::arch::x86_64::{
     __m128i, _mm_add_epi32, _mm_alignr_epi8, _mm_blend_epi16, _mm_set_epi32, _mm_set_epi64x,
@@ -14,7 +14,7 @@ use std::arch::x86_64::{
 /// The input of one compression.
 pub(super) type Block = [u8; 64];
 
-/// The eight words between two blocks, in the order that the instructions want.
+/// The eight state words, in the order that the SHA instructions require.
 #[derive(Clone, Copy)]
 pub(super) struct State {
     abef: __m128i,
@@ -43,7 +43,7 @@ const K: [[u32; 4]; 16] = [
     [0x90be_fffa, 0xa450_6ceb, 0xbef9_a3f7, 0xc671_78f2],
 ];
 
-/// Returns whether this processor has what the functions here take.
+/// Returns whether the CPU supports the instructions used here.
 pub(super) fn is_available() -> bool {
     std::arch::is_x86_feature_detected!("sha")
         && std::arch::is_x86_feature_detected!("ssse3")
@@ -61,7 +61,7 @@ pub(super) fn sha256d_pairs(row: &mut [[u8; 32]]) -> usize {
         unsafe_code,
         reason = "vector instructions are called after the processor was asked"
     )]
-    // SAFETY: all features that the callee requires are there.
+    // SAFETY: the assertion above checked all CPU features that the callee requires.
     unsafe {
         pairs(row)
     }
@@ -95,7 +95,7 @@ fn sha256d_of_64(messages: [[&[u8; 32]; 2]; 2]) -> [[u8; 32]; 2] {
     [a.to_bytes(), b.to_bytes()]
 }
 
-/// The words of bytes, which are big-endian.
+/// Loads four big-endian words.
 #[target_feature(enable = "sha,ssse3,sse4.1")]
 #[inline]
 fn read(bytes: &[u8; 16]) -> __m128i {
@@ -104,7 +104,7 @@ fn read(bytes: &[u8; 16]) -> __m128i {
     _mm_shuffle_epi8(_mm_set_epi64x(half(1), half(0)), big_endian())
 }
 
-/// Turns each word of four bytes around.
+/// The shuffle mask that reverses the bytes of each 32-bit word.
 #[target_feature(enable = "sha,ssse3,sse4.1")]
 #[inline]
 fn big_endian() -> __m128i {
@@ -149,7 +149,7 @@ fn padding_of_64() -> Words {
 }
 
 impl State {
-    /// The words before the first block.
+    /// The initial hash value.
     #[target_feature(enable = "sha,ssse3,sse4.1")]
     #[inline]
     pub(super) fn initial() -> State {
@@ -172,7 +172,7 @@ impl State {
         ]
     }
 
-    /// The only block of the second hash: this one, as the first, and its padding.
+    /// Returns the only block of the second hash: this state's digest, padded.
     #[target_feature(enable = "sha,ssse3,sse4.1")]
     #[inline]
     pub(super) fn second_message(self) -> Words {
@@ -185,7 +185,7 @@ impl State {
         ]
     }
 
-    /// The hash that a state is.
+    /// Returns the state as a digest.
     #[target_feature(enable = "sha,ssse3,sse4.1")]
     #[inline]
     pub(super) fn to_bytes(self) -> [u8; 32] {
@@ -197,7 +197,7 @@ impl State {
     }
 }
 
-/// Takes a block into each state, the rounds of all alternating.
+/// Compresses one block into each state, interleaving their rounds.
 #[target_feature(enable = "sha,ssse3,sse4.1")]
 #[inline]
 pub(super) fn compress<const N: usize>(states: [State; N], blocks: [Words; N]) -> [State; N] {
@@ -246,7 +246,7 @@ struct Lane {
 
 /// Runs the four rounds of the words at `PLACE` of the ring.
 ///
-/// Correctness: the place is known when this is compiled, so the ring stays in registers.
+/// Correctness: the index is a compile-time constant, so the ring stays in registers.
 #[target_feature(enable = "sha,ssse3,sse4.1")]
 #[inline]
 fn four_rounds<const N: usize, const PLACE: usize>(lanes: &mut [Lane; N], constants: [u32; 4]) {

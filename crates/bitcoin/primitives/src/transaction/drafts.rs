@@ -10,9 +10,9 @@ use crate::double_hash::{Message, sha256d_each};
 use crate::encode::{DecodeError, Reader};
 use crate::hash::{Txid, Wtxid};
 
-/// The fewest bytes that an input takes: outpoint, empty script, sequence.
+/// The minimum size of an input: outpoint, empty script, sequence.
 const MIN_INPUT_SIZE: usize = OutPoint::SIZE + 1 + 4;
-/// The fewest bytes that an output takes: value and empty script.
+/// The minimum size of an output: value and empty script.
 const MIN_OUTPUT_SIZE: usize = 8 + 1;
 /// The bytes of the version.
 const VERSION_SIZE: usize = 4;
@@ -20,7 +20,7 @@ const VERSION_SIZE: usize = 4;
 const MARKER_SIZE: usize = 2;
 /// The bytes of the lock time.
 const LOCK_TIME_SIZE: usize = 4;
-/// The fewest bytes of a transaction that spends and pays something.
+/// The minimum size of a transaction with one input and one output.
 const MIN_PAYMENT_SIZE: usize =
     VERSION_SIZE + 1 + MIN_INPUT_SIZE + 1 + MIN_OUTPUT_SIZE + LOCK_TIME_SIZE;
 
@@ -34,7 +34,7 @@ pub(super) struct Parts {
     pub(super) outputs: Vec<TxOut>,
 }
 
-/// Which of the parts belong to a transaction.
+/// The range of one transaction's inputs or outputs in the shared vectors.
 #[derive(Clone, Copy)]
 pub(super) struct Span {
     start: u32,
@@ -73,7 +73,7 @@ struct Draft {
 }
 
 impl Drafts {
-    /// Reads so many transactions.
+    /// Reads `count` transactions.
     pub(crate) fn read(reader: &mut Reader<'_>, count: usize) -> Result<Self, DecodeError> {
         // Security: capacity is reserved for what the bytes can hold, whatever count they claim. A
         // single transaction determines its own capacity.
@@ -92,10 +92,9 @@ impl Drafts {
         Ok(Self { drafts, parts })
     }
 
-    /// Computes the ids, from the encodings, without writing those a second time.
+    /// Computes the txids and wtxids from the original bytes, without re-encoding.
     ///
-    /// Where there is a witness, the encoding has a marker of two bytes behind the version and the
-    /// witnesses before the lock time, both of which the txid leaves out.
+    /// The txid excludes the marker and flag after the version, and the witnesses before the lock time (BIP144).
     pub(crate) fn into_transactions(self) -> Vec<Transaction> {
         let Self { drafts, parts } = self;
         let whole = drafts.iter().filter(|draft| draft.has_witness());
@@ -171,7 +170,7 @@ impl Draft {
         self.stripped_size as usize != self.raw.len()
     }
 
-    /// Returns the encoding without witness as pieces of that with it.
+    /// Returns the non-witness encoding as slices of the full encoding.
     fn stripped_pieces(&self) -> Message<'_> {
         let raw = &self.raw[..];
         if !self.has_witness() {
@@ -187,7 +186,7 @@ impl Draft {
 }
 
 impl Parts {
-    /// Returns how many there are.
+    /// Reads the inputs and returns their count.
     fn read_inputs(&mut self, reader: &mut Reader<'_>) -> Result<usize, DecodeError> {
         let count = reader.read_count_of(MIN_INPUT_SIZE)?;
         make_room(&mut self.inputs, count);

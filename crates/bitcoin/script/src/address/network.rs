@@ -37,7 +37,7 @@ impl Network {
         }
     }
 
-    /// Returns what witness addresses begin with (BIP173).
+    /// Returns the human-readable part of witness addresses (BIP173).
     #[must_use]
     pub const fn hrp(self) -> Hrp {
         match self {

@@ -12,7 +12,7 @@ impl Machine<'_, '_, '_, '_> {
             0x87 | 0x88 => self.execute_equal(opcode == Opcode::OP_EQUALVERIFY),
             0x8b..=0x92 => self.execute_unary(opcode),
             0x93..=0xa4 => self.execute_binary(opcode),
-            // The rest of the family is WITHIN.
+            // The only remaining opcode is WITHIN.
             _ => self.execute_within(),
         }
     }
@@ -84,7 +84,7 @@ impl Machine<'_, '_, '_, '_> {
         self.stack.peek(depth)?.to_number(must_be_minimal)
     }
 
-    /// Puts a result in the place of `count` arguments.
+    /// Replaces the top `count` items with the result.
     pub(super) fn replace(&mut self, count: usize, result: i64) -> Result<(), ScriptError> {
         self.stack.drop_top(count)?;
         self.stack.push(Item::from_number(result));

@@ -14,7 +14,7 @@ use crate::opcode::Opcode;
 use crate::sighash::{TaprootSpend, legacy_sighash, segwit_v0_sighash, taproot_sighash};
 use crate::template::is_key_size_valid;
 
-/// What a signature in tapscript takes from the budget, passed or not understood (BIP342).
+/// The budget that each non-empty tapscript signature consumes, even for an unknown key type (BIP342).
 const SIGNATURE_WEIGHT: i64 = 50;
 
 impl Machine<'_, '_, '_, '_> {
@@ -28,7 +28,7 @@ impl Machine<'_, '_, '_, '_> {
             Opcode::OP_CHECKSIGVERIFY => self.execute_checksig(true),
             Opcode::OP_CHECKSIGADD => self.execute_checksig_add(),
             Opcode::OP_CHECKMULTISIG => self.execute_multisig(false),
-            // The rest of the family is CHECKMULTISIGVERIFY.
+            // The only remaining opcode is CHECKMULTISIGVERIFY.
             _ => self.execute_multisig(true),
         }
     }
@@ -49,7 +49,7 @@ impl Machine<'_, '_, '_, '_> {
         let is_valid = if self.is_tapscript() {
             self.check_tapscript_signature(signature, key)?
         } else {
-            // A false result fails the script whatever else is in it, so it may come later.
+            // The check can be deferred if a false result would always fail the script.
             let is_decisive = is_verify || self.is_last_value();
             self.check_ecdsa_signature(signature, key, is_decisive)?
         };
@@ -102,8 +102,8 @@ impl Machine<'_, '_, '_, '_> {
         Ok(is_valid)
     }
 
-    /// Consensus: the order of these rules is BIP342's. An empty signature is false, all others
-    /// have to be valid, so that their result may come later.
+    /// Consensus: the rules run in BIP342's order. An empty signature yields false. Any other must be valid,
+    /// so its verification can be deferred.
     fn check_tapscript_signature(
         &mut self,
         signature: &[u8],
@@ -133,8 +133,7 @@ impl Machine<'_, '_, '_, '_> {
 }
 
 impl Spend<'_, '_> {
-    /// States an ECDSA check; `None` when the signature or the key cannot be read, which is a
-    /// failed check.
+    /// Builds an ECDSA check. `None` means that the signature or key cannot be parsed, so the check fails.
     pub(super) fn ecdsa_check(
         &self,
         signature: &[u8],

@@ -27,13 +27,13 @@ impl Conditions {
         self.depth += 1;
     }
 
-    /// Turns the innermost branch to its other side; `None` when there is none.
+    /// Inverts the innermost condition, for ELSE; `None` outside any IF.
     pub(super) fn toggle(&mut self) -> Option<()> {
         let top = self.depth.checked_sub(1)?;
         match self.first_false {
             None => self.first_false = Some(top),
             Some(first) if first == top => self.first_false = None,
-            // Below a branch that is not taken it makes no difference.
+            // Inside an unexecuted branch, the condition has no effect.
             Some(_) => {}
         }
         Some(())

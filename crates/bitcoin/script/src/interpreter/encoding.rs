@@ -17,13 +17,13 @@ const HALF_ORDER: [u8; 32] = [
 ];
 
 impl Machine<'_, '_, '_, '_> {
-    /// Checks how a signature and the key beside it are written.
+    /// Checks the encoding of a signature (BIP66) and its public key, as the flags require.
     pub(super) fn require_encoding(&self, signature: &[u8], key: &[u8]) -> Result<(), ScriptError> {
         require_encoding(self.spend.flags, &self.role, signature, key)
     }
 }
 
-/// Checks how a signature and the key beside it are written.
+/// Checks the encoding of a signature (BIP66) and its public key, as the flags require.
 pub(super) fn require_encoding(
     flags: Flags,
     role: &Role,

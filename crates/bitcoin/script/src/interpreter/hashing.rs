@@ -17,7 +17,7 @@ impl Machine<'_, '_, '_, '_> {
             Opcode::OP_SHA1 => Item::from_short(&sha1(bytes)),
             Opcode::OP_SHA256 => Item::from_short(&sha256(bytes)),
             Opcode::OP_HASH160 => Item::from_short(&hash160(bytes)),
-            // The rest of the family is HASH256.
+            // The only remaining opcode is HASH256.
             _ => Item::from_short(&sha256d(bytes)),
         };
         self.stack.push(hash);

@@ -5,7 +5,7 @@ use crate::number::{MAX_NUMBER_SIZE, ScriptNum};
 
 /// An item: a slice of a script or witness, or a small value of its own.
 ///
-/// What opcodes make is a number or a hash, never more than 32 bytes, so no item allocates.
+/// Opcodes produce only numbers and hashes of at most 32 bytes, so no item allocates.
 #[derive(Clone, Copy)]
 pub(super) enum Item<'s> {
     Slice(&'s [u8]),
@@ -60,7 +60,7 @@ impl Item<'_> {
     }
 }
 
-/// Returns whether bytes count as true: any of them is not zero, a sign alone apart.
+/// Returns whether the bytes are true: neither zero nor negative zero.
 pub(super) fn is_true(bytes: &[u8]) -> bool {
     match bytes {
         [rest @ .., last] => last & 0x7f != 0 || rest.iter().any(|byte| *byte != 0),

@@ -7,9 +7,9 @@ use crate::error::ScriptError;
 use crate::flags::Flags;
 use crate::number::{MAX_LOCK_TIME_NUMBER_SIZE, ScriptNum};
 
-/// Lock times below are heights, all others are seconds since 1970.
+/// Lock times below this value are heights; all others are Unix timestamps.
 const LOCK_TIME_THRESHOLD: i64 = 500_000_000;
-/// A sequence with this bit set is no relative lock time (BIP68).
+/// Disables the relative lock time of a sequence (BIP68).
 const SEQUENCE_DISABLE: i64 = 1 << 31;
 /// A sequence with this bit set counts units of 512 seconds instead of blocks.
 const SEQUENCE_TYPE: i64 = 1 << 22;
@@ -19,7 +19,7 @@ const SEQUENCE_MASK: i64 = 0xffff;
 const RELATIVE_LOCK_VERSION: u32 = 2;
 
 impl Machine<'_, '_, '_, '_> {
-    /// Without its flag the opcode does nothing.
+    /// Executes CHECKLOCKTIMEVERIFY (BIP65), which is a NOP without its flag.
     pub(super) fn execute_lock_time(&mut self) -> Result<(), ScriptError> {
         if !self.has(Flags::CHECKLOCKTIMEVERIFY) {
             return Ok(());
@@ -36,7 +36,7 @@ impl Machine<'_, '_, '_, '_> {
         Ok(())
     }
 
-    /// Without its flag the opcode does nothing.
+    /// Executes CHECKSEQUENCEVERIFY (BIP112), which is a NOP without its flag.
     pub(super) fn execute_sequence(&mut self) -> Result<(), ScriptError> {
         if !self.has(Flags::CHECKSEQUENCEVERIFY) {
             return Ok(());
@@ -60,7 +60,7 @@ impl Machine<'_, '_, '_, '_> {
         Ok(())
     }
 
-    /// Reads the top, which stays where it is.
+    /// Reads the top item as a lock time, without popping it.
     fn read_lock_time(&self) -> Result<i64, ScriptError> {
         let top = self.stack.peek(1)?;
         let is_minimal = self.has(Flags::MINIMALDATA);

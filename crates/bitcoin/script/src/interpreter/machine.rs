@@ -23,7 +23,7 @@ pub(super) enum Role {
     Tapscript(Tapscript),
 }
 
-/// What is known of a tapscript besides its bytes.
+/// The execution state specific to tapscript.
 pub(super) struct Tapscript {
     pub(super) spend: TaprootSpend,
     /// How much of the budget for signatures is left (BIP342).
@@ -89,7 +89,7 @@ impl<'m, 's, 'e, 'c> Machine<'m, 's, 'e, 'c> {
         Ok(())
     }
 
-    /// Looks at what counts even in a branch that is not taken, then executes.
+    /// Applies the rules that hold even in an unexecuted branch, then executes the instruction.
     fn step(&mut self, read: &Instruction<'s>) -> Result<(), ScriptError> {
         let opcode = read.opcode;
         if read.data.len() > MAX_ITEM_SIZE {
@@ -158,7 +158,7 @@ impl<'m, 's, 'e, 'c> Machine<'m, 's, 'e, 'c> {
         matches!(self.role, Role::Unlocking | Role::Last)
     }
 
-    /// Returns whether what the current opcode leaves on top decides the script.
+    /// Returns whether the current opcode's result is the final result of the script.
     pub(super) fn is_last_value(&self) -> bool {
         self.next == self.script.len() && !matches!(self.role, Role::Unlocking)
     }

@@ -7,7 +7,7 @@ use super::script_code::ScriptCode;
 use crate::error::ScriptError;
 use crate::flags::Flags;
 
-/// Where the arguments lie on the stack; the top is at depth 1.
+/// The layout of the arguments on the stack; the top is at depth 1.
 ///
 /// `dummy signatures... number keys... number`, each list's first item deepest.
 struct Arguments {
@@ -16,7 +16,7 @@ struct Arguments {
 }
 
 impl Arguments {
-    /// The depth of the topmost key, which is the last one; trials begin there.
+    /// The depth of the last key pushed, which is tried first.
     const FIRST_KEY: usize = 2;
 
     /// The depth of the topmost signature.
@@ -65,12 +65,12 @@ impl<'s> Machine<'_, 's, '_, '_> {
         let limit = i64::try_from(keys).expect("at most 20");
         let signatures = read_count(signatures, limit).ok_or(ScriptError::SigCount)?;
         let arguments = Arguments { keys, signatures };
-        // Consensus: the item more that is taken off has to be there before any trial.
+        // Consensus: the dummy element must be present before any signature is checked.
         self.stack.require(arguments.total() + 1)?;
         Ok(arguments)
     }
 
-    /// Returns the script code without the signatures where it holds one of them.
+    /// Returns the legacy script code with the signatures removed; `None` if nothing is removed.
     fn delete_signatures(
         &self,
         arguments: &Arguments,
@@ -91,8 +91,8 @@ impl<'s> Machine<'_, 's, '_, '_> {
 
     /// Tries each signature with the keys in their order.
     ///
-    /// Consensus: which pairs are tried is observable through the rules on their encoding, so it
-    /// is exactly this order, and every result is needed for the next step.
+    /// Consensus: encoding errors reveal which pairs are tried, so the order must match Core's. Each result
+    /// selects the next pair, so no check can be deferred.
     fn try_signatures(
         &mut self,
         arguments: &Arguments,
@@ -122,7 +122,7 @@ impl<'s> Machine<'_, 's, '_, '_> {
         Ok(true)
     }
 
-    /// Takes the arguments off, and with them one item more, as CHECKMULTISIG always did.
+    /// Pops the arguments and the extra dummy element, which must be empty under BIP147.
     fn drop_multisig_arguments(
         &mut self,
         arguments: &Arguments,

@@ -4,19 +4,19 @@ use super::MAX_STACK_SIZE;
 use super::item::Item;
 use crate::error::ScriptError;
 
-/// More items than any opcode takes off; CHECKMULTISIG takes 43.
+/// An upper bound on the items that one opcode pops; CHECKMULTISIG pops up to 43.
 const MAX_ITEMS_TAKEN: usize = 64;
 
 /// The items, the top last.
 #[derive(Clone, Default)]
 pub(super) struct Stack<'s> {
     items: Vec<Item<'s>>,
-    /// How many items lie below, unseen, of a stack that is far over its limit.
+    /// The number of bottom items omitted from a witness that is far over the stack limit.
     hidden: usize,
 }
 
 impl<'s> Stack<'s> {
-    /// Takes the witness' items, but no more than it takes to find that they are too many.
+    /// Builds a stack from witness items, copying only enough to detect that it exceeds the limit.
     ///
     /// Security: a witness can hold millions of empty items. Its script fails after the first
     /// opcode, which can take off fewer than [`MAX_ITEMS_TAKEN`].
@@ -37,7 +37,7 @@ impl<'s> Stack<'s> {
         self.items.push(item);
     }
 
-    /// Takes the top.
+    /// Pops the top item.
     pub(super) fn pop(&mut self) -> Result<Item<'s>, ScriptError> {
         self.items.pop().ok_or(ScriptError::InvalidStackOperation)
     }
@@ -47,7 +47,7 @@ impl<'s> Stack<'s> {
         Ok(self.items[self.index(depth)?])
     }
 
-    /// Takes the item at `depth`; the top is at 1.
+    /// Removes the item at `depth`; the top is at 1.
     pub(super) fn remove(&mut self, depth: usize) -> Result<Item<'s>, ScriptError> {
         let index = self.index(depth)?;
         Ok(self.items.remove(index))
@@ -60,7 +60,7 @@ impl<'s> Stack<'s> {
         Ok(())
     }
 
-    /// Takes the `count` topmost items off.
+    /// Pops `count` items.
     pub(super) fn drop_top(&mut self, count: usize) -> Result<(), ScriptError> {
         self.require(count)?;
         self.items.truncate(self.items.len() - count);
@@ -75,7 +75,7 @@ impl<'s> Stack<'s> {
         Ok(())
     }
 
-    /// Fails unless the top is there and true.
+    /// Fails if the stack is empty or its top item is false.
     pub(super) fn require_true(&self) -> Result<(), ScriptError> {
         match self.items.last() {
             Some(top) if top.is_true() => Ok(()),

@@ -43,7 +43,7 @@ impl Machine<'_, '_, '_, '_> {
             },
             Opcode::OP_PICK | Opcode::OP_ROLL => self.execute_pick(opcode == Opcode::OP_ROLL),
             Opcode::OP_DEPTH => self.push_length(self.stack.len()),
-            // The rest of the family is SIZE.
+            // The only remaining opcode is SIZE.
             _ => self.push_length(self.stack.peek(1)?.as_bytes().len()),
         }
     }

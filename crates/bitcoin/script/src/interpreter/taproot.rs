@@ -1,4 +1,4 @@
-//! Taproot (BIP341) and the frame of tapscript (BIP342).
+//! Taproot spends (BIP341) and the setup of tapscript execution (BIP342).
 
 use synod_sigcheck::is_tweaked_key;
 
@@ -21,9 +21,9 @@ const LEAF_VERSION_MASK: u8 = 0xfe;
 const CONTROL_BASE_SIZE: usize = 33;
 /// The size of each step of the path.
 const CONTROL_NODE_SIZE: usize = 32;
-/// The most steps of a path.
+/// The maximum number of steps of a path.
 const MAX_CONTROL_NODES: usize = 128;
-/// What a tapscript's budget has besides the size of its witness (BIP342).
+/// Added to the witness size to give a tapscript's signature budget (BIP342).
 const BUDGET_OFFSET: i64 = 50;
 
 /// Hashes a leaf: its version and script.
@@ -45,8 +45,7 @@ pub fn tap_branch_hash(one: &[u8; 32], other: &[u8; 32]) -> [u8; 32] {
     TAP_BRANCH.hash(&[first, second])
 }
 
-/// Hashes an internal key and the root of its tree into the tweak of the output key; without a
-/// tree into that of a key that can be spent by signature alone.
+/// Computes the tweak from an internal key and the root of its script tree, if it has one (BIP341).
 #[must_use]
 pub fn tap_tweak_hash(internal_key: &[u8; 32], root: Option<&[u8; 32]>) -> [u8; 32] {
     match root {
@@ -55,7 +54,7 @@ pub fn tap_tweak_hash(internal_key: &[u8; 32], root: Option<&[u8; 32]>) -> [u8; 
     }
 }
 
-/// A control block: how a leaf is part of an output key.
+/// A control block: the proof that an output key commits to a leaf (BIP341).
 struct ControlBlock<'e> {
     leaf_version: u8,
     is_parity_odd: bool,
@@ -99,7 +98,7 @@ impl<'e> Spend<'e, '_> {
         }
         let witness = self.witness();
         if witness.len() == 1 {
-            // The most frequent form, without a list of items.
+            // Fast path for a key path spend without annex, which avoids an allocation.
             let signature = witness.last().unwrap_or_default();
             return self.require_schnorr(signature, output_key, &TaprootSpend::default());
         }
@@ -143,7 +142,7 @@ impl<'e> Spend<'e, '_> {
             leaf_hash,
             code_separator: LeafPosition::NO_SEPARATOR,
         });
-        // Consensus: the budget counts the whole witness, annex and control block included.
+        // Consensus: the budget counts the whole witness, annex and control block included (BIP342).
         let size = i64::try_from(self.witness().encoded_size()).expect("below 2^63");
         let tapscript = Tapscript {
             spend,
@@ -158,8 +157,7 @@ impl<'e> Spend<'e, '_> {
         arguments: &[&'e [u8]],
         tapscript: Tapscript,
     ) -> Result<(), ScriptError> {
-        // Consensus: the first success opcode decides before everything else, limits and what
-        // follows it included.
+        // Consensus: an OP_SUCCESSx opcode overrides all limits, and any malformed bytes after it (BIP342).
         for next in Instructions::new(script) {
             let read = next.map_err(|_| ScriptError::BadOpcode)?;
             if read.opcode.is_success() {

@@ -69,13 +69,13 @@ impl<'e> Spend<'e, '_> {
         }
     }
 
-    /// States the only check of a key hash; `None` when signature or key cannot be read.
+    /// Builds the signature check of a P2WPKH input; `None` if the signature or key cannot be parsed.
     fn key_hash_check(&self, signature: &[u8], key: &[u8], hash: &[u8; 20]) -> Option<Check> {
         let (&hash_type, der) = signature.split_last()?;
         if !is_key_size_valid(key) {
             return None;
         }
-        // Hashes that are shared are those of the type ALL, which the signature then has.
+        // A precomputed hash exists only if the signature has the type ALL.
         let shared = self.context.key_spend(self.input);
         let sighash = shared.map_or_else(
             || {
@@ -98,7 +98,7 @@ impl<'e> Spend<'e, '_> {
         self.execute_witness_script(script, &items, Role::WitnessV0)
     }
 
-    /// Executes a script of the witness, of which exactly one true item must be left.
+    /// Executes a witness script, which must leave exactly one true item (BIP141, BIP342).
     pub(super) fn execute_witness_script(
         &mut self,
         script: &'e [u8],

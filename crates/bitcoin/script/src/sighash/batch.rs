@@ -18,14 +18,14 @@ use crate::template::p2pkh_bytes;
 /// `SIGHASH_ALL`, the type of nearly all signatures of version 0.
 const ALL: u8 = 1;
 
-/// A transaction, what it spends, and where its hashes belong.
+/// A transaction, its prevouts, and the cache for its hashes.
 #[derive(Clone, Copy)]
 pub struct Sharing<'a> {
     /// The transaction.
     pub transaction: &'a Transaction,
     /// The outputs that its inputs spend, in their order.
     pub spent_outputs: &'a dyn SpentOutputs,
-    /// Takes the hashes that are not there yet.
+    /// Receives the hashes that it does not have yet.
     pub hashes: &'a SharedHashes,
 }
 
@@ -37,9 +37,8 @@ impl std::fmt::Debug for Sharing<'_> {
     }
 }
 
-/// Computes what the usual signatures of these transactions need, for all of them together. What is
-/// left out is computed where it is needed: hashes of other forms, and of keys and signatures
-/// behind the first inputs.
+/// Precomputes the hashes that common signatures need, for all transactions in one batch. Those of other
+/// script types, and the per-input hashes of later inputs, are computed on demand.
 ///
 /// The cost is linear in their size.
 pub fn share_hashes<'a>(transactions: impl Iterator<Item = Sharing<'a>>) {
@@ -48,8 +47,7 @@ pub fn share_hashes<'a>(transactions: impl Iterator<Item = Sharing<'a>>) {
     let mut spenders = Vec::new();
     for sharing in transactions {
         let (has_version_0, has_taproot) = programs(sharing.spent_outputs);
-        // The hashes of BIP143 are those of BIP341 hashed again: where both are needed, the second
-        // make the first.
+        // BIP143's hashes are BIP341's hashed again, so a transaction that needs both derives them on demand.
         if has_taproot {
             let [prevouts, sequences, outputs] = taproot.add_parts(sharing.transaction);
             let [amounts, scripts] = taproot.add_spent(sharing.spent_outputs);
@@ -79,7 +77,7 @@ pub fn share_hashes<'a>(transactions: impl Iterator<Item = Sharing<'a>>) {
     }
 }
 
-/// Computes the hashes of key spends of version 0, whose shared parts are there.
+/// Precomputes the hashes of P2WPKH inputs, once the transaction-wide hashes are cached.
 fn share_key_spends(spenders: &[Sharing<'_>]) {
     let mut spends: Vec<(&SharedHashes, usize, &[u8])> = Vec::with_capacity(spenders.len());
     let mut messages: Vec<[u8; 182]> = Vec::with_capacity(spenders.len());
@@ -137,13 +135,13 @@ fn programs(spent_outputs: &dyn SpentOutputs) -> (bool, bool) {
     (has_version_0, has_taproot)
 }
 
-/// Messages, of which each owner has `N`.
+/// Messages to hash, `N` per transaction.
 struct Messages<'a, const N: usize> {
     bytes: Vec<u8>,
     ranges: Vec<Range<usize>>,
-    /// Whose hashes they are, with the numbers of the messages.
+    /// Each transaction's cache, with the indexes of its messages.
     owners: Vec<(&'a SharedHashes, [usize; N])>,
-    /// The number of the last message of sequences.
+    /// The index of the most recent message of sequence numbers.
     sequences: Option<usize>,
 }
 
@@ -183,7 +181,7 @@ impl<'a, const N: usize> Messages<'a, N> {
         [prevouts, self.add_sequences(tx), outputs]
     }
 
-    /// Adds sequences, unless they are those of the transaction before, as in most.
+    /// Adds the sequence numbers, reusing the previous transaction's message if it is equal, as is common.
     fn add_sequences(&mut self, tx: &Transaction) -> usize {
         let number = self.add(|bytes| {
             for input in tx.inputs() {
@@ -245,7 +243,7 @@ mod tests {
         }
     }
 
-    /// A transaction of so many inputs and outputs.
+    /// A transaction with the given numbers of inputs and outputs.
     fn transaction(inputs: u8, outputs: u8) -> Transaction {
         let input = |index: u8| TxIn {
             prevout: OutPoint::new(Txid::from_bytes([index; 32]), index.into()),

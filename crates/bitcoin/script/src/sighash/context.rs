@@ -36,18 +36,17 @@ enum Hashes<'tx> {
     Borrowed(&'tx SharedHashes),
 }
 
-/// What the signature hashes of one transaction share, for those who verify its inputs apart
-/// ([`SpendContext::sharing`]).
+/// Cached signature hash data of one transaction, for verifying its inputs separately ([`SpendContext::sharing`]).
 pub struct SharedHashes {
     parts: OnceLock<Parts>,
     double: OnceLock<Parts>,
     spent: OnceLock<Spent>,
     legacy: OnceLock<LegacyParts>,
-    /// Of the first inputs.
+    /// The precomputed P2WPKH hashes of the first `KEY_SPENDS` inputs.
     key_spends: [OnceLock<KeySpend>; KEY_SPENDS],
 }
 
-/// Of so many inputs of a transaction the hashes of a key spend are shared: most have no more.
+/// The number of leading inputs whose P2WPKH hashes are precomputed. Most transactions have no more.
 pub(super) const KEY_SPENDS: usize = 2;
 
 /// Hashes over all inputs and outputs: single for BIP341, double for BIP143.
@@ -57,11 +56,11 @@ pub(super) struct Parts {
     pub(super) outputs: [u8; 32],
 }
 
-/// The hashes of an input that spends by key and signature under `ALL` (P2WPKH).
+/// The precomputed hashes of a P2WPKH input signed with `SIGHASH_ALL`.
 pub(crate) struct KeySpend {
     /// The key hashed with SHA-256, the first half of HASH160.
     pub(crate) key_sha256: [u8; 32],
-    /// What the signature signs, the script code being that of the program.
+    /// The signature hash (BIP143).
     pub(crate) sighash: [u8; 32],
 }
 
@@ -176,7 +175,7 @@ impl<'tx> SpendContext<'tx> {
         })
     }
 
-    /// The hashes of an input of P2WPKH whose signature has the type `ALL`, if they were shared.
+    /// The hashes of a P2WPKH input signed with `SIGHASH_ALL`, if they were precomputed.
     pub(crate) fn key_spend(&self, input: usize) -> Option<&KeySpend> {
         self.hashes().key_spends.get(input)?.get()
     }
@@ -187,7 +186,7 @@ impl<'tx> SpendContext<'tx> {
         spent.get_or_init(|| Spent::of(self.outputs()))
     }
 
-    /// The parts of the oldest signature hash.
+    /// The cached parts of the legacy signature hash.
     pub(super) fn legacy(&self) -> &LegacyParts {
         let legacy = &self.hashes().legacy;
         legacy.get_or_init(|| LegacyParts::of(self.tx))
@@ -209,8 +208,7 @@ impl fmt::Debug for SharedHashes {
 }
 
 impl Default for SharedHashes {
-    // Inlined, it writes only that nothing is there; called, it moves all the space reserved for
-    // hashes.
+    // When inlined, this only marks each cell as empty. A call would copy the whole struct.
     #[inline]
     fn default() -> Self {
         Self {
@@ -224,24 +222,24 @@ impl Default for SharedHashes {
 }
 
 impl SharedHashes {
-    /// Sets the hashes of a key spend, unless they are there or the input is not among the first.
+    /// Caches the hashes of a P2WPKH input. Does nothing if they are already set or `input >= KEY_SPENDS`.
     pub(super) fn set_key_spend(&self, input: usize, spend: KeySpend) {
         if let Some(place) = self.key_spends.get(input) {
             place.get_or_init(|| spend);
         }
     }
 
-    /// Sets the hashes of BIP341, unless they are there.
+    /// Sets the hashes of BIP341, unless already set.
     pub(super) fn set_parts(&self, parts: Parts) {
         self.parts.get_or_init(|| parts);
     }
 
-    /// Sets the hashes of BIP143, unless they are there.
+    /// Sets the hashes of BIP143, unless already set.
     pub(super) fn set_double_parts(&self, parts: Parts) {
         self.double.get_or_init(|| parts);
     }
 
-    /// Sets the hashes over what is spent, unless they are there.
+    /// Sets the hashes over what is spent, unless already set.
     pub(super) fn set_spent(&self, spent: Spent) {
         self.spent.get_or_init(|| spent);
     }

@@ -15,7 +15,7 @@ use crate::opcode::Opcode;
 
 /// The size of an input with an empty script: outpoint, length, sequence.
 const BLANK_INPUT_SIZE: usize = OutPoint::SIZE + 1 + 4;
-/// After how many blank inputs the state of the hash is kept.
+/// The number of blank inputs between cached midstates.
 const STATE_INTERVAL: usize = 16;
 /// An output that is not committed to: the amount -1 and an empty script.
 const BLANK_OUTPUT: [u8; 9] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0];

@@ -22,11 +22,11 @@ const ANYONE_CAN_PAY: u8 = 0x80;
 pub struct TaprootSpend {
     /// The hash of the annex, from [`annex_hash`]; none without annex.
     pub annex_hash: Option<[u8; 32]>,
-    /// The leaf and the place in it; none for the key path.
+    /// The leaf and its CODESEPARATOR position; `None` for a key path spend.
     pub leaf: Option<LeafPosition>,
 }
 
-/// A place in a tapscript.
+/// The position in a tapscript that a signature commits to (BIP342).
 #[derive(Clone, Copy, Debug)]
 pub struct LeafPosition {
     /// The hash of the leaf.

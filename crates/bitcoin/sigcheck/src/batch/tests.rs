@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// A made-up point with this X and a denominator; the comparison never asks for the curve.
+/// A Jacobian point with this affine X. It need not be on the curve for the comparison.
 fn point_with_x(x: &FieldElement) -> Jacobian {
     let z = FieldElement([0x1234_5678_9abc, 7, 0, 5, 9]);
     Jacobian {

@@ -2,7 +2,7 @@
 
 use super::{FOLD, FieldElement, LOW, TOP};
 
-/// `2^260` modulo p: what a limb counts that is five places too high.
+/// `2^260` modulo p: the factor that folds a limb down by five positions.
 const FOLD_LIMB: u64 = FOLD << 4;
 /// The largest magnitude of a factor.
 const MAX_FACTOR: u64 = 8;
@@ -66,7 +66,7 @@ impl FieldElement {
     }
 }
 
-/// The columns of a product on their way to five limbs; called in the order of the methods.
+/// Reduces the columns of a product to five limbs. The methods must be called in the order of definition.
 struct Columns {
     limbs: [u64; 5],
     /// What the last lower column carries.

@@ -132,7 +132,7 @@ impl Field4 {
         Field4(limbs)
     }
 
-    /// The negatives of elements of at most `magnitude`; they have one more.
+    /// Negates elements of at most `magnitude`. The results have `magnitude + 1`.
     #[target_feature(enable = "avx2")]
     #[inline]
     pub(super) fn negate(&self, magnitude: u64) -> Field4 {

@@ -61,7 +61,7 @@ impl Affine4 {
 }
 
 impl Jacobian4 {
-    /// Doubles in place, as [`Jacobian::double`]; what is 1,280 bytes large is better not moved.
+    /// Doubles like [`Jacobian::double`], but in place, to avoid moving a large value.
     #[target_feature(enable = "avx2")]
     pub(super) fn double(&mut self) {
         self.z = self.y.mul(&self.z);

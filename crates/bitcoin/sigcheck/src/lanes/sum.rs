@@ -80,7 +80,7 @@ impl KeyTables {
     }
 }
 
-/// The point or its image from each lane's entry, negated where the digit is.
+/// Selects the point or its endomorphism image from each lane's entry, negated if the digit is negative.
 #[target_feature(enable = "avx2")]
 #[inline]
 fn point_of(entries: [&Entry; LANES], digits: [Digit; LANES], is_image: bool) -> Affine4 {

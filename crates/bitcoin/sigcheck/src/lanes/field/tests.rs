@@ -126,7 +126,7 @@ fn every_lane_computes_as_the_scalar_field() {
         unsafe_code,
         reason = "vector code is called after the processor was asked"
     )]
-    // SAFETY: AVX2 is there.
+    // SAFETY: AVX2 was detected above.
     unsafe {
         compare_operations();
     }
@@ -142,7 +142,7 @@ fn the_largest_limbs_do_not_overflow_a_product() {
         unsafe_code,
         reason = "vector code is called after the processor was asked"
     )]
-    // SAFETY: AVX2 is there.
+    // SAFETY: AVX2 was detected above.
     unsafe {
         square_the_largest_limbs();
     }
