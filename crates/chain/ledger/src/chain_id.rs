@@ -11,7 +11,7 @@ pub fn chain_id_script(id: &[u8; 32]) -> Script {
     Script::new([PREFIX.as_slice(), id].concat())
 }
 
-/// Returns whether exactly one output of the coinbase is tagged, and that with this id.
+/// Returns whether the coinbase has exactly one tagged output, and it carries this id.
 pub(crate) fn carries_chain_id(coinbase: &Transaction, id: &[u8; 32]) -> bool {
     let outputs = coinbase.outputs().iter();
     let mut ids = outputs.filter_map(|output| {

@@ -10,24 +10,23 @@ use crate::check_transaction::check_transaction;
 use crate::error::BlockError;
 use crate::rules::Rules;
 
-/// The most that the signature operations of a block may cost (BIP141).
+/// The maximum signature operation cost of a block (BIP141).
 pub const MAX_BLOCK_SIGOP_COST: u64 = 80_000;
 
-/// What weighs as much as a byte outside witnesses, and what one signature operation outside
-/// them costs (BIP141).
+/// The weight of a non-witness byte, and the cost of a non-witness signature operation (BIP141).
 const WITNESS_SCALE_FACTOR: u64 = 4;
 
-/// The size without witness of a transaction that two hashes side by side may be.
+/// The size of an inner Merkle node. A transaction of this stripped size can be mistaken for one.
 const INNER_NODE_SIZE: usize = 64;
 
-/// A block of which everything holds that needs no context.
+/// A block that has passed all context-free checks.
 ///
-/// Holds the block itself, a reference to it or a shared one, as the caller likes.
+/// The block may be owned, borrowed or shared.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CheckedBlock<B: Borrow<Block>>(B);
 
 impl<B: Borrow<Block>> CheckedBlock<B> {
-    /// Checks a block by itself.
+    /// Runs the context-free checks.
     ///
     /// # Errors
     /// The first rule that is broken, in Core's order.
@@ -36,7 +35,7 @@ impl<B: Borrow<Block>> CheckedBlock<B> {
         Ok(Self(block))
     }
 
-    /// Checks the block at its place.
+    /// Runs the checks that depend on the block's position in the chain.
     ///
     /// # Errors
     /// The first rule that is broken, in Core's order.
@@ -83,7 +82,7 @@ fn check_block(block: &Block) -> Result<(), BlockError> {
             error,
         })?;
     }
-    // Counts neither redeem scripts nor witnesses; connecting does, with the coins at hand.
+    // Redeem scripts (BIP16) and witnesses (BIP141) need the coins, so they are counted when connecting.
     let sigops: u64 = transactions.iter().map(legacy_sigops).sum();
     if sigops * WITNESS_SCALE_FACTOR > MAX_BLOCK_SIGOP_COST {
         return Err(BlockError::TooManySigops);

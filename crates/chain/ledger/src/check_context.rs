@@ -1,4 +1,4 @@
-//! Rules of a block at its place in the chain (Core: `ContextualCheckBlock`).
+//! Block rules that depend on the position in the chain (Core: `ContextualCheckBlock`).
 
 use std::borrow::Borrow;
 
@@ -22,7 +22,7 @@ pub struct BlockContext {
     pub parent_median_time: u32,
 }
 
-/// A block of which everything holds that needs no coins.
+/// A block that has passed all checks that need no coins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ContextualBlock<B: Borrow<Block>> {
     block: B,
@@ -45,7 +45,7 @@ impl<B: Borrow<Block>> ContextualBlock<B> {
         self.block.borrow()
     }
 
-    /// Borrows the block as it is held.
+    /// Returns the block's container, such as its `Arc`.
     pub(crate) fn shared(&self) -> &B {
         &self.block
     }
@@ -103,8 +103,8 @@ fn check_in_context(block: &Block, context: BlockContext, rules: &Rules) -> Resu
         check_stake(block, height, stake)?;
     }
     check_witnesses(block, height >= activations.segwit)?;
-    // Correctness: the weight counts witnesses, so it is only looked at when the commitment
-    // has shown that they belong to the block.
+    // Correctness: the weight (BIP141) includes witnesses, so it is checked only after the commitment has
+    // shown that they belong to the block.
     if block.weight() > Weight::MAX_BLOCK {
         return Err(BlockError::TooHeavy);
     }

@@ -1,5 +1,4 @@
-//! Rules of a header at its place in the chain (Core: `ContextualCheckBlockHeader`), apart
-//! from `bits` and proof of work, which are the engine's.
+//! Contextual header rules (Core: `ContextualCheckBlockHeader`). The engine checks `bits` and proof of work.
 
 use synod_primitives::{Header, Height};
 
@@ -9,7 +8,7 @@ use crate::rules::Rules;
 /// How far a block's time may be ahead of the clock, in seconds, under proof of work.
 pub const MAX_FUTURE_BLOCK_TIME_S: u64 = 7_200;
 
-/// How far the first block of a period may lie before its parent, in seconds (BIP94).
+/// How many seconds the first block of a difficulty period may be older than its parent (BIP94).
 pub const MAX_TIMEWARP_S: u32 = 600;
 
 /// A header's position in the chain.
@@ -25,7 +24,7 @@ pub struct HeaderContext {
     pub now: u64,
 }
 
-/// Checks a header at its place; the genesis block has none and is not checked.
+/// Checks a header's time and version in context. Not called for the genesis block.
 ///
 /// # Errors
 /// The first rule that is broken, in Core's order. Core looks at `bits` before all of these.

@@ -8,9 +8,8 @@ use crate::error::TransactionError;
 
 /// Checks that the inputs are mature and pay for the outputs; returns the fee.
 ///
-/// `spent` are the coins of the inputs, in their order; `height` is that of the block that the
-/// transaction is in. The transaction has passed
-/// [`check_transaction`](crate::check_transaction) and is no coinbase.
+/// `spent` are the coins of the inputs, in their order; `height` is that of the block that the transaction is
+/// in. The transaction has passed [`check_transaction`](crate::check_transaction) and is not a coinbase.
 ///
 /// # Errors
 /// The first rule that is broken, in Core's order; also when coins are missing.

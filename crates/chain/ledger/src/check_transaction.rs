@@ -4,10 +4,10 @@ use synod_primitives::{Amount, OutPoint, Transaction, TxIn, Weight};
 
 use crate::error::TransactionError;
 
-/// The least and the most bytes in the script of a coinbase's input.
+/// The permitted size of a coinbase input's script, in bytes.
 const COINBASE_SCRIPT_SIZE: std::ops::RangeInclusive<usize> = 2..=100;
 
-/// Up to so many inputs each is compared with each, which needs no memory.
+/// Up to this many inputs, duplicates are found by pairwise comparison, without allocating.
 const FEW_INPUTS: usize = 8;
 
 /// Checks everything about a transaction that needs neither coins nor a block.
@@ -26,7 +26,7 @@ pub fn check_transaction(transaction: &Transaction) -> Result<(), TransactionErr
         return Err(TransactionError::Oversize);
     }
     check_outputs(transaction)?;
-    // Security: CVE-2018-17144. A block's transactions come through here as well.
+    // Security: CVE-2018-17144. This check also runs for transactions in blocks.
     if has_duplicates(transaction.inputs()) {
         return Err(TransactionError::DuplicateInputs);
     }

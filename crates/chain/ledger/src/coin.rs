@@ -6,10 +6,10 @@ use bytes::Bytes;
 use synod_primitives::{Amount, Height, Script, TxOut};
 use synod_script::SpentOutputs;
 
-/// An unspent output, as the state keeps it.
+/// An entry of the UTXO set.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Coin {
-    /// The amount; in the money range, as blocks only make such.
+    /// The amount, which block validation keeps within the money range.
     pub value: Amount,
     /// The locking script.
     pub script_pubkey: CoinScript,
@@ -31,7 +31,7 @@ impl Coin {
         }
     }
 
-    /// Returns the output that the coin is.
+    /// Converts the coin to an output.
     #[must_use]
     pub fn to_tx_out(&self) -> TxOut {
         TxOut {
@@ -40,7 +40,7 @@ impl Coin {
         }
     }
 
-    /// Returns whether the coin is that output.
+    /// Returns whether the coin has this output's amount and script.
     #[must_use]
     pub fn is_output(&self, output: &TxOut) -> bool {
         self.value == output.value

@@ -14,7 +14,7 @@ use synod_primitives::{Amount, Height};
 
 use crate::coin::{Coin, CoinScript};
 
-/// Bytes that are no coin, undo data or accumulator of this format.
+/// A failure to decode a coin, undo data or a set hash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodecError {
     /// The bytes end before the object does.
@@ -32,7 +32,7 @@ pub enum CodecError {
     /// A number is outside its range.
     #[error("a number is out of range")]
     OutOfRange,
-    /// The checksum is not that of the bytes.
+    /// The checksum does not match the bytes.
     #[error("the checksum does not match")]
     Checksum,
 }

@@ -22,10 +22,10 @@ use crate::scripts::{
 };
 use crate::undo::BlockUndo;
 
-/// What came of connecting a block.
+/// The result of connecting a block.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Connected {
-    /// What it takes to disconnect the block.
+    /// The undo data for disconnecting the block.
     pub undo: BlockUndo,
     /// The fees of all transactions.
     pub fees: Amount,
@@ -38,12 +38,12 @@ pub struct Connected {
 /// Connects a block: checks what needs coins, and changes the coins. The genesis block changes
 /// none: its output can never be spent.
 ///
-/// The caller has fetched what [`CoinsCache::missing_outpoints`] names for it. `times` are
-/// those of the block's ancestors.
+/// The caller has fetched what [`CoinsCache::missing_outpoints`] returns for it. `times` are those of the
+/// block's ancestors.
 ///
 /// # Errors
-/// The rule that is broken; then the coins are as before. [`ConnectError::NotFetched`] is no
-/// validation of the block.
+/// The violated rule; the coins are then unchanged. [`ConnectError::NotFetched`] does not mean that the block
+/// is invalid.
 pub fn connect_block<B: Borrow<Block>>(
     block: &ContextualBlock<B>,
     times: &dyn MedianTimes,
@@ -71,14 +71,13 @@ pub fn check_connects<B: Borrow<Block>>(
     Ok(connectable.discard())
 }
 
-/// Connects a block as [`connect_block`] does, but for its scripts: those are verified on the
-/// threads of the pool while the caller goes on, as if they were valid.
+/// Connects a block like [`connect_block`], but returns while the pool is still verifying its scripts.
 ///
 /// The block counts as connected when [`PendingScripts::verdict`] reports success. Otherwise the
 /// caller disconnects it again, with all blocks connected above it meanwhile.
 ///
 /// # Errors
-/// As [`connect_block`], scripts apart.
+/// As [`connect_block`], except for script failures.
 pub fn connect_block_before_scripts(
     block: &ContextualBlock<Arc<Block>>,
     times: &dyn MedianTimes,
@@ -101,7 +100,7 @@ impl PendingScripts {
     /// Waits until the scripts are verified.
     ///
     /// # Errors
-    /// The lowest script that fails.
+    /// The first script failure in block order.
     pub fn verdict(&self) -> Result<(), BlockError> {
         let failure = self.wait();
         failure.map_or(Ok(()), |failure| {

@@ -11,10 +11,10 @@ use crate::undo::BlockUndo;
 /// that coins, block and undo data do not belong together.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DisconnectError {
-    /// The genesis block stays.
+    /// The genesis block cannot be disconnected.
     #[error("the genesis block cannot be disconnected")]
     Genesis,
-    /// The undo data is that of a block with another number of inputs.
+    /// The undo data is that of a block with a different number of inputs.
     #[error("the undo data does not belong to the block")]
     UndoMismatch,
     /// An output of the block is not among the coins.
@@ -23,7 +23,7 @@ pub enum DisconnectError {
     /// A coin differs from the output of the block that made it.
     #[error("the coin {0} differs from the block's output")]
     OutputDiffers(OutPoint),
-    /// A coin that the block spent is there.
+    /// A coin that the block spent is still in the UTXO set.
     #[error("the coin {0}, which the block spent, exists")]
     CoinExists(OutPoint),
     /// The cache does not know whether this coin exists: the caller has not fetched what
@@ -34,12 +34,11 @@ pub enum DisconnectError {
 
 /// Disconnects the block at the tip, which is at `height`.
 ///
-/// The caller has fetched what [`CoinsCache::missing_outputs`] names for it.
+/// The caller has fetched what [`CoinsCache::missing_outputs`] returns for it.
 ///
 /// # Errors
-/// Coins, block and undo data do not belong together; then the coins are as before. Core goes
-/// on from coins that are merely not as the block left them; here nothing may differ, since
-/// BIP30 has no exceptions.
+/// The coins, block and undo data are inconsistent; the coins are then unchanged. Core tolerates some
+/// mismatches, but here none is allowed, since BIP30 has no exceptions.
 pub fn disconnect_block(
     block: &Block,
     height: Height,

@@ -32,10 +32,10 @@ pub enum TransactionError {
     /// A coinbase's script has fewer than 2 or more than 100 bytes.
     #[error("the coinbase's script is not 2 to 100 bytes")]
     CoinbaseScriptLength,
-    /// An input names no output although the transaction is no coinbase.
+    /// A non-coinbase transaction has a null prevout.
     #[error("an input has a null prevout")]
     PrevoutNull,
-    /// The lock time, or a relative lock time, is not reached.
+    /// The absolute (BIP113) or relative (BIP68) lock time is not reached.
     #[error("a lock time is not reached")]
     NonFinal,
     /// An input's output does not exist or is spent.
@@ -44,7 +44,7 @@ pub enum TransactionError {
     /// A coinbase output is spent before it is mature.
     #[error("an immature coinbase output is spent at depth {depth}")]
     PrematureSpendOfCoinbase {
-        /// Blocks between the output's and this one.
+        /// The spending height minus the coinbase's height.
         depth: u32,
     },
     /// The inputs together exceed 21 million coins.
@@ -86,7 +86,7 @@ impl TransactionError {
     }
 }
 
-/// Why a header is refused at its place in the chain.
+/// Why a header fails the contextual checks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum HeaderError {
     /// The time is not after the median of the 11 blocks before.
@@ -98,13 +98,13 @@ pub enum HeaderError {
     /// The time is further ahead of the clock than the chain allows.
     #[error("the block's time is too far ahead of this node's clock")]
     TimeTooNew,
-    /// The version is too low at this height.
+    /// The version is too low at this height: BIP34 requires 2, BIP66 requires 3, and BIP65 requires 4.
     #[error("block version {0} is outdated")]
     BadVersion(i32),
 }
 
 impl HeaderError {
-    /// Returns Core's reject code, without its bracket.
+    /// Returns Core's reject code, without the parenthesized detail.
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
@@ -127,8 +127,8 @@ impl HeaderError {
 pub enum Misbehavior {
     /// Nothing: an honest peer may send this.
     Innocent,
-    /// The block's hash is someone else's work, its body was altered on the way. Security: a
-    /// peer that relays in compact form is not to blame (attack catalogue P21).
+    /// The body may have been altered in transit, so the hash may belong to a valid block. Security: a peer
+    /// that relays compact blocks is not to blame (attack catalogue P21).
     Mutation,
     /// No honest peer sends this.
     Invalid,
@@ -137,10 +137,10 @@ pub enum Misbehavior {
 /// Why a block is refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum BlockError {
-    /// The header breaks a rule at its place.
+    /// The header violates a contextual rule.
     #[error(transparent)]
     Header(#[from] HeaderError),
-    /// The header's root is not that of the transactions.
+    /// The header's root does not match the transactions.
     #[error("the Merkle root does not match the transactions")]
     MerkleRoot,
     /// The Merkle tree has equal siblings (CVE-2012-2459).
@@ -149,14 +149,14 @@ pub enum BlockError {
     /// There is no transaction, or more than fit a block.
     #[error("the block is empty or larger than a block may be")]
     BadLength,
-    /// The first transaction is no coinbase.
+    /// The first transaction is not a coinbase.
     #[error("the first transaction is not a coinbase")]
     CoinbaseMissing {
         /// A transaction has 64 bytes, so it may be two hashes of the honest block's Merkle
         /// tree (CVE-2017-12842).
         may_be_mutation: bool,
     },
-    /// Another transaction than the first is a coinbase.
+    /// A transaction other than the first is a coinbase.
     #[error("transaction {index} is a second coinbase")]
     CoinbaseMultiple {
         /// Its position in the block.
@@ -172,7 +172,7 @@ pub enum BlockError {
         /// The rule.
         error: TransactionError,
     },
-    /// There are more than 80,000 units of signature operations.
+    /// The signature operation cost exceeds 80,000 (BIP141).
     #[error("the block has too many signature operations")]
     TooManySigops,
     /// The coinbase does not start with the height (BIP34).
@@ -184,7 +184,7 @@ pub enum BlockError {
     /// The coinbase's witness is not exactly one item of 32 bytes (BIP141).
     #[error("the coinbase's witness is not one item of 32 bytes")]
     WitnessNonceSize,
-    /// The witness commitment is not that of the witnesses (BIP141).
+    /// The witness commitment does not match the witnesses (BIP141).
     #[error("the witness commitment does not match the witnesses")]
     WitnessCommitment,
     /// There is a witness without a commitment (BIP141).
@@ -193,7 +193,7 @@ pub enum BlockError {
     /// The coinbase does not show what one of a sealed block must.
     #[error(transparent)]
     Seal(#[from] SealRuleError),
-    /// The block is heavier than 4,000,000 units.
+    /// The block's weight exceeds 4,000,000 (BIP141).
     #[error("the block exceeds the weight limit")]
     TooHeavy,
     /// A transaction would overwrite an unspent one of the same id (BIP30).
@@ -225,7 +225,7 @@ pub enum BlockError {
 }
 
 impl BlockError {
-    /// Returns Core's reject code, without its bracket.
+    /// Returns Core's reject code, without the parenthesized detail.
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
@@ -251,7 +251,7 @@ impl BlockError {
         }
     }
 
-    /// Returns why the script failed, where it is a script that did.
+    /// Returns the script error, if a script failed.
     #[must_use]
     pub const fn script_error(&self) -> Option<ScriptError> {
         match self {

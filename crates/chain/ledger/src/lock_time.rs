@@ -9,12 +9,12 @@ use crate::coin::Coin;
 /// Lock times below this are heights, from here on seconds since 1970.
 pub const LOCK_TIME_THRESHOLD: u32 = 500_000_000;
 
-/// The number of blocks whose median time counts as the time of a chain.
+/// The number of blocks in the median time past (BIP113).
 pub const MEDIAN_TIME_SPAN: usize = 11;
 
 /// Switches the relative lock time of an input off (BIP68).
 const SEQUENCE_DISABLE: u32 = 1 << 31;
-/// Makes a relative lock time one of time and not of blocks (BIP68).
+/// Marks a relative lock time as time-based instead of height-based (BIP68).
 const SEQUENCE_IS_TIME: u32 = 1 << 22;
 /// The part of a sequence number that holds the lock time (BIP68).
 const SEQUENCE_MASK: u32 = 0xffff;
@@ -83,8 +83,7 @@ impl SequenceLocks {
     }
 }
 
-/// Computes until when the relative lock times hold a transaction (Core:
-/// `CalculateSequenceLocks` with BIP68 in force).
+/// Computes a transaction's relative lock times (BIP68; Core: `CalculateSequenceLocks`).
 ///
 /// `spent` are the coins of the inputs, in their order.
 #[must_use]

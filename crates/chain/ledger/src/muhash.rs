@@ -46,7 +46,7 @@ impl MuHash {
         self.numerator.multiply(&hash_to_number(element));
     }
 
-    /// Takes an element away; it may as well be added later.
+    /// Removes an element. The removal may precede the insertion.
     pub fn remove(&mut self, element: &[u8]) {
         self.denominator.multiply(&hash_to_number(element));
     }
@@ -56,12 +56,12 @@ impl MuHash {
         self.insert(&coin_element(outpoint, coin));
     }
 
-    /// Takes a coin away.
+    /// Removes a coin.
     pub fn remove_coin(&mut self, outpoint: &OutPoint, coin: &Coin) {
         self.remove(&coin_element(outpoint, coin));
     }
 
-    /// Adds all that was added to `other`, and takes away what was taken away there.
+    /// Applies all insertions and removals of `other`.
     pub fn combine(&mut self, other: &Self) {
         self.numerator.multiply(&other.numerator);
         self.denominator.multiply(&other.denominator);
@@ -90,7 +90,7 @@ impl MuHash {
     /// Decodes a fraction.
     ///
     /// # Errors
-    /// Another number of bytes than [`MuHash::SIZE`], or a part that is zero.
+    /// The length is not [`MuHash::SIZE`], or the numerator or denominator is zero.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
         let (numerator, rest) = bytes.split_first_chunk().ok_or(CodecError::Truncated)?;
         let (denominator, rest) = rest.split_first_chunk().ok_or(CodecError::Truncated)?;

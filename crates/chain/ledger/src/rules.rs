@@ -12,9 +12,9 @@ pub use synod_chainspec::Activations;
 /// The consensus parameters of a network, as far as blocks and transactions are concerned.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Rules {
-    /// New coins of the first blocks.
+    /// The block subsidy before the first halving.
     pub subsidy_initial: Amount,
-    /// Blocks after which the subsidy is halved, again and again; at least 1.
+    /// The number of blocks between halvings; at least 1.
     pub halving_interval: u32,
     /// New coins that each block from 1 to `allocation_height` creates in addition.
     pub allocation: Amount,
@@ -24,8 +24,7 @@ pub struct Rules {
     pub coinbase_maturity: u32,
     /// From which height each deployment is in force.
     pub activations: Activations,
-    /// The number of blocks after which BIP94's timewarp rule looks at one; `None` where it
-    /// is not in force.
+    /// The difficulty period in blocks for BIP94's timewarp rule; `None` if the rule is inactive.
     pub bip94_interval: Option<u32>,
     /// The chain id that block 1's coinbase has to carry; `None` under regtest.
     pub chain_id_output: Option<[u8; 32]>,
@@ -41,7 +40,7 @@ pub struct Rules {
 /// How many slots a sealed block's time may be ahead of the clock.
 const MAX_SLOTS_AHEAD: u64 = 2;
 
-/// Halvings after which nothing is left of any subsidy.
+/// After this many halvings the subsidy is zero (BIP42).
 const MAX_HALVINGS: u32 = 64;
 
 impl Rules {
@@ -69,7 +68,7 @@ impl Rules {
         }
     }
 
-    /// Returns the new coins that the block at `height` may make (Core: `GetBlockSubsidy`).
+    /// Returns the subsidy of the block at `height`, including any initial allocation (Core: `GetBlockSubsidy`).
     #[must_use]
     pub fn subsidy(&self, height: Height) -> Amount {
         let halvings = height.0.checked_div(self.halving_interval);
@@ -83,7 +82,7 @@ impl Rules {
         Amount::from_sat(sat)
     }
 
-    /// Returns the most coins that the blocks from 1 to `height` could make.
+    /// Returns the total subsidy of blocks 1 to `height`.
     #[must_use]
     pub fn issued(&self, height: Height) -> Amount {
         let interval = u64::from(self.halving_interval.max(1));
@@ -104,8 +103,8 @@ impl Rules {
     /// Returns the flags that a block's scripts are verified with (Core:
     /// `GetBlockScriptFlags`).
     ///
-    /// Consensus: P2SH, WITNESS and TAPROOT are in force in every block, whatever the height
-    /// of `segwit`, which moves the commitment and NULLDUMMY only.
+    /// Consensus: P2SH (BIP16), WITNESS (BIP141) and TAPROOT (BIP341) apply to every block. The `segwit`
+    /// height activates only the witness commitment and NULLDUMMY (BIP147).
     #[must_use]
     pub fn script_flags(&self, height: Height) -> Flags {
         let mut flags = Flags::P2SH | Flags::WITNESS | Flags::TAPROOT;
@@ -123,13 +122,11 @@ impl Rules {
         flags
     }
 
-    /// Returns whether BIP34 alone keeps every transaction id from coming twice, so that BIP30
-    /// needs no look at the coins.
+    /// Returns whether BIP34 guarantees unique txids, so that the BIP30 check can be skipped.
     ///
-    /// Consensus: where every coinbase above the genesis block starts with its height, in an
-    /// encoding of which none is the beginning of another, no two coinbases are equal. The
-    /// first other transaction that came twice would spend an output that came twice before
-    /// it. So under regtest, where Core looks at the coins at every height, it finds nothing.
+    /// Consensus: if every coinbase after the genesis block starts with its height, in a prefix-free
+    /// encoding, all coinbases differ. Any other duplicate would have to spend an earlier duplicate, so by
+    /// induction there is none. Core runs the check at every regtest height, but it cannot fail there.
     #[must_use]
     pub fn has_unique_transactions(&self) -> bool {
         self.activations.bip34 <= Height(1)

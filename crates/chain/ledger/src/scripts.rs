@@ -21,12 +21,12 @@ use crate::coin::Coin;
 pub trait SignatureCache {
     /// Returns whether all scripts of the transaction were verified with exactly these flags.
     ///
-    /// The id with witness fixes everything that scripts depend on: the witness itself and,
-    /// through the ids of the transactions that it spends from, the outputs that are spent.
+    /// The wtxid commits to everything that scripts depend on: the witness and, through the parent txids, the
+    /// spent outputs.
     fn is_verified(&self, wtxid: &Wtxid, flags: Flags) -> bool;
 }
 
-/// A cache that knows nothing.
+/// A cache that is always empty.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct NoSignatureCache;
 
@@ -36,7 +36,7 @@ impl SignatureCache for NoSignatureCache {
     }
 }
 
-/// Who verifies scripts.
+/// The threads that verify scripts.
 #[derive(Clone, Copy, Debug)]
 pub enum Workers<'a> {
     /// The thread that connects the block.
@@ -48,11 +48,11 @@ pub enum Workers<'a> {
 /// What to do with the scripts of a block.
 #[derive(Clone, Copy)]
 pub enum Scripts<'a> {
-    /// Verifies all that the cache does not know.
+    /// Verifies all scripts that are not cached as valid.
     Verify {
-        /// Who does it.
+        /// The threads to use.
         workers: Workers<'a>,
-        /// What needs no verification.
+        /// The transactions that are already verified.
         cache: &'a dyn SignatureCache,
     },
     /// Verifies none: this node has verified the same block before and replays it after a
@@ -83,7 +83,7 @@ pub(crate) struct Job<'j> {
 
 /// Verifies the scripts of a transaction by itself.
 ///
-/// `spent_outputs` are the outputs that its inputs spend, in their order; there are as many.
+/// `spent_outputs` has the prevout of each input, in order.
 ///
 /// # Errors
 /// The first input that fails.

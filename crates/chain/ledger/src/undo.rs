@@ -16,7 +16,7 @@ use crate::coin_codec::{CodecError, Cursor, write_varint};
 
 const VERSION: u8 = 1;
 const CHECKSUM_SIZE: usize = 4;
-/// The fewest bytes that a coin takes, so that a count reserves no more than the bytes hold.
+/// The minimum size of an encoded coin, which bounds the allocation for an untrusted count.
 const MIN_COIN_SIZE: usize = 4;
 
 /// The coins that a block spent, in the order of its inputs.
@@ -36,10 +36,9 @@ impl BlockUndo {
         &self.coins
     }
 
-    /// Goes through the block's transactions but the coinbase, each with the coins that it
-    /// spent.
+    /// Iterates over the block's non-coinbase transactions, each with the coins that it spent.
     ///
-    /// `None` when the block has another number of inputs, so that this is not its undo data.
+    /// `None` when the block has a different number of inputs, so that this is not its undo data.
     #[must_use]
     pub fn spent_by<'a>(
         &'a self,

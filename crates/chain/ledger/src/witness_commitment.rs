@@ -21,7 +21,7 @@ pub fn find_witness_commitment(coinbase: &Transaction) -> Option<[u8; 32]> {
     })
 }
 
-/// Computes the commitment from the root over the ids with witness and the coinbase's nonce.
+/// Computes the commitment from the wtxid Merkle root and the witness reserved value (BIP141).
 #[must_use]
 pub fn witness_commitment(witness_root: &[u8; 32], nonce: &[u8; 32]) -> [u8; 32] {
     let mut pair = [0; 64];
@@ -41,7 +41,7 @@ pub fn witness_commitment_script(commitment: &[u8; 32]) -> Script {
 
 /// Checks a block's witnesses against its commitment (Core: `CheckWitnessMalleation`).
 ///
-/// Every failure is a mutation: the witnesses are no part of the block's hash.
+/// Every failure counts as a mutation, because the block hash does not cover witnesses directly.
 pub(crate) fn check_witnesses(block: &Block, is_segwit_active: bool) -> Result<(), BlockError> {
     let coinbase = block.transactions().first();
     let commitment = coinbase

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_primitives::{Block, Transaction, Txid};
 
-/// The most bytes of transactions that are kept; those that come latest in the chain go first.
+/// The maximum total stripped size of held transactions. The latest in chain order are dropped first.
 pub const MAX_DISCONNECTED_BYTES: usize = 20_000_000;
 
 /// The transactions of disconnected blocks that no block of the new branch holds.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disconnected {
-    /// In the order of the chain, by a number that falls with every block disconnected.
+    /// The transactions in chain order. Keys decrease, because blocks are disconnected from the tip down.
     waiting: BTreeMap<i64, Transaction>,
     places: BTreeMap<Txid, i64>,
     /// Transactions that exceeded the capacity, and coinbase transactions: their spenders must be
@@ -21,7 +21,7 @@ pub(crate) struct Disconnected {
 }
 
 impl Disconnected {
-    /// Takes a block that left the active chain at its end.
+    /// Adds the transactions of a block that was disconnected from the tip.
     pub(crate) fn push_block(&mut self, block: &Block) {
         let mut transactions = block.transactions().iter();
         self.lost.extend(transactions.next().map(Transaction::txid));
@@ -50,7 +50,7 @@ impl Disconnected {
             .extend(block.transactions().iter().map(Transaction::txid));
     }
 
-    /// Drops what a block of the new branch holds.
+    /// Drops the transactions that a block of the new branch confirms.
     pub(crate) fn remove_block(&mut self, block: &Block) {
         if self.places.is_empty() && self.lost.is_empty() {
             return;

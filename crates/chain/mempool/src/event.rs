@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use synod_primitives::{Amount, BlockHash, Txid, Wtxid};
 
-/// The most events that wait to be taken; the oldest go first when there are more.
+/// The capacity of the event queue; the oldest events are dropped first.
 pub const MAX_PENDING_EVENTS: usize = 1_000_000;
 
 /// A change of the mempool.
@@ -14,7 +14,7 @@ pub enum Event {
     Added {
         /// Its id.
         txid: Txid,
-        /// Its id with witness.
+        /// Its wtxid.
         wtxid: Wtxid,
         /// Its fee.
         fee: Amount,
@@ -25,9 +25,9 @@ pub enum Event {
     Removed {
         /// Its id.
         txid: Txid,
-        /// Its id with witness.
+        /// Its wtxid.
         wtxid: Wtxid,
-        /// Why.
+        /// The reason.
         reason: Removal,
     },
 }
@@ -40,7 +40,7 @@ pub enum Removal {
         /// The block.
         block: BlockHash,
     },
-    /// A block spends what it spends, or what an ancestor of it spends.
+    /// A block conflicts with it or with one of its ancestors.
     Conflict {
         /// The block.
         block: BlockHash,
@@ -50,7 +50,7 @@ pub enum Removal {
         /// That transaction.
         by: Txid,
     },
-    /// The mempool was full, and it paid least.
+    /// It was evicted from a full mempool, or dropped by an operator.
     Evicted,
     /// It waited too long.
     Expired,
@@ -73,7 +73,7 @@ impl Removal {
     }
 }
 
-/// The events since the last time.
+/// The events since the queue was last drained.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Events {
     /// The events, oldest first.

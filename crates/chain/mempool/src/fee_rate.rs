@@ -5,7 +5,7 @@ use std::fmt;
 
 use synod_primitives::Amount;
 
-/// Vbytes that a rate refers to.
+/// Rates are expressed per this many vbytes.
 const KVB: i128 = 1_000;
 
 /// A fee rate in satoshis per 1,000 vbytes, rounded down.
@@ -44,7 +44,7 @@ impl FeeRate {
         clamp(rounded)
     }
 
-    /// Adds another rate; stays at the greatest when the sum would be above it.
+    /// Adds another rate, saturating on overflow.
     #[must_use]
     pub const fn saturating_add(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
@@ -70,15 +70,14 @@ const fn clamp(sat: i128) -> i64 {
 /// A fee over a size, compared exactly.
 #[derive(Clone, Copy, Debug)]
 pub struct Ratio {
-    /// Satoshis; negative where an operator took some off.
+    /// The fee in satoshis; a fee delta can make it negative.
     pub fee_sat: i64,
     /// Vbytes, at least 1.
     pub vsize: u64,
 }
 
 impl Ratio {
-    /// Makes the ratio of a fee over a size of at least 1 vbyte. A fee past 64 bits, which only
-    /// operators' deltas can add up to, counts as the greatest or the least.
+    /// Creates a ratio; `vsize` must be at least 1. The fee is clamped to 64 bits, which only fee deltas can exceed.
     #[must_use]
     pub const fn new(fee_sat: i128, vsize: u64) -> Self {
         Self {

@@ -19,9 +19,9 @@ use synod_script::Flags;
 use crate::entry::{Aggregate, Arrival, ChainFacts, Content, Entry};
 use order::Orders;
 
-/// The place of an entry; used again when the entry is gone.
+/// The index of an entry, reused after the entry is removed.
 pub(crate) type Slot = u32;
-/// Entries, each once.
+/// A set of entries.
 pub(crate) type Slots = BTreeSet<Slot>;
 
 /// The entries with their indices.
@@ -65,8 +65,8 @@ impl Graph {
         }
     }
 
-    /// Takes the slots of which the entry, its relatives or its fee are others than last time;
-    /// every entry that lost a relative is among them.
+    /// Takes the slots whose entry, relatives or fee changed since the last call, including every entry that
+    /// lost a relative.
     pub(crate) fn take_touched(&mut self) -> Slots {
         std::mem::take(&mut self.touched)
     }
@@ -88,7 +88,7 @@ impl Graph {
         &self.orders
     }
 
-    /// The number of places, of which some may be free.
+    /// The number of slots, including free ones.
     pub(crate) fn slot_count(&self) -> usize {
         self.slots.len()
     }
@@ -135,8 +135,7 @@ impl Graph {
             .collect()
     }
 
-    /// Adds an entry, none of whose outputs is spent in the mempool; `ancestors` are all that
-    /// it has.
+    /// Adds an entry that has no children in the mempool. `ancestors` must be its complete ancestor set.
     pub(crate) fn insert(&mut self, content: Content, arrival: Arrival, ancestors: &Slots) -> Slot {
         let own = Aggregate::of(&content.cost);
         let parents: Vec<Slot> = self.parents_of(&content.transaction).into_iter().collect();
@@ -206,7 +205,7 @@ impl Graph {
         for child in &entry.children {
             remove_sorted(&mut self.entry_mut(*child).parents, slot);
         }
-        // A link counts for its child.
+        // A link's memory is charged to the child.
         self.totals.bytes -= memory::entry_bytes(&entry);
         self.totals.bytes -= entry.children.len() * memory::LINK_BYTES;
         self.release(slot, &entry);
@@ -226,7 +225,7 @@ impl Graph {
         self.free.push(slot);
     }
 
-    /// Sets what an operator adds to an entry's fee.
+    /// Sets an entry's fee delta.
     pub(crate) fn set_fee_delta(&mut self, slot: Slot, delta_sat: i64) {
         let old = Aggregate::of(self.entry(slot).cost()).fees_sat;
         let ancestors = self.ancestors(slot);
@@ -243,7 +242,7 @@ impl Graph {
         }
     }
 
-    /// Notes what an entry depends on in another chain.
+    /// Updates an entry's chain-dependent data after a reorganization.
     pub(crate) fn set_facts(&mut self, slot: Slot, facts: ChainFacts) {
         self.entry_mut(slot).content.facts = facts;
     }

@@ -1,17 +1,21 @@
 //! The mempool, with Bitcoin Core 28's admission policy.
 //!
-//! * [`Mempool::accept`] admits a transaction; [`Mempool::prepare`], [`Prepared::verify`] and
-//!   [`Mempool::insert`] are its three steps, of which the middle one, that takes nearly all
-//!   the time, needs no access to the mempool and may run on any thread.
-//! * [`accept_package`] admits a child with its parents, and needs the mempool for moments only
-//!   ([`Shared`]).
-//! * [`Mempool::remove_for_block`] drops what a block confirmed and what it made impossible;
-//!   [`Mempool::add_disconnected`] and [`Mempool::finish_reorg`] take back what a
-//!   reorganization dropped.
-//! * [`Mempool::next_block`] chooses what to mine and keeps it, so that a change costs what comes
-//!   after it; [`Mempool::projected_blocks`] is what the next blocks would hold, from which
-//!   [`Mempool::fee_estimates`] follow.
-//! * [`OrphanPool`] holds transactions whose parents are not here yet.
+//! [`Mempool::accept`] admits a transaction in three steps:
+//!
+//! 1. [`Mempool::prepare`] checks standardness, inputs, fees, chain limits and replacement rules.
+//! 2. [`Prepared::verify`] runs the scripts, which takes nearly all the time. It needs no mempool access.
+//! 3. [`Mempool::insert`] adds the [`Verified`] transaction as an [`Entry`], and removes those that it replaces.
+//!
+//! Each step can fail with [`Rejected`]. The caller may keep a transaction with missing parents in an
+//! [`OrphanPool`]. [`accept_package`] admits a child with its parents, and releases the mempool while scripts
+//! run ([`Shared`]).
+//!
+//! An entry stays until it is confirmed, conflicted, replaced, evicted, expired or invalidated by a
+//! reorganization ([`Removal`]). [`Mempool::remove_for_block`] applies a connected block.
+//! [`Mempool::add_disconnected`] and [`Mempool::finish_reorg`] readmit the transactions of disconnected ones.
+//!
+//! [`Mempool::next_block`] selects the transactions to mine, and updates that selection incrementally.
+//! [`Mempool::projected_blocks`] predicts the next blocks, from which [`Mempool::fee_estimates`] are derived.
 //!
 //! Depends on primitives, sigcheck, script and ledger. Must not know storage, services, consensus engines,
 //! or peers beyond their id. It has no clock, randomness, IO or async: the time and the hash key are

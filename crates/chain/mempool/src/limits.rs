@@ -7,7 +7,7 @@ use crate::pool::Mempool;
 
 /// Seconds in which the minimum fee falls by half, when the mempool is at least half full.
 pub const ROLLING_FEE_HALF_LIFE_S: u64 = 12 * 60 * 60;
-/// Seconds before the fall of the minimum fee is computed again.
+/// The minimum interval between updates of the decaying minimum fee, in seconds.
 const ROLLING_FEE_STEP_S: u64 = 10;
 
 /// One in the fixed-point numbers of this module.
@@ -21,7 +21,7 @@ pub(crate) struct RollingFee {
     /// Satoshis per 1,000 vbytes, times 2^32.
     rate: u128,
     updated_at: u64,
-    /// Whether a block has been connected since the rate rose last: only then it falls.
+    /// Whether a block was connected since the last increase. The rate decays only after that.
     has_block_since: bool,
 }
 
@@ -67,8 +67,8 @@ impl RollingFee {
 
 /// Computes `value / 2^(elapsed / half_life)`.
 ///
-/// The whole half-lives are shifts; of the rest, each binary digit represents a factor of which the
-/// next one is the square root.
+/// Whole half-lives are right shifts. Each set bit of the remaining fraction contributes a factor, which is
+/// the square root of the previous bit's.
 fn decay(value: u128, elapsed: u64, half_life: u64) -> u128 {
     let half_life = half_life.max(1);
     let Ok(shift) = u32::try_from(elapsed / half_life) else {
@@ -89,16 +89,15 @@ fn decay(value: u128, elapsed: u64, half_life: u64) -> u128 {
 }
 
 impl Mempool {
-    /// Returns the least fee rate that the mempool admits beside that for relay: zero unless
-    /// it was full lately. `now` in seconds since 1970.
+    /// Returns the rolling minimum fee rate, which is zero unless the mempool was recently full. `now` is Unix time.
     #[must_use]
     pub fn mempool_min_fee(&self, now: u64) -> FeeRate {
         self.decayed_fee(now)
             .minimum(self.policy.incremental_relay_fee)
     }
 
-    /// Returns the least fee rate that is admitted now; `now` in seconds since 1970. This is
-    /// the limit below which peers are asked not to announce anything.
+    /// Returns the minimum fee rate that is admitted now; `now` in seconds since 1970. This is the limit
+    /// below which peers are asked not to announce anything.
     #[must_use]
     pub fn min_fee_rate(&self, now: u64) -> FeeRate {
         self.mempool_min_fee(now).max(self.policy.min_relay_fee)
@@ -115,8 +114,8 @@ impl Mempool {
             .decayed(now, half_life_s, self.policy.incremental_relay_fee)
     }
 
-    /// Drops what waited too long, then what pays least until the rest fits the limit; `now`
-    /// in seconds since 1970. Happens by itself whenever a transaction is admitted.
+    /// Removes expired entries, then evicts by lowest fee rate until the mempool fits its limit. Admission
+    /// calls this automatically. `now` is Unix time.
     pub fn enforce_limits(&mut self, now: u64) {
         self.rolling_fee = self.decayed_fee(now);
         self.expire(now);

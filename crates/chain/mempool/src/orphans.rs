@@ -8,19 +8,19 @@ use std::sync::Arc;
 
 use synod_primitives::{Block, OutPoint, PeerId, Transaction, Txid, Weight, Wtxid};
 
-/// The greatest weight of an orphan.
+/// The maximum weight of an orphan.
 pub const MAX_ORPHAN_WEIGHT: Weight = Weight(400_000);
 /// Seconds after which an orphan is dropped.
 pub const ORPHAN_EXPIRY_S: u64 = 20 * 60;
-/// The most peers that are remembered for one orphan.
+/// The maximum number of peers that are remembered for one orphan.
 pub const MAX_ORPHAN_ANNOUNCERS: usize = 16;
 
 /// How much the pool holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OrphanLimits {
-    /// The most orphans.
+    /// The maximum number of orphans.
     pub count: usize,
-    /// The most bytes of orphans that one peer may have sent.
+    /// The maximum total size of orphans that one peer may have sent.
     pub bytes_per_peer: usize,
 }
 
@@ -42,14 +42,14 @@ struct Orphan {
     sequence: u64,
 }
 
-/// What a peer's orphans amount to.
+/// The count and size of one peer's orphans.
 #[derive(Clone, Copy, Default, Debug)]
 struct Usage {
     count: usize,
     bytes: usize,
 }
 
-/// Transactions whose parents are not here yet.
+/// Transactions whose parents are not known yet.
 #[derive(Clone, Debug, Default)]
 pub struct OrphanPool {
     limits: OrphanLimits,
@@ -82,14 +82,14 @@ impl OrphanPool {
         self.orphans.is_empty()
     }
 
-    /// Returns the orphan of this id with witness.
+    /// Returns the orphan of this wtxid.
     #[must_use]
     pub fn find(&self, wtxid: &Wtxid) -> Option<&Arc<Transaction>> {
         self.orphans.get(wtxid).map(|orphan| &orphan.transaction)
     }
 
-    /// Takes a transaction that a peer sent, or notes that this peer has it as well; `now` in
-    /// seconds since 1970. Returns whether it is here now.
+    /// Adds an orphan, or records another peer that announced it. Returns whether it is in the pool
+    /// afterwards. `now` is Unix time.
     pub fn add(&mut self, transaction: &Transaction, peer: PeerId, now: u64) -> bool {
         self.expire(now);
         let wtxid = transaction.wtxid();
@@ -154,8 +154,7 @@ impl OrphanPool {
         }
     }
 
-    /// Drops the oldest orphan of the peer with the most; of several such peers the one that
-    /// sends now.
+    /// Drops the oldest orphan of the peer that has the most, preferring `sender` on a tie.
     fn evict(&mut self, sender: PeerId) {
         let most = self
             .usage
@@ -175,7 +174,7 @@ impl OrphanPool {
         }
     }
 
-    /// Takes an orphan off a peer; it goes when no other peer has it.
+    /// Removes a peer as announcer of an orphan, and the orphan itself if no announcer remains.
     fn release(&mut self, wtxid: &Wtxid, peer: PeerId) {
         let Some(orphan) = self.orphans.get_mut(wtxid) else {
             return;
@@ -254,7 +253,7 @@ impl OrphanPool {
         }
     }
 
-    /// Drops what only a peer that left has sent.
+    /// Drops the orphans that only this disconnected peer announced.
     pub fn forget_peer(&mut self, peer: PeerId) {
         let wtxids: Vec<Wtxid> = self.by_age.values().copied().collect();
         for wtxid in wtxids {
@@ -262,8 +261,7 @@ impl OrphanPool {
         }
     }
 
-    /// Drops what waited for 20 minutes; `now` in seconds since 1970. Happens by itself
-    /// whenever one is added.
+    /// Drops orphans older than 20 minutes. Runs whenever one is added. `now` is Unix time.
     pub fn expire(&mut self, now: u64) {
         let expired: Vec<Wtxid> = self
             .orphans

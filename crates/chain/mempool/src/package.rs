@@ -16,17 +16,16 @@ use crate::fee_rate::FeeRate;
 use crate::policy::{MAX_PACKAGE_COUNT, MAX_PACKAGE_WEIGHT};
 use crate::rejected::{ChainLimit, InsufficientFee, TrucViolation};
 
-/// What became of a package.
+/// The result of a package.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PackageResult {
     /// What is wrong with the package as a whole; `None` when all members are in the mempool.
     pub error: Option<PackageError>,
-    /// What became of each member, in their order; some may be in the mempool although others
-    /// are not.
+    /// The result of each member, in order. A package may be partly accepted.
     pub members: Vec<MemberResult>,
 }
 
-/// What became of a member of a package.
+/// The result of a member of a package.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MemberResult {
     /// It was admitted, or would be.
@@ -38,21 +37,21 @@ pub enum MemberResult {
         /// The transactions that this rate is taken over.
         effective_includes: Vec<Wtxid>,
     },
-    /// It was here before.
+    /// It was already in the mempool.
     AlreadyHere {
         /// Its fee.
         fee: Amount,
         /// Its virtual size in vbytes.
         vsize: u64,
     },
-    /// It was here before with another witness, and stays so.
+    /// It is already in the mempool with a different witness, which is kept.
     OtherWitness {
-        /// The entry's id with witness.
+        /// The entry's wtxid.
         wtxid: Wtxid,
     },
     /// It is refused.
     Rejected(crate::rejected::Rejected),
-    /// Nothing is known of it, as the package was refused before.
+    /// Its validation did not finish, because the package was rejected first.
     Unfinished,
 }
 
@@ -62,7 +61,7 @@ pub enum PackageError {
     /// It has too many members.
     #[error("{count} transactions exceed the limit of {MAX_PACKAGE_COUNT}")]
     TooManyTransactions {
-        /// Its members.
+        /// The number of members.
         count: usize,
     },
     /// It is too heavy.
@@ -115,13 +114,13 @@ pub enum PackageReplacementError {
     /// It does not pay for what it replaces and for its own relay.
     #[error(transparent)]
     InsufficientFee(InsufficientFee),
-    /// The child pays for nothing but itself.
+    /// The package's fee rate does not exceed the parent's.
     #[error("the package's fee rate is not above the parent's")]
     ChildDoesNotPay,
-    /// What it conflicts with hangs together with more than one other entry.
+    /// A conflicting entry is in a cluster of more than two transactions.
     #[error("a transaction that it conflicts with has more than one relative in the mempool")]
     UnsupportedTopology,
-    /// Blocks would not earn more, whatever their size.
+    /// It does not improve the feerate diagram.
     #[error("the replacement does not improve the feerate diagram of the mempool")]
     NoBetterDiagram,
 }
@@ -199,7 +198,7 @@ fn check_well_formed(package: &[Transaction]) -> Result<(), PackageError> {
         if inputs.is_empty() || inputs.iter().any(|input| spent.contains(&input.prevout)) {
             return Err(PackageError::Conflict);
         }
-        // All at once: an output that one transaction spends twice breaks another rule.
+        // Add the inputs together, so that a duplicate within one transaction is reported by its own rule.
         spent.extend(inputs.iter().map(|input| input.prevout));
     }
     Ok(())

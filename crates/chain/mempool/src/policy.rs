@@ -6,19 +6,19 @@ use crate::fee_rate::FeeRate;
 pub const MAX_STANDARD_VERSION: u32 = 3;
 /// The longest unlocking script of a standard transaction, in bytes.
 pub const MAX_STANDARD_SCRIPT_SIG_SIZE: usize = 1_650;
-/// The most keys of a standard bare multisig output.
+/// The maximum number of keys of a standard bare multisig output.
 pub const MAX_STANDARD_MULTISIG_KEYS: usize = 3;
-/// The most signature operations of a standard redeem script.
+/// The maximum number of signature operations of a standard redeem script.
 pub const MAX_P2SH_SIGOPS: u64 = 15;
 /// The longest standard witness script, version 0, in bytes.
 pub const MAX_STANDARD_P2WSH_SCRIPT_SIZE: usize = 3_600;
-/// The most items below a standard witness script.
+/// The maximum number of stack items in a standard P2WSH witness, excluding the script.
 pub const MAX_STANDARD_P2WSH_STACK_ITEMS: usize = 100;
-/// The longest item below a standard witness script, in bytes.
+/// The maximum size of a standard P2WSH stack item, in bytes.
 pub const MAX_STANDARD_P2WSH_STACK_ITEM_SIZE: usize = 80;
-/// The longest item below a standard tapscript, in bytes.
+/// The maximum size of a standard tapscript stack item, in bytes.
 pub const MAX_STANDARD_TAPSCRIPT_STACK_ITEM_SIZE: usize = 80;
-/// The most entries that one replacement may remove (BIP125 rule 5).
+/// The maximum number of entries that one replacement may remove (BIP125 rule 5).
 pub const MAX_REPLACEMENT_CANDIDATES: u64 = 100;
 /// The largest child that may exceed its parent's descendant limits by one, in vbytes.
 pub const EXTRA_DESCENDANT_VSIZE_LIMIT: u64 = 10_000;
@@ -28,9 +28,9 @@ pub const TRUC_VERSION: i32 = 3;
 pub const TRUC_MAX_VSIZE: u64 = 10_000;
 /// The largest transaction of that version that spends an unconfirmed one, in vbytes.
 pub const TRUC_CHILD_MAX_VSIZE: u64 = 1_000;
-/// The most transactions of a package.
+/// The maximum number of transactions of a package.
 pub const MAX_PACKAGE_COUNT: usize = 25;
-/// The greatest weight of a package of more than one transaction.
+/// The maximum weight of a package of more than one transaction.
 pub const MAX_PACKAGE_WEIGHT: u64 = 404_000;
 
 /// What a node admits to its mempool, beyond what the ledger's rules demand.
@@ -38,32 +38,32 @@ pub const MAX_PACKAGE_WEIGHT: u64 = 404_000;
 pub struct Policy {
     /// Refuses transactions that are not standard.
     pub require_standard: bool,
-    /// The least fee rate of any transaction by itself.
+    /// The minimum fee rate of any transaction by itself.
     pub min_relay_fee: FeeRate,
-    /// What a replacement pays on top for its own relay, and what the minimum rises above an
-    /// evicted package.
+    /// The extra fee rate that a replacement must pay. After an eviction, the minimum fee rate exceeds the
+    /// evicted package's by this much.
     pub incremental_relay_fee: FeeRate,
-    /// The rate at which an output that costs more to spend than it is worth is dust.
+    /// An output is dust if spending it at this fee rate costs more than its value.
     pub dust_relay_fee: FeeRate,
     /// The memory that the mempool may occupy, in bytes.
     pub max_bytes: usize,
     /// Seconds after which an entry that was not confirmed is dropped.
     pub expiry_s: u64,
-    /// How many unconfirmed transactions may hang together.
+    /// The ancestor and descendant limits.
     pub chain_limits: ChainLimits,
     /// The longest standard `OP_RETURN` script in bytes; `None` refuses all of them.
     pub max_data_carrier_bytes: Option<usize>,
-    /// Takes outputs of bare multisig.
+    /// Accepts bare multisig outputs.
     pub permit_bare_multisig: bool,
     /// Lets every entry be replaced by a higher fee, also those that do not signal it (BIP125).
     pub full_rbf: bool,
-    /// Vbytes that a unit of signature operation cost counts for at least, times four.
+    /// The weight charged per unit of signature operation cost, as a lower bound on a transaction's size.
     pub bytes_per_sigop: u64,
-    /// The greatest weight of a standard transaction.
+    /// The maximum weight of a standard transaction.
     pub max_standard_weight: u64,
-    /// The fewest bytes of a standard transaction without its witness (CVE-2017-12842).
+    /// The minimum size of a standard transaction without its witness (CVE-2017-12842).
     pub min_standard_stripped_size: usize,
-    /// The greatest cost of a standard transaction's signature operations.
+    /// The maximum cost of a standard transaction's signature operations.
     pub max_standard_sigop_cost: u64,
 }
 
@@ -89,7 +89,7 @@ impl Default for Policy {
     }
 }
 
-/// How many unconfirmed transactions may hang together; each counts itself.
+/// Limits on unconfirmed ancestors and descendants. Each includes the entry itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ChainLimits {
     /// Ancestors of an entry.

@@ -15,10 +15,10 @@ use crate::policy::Policy;
 use crate::template::NextBlock;
 use crate::verified::RecentlyVerified;
 
-/// The most transactions whose fee an operator may have changed.
+/// The maximum number of transactions with a fee delta.
 pub const MAX_FEE_DELTAS: usize = 100_000;
 
-/// The most dropped transactions that are remembered; past it an arbitrary one is forgotten.
+/// The maximum number of dropped transactions that are remembered; past it an arbitrary one is forgotten.
 const MAX_DROPPED: usize = 100_000;
 
 /// Transactions that wait for a block.
@@ -28,7 +28,7 @@ const MAX_DROPPED: usize = 100_000;
 pub struct Mempool {
     pub(crate) policy: Policy,
     pub(crate) graph: Graph,
-    /// What operators add to fees, also for transactions that are not here.
+    /// The operator's fee deltas, including those of transactions outside the mempool.
     pub(crate) fee_deltas: BTreeMap<Txid, i64>,
     /// What an operator has dropped since the last block.
     pub(crate) dropped: BTreeSet<Txid>,
@@ -47,7 +47,7 @@ pub struct Mempool {
 #[error("the limit of {MAX_FEE_DELTAS} fee deltas is reached")]
 pub struct TooManyFeeDeltas;
 
-/// The mempool in numbers.
+/// Mempool statistics.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Summary {
     /// Entries.
@@ -60,16 +60,16 @@ pub struct Summary {
     pub bytes: usize,
     /// The memory that they may occupy, in bytes.
     pub max_bytes: usize,
-    /// The least fee rate that is admitted now.
+    /// The minimum fee rate that is admitted now.
     pub min_fee_rate: FeeRate,
-    /// The least fee rate that is ever admitted.
+    /// The minimum fee rate that is ever admitted.
     pub min_relay_fee: FeeRate,
-    /// What a replacement pays on top for its own relay.
+    /// The extra fee rate that a replacement must pay.
     pub incremental_relay_fee: FeeRate,
 }
 
 impl Mempool {
-    /// Makes an empty mempool whose tables are keyed against chosen ids.
+    /// Creates an empty mempool. The secret `key` protects its hash tables against collision attacks.
     #[must_use]
     pub fn new(policy: Policy, key: HashKey) -> Self {
         Self {
@@ -105,19 +105,19 @@ impl Mempool {
         self.len() == 0
     }
 
-    /// Returns a number that is another one after every change of the entries or of the tip.
+    /// Returns a counter that increases whenever the entries or the tip change.
     #[must_use]
     pub fn generation(&self) -> u64 {
         self.generation
     }
 
-    /// Returns the place in the order of admission of the entry that came last; 0 before the first.
+    /// Returns the sequence number of the most recent admission; 0 before the first.
     #[must_use]
     pub fn newest_sequence(&self) -> u64 {
         self.next_sequence
     }
 
-    /// Returns the mempool in numbers; `now` in seconds since 1970.
+    /// Returns the mempool's statistics. `now` is Unix time.
     #[must_use]
     pub fn summary(&self, now: u64) -> Summary {
         let totals = self.graph.totals();
@@ -139,7 +139,7 @@ impl Mempool {
         self.graph.find(txid).map(|slot| self.graph.entry(slot))
     }
 
-    /// Returns the entry of this id with witness.
+    /// Returns the entry of this wtxid.
     #[must_use]
     pub fn find_by_wtxid(&self, wtxid: &Wtxid) -> Option<&Entry> {
         self.graph
@@ -155,7 +155,7 @@ impl Mempool {
             .map(|slot| self.graph.entry(slot))
     }
 
-    /// Goes through the entries in the order of their arrival, from after a place in it.
+    /// Iterates over the entries in arrival order, starting after `after`.
     pub fn entries(&self, after: Option<Arrival>) -> impl Iterator<Item = &Entry> {
         self.graph
             .orders()
@@ -163,14 +163,14 @@ impl Mempool {
             .map(|slot| self.graph.entry(slot))
     }
 
-    /// Returns an entry's ancestors, each after its own; empty when it is not here.
+    /// Returns an entry's ancestors in topological order; empty for an unknown txid.
     #[must_use]
     pub fn ancestors_of(&self, txid: &Txid) -> Vec<&Entry> {
         let slots = self.graph.find(txid).map(|slot| self.graph.ancestors(slot));
         self.sorted_entries(&slots.unwrap_or_default())
     }
 
-    /// Returns an entry's descendants, each after its own ancestors; empty when it is not here.
+    /// Returns an entry's descendants in topological order; empty for an unknown txid.
     #[must_use]
     pub fn descendants_of(&self, txid: &Txid) -> Vec<&Entry> {
         let Some(slot) = self.graph.find(txid) else {
@@ -199,23 +199,23 @@ impl Mempool {
         wanted
     }
 
-    /// Takes the events since the last time.
+    /// Drains the event queue.
     #[must_use = "events that nobody reads are lost"]
     pub fn take_events(&mut self) -> Events {
         self.events.take()
     }
 
-    /// Adds to what an operator adds to a transaction's fee when transactions are compared, in
-    /// satoshis; the transaction need not be here. Sums stay within 64 bits.
+    /// Adds to a transaction's fee delta, saturating, and returns the new delta. The transaction need not be
+    /// in the mempool.
     ///
     /// # Errors
-    /// The fees of too many transactions are changed.
+    /// Too many transactions have a fee delta.
     pub fn prioritise(&mut self, txid: Txid, delta_sat: i64) -> Result<i64, TooManyFeeDeltas> {
         let known = self.fee_deltas.get(&txid);
         if known.is_none() && self.fee_deltas.len() >= MAX_FEE_DELTAS {
             return Err(TooManyFeeDeltas);
         }
-        // Attack catalogue M14: twice the greatest delta is the greatest delta.
+        // Attack catalogue M14: repeated deltas saturate instead of overflowing.
         let sum = known.copied().unwrap_or(0).saturating_add(delta_sat);
         if sum == 0 {
             self.fee_deltas.remove(&txid);
@@ -229,7 +229,7 @@ impl Mempool {
         Ok(sum)
     }
 
-    /// Returns what operators add to fees, by transaction, in satoshis.
+    /// Returns the fee deltas by txid, in satoshis.
     #[must_use]
     pub fn fee_deltas(&self) -> &BTreeMap<Txid, i64> {
         &self.fee_deltas
@@ -278,7 +278,7 @@ impl Mempool {
         self.touch();
     }
 
-    /// Notes that an entry is gone, which was taken out of the graph before.
+    /// Emits the event for an entry that was removed from the graph, and caches its script verification.
     pub(crate) fn emit_removed(&mut self, entry: &Entry, reason: Removal) {
         self.verified
             .remember(entry.wtxid(), entry.content.verified);

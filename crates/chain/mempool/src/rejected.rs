@@ -37,25 +37,25 @@ pub enum Rejected {
     /// It is in the mempool with another witness.
     #[error("the transaction is already in the mempool with another witness")]
     SameNonWitnessData,
-    /// It spends what an entry spends, where replacement is not allowed.
+    /// It conflicts with an entry, and this kind of submission allows no replacement.
     #[error("it conflicts with {with}, and replacement is not allowed here")]
     ReplacementDisallowed {
         /// The entry.
         with: Txid,
     },
-    /// It spends what an entry spends that does not signal that it can be replaced.
+    /// It conflicts with an entry that does not signal replaceability (BIP125).
     #[error("it conflicts with {with}, which does not signal that it can be replaced")]
     MempoolConflict {
         /// The entry.
         with: Txid,
     },
-    /// Outputs that it spends are not known: spent, or of transactions that are not here yet.
+    /// Outputs that it spends are not known: spent, or of transactions that are not known yet.
     #[error("{} transactions that it spends from are missing, or their outputs are spent", parents.len())]
     MissingInputs {
         /// The transactions, sorted, each once.
         parents: Vec<Txid>,
     },
-    /// Its outputs are unspent coins: a block holds it.
+    /// It is already confirmed: its outputs are in the UTXO set.
     #[error("the transaction is already confirmed")]
     AlreadyKnown,
     /// A relative lock time is not reached in the next block (BIP68).
@@ -78,15 +78,15 @@ pub enum Rejected {
     TooManySigops {
         /// Their cost.
         cost: u64,
-        /// The greatest cost.
+        /// The maximum cost.
         limit: u64,
     },
-    /// Its fee is below the least for relay.
+    /// Its fee is below the minimum relay fee.
     #[error("the fee of {fee_sat} sat is below {required_sat} sat, the minimum relay fee")]
     MinRelayFee {
         /// The fee, an operator's delta included.
         fee_sat: i64,
-        /// The least fee.
+        /// The minimum fee.
         required_sat: i64,
         /// Whether another transaction of a package may pay for it.
         by_package: bool,
@@ -98,7 +98,7 @@ pub enum Rejected {
     MempoolMinFee {
         /// The fee, an operator's delta included.
         fee_sat: i64,
-        /// The least fee.
+        /// The minimum fee.
         required_sat: i64,
     },
     /// It was evicted at once, as the mempool is full.
@@ -109,16 +109,16 @@ pub enum Rejected {
     MaxFeeExceeded {
         /// The fee.
         fee_sat: i64,
-        /// The greatest fee.
+        /// The maximum fee.
         limit_sat: i64,
     },
-    /// Too many unconfirmed transactions would hang together.
+    /// It would exceed an ancestor or descendant limit.
     #[error(transparent)]
     TooLongChain(#[from] ChainLimit),
     /// It breaks a rule of topologically restricted relay (BIP431).
     #[error(transparent)]
     Truc(#[from] TrucViolation),
-    /// It spends what it would replace.
+    /// It depends on a transaction that it would replace.
     #[error("it spends from {conflict}, which it conflicts with")]
     SpendsConflictingTx {
         /// The entry.
@@ -132,9 +132,9 @@ pub enum Rejected {
     TooManyReplacements {
         /// The entries, some perhaps counted twice.
         count: u64,
-        /// The most.
+        /// The limit.
         limit: u64,
-        /// Whether it was to replace its parent's other child (BIP431).
+        /// Whether the replacement is a sibling eviction (BIP431).
         sibling_eviction: bool,
     },
     /// As a replacement it spends an unconfirmed output that none of the replaced spends.
@@ -142,7 +142,7 @@ pub enum Rejected {
     ReplacementAddsUnconfirmed {
         /// The input.
         input: u32,
-        /// Whether it was to replace its parent's other child (BIP431).
+        /// Whether the replacement is a sibling eviction (BIP431).
         sibling_eviction: bool,
     },
     /// A script fails.
@@ -150,9 +150,9 @@ pub enum Rejected {
     Script {
         /// The input.
         input: u32,
-        /// Why.
+        /// The script error.
         error: ScriptError,
-        /// Whether the rules of blocks refuse it too, not only policy.
+        /// Whether it violates consensus rules, not only policy.
         is_mandatory: bool,
         /// Whether only the witness is missing.
         is_witness_stripped: bool,
@@ -164,13 +164,13 @@ pub enum Rejected {
 pub enum RejectionClass {
     /// No block may hold it: no honest peer sends it.
     Consensus,
-    /// This node does not want it; others may.
+    /// It violates local policy; other nodes may accept it.
     Policy,
     /// What it spends is not known: it may be an orphan.
     MissingInputs,
     /// It may be valid later.
     Premature,
-    /// It is known, or in the way of something known.
+    /// It duplicates or conflicts with a known transaction.
     Conflict,
     /// The fault is in the witness, which a relaying peer can change: the txid must not be
     /// remembered.
@@ -180,7 +180,7 @@ pub enum RejectionClass {
 }
 
 impl Rejected {
-    /// Returns Core's reject code, without its bracket.
+    /// Returns Core's reject code, without the parenthesized detail.
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
@@ -214,8 +214,7 @@ impl Rejected {
         }
     }
 
-    /// Core adds to the code of a failed replacement when the conflict is its parent's other
-    /// child.
+    /// Returns the code of a failed replacement, with Core's suffix for sibling eviction.
     const fn replacement_code(&self) -> &'static str {
         match self {
             Self::InsufficientFee(error) if error.is_sibling_eviction() => {
@@ -235,7 +234,7 @@ impl Rejected {
         }
     }
 
-    /// Returns why a script failed, where it is a script that did.
+    /// Returns the script error, if a script failed.
     #[must_use]
     pub const fn script_error(&self) -> Option<ScriptError> {
         match self {

@@ -32,7 +32,7 @@ use crate::pool::{MAX_FEE_DELTAS, Mempool};
 const MAGIC: &[u8; 8] = b"SYNDPOOL";
 const VERSION: u8 = 1;
 const CHECKSUM_SIZE: usize = 32;
-/// The fewest bytes of a saved transaction.
+/// The minimum size of a saved transaction.
 const MIN_TRANSACTION_SIZE: usize = 8 + 8 + 10;
 /// The bytes of a saved fee delta.
 const DELTA_SIZE: usize = 32 + 8;
@@ -57,7 +57,7 @@ pub struct SavedTransaction {
     pub fee_delta_sat: i64,
 }
 
-/// What became of a saved mempool.
+/// The result of restoring a saved mempool.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Restored {
     /// Transactions that are entries again.
@@ -68,10 +68,10 @@ pub struct Restored {
     pub refused: usize,
 }
 
-/// Bytes that are no saved mempool.
+/// Bytes that are not a saved mempool.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SaveError {
-    /// They do not start as one.
+    /// The magic bytes are missing.
     #[error("this is not a saved mempool")]
     Magic,
     /// The format has another version.
@@ -80,10 +80,10 @@ pub enum SaveError {
          newer program that wrote it"
     )]
     Version(u8),
-    /// The checksum is not that of the bytes.
+    /// The checksum does not match the bytes.
     #[error("the checksum does not match")]
     Checksum,
-    /// They break off, or hold something that is no transaction.
+    /// The data is truncated or contains a malformed transaction.
     #[error(transparent)]
     Decode(#[from] DecodeError),
 }
@@ -105,7 +105,7 @@ impl Mempool {
         }
     }
 
-    /// Takes back what operators added to fees; before the transactions, which may need it.
+    /// Restores the fee deltas. Call this first, because the admission of transactions may depend on them.
     pub fn restore_fee_deltas(&mut self, saved: &SavedMempool) {
         for (txid, delta) in &saved.fee_deltas {
             let _is_full = self.prioritise(*txid, *delta).is_err();
@@ -121,7 +121,7 @@ impl Mempool {
     /// Admits the transactions of a saved mempool that are still valid, as if they came again,
     /// but with their old time of arrival.
     ///
-    /// The caller has fetched the coins that [`Mempool::wanted_coins`] names for each.
+    /// The caller has fetched the coins that [`Mempool::wanted_coins`] returns for each.
     pub fn restore(&mut self, saved: &SavedMempool, context: &Context<'_>) -> Restored {
         self.restore_fee_deltas(saved);
         let mut young = Vec::new();
@@ -165,8 +165,7 @@ impl SavedTransaction {
 }
 
 impl SavedMempool {
-    /// Joins what was saved one after the other: each transaction once, parents first, with the fee
-    /// deltas that were saved last.
+    /// Merges successive saves: each transaction once, parents first, with its latest fee delta.
     #[must_use]
     pub fn join(parts: Vec<Self>) -> Self {
         let mut transactions: Vec<SavedTransaction> = Vec::new();
@@ -217,7 +216,7 @@ impl SavedMempool {
     /// Decodes a saved mempool.
     ///
     /// # Errors
-    /// Bytes that are none.
+    /// The magic, version, checksum or encoding is invalid.
     pub fn decode(bytes: &Bytes) -> Result<Self, SaveError> {
         let body = check_frame(bytes)?;
         let mut reader = Reader::new(&body);

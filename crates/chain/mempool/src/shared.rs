@@ -4,17 +4,15 @@ use crate::admission::{Prepared, Verified};
 use crate::pool::Mempool;
 use crate::rejected::Rejected;
 
-/// Gives access to a mempool for a moment at a time, so that what takes long is done between two
-/// moments.
+/// Gives access to a mempool in short critical sections, so that slow work runs between them.
 ///
-/// Correctness: the submitter of packages makes all changes, so what was found in one moment still
-/// holds in the next. Others may read in between: they see members that are valid by themselves
-/// before the rest of their package.
+/// Correctness: the package submitter is the only writer, so the result of one section still holds in the
+/// next. Readers may see individually valid members before the rest of their package.
 pub trait Shared {
-    /// Looks at the mempool.
+    /// Runs a closure with read access.
     fn read<T>(&self, look: impl FnOnce(&Mempool) -> T) -> T;
 
-    /// Changes the mempool.
+    /// Runs a closure with write access.
     fn write<T>(&mut self, change: impl FnOnce(&mut Mempool) -> T) -> T;
 
     /// Verifies scripts, which takes nearly all the time; never called from within the others.

@@ -25,19 +25,19 @@ use builder::Builder;
 /// The limits of a template, and its position in the chain.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TemplateLimits {
-    /// The greatest weight of the block.
+    /// The maximum weight of the block.
     pub max_weight: u64,
-    /// What is kept free of it for the header, the count and the coinbase.
+    /// The weight reserved for the header, the transaction count and the coinbase.
     pub reserved_weight: u64,
-    /// The greatest cost of the block's signature operations.
+    /// The maximum cost of the block's signature operations.
     pub max_sigop_cost: u64,
-    /// What is kept free of it for the coinbase.
+    /// The signature operation cost reserved for the coinbase.
     pub reserved_sigop_cost: u64,
-    /// The least fee rate of a transaction with its ancestors.
+    /// The minimum fee rate of a transaction with its ancestors.
     pub min_fee_rate: FeeRate,
     /// The block's height.
     pub height: Height,
-    /// The median time of the block before and the ten before that.
+    /// The parent's median time past (BIP113).
     pub median_time: u32,
 }
 
@@ -93,8 +93,7 @@ impl Mempool {
         kept.unwrap_or_else(|| self.build_template(limits))
     }
 
-    /// Chooses the transactions of the next block: again and again the entry that pays the
-    /// highest rate with those of its ancestors that are not chosen yet.
+    /// Selects the next block's transactions greedily by ancestor fee rate, excluding ancestors already selected.
     #[must_use]
     pub fn build_template(&self, limits: &TemplateLimits) -> Template {
         let filled = Builder::new(&self.graph).fill(limits);

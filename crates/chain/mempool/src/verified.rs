@@ -13,7 +13,7 @@ use synod_script::Flags;
 
 use crate::pool::Mempool;
 
-/// The most transactions that are remembered after they left; the oldest go first.
+/// The maximum number of transactions that are remembered after they left; the oldest go first.
 pub const MAX_CACHED_VERIFIED: usize = 131_072;
 
 /// Transactions that were verified and left the mempool: replaced ones may come back, confirmed
@@ -52,7 +52,7 @@ impl RecentlyVerified {
 impl SignatureCache for Mempool {
     fn is_verified(&self, wtxid: &Wtxid, flags: Flags) -> bool {
         match self.find_by_wtxid(wtxid) {
-            // Consensus: no flags mean that nothing was verified, also when none are requested.
+            // Consensus: empty flags mark an unverified entry, so they never match.
             Some(entry) => flags != Flags::NONE && entry.content.verified == flags,
             None => self.verified.is_verified(wtxid, flags),
         }

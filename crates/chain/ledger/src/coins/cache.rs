@@ -17,35 +17,35 @@ pub struct CoinsCache {
     pub(super) entries: IndexMap<OutPoint, Entry, HashKey>,
     /// Outpoints that were found to have no coin, to be forgotten after the next block.
     pub(super) absent: Vec<OutPoint>,
-    /// Bytes of scripts that lie outside the table.
+    /// The total size of heap-allocated scripts, in bytes.
     pub(super) heap_bytes: usize,
 }
 
 /// What the cache knows of an outpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Entry {
-    /// The coin; `None` when it is spent or never was.
+    /// The coin; `None` if it is spent or never existed.
     pub(super) coin: Option<Coin>,
     pub(super) state: State,
 }
 
-/// How an entry differs from the table below.
+/// How an entry relates to the database table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum State {
-    /// Not at all.
+    /// It matches the table.
     Clean,
-    /// The table may hold something else.
+    /// It may differ from the table, and must be flushed.
     Dirty,
-    /// The table holds nothing: once it is spent, nothing need be written.
+    /// The table does not have it, so spending it before a flush needs no write.
     Fresh,
 }
 
 /// The result of a cache lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Lookup<'a> {
-    /// The coin is there.
+    /// The coin is unspent.
     Coin(&'a Coin),
-    /// There is none: it is spent or never was.
+    /// The coin is spent or never existed.
     Absent,
     /// Not cached: the table has to be queried.
     Unknown,
@@ -69,7 +69,7 @@ impl Flush {
 }
 
 impl CoinsCache {
-    /// Makes an empty cache whose table is keyed against chosen ids.
+    /// Creates an empty cache. The secret `key` protects its hash table against collision attacks.
     #[must_use]
     pub fn new(key: HashKey) -> Self {
         Self {
@@ -85,13 +85,13 @@ impl CoinsCache {
         self.entries.reserve(coins);
     }
 
-    /// Returns the number of outpoints that the cache knows something of.
+    /// Returns the number of cached outpoints, including those known to have no coin.
     #[must_use]
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Returns whether the cache knows nothing.
+    /// Returns whether the cache has no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
@@ -109,10 +109,10 @@ impl CoinsCache {
         }
     }
 
-    /// Stores what the table has at an outpoint: a coin or none.
+    /// Caches the result of a database lookup: a coin or its absence.
     ///
-    /// What the cache knows already stays as it is, since it may be newer. Absent ones are
-    /// forgotten when the next block has been connected or refused.
+    /// An existing entry is kept, since it may be newer. Absences are forgotten once the next block has been
+    /// connected or rejected.
     ///
     /// Correctness: the result must be that of the table after the last
     /// [`CoinsCache::take_flush`] was written, and no block may have been connected since it
@@ -130,10 +130,10 @@ impl CoinsCache {
         }
     }
 
-    /// Hands over all changes since the last time, to be written in one transaction.
+    /// Returns all changes since the last flush, to be written in one transaction.
     ///
-    /// The cache keeps the coins, now as what the table has. When writing fails, the cache is
-    /// ahead of the table and must be thrown away.
+    /// The coins stay cached and are marked clean. If the write fails, the cache is ahead of the table and
+    /// must be discarded.
     #[must_use]
     pub fn take_flush(&mut self) -> Flush {
         let mut flush = Flush::default();
@@ -151,7 +151,7 @@ impl CoinsCache {
                 }
             }
         });
-        // The order of the table must not show: it depends on the key.
+        // Sort, so that the result does not depend on the cache's internal order.
         flush
             .inserts
             .sort_unstable_by_key(|(outpoint, _)| *outpoint);

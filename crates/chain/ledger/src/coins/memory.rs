@@ -6,11 +6,10 @@ use synod_primitives::OutPoint;
 
 use super::cache::{CoinsCache, Entry, State};
 
-/// Bytes of a slot: the entry with its key and its hash, and its number in the hash table with a
-/// byte of control.
+/// The size of a slot: hash, key and entry, plus the index and control byte in the hash table.
 const SLOT_BYTES: usize = size_of::<(u64, OutPoint, Entry)>() + size_of::<usize>() + 1;
 
-/// The hash table fills at most 7 of 8 slots and has a power of two of them.
+/// The hash table's maximum load factor is 7/8, and its slot count is a power of two.
 const FILLED: usize = 7;
 const FILLED_OF: usize = 8;
 
@@ -45,9 +44,8 @@ impl CoinsCache {
         self.heap_bytes + self.absent.capacity() * size_of::<OutPoint>()
     }
 
-    /// Drops coins that need not be written until the cache is well below `limit_bytes`, or as
-    /// near to it as changes that are not written yet allow; does nothing unless
-    /// [`CoinsCache::is_over`].
+    /// Evicts clean coins until the cache is well below `limit_bytes`, or only unflushed changes remain. Does
+    /// nothing unless [`CoinsCache::is_over`].
     ///
     /// The oldest coins go first: young ones are spent sooner. Which ones go depends on the
     /// coins alone, not on the order of the table.

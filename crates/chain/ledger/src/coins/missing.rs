@@ -13,8 +13,8 @@ impl CoinsCache {
     /// that its inputs spend, that the cache does not know and that no earlier transaction of the
     /// block makes.
     ///
-    /// Where a transaction id may come twice ([`Rules::has_unique_transactions`]) also those
-    /// that the block makes, for BIP30.
+    /// If duplicate txids are possible (see [`Rules::has_unique_transactions`]), the block's own outputs are
+    /// included, for the BIP30 check.
     #[must_use]
     pub fn missing_outpoints(&self, block: &Block, rules: &Rules) -> Vec<OutPoint> {
         let transactions = block.transactions();
@@ -35,8 +35,8 @@ impl CoinsCache {
         missing
     }
 
-    /// Leaves out what a transaction before the spending one makes. Most blocks spend nothing that
-    /// is unknown, so who makes what is only looked up here.
+    /// Filters out outputs created earlier in the same block. Most blocks have no cache misses, so the txid
+    /// index is built only when needed.
     fn not_created_in_block(
         &self,
         unknown: Vec<(usize, OutPoint)>,
@@ -49,7 +49,7 @@ impl CoinsCache {
         let mut makers: HashMap<Txid, usize, _> =
             HashMap::with_capacity_and_hasher(transactions.len(), key);
         for (position, transaction) in transactions.iter().enumerate() {
-            // Of equal transactions the first counts: its outputs are those of all.
+            // For duplicate txids, keep the first position; their outputs are identical.
             makers.entry(transaction.txid()).or_insert(position);
         }
         let is_made_before = |spender: usize, outpoint: &OutPoint| {
@@ -82,8 +82,7 @@ impl CoinsCache {
         missing
     }
 
-    /// Returns those of some outpoints that the cache does not know, sorted and each once;
-    /// for views such as a mempool's, which fetch what a transaction spends.
+    /// Returns the given outpoints that are not cached, sorted and deduplicated, as the mempool needs them.
     #[must_use]
     pub fn missing_of(&self, outpoints: impl IntoIterator<Item = OutPoint>) -> Vec<OutPoint> {
         let mut missing: Vec<_> = self.unknown(outpoints.into_iter()).collect();
@@ -97,7 +96,7 @@ impl CoinsCache {
     }
 }
 
-/// Names the outputs of a transaction.
+/// Returns the outpoints of a transaction's outputs.
 fn outpoints_of(transaction: &Transaction) -> impl Iterator<Item = OutPoint> + use<> {
     let count = u32::try_from(transaction.outputs().len()).expect("outputs are in memory");
     let txid = transaction.txid();

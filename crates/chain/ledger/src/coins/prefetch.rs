@@ -19,12 +19,12 @@ pub(crate) struct CoinKey {
     pub(super) hash: u64,
 }
 
-/// What a few transactions spend and make, in their order.
+/// The coins that a run of transactions spends and creates, in order.
 #[derive(Default)]
 pub(crate) struct PrefetchedCoins {
-    /// What the inputs name.
+    /// The prevouts of the inputs.
     pub(crate) spends: Vec<CoinKey>,
-    /// A place for each output, with its coin unless it can never be spent (Core: `AddCoin`).
+    /// The key of each output, with its coin unless it is unspendable (Core: `AddCoin`).
     pub(crate) adds: Vec<(CoinKey, Option<Coin>)>,
 }
 
@@ -35,8 +35,8 @@ impl CoinsUpdate<'_> {
         CoinKey { outpoint, hash }
     }
 
-    /// Looks for all coins that these transactions spend and makes those that they add; the first of
-    /// them is at `index` in a block at `height`.
+    /// Prefetches the coins that these transactions spend, and builds those that they create. The first
+    /// transaction is at `index` in a block at `height`.
     pub(crate) fn prefetch(
         &self,
         (transactions, index): (&[Transaction], u32),

@@ -14,32 +14,32 @@ pub(crate) struct CoinsUpdate<'a> {
     pub(super) cache: &'a mut CoinsCache,
     /// What was at each outpoint before it was changed, in order.
     journal: Vec<(OutPoint, PreviousEntry)>,
-    /// The coins that were taken away, in order.
+    /// The coins that were spent, in order.
     spent: Vec<Coin>,
 }
 
-/// What the cache knew of an outpoint.
+/// The state of a cache entry before a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum PreviousEntry {
-    /// Nothing.
+    /// It was not cached.
     Unknown,
-    /// That there was no coin.
+    /// It was cached as absent.
     NoCoin(State),
-    /// The coin stored among the removed coins.
+    /// It held a coin, which is now in `spent`.
     Coin(State),
 }
 
 /// Why a coin could not be spent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum SpendError {
-    /// There is none.
+    /// It is already spent or never existed.
     Absent,
     /// The cache does not know, so the caller has not fetched it.
     Unknown,
 }
 
 impl<'a> CoinsUpdate<'a> {
-    /// Starts; about so many coins are expected to be taken away and to be put in.
+    /// Starts an update, reserving capacity for the expected numbers of spent and added coins.
     pub(crate) fn new(cache: &'a mut CoinsCache, spends: usize, adds: usize) -> Self {
         Self {
             cache,
@@ -48,7 +48,7 @@ impl<'a> CoinsUpdate<'a> {
         }
     }
 
-    /// Borrows the coins that were taken away, in order.
+    /// Borrows the coins that were spent, in order.
     pub(crate) fn spent(&self) -> &[Coin] {
         &self.spent
     }
@@ -63,7 +63,7 @@ impl<'a> CoinsUpdate<'a> {
         Ok(entry.coin.is_some())
     }
 
-    /// Takes a coin away, which is then the last of [`CoinsUpdate::spent`].
+    /// Spends a coin and appends it to [`CoinsUpdate::spent`].
     pub(crate) fn spend(&mut self, key: &CoinKey) -> Result<(), SpendError> {
         let CoinKey { outpoint, hash } = *key;
         let entries = self.cache.entries.raw_entry_mut_v1();
@@ -74,7 +74,7 @@ impl<'a> CoinsUpdate<'a> {
         let state = entry.state;
         let coin = entry.coin.take().ok_or(SpendError::Absent)?;
         if state == State::Fresh {
-            // Neither memory nor the table has it now.
+            // The coin never reached the database, so no deletion needs to be recorded.
             slot.swap_remove();
         } else {
             entry.state = State::Dirty;
@@ -87,8 +87,7 @@ impl<'a> CoinsUpdate<'a> {
 
     /// Distinguishes a coin that this block has spent from one that the cache knows nothing of.
     ///
-    /// Security: goes through all changes, which is no way to waste time: a hit ends the
-    /// block.
+    /// Security: the linear scan cannot be abused, because a match rejects the block.
     fn spend_error(&self, outpoint: &OutPoint) -> SpendError {
         let mut changes = self.journal.iter();
         if changes.any(|(at, before)| at == outpoint && *before != PreviousEntry::Unknown) {
@@ -98,10 +97,10 @@ impl<'a> CoinsUpdate<'a> {
         }
     }
 
-    /// Puts a coin in.
+    /// Adds a coin.
     ///
     /// # Errors
-    /// There is one already.
+    /// The outpoint already has a coin.
     pub(crate) fn add(&mut self, key: &CoinKey, coin: Coin) -> Result<(), ()> {
         let CoinKey { outpoint, hash } = *key;
         let heap_bytes = coin.script_pubkey.heap_bytes();
@@ -135,7 +134,7 @@ impl<'a> CoinsUpdate<'a> {
         Ok(())
     }
 
-    /// Keeps the changes; returns the coins that were taken away, in order.
+    /// Keeps the changes; returns the coins that were spent, in order.
     pub(crate) fn commit(mut self) -> Vec<Coin> {
         self.journal.clear();
         std::mem::take(&mut self.spent)

@@ -2,7 +2,7 @@
 
 const LIMBS: usize = 48;
 
-/// What the modulus lacks to 2^3072: that power is as much as this.
+/// The difference between 2^3072 and the modulus, so 2^3072 is congruent to this value.
 const PRIME_DIFF: u64 = 1_103_717;
 
 /// A number below the modulus, in limbs of 64 bits, the lowest first.
@@ -77,7 +77,7 @@ impl Num3072 {
         *self = Self::reduce(&product);
     }
 
-    /// Returns the number by which this one multiplies to 1; of 0, 0.
+    /// Returns the modular inverse, or 0 for 0.
     ///
     /// Fermat: the power with the exponent 2^3072 - 1103719, of which all bits above the lowest
     /// 64 are ones.
@@ -93,7 +93,7 @@ impl Num3072 {
         power
     }
 
-    /// Returns the power whose exponent is written with `count` ones, at least one.
+    /// Raises the number to the power `2^count - 1`; `count` is at least 1.
     fn power_of_ones(&self, count: usize) -> Self {
         if count == 1 {
             return *self;

@@ -12,8 +12,8 @@ use synod_script::{
 use super::{InputPosition, Job, ScriptFailure};
 use crate::coin::{Coin, SpentCoins};
 
-/// So many inputs go to a worker at once: enough to verify signatures in batches, few enough
-/// that no thread is left alone at the end of a block.
+/// The batch size: large enough for batch signature verification, and small enough to balance the load at the
+/// end of a block.
 const INPUTS_PER_BATCH: usize = 64;
 
 /// Inputs of one transaction that one worker verifies.
@@ -24,7 +24,7 @@ struct Part {
     spent: Spent,
 }
 
-/// Where the coins are that the transaction of a part spends, all of them.
+/// Where the spent coins of a part's whole transaction are stored.
 enum Spent {
     /// In the batch.
     InBatch(Range<usize>),
@@ -40,8 +40,8 @@ struct LargeTransaction {
 
 /// Inputs that one worker verifies together, in the order of the block; never empty.
 ///
-/// It owns what it needs besides the transactions, in few pieces of memory: a piece for each
-/// input costs more than the rest of its script.
+/// It owns everything that it needs except the transactions, in a few allocations: one allocation per input
+/// would cost more than the rest of its script.
 pub(super) struct Batch {
     parts: Vec<Part>,
     spent: Vec<Coin>,
@@ -123,7 +123,7 @@ impl Batches {
 }
 
 impl Batch {
-    /// Returns the place of the first input.
+    /// Returns the position of the first input.
     pub(super) fn start(&self) -> InputPosition {
         let first = self.parts.first();
         first.map_or(InputPosition::LAST, |part| {
@@ -142,7 +142,7 @@ impl Batch {
     ) -> Option<ScriptFailure> {
         let mut checks = Deferred::default();
         checks.queue.reserve(INPUTS_PER_BATCH);
-        // For each input its part and the length of the queue behind it.
+        // For each input: its part, its index, and the queue length after it ran.
         let mut inputs = Vec::with_capacity(INPUTS_PER_BATCH);
         let mut failed = None;
         let spent: Vec<SpentCoins<'_>> = self.parts.iter().map(|it| self.spent_by(it)).collect();
@@ -160,7 +160,7 @@ impl Batch {
                 inputs.push((part, input, checks.queue.len()));
             }
         }
-        // The queue holds signatures of inputs before the one that failed at once.
+        // Queued signatures belong to inputs before any that has already failed, so their failure comes first.
         if let Err(check) = synod_sigcheck::verify_batch(&checks.queue) {
             let position = inputs.partition_point(|(_, _, end)| *end <= check);
             failed = inputs.get(position).map(|(part, input, _)| (*part, *input));
@@ -185,8 +185,7 @@ impl Batch {
         hashes
     }
 
-    /// Runs a script that fails once more, now with each signature verified in place: so
-    /// the error is the one that Core names.
+    /// Reruns a failed script with immediate signature checks, to get the same error as Core.
     fn script_failure(
         &self,
         part: &Part,
@@ -218,7 +217,7 @@ impl Part {
         matches!(self.spent, Spent::InBatch(_))
     }
 
-    /// Returns where the hashes are that the inputs share: `own` ones, or those of all parts.
+    /// Returns the hash cache to use: `own`, or the shared one if the transaction spans several batches.
     fn hashes<'a>(&'a self, own: &'a SharedHashes) -> &'a SharedHashes {
         match &self.spent {
             Spent::InBatch(_) => own,

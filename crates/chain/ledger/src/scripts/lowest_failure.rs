@@ -14,7 +14,7 @@ use super::batch::Batch;
 pub(super) struct InputPosition(u64);
 
 impl InputPosition {
-    /// Behind all inputs.
+    /// Sorts after every input.
     pub(super) const LAST: Self = Self(u64::MAX);
 
     pub(super) fn new(transaction: u32, input: u32) -> Self {
@@ -40,7 +40,7 @@ impl LowestFailure {
         }
     }
 
-    /// Lets batches that have not begun end at once: no result is needed any more.
+    /// Cancels the batches that have not started.
     pub(super) fn cancel(&self) {
         self.is_cancelled.store(true, Ordering::Relaxed);
     }

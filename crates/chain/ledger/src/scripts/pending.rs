@@ -10,9 +10,9 @@ use super::batch::{Batch, Batches};
 use super::lowest_failure::LowestFailure;
 use super::{Job, ScriptFailure, SignatureCache};
 
-/// The scripts of a block whose other rules hold, on their way through the threads of a pool.
+/// The running script verification of a block that has passed all other rules.
 ///
-/// Dropping it lets what has not begun end at once.
+/// Dropping it cancels the batches that have not started.
 ///
 /// Correctness (C28, CVE-2024-52911): the batches own the block and the coins that it spends, so
 /// none outlives what it reads, even if the caller stops waiting.

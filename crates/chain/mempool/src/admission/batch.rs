@@ -13,9 +13,8 @@ use crate::pool::Mempool;
 use crate::rejected::Rejected;
 
 impl Mempool {
-    /// Admits transactions in order, and verifies their scripts when all are here: so that can
-    /// be done for all at once although some spend from others. A transaction that fails is removed again, with
-    /// its descendants. Returns which were not admitted.
+    /// Inserts transactions in order and then verifies all their scripts in one batch, even if some spend
+    /// from others. A transaction that fails is removed with its descendants. Returns the rejected txids.
     ///
     /// Security: no reader sees the mempool before this returns.
     pub(crate) fn admit_and_verify<'t>(
@@ -38,7 +37,7 @@ impl Mempool {
                 continue;
             };
             let arrived_at = options.arrived_at.unwrap_or(context.now);
-            // Consensus: nothing counts as verified before it is.
+            // Consensus: empty flags keep an unverified entry out of the script cache.
             let flags = if prepared.is_verified {
                 prepared.flags
             } else {

@@ -18,9 +18,9 @@ impl AdmissionContext<'_> {
             && candidate.transaction.version() != TRUC_VERSION;
         match found {
             Err(error) if is_exempt => {
-                // A small second child of one parent may exceed that parent's limits by one:
-                // of two parties that share outputs neither can keep the other from adding
-                // fees.
+                // CPFP carve-out: a small child with one unconfirmed ancestor may exceed the descendant limit
+                // by one, so that neither party to a shared transaction can stop the other from bumping its
+                // fee.
                 let loose = ChainLimits {
                     ancestor_count: 2,
                     ancestor_vsize: limits.ancestor_vsize,
@@ -35,8 +35,7 @@ impl AdmissionContext<'_> {
         }
     }
 
-    /// A transaction that replaces exactly one entry, and that entry's descendants, does not
-    /// count beside them.
+    /// RBF carve-out: with exactly one conflict, the descendant limits are raised to allow for its removal.
     fn limits(&self, candidate: &Candidate) -> ChainLimits {
         let mut limits = self.mempool.policy.chain_limits;
         let mut conflicts = candidate.conflicts.iter();

@@ -1,5 +1,4 @@
-//! What makes a transaction's inputs standard, once it is known what they spend (Core:
-//! `AreInputsStandard`, `IsWitnessStandard`).
+//! Standardness rules that need the prevouts (Core: `AreInputsStandard`, `IsWitnessStandard`).
 
 use std::borrow::Cow;
 
@@ -105,7 +104,7 @@ fn is_taproot_standard(witness: &Witness) -> bool {
         return true;
     };
     match control.first() {
-        // Here it is an annex, and annexes mean nothing yet.
+        // An annex is reserved for future use (BIP341), and is not standard.
         Some(&ANNEX_TAG) | None => false,
         Some(first) if first & LEAF_VERSION_MASK == LEAF_VERSION_TAPSCRIPT => stack
             .iter()

@@ -61,9 +61,8 @@ impl Mempool {
         Ok(())
     }
 
-    /// Rule 5: all that would go with the conflicts, or how many they are when they are too
-    /// many. Descendants that conflicts share count for each, so that a transaction with many
-    /// conflicts is refused before they are followed.
+    /// Rule 5: returns the conflicts with their descendants, or the count if it exceeds the limit. A shared
+    /// descendant counts once per conflict, so the limit is checked without traversing the graph.
     pub(crate) fn replaced_by(&self, conflicts: &Slots) -> Result<Slots, u64> {
         let mut count = 0;
         for slot in conflicts {
@@ -90,7 +89,7 @@ impl Mempool {
             .map(|(index, _)| index)
     }
 
-    /// Rules 3 and 4: it pays no less than all that go, and its own relay on top.
+    /// Rules 3 and 4: the replacement pays the fees of all replaced entries, plus the incremental relay fee.
     pub(crate) fn check_pays_for(
         &self,
         replaced: &Slots,

@@ -71,7 +71,7 @@ impl SignatureChecks for ReplayingQueue<'_> {
     fn check(&mut self, check: Check) -> bool {
         match self.recorded.next() {
             Some((recorded, Some(verdict))) if recorded == check => verdict,
-            // Also what is queued, where its result is needed now.
+            // This includes a queued check whose result is needed now.
             _ => synod_sigcheck::verify(&check),
         }
     }
@@ -154,7 +154,7 @@ impl Scripts<'_> {
 /// less than half. What fails is verified once more by itself, for its own error.
 pub(super) fn verify_together(all: &[Scripts<'_>]) -> Vec<Result<(), Rejected>> {
     let mut queue = Vec::new();
-    // For each transaction where its checks end in the queue; none when a script failed.
+    // The end of each transaction's checks in the queue; `None` if a script failed.
     let mut ends = Vec::with_capacity(all.len());
     for scripts in all {
         let start = queue.len();
@@ -203,7 +203,7 @@ fn refusal(context: &SpendContext<'_>, index: usize, error: ScriptError) -> Reje
     let holds = |flags| verify_input(context, index, flags, &mut Immediate).is_ok();
     let without_clean_stack = Flags::STANDARD.difference(Flags::CLEANSTACK);
     let is_witness_stripped = !context.transaction().has_witness() && {
-        // Both flags go, as CLEANSTACK leans on WITNESS.
+        // Remove both flags, because CLEANSTACK requires WITNESS.
         let all_hold = |flags| {
             let mut inputs = 0..context.transaction().inputs().len();
             inputs.all(|input| verify_input(context, input, flags, &mut Immediate).is_ok())

@@ -8,20 +8,20 @@ use super::scripts::{self, Scripts};
 use super::{Accepted, Options};
 use crate::rejected::Rejected;
 
-/// In which way a transaction comes (Core: `ATMPArgs`).
+/// The admission settings, which depend on how a transaction is submitted (Core: `ATMPArgs`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Mode {
-    /// Neither fees nor the size of the mempool are looked at: it comes out of a block.
+    /// Skips the fee and mempool size limits, for a transaction from a disconnected block.
     pub(crate) bypasses_limits: bool,
     /// It may replace entries.
     pub(crate) may_replace: bool,
     /// It may replace its parent's other child (BIP431).
     pub(crate) may_evict_sibling: bool,
-    /// Fees are those of the package, and looked at later.
+    /// Fees are checked later, for the whole package.
     pub(crate) has_package_fees: bool,
-    /// Chain limits are looser for replacements and for the second child of a channel.
+    /// Enables the RBF and CPFP carve-outs from the chain limits.
     pub(crate) has_carve_outs: bool,
-    /// The mempool is cut to its size by the caller that submits the package.
+    /// The caller trims the mempool after submitting the whole package.
     pub(crate) trims_later: bool,
 }
 
@@ -55,7 +55,7 @@ impl Mode {
     };
 }
 
-/// A transaction of which everything holds but its scripts.
+/// A transaction that has passed all checks except script verification.
 #[derive(Clone, Debug)]
 pub struct Prepared {
     pub(super) candidate: Candidate,
@@ -71,7 +71,7 @@ pub struct Prepared {
     pub(super) generation: u64,
 }
 
-/// A transaction of which everything held when it was prepared, its scripts included.
+/// A prepared transaction whose scripts are valid. The mempool may have changed since it was prepared.
 #[derive(Clone, Debug)]
 pub struct Verified(pub(super) Prepared);
 
@@ -88,7 +88,7 @@ impl Prepared {
     /// any thread.
     ///
     /// # Errors
-    /// [`Rejected::Script`]; [`Rejected::MaxFeeExceeded`], which counts after it as in Core.
+    /// [`Rejected::Script`], or else [`Rejected::MaxFeeExceeded`], in Core's order.
     pub fn verify(self) -> Result<Verified, Rejected> {
         if !self.is_verified {
             self.scripts().verify()?;

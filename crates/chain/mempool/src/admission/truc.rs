@@ -11,11 +11,10 @@ use crate::policy::{TRUC_CHILD_MAX_VSIZE, TRUC_MAX_VSIZE, TRUC_VERSION};
 use crate::pool::Mempool;
 use crate::rejected::TrucViolation;
 
-/// The most entries of a chain of version 3, itself included.
+/// The maximum length of a chain of unconfirmed version 3 transactions.
 const CHAIN_LIMIT: usize = 2;
 
-/// Checks a transaction by itself. Returns its parent's other child when that is to be
-/// replaced for it.
+/// Checks a single transaction. Returns the sibling to evict, if any.
 pub(super) fn check_single(
     admission: &AdmissionContext<'_>,
     candidate: &Candidate,
@@ -51,8 +50,8 @@ pub(super) fn check_single(
     }
 }
 
-/// After a reorganization an entry may have more relatives than the rules allow; then it is not
-/// clear which of them should go.
+/// Returns the parent's only child. After a reorganization there may be more relatives than the rules allow;
+/// then no sibling is chosen for eviction.
 fn only_child(mempool: &Mempool, parent: &Entry) -> Option<Slot> {
     let [child] = parent.children.as_slice() else {
         return None;

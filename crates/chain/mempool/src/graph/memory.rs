@@ -1,7 +1,7 @@
 //! Memory accounting for entries.
 //!
-//! The figures follow the layout of the types and of the standard library's tables and trees,
-//! with the filling that they have on average; what an allocator adds is taken as 16 bytes.
+//! The estimates use the sizes of the types, the average load of the standard collections, and 16 bytes of
+//! overhead per allocation.
 
 use std::mem::size_of;
 
@@ -13,21 +13,21 @@ use crate::template::PackageKey;
 
 /// What an allocation costs beyond the requested size.
 const ALLOCATION_BYTES: usize = 16;
-/// What an `Arc` keeps beside its content.
+/// The overhead of an `Arc`.
 const ARC_BYTES: usize = 2 * size_of::<usize>() + ALLOCATION_BYTES;
-/// What a shared buffer keeps beside its content.
+/// The overhead of a shared buffer.
 const BUFFER_BYTES: usize = 4 * size_of::<usize>() + 2 * ALLOCATION_BYTES;
-/// What a transaction keeps its inputs and outputs in, the allocations of those apart.
+/// The container of a transaction's inputs and outputs, excluding the vectors' contents.
 const PARTS_BYTES: usize = ARC_BYTES + size_of::<(Vec<TxIn>, Vec<TxOut>)>();
-/// A link between parent and child: an element of either's list, and what the lists keep free.
+/// A link between parent and child: one element in each list, plus spare capacity.
 pub(crate) const LINK_BYTES: usize = 2 * (2 * size_of::<Slot>() + ALLOCATION_BYTES / 2);
 
-/// A slot of a hash table of which 4 of 7 are filled on average.
+/// The memory per hash table element, at an average load of 4/7.
 const fn table_bytes(content: usize) -> usize {
     (content + 1) * 7 / 4
 }
 
-/// An element of a tree whose nodes are filled by two thirds on average.
+/// The memory per B-tree element, at an average load of 2/3.
 const fn tree_bytes(content: usize) -> usize {
     content * 3 / 2 + 2
 }
@@ -50,9 +50,9 @@ const FIXED_BYTES: usize = size_of::<Entry>()
     + BUFFER_BYTES
     + 2 * ALLOCATION_BYTES;
 
-/// What each input occupies, its bytes apart.
+/// The memory per input, excluding its encoded bytes.
 const INPUT_BYTES: usize = size_of::<TxIn>() + table_bytes(size_of::<(OutPoint, Slot)>());
-/// What each output occupies, its bytes apart.
+/// The memory per output, excluding its encoded bytes.
 const OUTPUT_BYTES: usize = size_of::<TxOut>();
 
 /// Returns what an entry occupies, with the links to its parents.

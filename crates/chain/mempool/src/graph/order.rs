@@ -7,7 +7,7 @@ use super::Slot;
 use crate::entry::{Arrival, Entry};
 use crate::fee_rate::Ratio;
 
-/// The order in which blocks take entries: the highest rate first, of equal ones the oldest.
+/// The mining order: highest fee rate first, then oldest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct MiningKey {
     pub(crate) rate: Reverse<Ratio>,
@@ -15,7 +15,7 @@ pub(crate) struct MiningKey {
     pub(crate) slot: Slot,
 }
 
-/// The order of eviction: the lowest rate first, of equal ones the youngest.
+/// The eviction order: lowest fee rate first, then newest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct EvictionKey {
     pub(crate) rate: Ratio,
@@ -44,7 +44,7 @@ impl Keys {
     }
 }
 
-/// All orders.
+/// The sorted indexes of the entries.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Orders {
     mining: BTreeSet<MiningKey>,
@@ -89,7 +89,7 @@ impl Orders {
         self.eviction.first().map(|key| key.slot)
     }
 
-    /// Entries in the order of their arrival, from after a place in it.
+    /// Iterates over the entries in arrival order, starting after `after`.
     pub(crate) fn by_arrival(&self, after: Option<Arrival>) -> impl Iterator<Item = Slot> + '_ {
         use std::ops::Bound::{Excluded, Unbounded};
         let start = after.map_or(Unbounded, Excluded);

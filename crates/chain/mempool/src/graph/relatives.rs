@@ -37,7 +37,7 @@ impl Graph {
         found
     }
 
-    /// All entries that an entry hangs together with by parents and children, and itself.
+    /// Returns an entry's cluster: itself and all entries connected to it through parents and children.
     pub(crate) fn cluster(&self, slot: Slot) -> Slots {
         let mut found = Slots::from([slot]);
         let mut open = vec![slot];
@@ -49,7 +49,7 @@ impl Graph {
         found
     }
 
-    /// Sorts entries so that each comes after its ancestors, of unrelated ones the older first.
+    /// Sorts entries topologically: by ancestor count, then by arrival.
     ///
     /// Correctness: an entry has more ancestors than each of its ancestors.
     pub(crate) fn sorted(&self, entries: &Slots) -> Vec<Slot> {
@@ -68,11 +68,11 @@ impl Graph {
         }
     }
 
-    /// Finds the ancestors that new transactions with these parents would have: `count` of
-    /// them, of `vsize` vbytes together, each taken for a child of all the parents.
+    /// Finds the ancestors of `count` new transactions that total `vsize` vbytes, treating each as a child of
+    /// all `parents`.
     ///
     /// # Errors
-    /// The limit that they would pass (Core: `CalculateAncestorsAndCheckLimits`).
+    /// The limit that they would exceed (Core: `CalculateAncestorsAndCheckLimits`).
     pub(crate) fn ancestors_within(
         &self,
         parents: Slots,

@@ -51,7 +51,7 @@ impl Mempool {
         }
     }
 
-    /// All members together are taken for children of all their parents (Core:
+    /// Checks the chain limits, treating each member as a child of all the package's parents (Core:
     /// `CheckPackageLimits`).
     pub(super) fn check_package_limits(
         &self,

@@ -10,8 +10,7 @@ use crate::graph::{Slot, Slots};
 use crate::pool::Mempool;
 
 impl Mempool {
-    /// Checks limits on chains, and finds what the package replaces; the first member is then
-    /// the one that replaces all of it.
+    /// Checks the chain limits and finds the entries to replace, which are all assigned to the first member.
     pub(super) fn plan_package(
         &self,
         members: &mut [Prepared],
@@ -94,8 +93,7 @@ impl Mempool {
         }
     }
 
-    /// Returns whether an entry hangs together with no other, or with one that hangs together
-    /// with no third.
+    /// Returns whether an entry's cluster has at most two transactions.
     fn is_at_most_a_pair(&self, slot: Slot) -> bool {
         let entry = self.graph.entry(slot);
         match (entry.ancestors.count, entry.descendants.count) {
@@ -106,7 +104,7 @@ impl Mempool {
         }
     }
 
-    /// The pieces in which blocks take an entry and its parent, named at the child.
+    /// Returns the feerate chunks of an entry and its parent. Empty for the parent, so each pair counts once.
     fn chunks_of(&self, slot: Slot) -> Vec<Ratio> {
         let entry = self.graph.entry(slot);
         let own = entry.cost().ratio();
@@ -143,7 +141,7 @@ fn is_improvement(mut old: Vec<Ratio>, mut new: Vec<Ratio>) -> bool {
     });
     let mut is_better = false;
     for size in sizes {
-        // Both are straight between these sizes, so nothing else need be compared.
+        // Both diagrams are linear between chunk boundaries, so comparing those is enough.
         match compare(fees_at_size(&new, size), fees_at_size(&old, size)) {
             Ordering::Less => return false,
             Ordering::Greater => is_better = true,
@@ -156,7 +154,7 @@ fn is_improvement(mut old: Vec<Ratio>, mut new: Vec<Ratio>) -> bool {
 /// An amount in satoshis: a numerator and a denominator that is at least 1.
 type Fraction = (i128, i128);
 
-/// What a block of `size` vbytes earns from the chunks, of the last one perhaps a part.
+/// Evaluates a feerate diagram at `size` vbytes, interpolating within the last chunk.
 fn fees_at_size(chunks: &[Ratio], size: u64) -> Fraction {
     let mut left = size;
     let mut whole = 0;

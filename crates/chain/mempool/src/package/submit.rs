@@ -15,14 +15,14 @@ use crate::pool::Mempool;
 use crate::rejected::{Rejected, RejectionClass};
 use crate::shared::Shared;
 
-/// What is known of members, by their id with witness.
+/// The results of the members, by wtxid.
 pub(super) type Results = BTreeMap<Wtxid, MemberResult>;
 
-/// Admits a child, which comes last, with its unconfirmed parents. What is not admitted by itself
-/// for its fee is evaluated at the fee rate of all such members together.
+/// Admits a child, which comes last, with its unconfirmed parents. Members that fail individually for a low
+/// fee or missing inputs are retried at their combined fee rate.
 ///
-/// The caller has fetched the coins that [`Mempool::wanted_coins`] names for each member. Members
-/// that are valid by themselves stay even when others are refused.
+/// The caller has fetched the coins that [`Mempool::wanted_coins`] returns for each member. Members that are
+/// valid by themselves stay even when others are refused.
 pub fn accept_package(
     pool: &mut impl Shared,
     package: &[Transaction],
@@ -58,8 +58,8 @@ pub fn accept_package(
     PackageResult::of(error, package, &results)
 }
 
-/// Admits what was not admitted by itself. What is alone in that is validated alone once more: a
-/// package's rules would let it replace entries without paying for them.
+/// Retries the members that failed individually. A single one is validated alone again, because package rules
+/// would let it replace entries without paying for them.
 fn accept_rest(
     pool: &mut impl Shared,
     members: &[Transaction],
@@ -176,7 +176,7 @@ impl Mempool {
         accept_package(self, package, context, options)
     }
 
-    /// Cutting the mempool to its size may have hit members that were admitted.
+    /// Marks as rejected the admitted members that trimming the mempool has evicted.
     fn mark_evicted(&self, package: &[Transaction], results: &mut Results) -> Option<PackageError> {
         let mut error = None;
         for transaction in package {

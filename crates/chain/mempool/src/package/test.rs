@@ -12,7 +12,7 @@ impl Mempool {
     /// Checks transactions that may depend on each other, parents first, and changes nothing;
     /// nothing is replaced, and each pays for itself.
     ///
-    /// The caller has fetched the coins that [`Mempool::wanted_coins`] names for each member.
+    /// The caller has fetched the coins that [`Mempool::wanted_coins`] returns for each member.
     #[must_use]
     pub fn test_package(
         &self,

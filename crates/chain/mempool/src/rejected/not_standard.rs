@@ -11,7 +11,7 @@ pub enum NotStandard {
     Weight {
         /// Its weight.
         weight: u64,
-        /// The greatest.
+        /// The limit.
         limit: u64,
     },
     /// An unlocking script is too long.

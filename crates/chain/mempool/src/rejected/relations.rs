@@ -4,7 +4,7 @@ use synod_primitives::Txid;
 
 use crate::fee_rate::FeeRate;
 
-/// Which limit on chains of unconfirmed transactions is passed.
+/// The ancestor or descendant limit that is exceeded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ChainLimit {
     /// Too many ancestors.
@@ -18,7 +18,7 @@ pub enum ChainLimit {
     DescendantCount {
         /// The ancestor.
         ancestor: Txid,
-        /// The most.
+        /// The limit.
         limit: u64,
     },
     /// An ancestor's descendants would be too large.
@@ -26,7 +26,7 @@ pub enum ChainLimit {
     DescendantVsize {
         /// The ancestor.
         ancestor: Txid,
-        /// The most.
+        /// The limit.
         limit: u64,
     },
 }
@@ -45,7 +45,7 @@ pub enum TrucViolation {
     TooLarge {
         /// Its size.
         vsize: u64,
-        /// The greatest.
+        /// The limit.
         limit: u64,
     },
     /// It would have more than one unconfirmed ancestor.
@@ -73,7 +73,7 @@ pub enum InsufficientFee {
         conflict: Txid,
         /// The entry's rate.
         conflict_rate: FeeRate,
-        /// Whether it was to replace its parent's other child (BIP431).
+        /// Whether the replacement is a sibling eviction (BIP431).
         sibling_eviction: bool,
     },
     /// Its fee is below the sum of those that it would replace.
@@ -85,19 +85,19 @@ pub enum InsufficientFee {
         fee_sat: i128,
         /// The sum.
         replaced_sat: i128,
-        /// Whether it was to replace its parent's other child (BIP431).
+        /// Whether the replacement is a sibling eviction (BIP431).
         sibling_eviction: bool,
     },
-    /// What it pays on top does not pay for its own relay.
+    /// The additional fee is below the incremental relay fee (BIP125 rule 4).
     #[error(
         "the additional fee of {additional_sat} sat does not pay for its relay, which costs {required_sat} sat"
     )]
     Relay {
-        /// What it pays on top.
+        /// The additional fee.
         additional_sat: i128,
-        /// The least.
+        /// The minimum additional fee.
         required_sat: i64,
-        /// Whether it was to replace its parent's other child (BIP431).
+        /// Whether the replacement is a sibling eviction (BIP431).
         sibling_eviction: bool,
     },
 }

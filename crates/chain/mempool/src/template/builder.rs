@@ -10,16 +10,16 @@ use crate::entry::Aggregate;
 use crate::fee_rate::Ratio;
 use crate::graph::{Graph, MiningKey, Slot};
 
-/// After so many entries in a row that did not fit a nearly full block it counts as full.
+/// A nearly full block is finished after this many consecutive entries fail to fit.
 pub(super) const MAX_CONSECUTIVE_FAILURES: usize = 1_000;
-/// What may still be free in a nearly full block, in weight units.
+/// A block with less free weight than this is nearly full.
 pub(super) const NEARLY_FULL_WEIGHT: u64 = 4_000;
 
 /// An entry that was chosen.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Placed {
     pub(super) slot: Slot,
-    /// The rate of all that was chosen together with it.
+    /// The fee rate of the package that it was selected with.
     pub(super) rate: Ratio,
 }
 
@@ -31,12 +31,12 @@ pub(super) struct FilledBlock {
     pub(super) sigop_cost: u64,
 }
 
-/// What is known of an entry while blocks are filled.
+/// The selection state of an entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Nothing: it is in the mempool's own order, with all its ancestors.
+    /// None of its ancestors is selected, so its key in the mempool's mining index still applies.
     Untouched,
-    /// Some ancestors are placed, or it did not fit: what is left is in `open`.
+    /// Some ancestors are selected, or it did not fit. Its remaining ancestor totals are in `open`.
     Open,
     /// It is in a block.
     Placed,
@@ -100,7 +100,7 @@ impl<'g, I: Iterator<Item = &'g MiningKey>> Builder<'g, I> {
         filled
     }
 
-    /// The entry with the highest rate, which stays where it is.
+    /// Returns the entry with the highest fee rate, without dequeuing it.
     fn best(&mut self) -> Option<MiningKey> {
         let states = &self.states;
         let is_stale = |key: &&MiningKey| states[key.slot as usize] != State::Untouched;
@@ -174,9 +174,9 @@ impl<'g, I: Iterator<Item = &'g MiningKey>> Builder<'g, I> {
         self.states[slot as usize] = State::Placed;
     }
 
-    /// An entry with those of its ancestors that are not placed, each after its own.
+    /// Returns an entry with its unselected ancestors, in topological order.
     ///
-    /// Correctness: the ancestors of what is placed are placed, so they need not be followed.
+    /// Correctness: all ancestors of a selected entry are selected, so the traversal stops there.
     fn unplaced_package(&self, slot: Slot) -> Vec<Slot> {
         let mut package = vec![slot];
         let mut next = 0;
@@ -192,7 +192,7 @@ impl<'g, I: Iterator<Item = &'g MiningKey>> Builder<'g, I> {
         package
     }
 
-    /// Descendants of what was placed need no longer pay for it.
+    /// Subtracts a selected package from the ancestor totals of its descendants.
     fn update_descendants(&mut self, package: &[Slot]) {
         for member in package {
             let entry = self.graph.entry(*member);
@@ -222,7 +222,7 @@ impl<'g, I: Iterator<Item = &'g MiningKey>> Builder<'g, I> {
     }
 }
 
-/// Returns whether what would come fits beside what is `used`: weight and cost of signature operations.
+/// Returns whether a package fits, given the weight and signature operation cost already `used`.
 pub(super) fn fits(used: (u64, u64), sums: &Aggregate, limits: &TemplateLimits) -> bool {
     let weight = used.0 + limits.reserved_weight + sums.weight;
     let sigop_cost = used.1 + limits.reserved_sigop_cost + sums.sigop_cost;

@@ -32,11 +32,11 @@ pub(crate) struct NextBlock {
 #[derive(Clone, Copy, Debug)]
 struct Step {
     key: PackageKey,
-    /// What the block holds with it.
+    /// The block's totals up to and including this package.
     used: BlockUsage,
 }
 
-/// What a block holds.
+/// The running totals of a block.
 #[derive(Clone, Copy, Default, Debug)]
 struct BlockUsage {
     transactions: usize,
@@ -46,8 +46,8 @@ struct BlockUsage {
 }
 
 impl NextBlock {
-    /// Chooses again from the first change on; `None` when an entry is not final under these
-    /// limits, which no entry is under those of the tip.
+    /// Redoes the selection from the first change on. Returns `None` if an entry is not final under these
+    /// limits, which cannot happen for the current tip.
     pub(super) fn update(
         &mut self,
         graph: &Graph,
@@ -80,7 +80,7 @@ impl NextBlock {
         };
         let filled = filling.fill(&mut self.steps, &mut self.transactions);
         if filled.is_none() {
-            // What was taken on the way belongs to no step.
+            // Discard the transactions selected after the last recorded step.
             let kept = self.steps.last().map_or(0, |step| step.used.transactions);
             self.transactions.truncate(kept);
         }
@@ -109,10 +109,9 @@ struct BlockFiller<'g> {
     packages: &'g Packages,
     limits: &'g TemplateLimits,
     rest: Peekable<Range<'g, PackageKey, Members>>,
-    /// What is not taken of clusters of which something was too large: their packages hold no
-    /// more.
+    /// The unselected entries of clusters in which a package did not fit. Their cached packages no longer apply.
     open: OpenEntries<'g>,
-    /// The same, with what was taken since.
+    /// All entries ever moved to `open`, including those selected since.
     left_order: Slots,
     /// Whether something was too large.
     has_failed: bool,
@@ -122,7 +121,7 @@ struct BlockFiller<'g> {
 }
 
 impl<'g> BlockFiller<'g> {
-    /// Fills the block as the builder does; what is taken before the first failure are steps.
+    /// Fills the block as the builder does, recording a step for each package until one does not fit.
     fn fill(
         mut self,
         steps: &mut Vec<Step>,

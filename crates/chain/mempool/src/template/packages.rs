@@ -15,8 +15,8 @@ use crate::graph::{Graph, MiningKey, Slot, Slots};
 
 /// The position of a package in the order.
 ///
-/// A package may pay a higher rate than one of its cluster that has to come first: once that is
-/// taken it is the best of all, so it is placed right `after` it.
+/// A package may have a higher fee rate than one in its cluster that must precede it. It then shares that
+/// package's key, with a higher `after`, and so directly follows it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct PackageKey {
     pub(super) best: MiningKey,
@@ -24,12 +24,12 @@ pub(crate) struct PackageKey {
 }
 
 impl PackageKey {
-    /// The place of an entry that follows no better one.
+    /// The key of a package that is ordered by its own fee rate.
     pub(super) const fn of(best: MiningKey) -> Self {
         Self { best, after: 0 }
     }
 
-    /// The place of the package that comes after this one in the same cluster.
+    /// The position of the package that comes after this one in the same cluster.
     fn next(self, best: MiningKey) -> Self {
         if best > self.best {
             Self::of(best)
@@ -42,8 +42,7 @@ impl PackageKey {
     }
 }
 
-/// The entries of a package, each after those that it depends on; the last is the one that all
-/// others were taken for.
+/// The entries of a package in topological order: the last entry and its unselected ancestors.
 pub(super) type Members = Box<[Slot]>;
 
 /// The packages of all entries.
@@ -55,17 +54,15 @@ pub(crate) struct Packages {
 }
 
 impl Packages {
-    /// Works out again the clusters in which something `touched` is or was; returns the first
-    /// place at which the order may be another one.
+    /// Recomputes the clusters affected by `touched`. Returns the first key at which the order may have changed.
     pub(super) fn refresh(&mut self, graph: &Graph, touched: &Slots) -> Option<PackageKey> {
         self.places.resize(graph.slot_count(), None);
         let mut first = None;
         for slot in touched {
             self.forget(*slot, &mut first);
         }
-        // Correctness: whatever depended on an entry that left is touched as well, so the clusters of
-        // what is touched now hold all that was in a package with it. All of them are forgotten
-        // before the first is placed: an old place may be a new one, too.
+        // Correctness: the relatives of a removed entry are touched too, so these clusters cover its former
+        // package. All old keys are removed before any is inserted, because a new key may equal an old one.
         let mut seen = Slots::new();
         let mut clusters = Vec::new();
         for slot in touched {
@@ -110,7 +107,7 @@ impl Packages {
             .range((place.map_or(Unbounded, Excluded), Unbounded))
     }
 
-    /// The place of an entry's package.
+    /// The position of an entry's package.
     pub(super) fn place_of(&self, slot: Slot) -> Option<PackageKey> {
         self.places.get(slot as usize).copied().flatten()
     }
@@ -120,8 +117,8 @@ fn note(first: &mut Option<PackageKey>, key: PackageKey) {
     *first = Some(first.map_or(key, |known| known.min(key)));
 }
 
-/// Splits a cluster into packages, in order: again and again the entry that pays the highest rate
-/// with those of its ancestors that are not placed, together with them.
+/// Linearizes a cluster: repeatedly takes the entry with the highest ancestor fee rate, together with its
+/// remaining ancestors, as one package.
 fn linearized(graph: &Graph, cluster: &Slots) -> Vec<(PackageKey, Members)> {
     let mut open = OpenEntries::new(graph);
     for slot in cluster {
@@ -139,7 +136,7 @@ fn linearized(graph: &Graph, cluster: &Slots) -> Vec<(PackageKey, Members)> {
     packages
 }
 
-/// Entries that are not placed, with all their ancestors that are not.
+/// Unselected entries, including all their unselected ancestors.
 pub(super) struct OpenEntries<'g> {
     graph: &'g Graph,
     /// The sums over each and those ancestors.
@@ -189,7 +186,7 @@ impl<'g> OpenEntries<'g> {
         entry.mining_key(slot, self.sums(slot).ratio())
     }
 
-    /// Takes out an entry with its ancestors, for which their descendants need no longer pay.
+    /// Removes an entry with its ancestors, and subtracts them from their descendants' totals.
     pub(super) fn take(&mut self, slot: Slot) -> Members {
         let package = self.package(slot);
         for member in &package {
@@ -209,7 +206,7 @@ impl<'g> OpenEntries<'g> {
         package
     }
 
-    /// Correctness: the ancestors of what is placed are placed, so they need not be followed.
+    /// Correctness: all ancestors of a selected entry are selected, so the traversal stops there.
     fn package(&self, slot: Slot) -> Members {
         let mut package = vec![slot];
         let mut next = 0;

@@ -7,7 +7,7 @@ use super::builder::{Builder, Placed};
 use crate::fee_rate::FeeRate;
 use crate::pool::Mempool;
 
-/// The most blocks that are projected.
+/// The maximum number of blocks that are projected.
 pub const MAX_PROJECTED_BLOCKS: usize = 32;
 /// The percentiles of a projected block's fee rates.
 const PERCENTILES: [usize; 7] = [0, 10, 25, 50, 75, 90, 100];
@@ -27,8 +27,7 @@ pub struct ProjectedBlock {
     pub weight: u64,
     /// Their fees.
     pub total_fees: Amount,
-    /// The rate that half of the block's size pays at least, each transaction at the rate that
-    /// it was chosen for.
+    /// The median package fee rate, weighted by virtual size.
     pub median_fee_rate: FeeRate,
     /// The rates at the percentiles 0, 10, 25, 50, 75, 90 and 100 of the transactions.
     pub fee_range: [FeeRate; PERCENTILES.len()],
@@ -39,10 +38,9 @@ pub struct ProjectedBlock {
 /// The fee rates that let a transaction be confirmed soon.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FeeEstimates {
-    /// For each of the next blocks the rate that should bring a transaction into it or one
-    /// before, falling.
+    /// The fee rate for confirmation within 1, 2, ... blocks; never increasing.
     pub by_block: Vec<FeeRate>,
-    /// The least rate that is admitted at all.
+    /// The minimum rate that is admitted at all.
     pub minimum: FeeRate,
 }
 
@@ -135,7 +133,7 @@ impl Mempool {
                 false => minimum,
             })
             .collect();
-        // A package chosen late may pay more than one before it: estimates only fall.
+        // A later package may pay more than an earlier one, but estimates must not rise with the target.
         for index in 1..by_block.len() {
             by_block[index] = by_block[index].min(by_block[index - 1]);
         }
@@ -178,7 +176,7 @@ fn is_nearly(used: u64, limit: u64, reserved: u64) -> bool {
     used.saturating_mul(100) >= limit.saturating_sub(reserved).saturating_mul(FULL_PERCENT)
 }
 
-/// The rate at the middle of the size; `rates` are sorted, each with its size.
+/// Returns the size-weighted median of sorted `(rate, size)` pairs.
 fn median(rates: &[(FeeRate, u64)], vsize: u64) -> FeeRate {
     let mut before = 0;
     for (rate, size) in rates {

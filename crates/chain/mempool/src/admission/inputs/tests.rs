@@ -1,4 +1,4 @@
-//! Standardness of what inputs bring, each rule at its limit and one past it.
+//! Input standardness, with each rule tested at its limit and one past it.
 
 use synod_primitives::{Amount, OutPoint, Script, Txid};
 use synod_script::ScriptBuilder;
