@@ -5,7 +5,7 @@ use synod_engine_members::{FaultModel, MemberSet, Settings};
 use synod_primitives::{BlockHash, Header, Height};
 use synod_seal::{ApprovedChange, Certificate, SealKey};
 
-/// Why a certificate shows nothing.
+/// Why a certificate does not prove finality.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NotCertified {
     /// The network is not permissioned.
@@ -22,9 +22,9 @@ pub enum NotCertified {
     /// Too few have signed.
     #[error("the certificate has {found} signatures, but {needed} are required")]
     TooFew {
-        /// Those who have.
+        /// The number of signatures.
         found: usize,
-        /// Those who have to.
+        /// The number required.
         needed: usize,
     },
     /// A signature is wrong.
@@ -80,7 +80,7 @@ fn members_at(
 /// `headers` lead from the block to the one that they have signed.
 ///
 /// # Errors
-/// What is missing.
+/// The reason why the certificate does not prove the block final.
 pub fn check_certified(
     spec: &ChainSpec,
     members: TrustedMembers<'_>,

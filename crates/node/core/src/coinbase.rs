@@ -7,7 +7,7 @@ use crate::template::TemplateParts;
 /// The reserved value in the coinbase's witness (BIP141).
 pub(crate) const WITNESS_RESERVED_VALUE: [u8; 32] = [0; 32];
 
-/// Pushes the height as BIP34 wants it: as Core's script builder would.
+/// Encodes the height as BIP34 requires: the minimal push that Core's script builder produces.
 pub(crate) fn height_push(height: Height) -> Vec<u8> {
     match height.0 {
         0 => vec![0],

@@ -24,7 +24,7 @@ pub enum Event {
         /// Its height.
         height: Height,
     },
-    /// The active chain moved to another branch; the single steps come before it.
+    /// The active chain switched branches. The events of the individual blocks precede this one.
     Reorganized {
         /// The last block that both branches have.
         fork_height: Height,
@@ -44,21 +44,21 @@ pub enum Event {
     TransactionAdded {
         /// Its id.
         txid: Txid,
-        /// Its id with witness.
+        /// Its wtxid.
         wtxid: Wtxid,
         /// Its fee in satoshis.
         fee_sat: u64,
         /// Its virtual size in vbytes.
         vsize: u64,
     },
-    /// An operator changed what a transaction counts as paying; it need not be in the mempool.
+    /// An operator changed a transaction's fee delta; it need not be in the mempool.
     Prioritised {
         /// The transaction.
         txid: Txid,
-        /// All that is added to its fee now, in satoshis.
+        /// The new total delta, in satoshis.
         fee_delta_sat: i64,
     },
-    /// What was saved of the mempool before the start has been looked at.
+    /// The saved mempool has been revalidated after startup.
     MempoolRestored,
     /// A transaction left the mempool.
     TransactionRemoved {

@@ -36,8 +36,8 @@ impl Node {
             }
             made.push(block.hash());
             if block.transactions().len() > 1 {
-                // The next block must not hold them again. Once all blocks are durable the
-                // mempool follows them as any others, and finds this done.
+                // Remove them now, so that the next template excludes them. The regular mempool update after
+                // the commit then finds them already gone.
                 write(&self.mempool).remove_for_block(&block, now);
             }
         }

@@ -1,5 +1,18 @@
 //! The core of a node: block validation, fork choice, the mempool and block templates.
 //!
+//! A [`Node`] joins a [`Chain`] and a mempool. A block takes these steps, which its [`BlockStatus`] records:
+//!
+//! 1. The engine and the ledger check its header, which enters the [`BlockTree`] (`HeaderOnly`).
+//! 2. Its body passes the checks that need no coins (`Stored`).
+//! 3. If the engine prefers its branch, the chain disconnects to the fork point and connects that branch (`Valid`).
+//! 4. The changes are committed as one [`Batch`], the mempool is updated, and each [`Event`] is queued.
+//!
+//! The caller gets the block's [`Placement`] or a [`Refusal`]. A block that cannot be connected is marked `Failed`
+//! with its descendants. One with an unknown parent waits in memory as an orphan.
+//!
+//! Transactions enter through [`Node::submit_transactions`], which returns an [`Admission`] for each.
+//! [`Node::template`] builds the next block from the mempool.
+//!
 //! Everything here is a function of the inputs, their order and their timestamps. Storage is a port
 //! ([`Storage`]); there is no IO, clock, randomness or async. Scripts run on the threads of a pool,
 //! whose number and timing affect no result.

@@ -17,7 +17,7 @@ use crate::verdict::{Blame, Refusal};
 pub enum DutyOutcome {
     /// The node has done it.
     Done,
-    /// It is for peers, or for others in this node.
+    /// The caller must route it to peers or to another component.
     ForOthers(Output),
     /// A proposed block is not valid here: this member votes against it.
     ProposalRefused(BlockHash, Refusal),
@@ -32,18 +32,17 @@ pub enum DutyOutcome {
 pub struct MemberDuties {
     /// Signs for the node; `None` for one that only follows.
     signer: Option<MemberSigner>,
-    /// What its blocks pay, from which height on; heights ascend.
+    /// The payout scripts with their starting heights, in ascending order.
     payouts: Vec<(Height, Script)>,
     /// The mempool state last reported to the engine, and the tip at that time. At a new tip the
     /// engine assumes that no transactions are pending.
     told: Option<(BlockHash, bool)>,
-    /// The round trip between members that timeouts allow for at least, in milliseconds.
+    /// The minimum round-trip time between members that timeouts assume, in milliseconds.
     min_round_trip_ms: u64,
 }
 
 impl MemberDuties {
-    /// Makes the duties of a member, whose blocks pay the last of `payouts` that begins at their
-    /// height or below.
+    /// Creates a member's duties. Each block pays the last of `payouts` that starts at or below its height.
     #[must_use]
     pub fn new(signer: MemberSigner, payouts: Vec<(Height, Script)>) -> Self {
         Self {
@@ -53,7 +52,7 @@ impl MemberDuties {
         }
     }
 
-    /// Sets the round trip between members that timeouts allow for at least, in milliseconds.
+    /// Sets the minimum round-trip time between members that timeouts assume, in milliseconds.
     #[must_use]
     pub fn with_min_round_trip(self, min_round_trip_ms: u64) -> Self {
         Self {

@@ -16,7 +16,7 @@ use crate::template::{
 #[derive(Default)]
 pub(crate) struct LastTemplate {
     trees: TransactionTrees,
-    /// The mempool's generation and the limits, with what was chosen.
+    /// The cached selection, with the mempool generation and limits for which it is valid.
     chosen: Option<(u64, TemplateLimits, Arc<ChosenTransactions>)>,
 }
 
@@ -29,7 +29,7 @@ impl Node {
         let chosen = if self.has_segwit(height) {
             self.choose_transactions(TemplateLimits::new(height, view.median_time))
         } else {
-            // While witnesses are not in force a block with one could not commit to it.
+            // Before segwit activates, a block cannot commit to witnesses (BIP141), so the template stays empty.
             Arc::default()
         };
         self.build_template(payout, chosen, now)
@@ -69,8 +69,7 @@ impl Node {
         height >= self.chain.rules().activations.segwit
     }
 
-    /// Gathers what a block on the tip is made of; `clock` is the time that it gets where the
-    /// rules leave it open.
+    /// Collects the parts of a block on the tip. `clock` is its timestamp, unless the rules require another.
     pub(crate) fn template_parts(
         &self,
         payout: Script,
@@ -107,7 +106,7 @@ impl Node {
         }
     }
 
-    /// Chooses what a block holds.
+    /// Selects a block's transactions, reusing the last selection if the mempool and limits are unchanged.
     pub(crate) fn choose_transactions(&self, limits: TemplateLimits) -> Arc<ChosenTransactions> {
         let mut kept = self
             .last_template
@@ -131,7 +130,7 @@ impl Node {
     }
 }
 
-/// Returns the least time that the rules allow a block on the tip.
+/// Returns the earliest timestamp for the next block: after the median time past, and within BIP94's limit.
 fn min_time(view: &ChainView, rules: &Rules) -> u32 {
     let height = view.height.next();
     let after_median = view.median_time.saturating_add(1);

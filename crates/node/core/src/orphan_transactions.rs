@@ -122,7 +122,7 @@ impl Node {
     /// Admits orphans that spend from transactions that were admitted or confirmed, and those that spend from
     /// them.
     ///
-    /// Correctness: an orphan is admitted once and then no orphan any more, so this ends.
+    /// Correctness: each admitted orphan leaves the pool, so the loop terminates.
     pub(crate) fn admit_orphans_of(
         &mut self,
         mut parents: Vec<Txid>,
@@ -147,7 +147,7 @@ impl Node {
                 let wtxid = submitted.transaction.wtxid();
                 match result {
                     Ok(accepted) => parents.push(accepted.txid),
-                    // Another parent is missing still: it waits on, for no longer than before.
+                    // Another parent is still missing, so it stays an orphan with its original expiry.
                     Err(error) if error.missing_parents().is_some() => continue,
                     Err(_) => {}
                 }

@@ -16,8 +16,7 @@ use crate::template::{
 };
 use crate::verdict::Refusal;
 
-/// Weight units that are kept free for a seal with its push, four a byte: the longest, so that
-/// what is chosen for one serves the next.
+/// The weight reserved for the seal and its push. Using the maximum size lets proposals share a cached selection.
 const SEAL_WEIGHT: u64 = 4 * (MAX_SEAL_SIZE as u64 + 16);
 /// Weight units that are kept free for the delegators' rewards, at 51 bytes an output.
 const REWARDS_WEIGHT: u64 = 4 * 51 * MAX_REWARD_OUTPUTS as u64;
@@ -29,7 +28,7 @@ const SLASHING_SIGOP_COST: u64 = 2;
 pub struct UnsealedBlock {
     /// Its height.
     pub height: Height,
-    /// The block, with an empty place for the seal.
+    /// The block, with a placeholder for the seal.
     pub block: Block,
 }
 

@@ -75,7 +75,7 @@ impl Node {
                     left.push(submitted);
                 }
             }
-            // What is here now may be what others waited for.
+            // Newly admitted transactions may be the missing parents of others.
             if !has_more || left.is_empty() {
                 return Ok(());
             }

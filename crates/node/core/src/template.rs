@@ -11,7 +11,7 @@ use synod_primitives::{
 
 use crate::coinbase::{WITNESS_RESERVED_VALUE, coinbase_outputs, height_push};
 
-/// The bytes of the coinbase that miners count in.
+/// The size of the extra nonce in the coinbase.
 pub const EXTRA_NONCE_BYTES: usize = 8;
 /// The version of new blocks: BIP9's top bits and no signal.
 pub(crate) const BLOCK_VERSION: i32 = 0x2000_0000;
@@ -31,7 +31,7 @@ pub struct BlockTemplate {
     pub bits: CompactTarget,
     /// The time to start with, in seconds since 1970.
     pub time: u32,
-    /// The least time that the rules allow.
+    /// The earliest time that the rules allow.
     pub min_time: u32,
     /// The only time that the rules allow, for bootstrap blocks.
     pub fixed_time: Option<u32>,
@@ -48,8 +48,7 @@ pub struct BlockTemplate {
     has_witness_commitment: bool,
 }
 
-/// The transactions of a template after its coinbase, with what follows from them alone: it
-/// holds for every coinbase and every time.
+/// A template's non-coinbase transactions, and the derived values that depend on neither coinbase nor time.
 #[derive(Clone, Debug, Default)]
 pub struct ChosenTransactions {
     /// The transactions in the canonical order, see [`canonical_order`]: parents before children.
@@ -60,7 +59,7 @@ pub struct ChosenTransactions {
     pub weight: u64,
     /// The siblings of the coinbase on the way to the Merkle root.
     pub merkle_branch: Vec<[u8; 32]>,
-    /// The root of the ids with witness, the coinbase counted as zeros (BIP141).
+    /// The root of the wtxids, the coinbase counted as zeros (BIP141).
     pub(crate) witness_root: [u8; 32],
 }
 
@@ -85,8 +84,7 @@ impl ChosenTransactions {
     }
 }
 
-/// The transactions that were chosen last, with the Merkle trees over them: those that are chosen next
-/// cost what follows the first difference.
+/// The last selection and its Merkle trees, so that the next one is rehashed only from the first difference.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TransactionTrees {
     transactions: Vec<Arc<Transaction>>,
@@ -95,8 +93,7 @@ pub(crate) struct TransactionTrees {
 }
 
 impl TransactionTrees {
-    /// Lays out other transactions, which have these fees and this weight, and computes what
-    /// follows from them.
+    /// Puts a selection in canonical order and updates the Merkle trees.
     ///
     /// The mempool's selection order is incidental. In this order, peers that have the transactions
     /// do not need to be sent their positions.
@@ -144,13 +141,13 @@ pub struct TemplateParts {
     pub bits: CompactTarget,
     /// The time to start with.
     pub time: u32,
-    /// The least time that the rules allow.
+    /// The earliest time that the rules allow.
     pub min_time: u32,
     /// The only time that the rules allow.
     pub fixed_time: Option<u32>,
-    /// New coins.
+    /// The block subsidy.
     pub subsidy: Amount,
-    /// Where the coins go.
+    /// The script that receives the reward.
     pub payout: Script,
     /// Outputs that the coinbase has to start with; their amounts come out of its value.
     pub fixed_outputs: Vec<TxOut>,
@@ -172,8 +169,7 @@ pub struct TemplateEntry {
 }
 
 impl BlockTemplate {
-    /// Returns whether work on the other template is work on this one: all of the block that a miner
-    /// does not choose is the same.
+    /// Returns whether both templates are equal in every field that the miner does not choose.
     #[must_use]
     pub fn is_same_work(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.chosen, &other.chosen)
@@ -228,7 +224,7 @@ impl BlockTemplate {
         }
     }
 
-    /// Returns the header with these numbers.
+    /// Builds the header for a miner's solution.
     #[must_use]
     pub fn header(&self, work: &FoundWork) -> Header {
         let coinbase = [
@@ -248,7 +244,7 @@ impl BlockTemplate {
         }
     }
 
-    /// Builds the block with these numbers.
+    /// Builds the block for a miner's solution.
     ///
     /// # Panics
     /// Never: the template's own coinbase decodes.
@@ -282,15 +278,15 @@ impl BlockTemplate {
     }
 }
 
-/// The numbers that a miner found.
+/// A miner's solution to a template.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FoundWork {
-    /// The bytes in the coinbase.
+    /// The extra nonce in the coinbase.
     pub extra_nonce: [u8; EXTRA_NONCE_BYTES],
     /// The header's time.
     pub time: u32,
     /// The header's nonce.
     pub nonce: u32,
-    /// Another version than the template's.
+    /// Overrides the template's version.
     pub version: Option<i32>,
 }

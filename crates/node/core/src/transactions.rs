@@ -13,7 +13,7 @@ use crate::chain::Chain;
 use crate::event::Event;
 use crate::node::{Node, SharedMempool, context, read, write};
 
-/// So many transactions at least are verified together where there are more.
+/// The minimum batch size when verification is split across threads.
 const MIN_VERIFIED_TOGETHER: usize = 8;
 
 /// A submitted transaction.
@@ -21,13 +21,13 @@ const MIN_VERIFIED_TOGETHER: usize = 8;
 pub struct SubmittedTransaction {
     /// The transaction.
     pub transaction: Transaction,
-    /// What its sender wants to be done differently.
+    /// The sender's admission options.
     pub options: Options,
     /// Who sent it.
     pub from: PeerId,
 }
 
-/// What came of a transaction.
+/// The result of submitting a transaction.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Admission {
     /// It is in the mempool now.
@@ -101,8 +101,7 @@ impl Node {
             .collect())
     }
 
-    /// Admits those whose parents are here; returns the others with what they lack, and who is
-    /// here now.
+    /// Admits the transactions whose parents are available. Returns those with missing inputs, and the admitted txids.
     fn admit_round(
         &self,
         group: &[SubmittedTransaction],
@@ -211,7 +210,7 @@ impl Node {
         mempool::accept_package(&mut pool, transactions, &context(&self.chain, now), options)
     }
 
-    /// Drops what waited too long, in the mempool and beside it; `now` in seconds since 1970.
+    /// Drops expired mempool entries, orphans and underpaying parents. `now` is Unix time.
     pub fn expire(&mut self, now: u64) {
         write(&self.mempool).enforce_limits(now);
         write(&self.unadmitted).expire(now);
@@ -225,11 +224,10 @@ impl Node {
         dropped
     }
 
-    /// Adds to what the operator adds to a transaction's fee when transactions are compared, in
-    /// satoshis; returns the sum of what was added so far.
+    /// Adds to a transaction's fee delta and returns the new delta, in satoshis.
     ///
     /// # Errors
-    /// The fees of too many transactions are changed.
+    /// Too many transactions have a fee delta.
     pub fn prioritise(
         &mut self,
         txid: Txid,
@@ -244,7 +242,7 @@ impl Node {
     }
 }
 
-/// The mempool as packages see it: locked for moments, never while scripts run.
+/// Mempool access for package admission: locked briefly, and never while scripts run.
 struct Locked<'n> {
     mempool: &'n SharedMempool,
     threads: &'n rayon::ThreadPool,
@@ -294,7 +292,7 @@ pub(crate) fn verify_all(
     chain.threads().pool.install(|| verified().collect())
 }
 
-/// A mempool that a reorganization is worked out on while readers see the one before.
+/// Clones the mempool, so that a reorganization can update the copy while readers use the original.
 pub(crate) fn copy_of(mempool: &std::sync::RwLock<Mempool>) -> Mempool {
     read(mempool).clone()
 }

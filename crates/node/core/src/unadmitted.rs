@@ -1,7 +1,7 @@
 //! Transactions that are tracked outside the mempool.
 //!
-//! Security: anyone can send them for free, so each kind has its limits, and what is remembered
-//! of a refusal only saves work: it is never the reason for one.
+//! Security: anyone can send them for free, so each kind is bounded. Cached rejections only save work, and
+//! never change a result.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, RwLock};
@@ -9,10 +9,10 @@ use std::sync::{Arc, RwLock};
 use synod_mempool::{OrphanLimits, OrphanPool, Rejected};
 use synod_primitives::{Txid, Wtxid};
 
-/// The most refused transactions that are remembered; the oldest leave first.
+/// The maximum number of refused transactions that are remembered; the oldest leave first.
 pub const MAX_REFUSED_TRANSACTIONS: usize = 20_000;
 
-/// What waits beside the mempool, as a node shares it with its readers.
+/// The unadmitted transactions, shared between the node and its readers.
 pub type SharedUnadmitted = Arc<RwLock<UnadmittedTransactions>>;
 
 /// Transactions that wait for another one, and those that were refused lately.
@@ -61,7 +61,7 @@ impl UnadmittedTransactions {
     }
 }
 
-/// Rejections by id with witness, since the tip changed.
+/// Rejections by wtxid, since the tip changed.
 #[derive(Debug, Default)]
 pub(crate) struct RefusedTransactions {
     rejections: BTreeMap<Wtxid, Rejected>,

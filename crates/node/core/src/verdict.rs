@@ -31,15 +31,15 @@ pub struct Accepted {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{code}: {detail}")]
 pub struct Refusal {
-    /// The stable code: Core's reject string without its bracket.
+    /// The stable code: Core's reject string without the parenthesized detail.
     pub code: String,
-    /// A sentence for people.
+    /// A human-readable explanation.
     pub detail: String,
     /// The script error's name, where a script failed.
     pub script_error: Option<String>,
     /// The block that breaks the rule, where it is not the one that was given.
     pub at: Option<BlockHash>,
-    /// The same was found before and only remembered.
+    /// Whether this is the cached result of an earlier validation.
     pub known: bool,
     /// The blame that the rejection puts on the sender.
     pub blame: Blame,
@@ -48,9 +48,9 @@ pub struct Refusal {
 /// The blame that a rejection puts on the sender.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Blame {
-    /// The bytes are no block or transaction.
+    /// The bytes are not a block or transaction.
     Malformed,
-    /// The object breaks a rule for ever.
+    /// The object is permanently invalid.
     Invalid,
     /// The bytes were modified in transit, so the honest object with this hash may still be valid.
     Mutated,
@@ -59,7 +59,7 @@ pub enum Blame {
 }
 
 impl Refusal {
-    /// Builds a refusal of something that breaks a rule for ever.
+    /// Builds the refusal of a permanently invalid object.
     #[must_use]
     pub fn invalid(code: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(code, detail, Blame::Invalid)
@@ -96,10 +96,10 @@ impl Refusal {
 /// Why a request to a node had no effect.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NodeError {
-    /// What was given is refused.
+    /// The submitted object was rejected.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// Storage failed: the node has stopped deciding.
+    /// Storage failed, so the node cannot process further changes.
     #[error(transparent)]
     Storage(#[from] StorageError),
 }

@@ -15,17 +15,17 @@ use super::tree::{BlockTree, EntryId};
 /// Storage with the writes that wait for the next commit.
 pub(crate) struct BufferedStorage {
     storage: Box<dyn Storage>,
-    /// Headers of which storage has another record, or none.
+    /// Headers whose stored record is outdated or missing.
     changed: BTreeSet<EntryId>,
     /// The engine's proofs of blocks that came in lately.
     proofs: BTreeMap<EntryId, Bytes>,
     blocks: Vec<(BlockHash, Bytes)>,
     undo: Vec<(BlockHash, Bytes)>,
-    /// Of the blocks and undo data that wait.
+    /// The size of the buffered blocks and undo data.
     pending_bytes: usize,
     /// The tip that storage has.
     tip: EntryId,
-    /// The block whose coins storage has.
+    /// The block that the stored UTXO set corresponds to.
     coins_tip: BlockHash,
     /// Blocks and undo data below this height are not in storage any more.
     pruned_below: Height,
@@ -190,15 +190,14 @@ impl BufferedStorage {
         self.storage.load_coins(outpoints)
     }
 
-    /// Returns the headers whose records have to be written, and takes the proofs of those of them
-    /// whose blocks came in lately.
+    /// Returns the changed headers, and takes the buffered proofs.
     pub(super) fn take_proofs(&mut self) -> (Vec<EntryId>, BTreeMap<EntryId, Bytes>) {
         let changed = self.changed.iter().copied().collect();
         (changed, std::mem::take(&mut self.proofs))
     }
 
-    /// Takes what is to be written; what came since the block `unverified`, itself included, stays,
-    /// since nothing above an invalid block is stored.
+    /// Takes the buffered writes. The block `unverified` and later ones stay buffered, because no descendant
+    /// of an invalid block may be stored.
     pub(super) fn take_batch(
         &mut self,
         tree: &BlockTree,
@@ -257,7 +256,7 @@ impl BufferedStorage {
         Ok(())
     }
 
-    /// Sets a record of the shell's, see [`Storage::set_record`].
+    /// Stores a record for the surrounding service, see [`Storage::set_record`].
     pub(crate) fn set_record(
         &mut self,
         name: &'static str,
@@ -286,7 +285,7 @@ fn remove(waiting: &mut Vec<(BlockHash, Bytes)>, waiting_bytes: &mut usize, hash
     });
 }
 
-/// Splits off what came since the block with this hash, itself included.
+/// Splits off the entry with this hash and all later ones.
 fn split_off(waiting: &mut Vec<(BlockHash, Bytes)>, hash: BlockHash) -> Vec<(BlockHash, Bytes)> {
     let position = waiting.iter().position(|(at, _)| *at == hash);
     position.map_or_else(Vec::new, |position| waiting.split_off(position))

@@ -1,4 +1,4 @@
-//! The checks of headers and blocks on their parent: engine and ledger, in Core's order.
+//! Contextual checks of headers and blocks by the engine and the ledger, in Core's order.
 
 use std::sync::Arc;
 
@@ -29,14 +29,14 @@ impl From<&BlockError> for Refusal {
 }
 
 impl Chain {
-    /// Notes that a block breaks a rule by itself.
+    /// Converts a context-free failure to a refusal, and caches it if the block is permanently invalid.
     pub(super) fn refuse_block(&mut self, hash: BlockHash, error: &BlockError) -> Refusal {
         let refusal = Refusal::from(error);
         self.remember_refusal(hash, &refusal);
         refusal
     }
 
-    /// Checks a block on its parent, as far as no coins are needed.
+    /// Runs the contextual block checks that need no coins.
     pub(super) fn check_block_on(
         &self,
         block: CheckedBlock<Arc<Block>>,
@@ -92,7 +92,7 @@ impl Chain {
     /// proof does not invalidate the honest header and is not cached.
     pub(super) fn refuse_header(&mut self, hash: BlockHash, error: &EngineError) -> Refusal {
         let blame = match error {
-            // Another node may have nothing final there.
+            // The peer may not have finalized that height yet.
             EngineError::PriorToFinalized => Blame::Nobody,
             _ => Blame::Invalid,
         };

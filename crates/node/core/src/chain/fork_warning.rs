@@ -10,8 +10,7 @@ use synod_storage::{BlockStatus, HeaderRecord};
 
 use super::Chain;
 
-/// An invalid chain is warned of when its work exceeds the active chain's by more than so many
-/// blocks like the tip (Core: six).
+/// The lead of an invalid chain above which the node warns, in blocks at the tip's difficulty (as in Core).
 pub const FORK_WARNING_BLOCKS: u32 = 6;
 
 /// A chain of much more work than the active one that breaks a rule here.
@@ -28,8 +27,8 @@ pub struct HeavierInvalidChain {
 }
 
 impl Chain {
-    /// Returns the invalid chain of most work if its lead is one to warn of; never under an
-    /// engine whose headers cost no work.
+    /// Returns the invalid chain with the most work if its lead warrants a warning. Always `None` without
+    /// proof of work.
     ///
     /// Security: where a header costs a signature, any peer could trigger the warning.
     #[must_use]

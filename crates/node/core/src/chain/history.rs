@@ -24,8 +24,8 @@ impl ActiveChain<'_> {
 }
 
 impl MedianTimes for ActiveChain<'_> {
-    /// Correctness: the ledger has no way to report a failed read. The result then satisfies no time
-    /// lock, and [`BufferedStorage::check_reads`] fails before a block is judged by it.
+    /// Correctness: the ledger has no way to report a failed read. The result then satisfies no time lock,
+    /// and [`BufferedStorage::check_reads`] fails before a block is rejected because of it.
     fn median_time_past(&self, height: Height) -> u32 {
         let end = height.min(self.tree.tip_height()).next().0;
         let first = end.saturating_sub(MEDIAN_TIME_SPAN as u32);
@@ -107,7 +107,7 @@ impl Chain {
         Ok((self.active_hash(record.height)? == Some(hash)).then_some(record.height))
     }
 
-    /// Returns the height of the last active block up to this one; 0 for an unknown block.
+    /// Returns the height at which a block's branch meets the active chain; 0 for an unknown block.
     ///
     /// # Errors
     /// Storage failed or is damaged.

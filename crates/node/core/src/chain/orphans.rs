@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use synod_primitives::{Block, BlockHash};
 
-/// The most orphan blocks held; past it the oldest is dropped.
+/// The maximum number of orphan blocks held; past it the oldest is dropped.
 pub(crate) const MAX_ORPHAN_BLOCKS: usize = 64;
-/// The most bytes of orphan blocks held; past it the oldest are dropped.
+/// The maximum total size of orphan blocks held; past it the oldest are dropped.
 pub(crate) const MAX_ORPHAN_BYTES: usize = 32 << 20;
 
 /// Orphan blocks by the parent that they wait for.

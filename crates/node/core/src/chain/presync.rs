@@ -8,7 +8,7 @@ use synod_primitives::{BlockHash, Header};
 
 use super::header_sync::{COMMITMENT_PERIOD, MAX_REDOWNLOAD_PROOF_BYTES, REDOWNLOAD_HEADERS};
 
-/// What the presync keeps: a few numbers and the bits.
+/// The presync state: its progress and the commitment bits.
 #[derive(Debug)]
 pub(super) struct Presync {
     pub(super) start: BranchEnd,
@@ -37,7 +37,7 @@ pub(super) struct Bits {
 }
 
 impl Bits {
-    /// Returns the bytes that they take.
+    /// Returns the allocated size in bytes.
     pub(super) fn memory(&self) -> usize {
         self.words.capacity() * 8
     }
@@ -65,7 +65,7 @@ impl Redownload {
         index.ok().and_then(|index| self.bits.at(index))
     }
 
-    /// Takes the headers that may enter the tree: those with enough others above them, or all.
+    /// Takes the headers that may enter the tree: the oldest beyond the buffer's limits, or every one if `all` is set.
     pub(super) fn take_settled(&mut self, all: bool) -> Vec<(Header, Bytes)> {
         let mut settled = Vec::new();
         while all

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use synod_ledger::ContextualBlock;
 use synod_primitives::{Block, BlockHash};
 
-/// The most bytes of decoded blocks held, as encoded; the oldest leave first.
+/// The maximum total size of decoded blocks held, as encoded; the oldest leave first.
 pub(crate) const MAX_RECENT_BYTES: usize = 12 << 20;
-/// The most decoded blocks held.
+/// The maximum number of decoded blocks held.
 pub(crate) const MAX_RECENT_BLOCKS: usize = 1024;
 
-/// A short memory of decoded blocks.
+/// A bounded cache of decoded blocks.
 #[derive(Debug, Default)]
 pub(crate) struct RecentBlocks {
     blocks: VecDeque<ContextualBlock<Arc<Block>>>,

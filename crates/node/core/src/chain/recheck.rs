@@ -8,8 +8,7 @@ use super::Chain;
 use crate::verdict::NodeError;
 
 impl Chain {
-    /// Takes the last blocks off the coins, at most `count`, and connects them again with all
-    /// their scripts; returns how many.
+    /// Disconnects up to `count` blocks and reconnects them with full script verification. Returns their number.
     ///
     /// Nothing is written: the caller discards the chain afterwards.
     ///

@@ -9,7 +9,7 @@ use synod_primitives::BlockHash;
 
 use crate::verdict::Refusal;
 
-/// The most refused headers remembered; the oldest leave first.
+/// The maximum number of refused headers remembered; the oldest leave first.
 pub(crate) const MAX_REFUSED_HEADERS: usize = 10_000;
 
 /// Refusals of headers by hash.

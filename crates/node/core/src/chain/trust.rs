@@ -18,7 +18,7 @@ use synod_storage::StorageError;
 use super::{Chain, EntryId};
 use crate::verdict::{Blame, NodeError, Refusal};
 
-/// The code of what is refused while an operator's trust is missing.
+/// The reject code while the node needs a trusted checkpoint.
 pub const NEEDS_TRUST: &str = "needs-trust";
 
 /// Why a node does not sync: its last final block is older than stake stays slashable.
@@ -45,13 +45,13 @@ impl std::fmt::Display for NeedsTrust {
     }
 }
 
-/// What an operator takes for granted.
+/// The operator's trust settings.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Trust {
     checkpoints: BTreeMap<Height, BlockHash>,
     /// The blocks that no other may replace: the checkpoints, and those of disaster recoveries.
     pinned: BTreeMap<Height, BlockHash>,
-    /// When the chain past its bootstrap begins, in seconds since 1970.
+    /// The Unix time at which the bootstrap ends.
     start_time: u64,
     needs: Option<NeedsTrust>,
 }
@@ -77,17 +77,15 @@ impl Chain {
         self.trust.needs
     }
 
-    /// Takes the chain as it is stored for granted, as an operator may who knows that the whole
-    /// network stood still.
+    /// Trusts the stored chain, for an operator who knows that the whole network was halted.
     pub fn trust_stored_chain(&mut self) {
         self.trust.needs = None;
     }
 
-    /// Looks at the age of the final block at a start, and leaves a branch that lacks a trusted
-    /// block.
+    /// At startup, leaves any branch that conflicts with a trusted block, and checks the final block's age.
     ///
     /// # Errors
-    /// What is final contradicts a trusted block; storage failed.
+    /// A final block conflicts with a trusted one, or storage failed.
     pub(crate) fn check_trust_at_start(&mut self, now: u64) -> Result<(), StorageError> {
         self.leave_untrusted_branch()?;
         let Some(period_s) = self.engine().trust_period_s() else {
@@ -117,7 +115,7 @@ impl Chain {
         id.map_or(0, |id| self.tree.entry(id).record.header.time.into())
     }
 
-    /// Returns the lowest active block that is in the place of a trusted one.
+    /// Returns the lowest active block that conflicts with a trusted one.
     fn untrusted_block(&self) -> Result<Option<(Height, BlockHash)>, StorageError> {
         for (height, trusted) in &self.trust.pinned {
             if let Some(active) = self.active_hash(*height)?.filter(|hash| hash != trusted) {
@@ -160,7 +158,7 @@ impl Chain {
         }
     }
 
-    /// Refuses another block in the place of a trusted one.
+    /// Rejects a block that differs from the trusted block at its height.
     pub(super) fn check_checkpoint(&self, height: Height, hash: BlockHash) -> Result<(), Refusal> {
         match self.trust.pinned.get(&height) {
             Some(trusted) if *trusted != hash => {
@@ -174,7 +172,7 @@ impl Chain {
     /// Returns whether the node may move to a branch: one that holds the highest trusted block, or
     /// leads to it, as far as its headers are known.
     ///
-    /// Without finality a trusted block only guards its place: work shows the rest.
+    /// Without finality, a checkpoint only fixes the block at its height, and chainwork decides the rest.
     pub(super) fn has_checkpoint(&self, id: EntryId) -> bool {
         let Some((height, hash)) = self.trust.checkpoints.last_key_value() else {
             return true;
@@ -184,7 +182,7 @@ impl Chain {
             return true;
         }
         let end = self.tree.entry(id).record.height;
-        // The bootstrap is the spec's own.
+        // The chain spec defines the bootstrap blocks, so they need no checkpoint.
         if self.engine().required_time(end).is_some() {
             return true;
         }
@@ -198,7 +196,7 @@ impl Chain {
         }
     }
 
-    /// Returns whether own keys must not sign: the node does not know yet what the others build on.
+    /// Returns whether local keys must not sign, because the node is not yet known to be on the trusted chain.
     pub(super) fn must_not_sign(&self) -> bool {
         self.trust.needs.is_some() || !self.has_checkpoint(self.tree.tip())
     }

@@ -16,8 +16,7 @@ use synod_storage::{BlockStatus, StorageError};
 use super::{Chain, EntryId};
 use crate::verdict::Refusal;
 
-/// How many blocks are connected above the last one whose scripts are known to be valid: enough
-/// that the last scripts of one block run beside the first of others.
+/// The maximum number of connected blocks with pending scripts: enough to keep the pool busy between blocks.
 const MAX_UNVERIFIED_BLOCKS: usize = 4;
 
 /// Blocks at the tip whose scripts are not all verified, lowest first.
@@ -31,7 +30,7 @@ pub(crate) struct UnverifiedBlocks {
 struct UnverifiedBlock {
     id: EntryId,
     hash: BlockHash,
-    /// Of the block and its undo data.
+    /// The size of the block and its undo data.
     bytes: usize,
     scripts: PendingScripts,
 }
@@ -91,8 +90,8 @@ impl UnverifiedBlocks {
 }
 
 impl Chain {
-    /// Returns whether blocks may be connected before their scripts are verified: under an engine that
-    /// does not follow connected blocks, which could not take back what it concludes from one.
+    /// Returns whether blocks may be connected before their scripts are verified. This needs several threads,
+    /// and an engine that does not track connected blocks, since it could not undo its decisions.
     #[must_use]
     pub fn can_defer_scripts(&self) -> bool {
         self.threads.count > 1 && self.engine().last_connected().is_none()
@@ -136,16 +135,16 @@ impl Chain {
         }
     }
 
-    /// Disconnects a block that turned out invalid, and everything above it.
+    /// Disconnects a block whose scripts failed, with all its descendants.
     fn disconnect_invalid(&mut self, id: EntryId, refusal: &Refusal) -> Result<(), StorageError> {
-        // What is not verified yet need not be any more.
+        // Cancel the verification of its descendants.
         self.unverified.blocks.clear();
         while self.tree.is_active(id) {
             let hash = self.tree.entry(self.tree.tip()).record.hash;
             self.disconnect_tip()?;
             self.storage.drop_undo(hash);
         }
-        // Security: nothing above an invalid block is stored, as if it had come later.
+        // Security: descendants of an invalid block are not stored, as if they had arrived after its rejection.
         for descendant in self.tree.subtree(id) {
             if descendant != id {
                 let hash = self.tree.entry(descendant).record.hash;

@@ -55,14 +55,13 @@ impl Chain {
         std::mem::take(&mut self.consensus.finalized)
     }
 
-    /// Returns the last final block, and what convinces others of it.
+    /// Returns the last final block and its finality proof.
     #[must_use]
     pub fn finality(&self) -> Option<&(FinalBlock, Bytes)> {
         self.consensus.finality()
     }
 
-    /// Returns whether a block at this height can never leave the active chain, nor any other come
-    /// in its place.
+    /// Returns whether this height is at or below the last final block.
     pub(in crate::chain) fn is_final_height(&self, height: Height) -> bool {
         self.finality()
             .is_some_and(|(block, _)| height <= block.height)
@@ -70,7 +69,7 @@ impl Chain {
 
     /// Refuses a block on a branch that leaves the chain below the final block.
     ///
-    /// The peer is not to blame: a validator that was cut off shows the blocks that it sealed meanwhile.
+    /// The peer is not to blame: a partitioned validator announces the blocks that it sealed meanwhile.
     pub(in crate::chain) fn check_final(&self, parent: EntryId) -> Result<(), Refusal> {
         let Some((block, _)) = self.finality() else {
             return Ok(());

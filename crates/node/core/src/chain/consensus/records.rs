@@ -16,7 +16,7 @@ const VERSION: u8 = 1;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct EngineRecords {
     records: BTreeMap<RecordKey, Bytes>,
-    /// The final block and what convinces others of it.
+    /// The last final block and its finality proof.
     pub(super) finality: Option<(FinalBlock, Bytes)>,
 }
 

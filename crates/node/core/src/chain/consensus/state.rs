@@ -52,7 +52,7 @@ fn decode(bytes: &Bytes) -> Option<(FinalBlock, Bytes)> {
 }
 
 impl Consensus {
-    /// Takes the state for a commit when enough has become final since the last.
+    /// Returns the state to commit, once finality has advanced by `state_interval` blocks.
     pub(super) fn take_due_state(&mut self) -> Option<Bytes> {
         let last = self.finality()?.0.height;
         let is_due = last.0 >= self.state_height.0.saturating_add(self.state_interval);
@@ -70,8 +70,7 @@ impl Consensus {
         Some(encode(&block, &state))
     }
 
-    /// Returns the height from which on a start needs blocks for the engine; `None` where it
-    /// needs none at all.
+    /// Returns the lowest height that a restart replays to the engine; `None` if the engine needs no replay.
     pub(in crate::chain) fn needs_blocks_from(&self) -> Option<Height> {
         self.engine.last_connected()?;
         Some(self.state_height.next())
@@ -79,7 +78,7 @@ impl Consensus {
 }
 
 impl Chain {
-    /// Returns the record that a start gives the engine, when its block is on the active chain.
+    /// Returns the stored engine state as a restart record, if its block is on the active chain.
     pub(super) fn stored_engine_state(
         &mut self,
         stored: Option<&Bytes>,
