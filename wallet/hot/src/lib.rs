@@ -2,7 +2,7 @@
 //! wallet service share.
 //!
 //! Files in the wallet directory: `NAME.wallet` (keystore) or `NAME.watch.json`, `NAME.sqlite`
-//! (coins, history, payments; no secrets), and lock files beside them.
+//! (coins, history, payments and unencrypted webhook secrets; no private keys), and lock files beside them.
 //!
 //! May depend on: `synod-wallet-core`, `synod-wallet-offline` (for wallet files and exit codes),
 //! BDK's Esplora client, sqlx; of the project's other crates `synod-api`, `synod-records` and `synod-service` only.
