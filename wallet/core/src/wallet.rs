@@ -14,12 +14,14 @@ mod build;
 mod builder_wallet;
 mod bump;
 mod chain_limits;
+mod checkpoint;
 mod conflicts;
 mod cpfp;
 mod data;
 mod delivery;
 mod double_spend;
 mod effective_rate;
+mod error;
 mod esplora;
 mod funding;
 mod listings;
@@ -59,9 +61,11 @@ pub use self::{
     build::{BuildError, MAX_RECIPIENTS, Payment, Recipient},
     bump::{Replacement, check_replacement_fee},
     chain_limits::ChainSize,
+    checkpoint::{Checkpoint, CheckpointStep, SettledCoins},
     conflicts::Conflicts,
     cpfp::MAX_CHILD_COINS,
     delivery::Obstacle,
+    error::WalletError,
     funding::{Funding, MAX_NAMED_COINS},
     listings::{Balance, CoinView, HistoryEntry, TransactionState},
     observe::{Location, Observation, Observed},
@@ -88,30 +92,6 @@ pub const LOOKAHEAD: u32 = 25;
 type Index = KeychainTxOutIndex<KeychainKind>;
 type Graph = IndexedTxGraph<ConfirmationBlockTime, Index>;
 
-/// Why a wallet could not be made or loaded, or could not apply an explorer's response.
-#[derive(Debug, thiserror::Error)]
-pub enum WalletError {
-    /// The stored state does not fit the descriptors or is broken.
-    #[error("the stored wallet state is corrupt: {0}")]
-    State(String),
-    /// The explorer's chain does not connect to the one that the wallet knows.
-    #[error(
-        "the explorer's chain has none of the blocks that confirmed this wallet's transactions: it serves another network, \
-         is still syncing, or the network was recreated"
-    )]
-    CannotConnect,
-}
-
-impl WalletError {
-    /// Returns the stable code of the error.
-    pub fn code(&self) -> &'static str {
-        match self {
-            Self::State(_) => "wallet-state-broken",
-            Self::CannotConnect => "chain-does-not-connect",
-        }
-    }
-}
-
 /// An address with its place.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IndexedAddress {
@@ -128,6 +108,8 @@ pub struct IndexedAddress {
 pub struct Wallet {
     descriptors: Descriptors,
     graph: Graph,
+    /// Present if the graph lacks the settled transactions.
+    checkpoint: Option<Checkpoint>,
     blocks: KnownBlocks,
     /// The heights of all blocks that ever confirmed a transaction; a reorganization can return to any of them.
     anchor_heights: BTreeSet<u32>,
@@ -212,6 +194,7 @@ impl Wallet {
             descriptors: descriptors.clone(),
             anchor_heights,
             graph,
+            checkpoint: None,
             blocks,
             position: SyncPosition::default(),
             unsent: Vec::new(),
@@ -364,7 +347,8 @@ impl Wallet {
     /// Returns a transaction that the wallet knows.
     pub fn transaction(&self, txid: Txid) -> Option<Transaction> {
         let known = self.graph.graph().get_tx(txid);
-        known.map(|transaction| transaction.as_ref().clone())
+        let settled = || Some(self.settled_coins(txid)?.transaction.as_ref());
+        known.as_deref().or_else(settled).cloned()
     }
 
     /// Returns whether a coin is this wallet's and unspent.

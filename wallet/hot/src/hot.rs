@@ -16,6 +16,7 @@ mod double_spend;
 mod feed;
 mod history;
 mod labels;
+mod loading;
 mod locks;
 mod order;
 mod outcomes;
@@ -43,10 +44,11 @@ use synod_wallet_core::{
     bitcoin::{BlockHash, Psbt, Txid},
     descriptors::Descriptors,
     keystore::KeystoreError,
-    wallet::{Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress, Wallet},
+    wallet::{Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress},
 };
 use tokio::sync::Mutex;
 
+use self::loading::{Extent, load};
 use self::locks::{LockedWallet, State, Turn, lock_file};
 pub(crate) use self::records::RecordOrder;
 pub use self::{
@@ -190,7 +192,7 @@ impl HotWallet {
         let lock_path = directory.join(format!(".{name}.sqlite.lock"));
         let _lock = lock_file(&lock_path).await?;
         let store = Store::open(&path, descriptors, birthday).await?;
-        let wallet = load(&store, descriptors).await?;
+        let wallet = load(&store, descriptors, Extent::Recent).await?;
         let revision = store.revision().await?;
         let state = Mutex::new(State::new(wallet, revision));
         Ok(Self {
@@ -229,7 +231,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
         let address = locked.edit().new_address();
         self.save(&mut locked).await?;
         Ok(address)
@@ -240,7 +242,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
         let address = locked.edit().unused_address();
         self.save(&mut locked).await?;
         Ok(address)
@@ -251,7 +253,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn addresses(&self) -> Result<Vec<IndexedAddress>, HotError> {
-        Ok(self.lock().await?.state.wallet.addresses())
+        Ok(self.lock_recent().await?.state.wallet.addresses())
     }
 
     /// Returns the balance.
@@ -259,7 +261,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn balance(&self) -> Result<Balance, HotError> {
-        Ok(self.lock().await?.state.wallet.balance())
+        Ok(self.lock_recent().await?.state.wallet.balance())
     }
 
     /// Returns the balance that the next spend would find. During a broadcast the change is held, which may be all funds.
@@ -285,7 +287,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn height(&self) -> Result<u32, HotError> {
-        Ok(self.lock().await?.state.wallet.height())
+        Ok(self.lock_recent().await?.state.wallet.height())
     }
 
     /// Lists payments older than `before`, newest first.
@@ -315,7 +317,7 @@ impl HotWallet {
     /// # Errors
     /// [`HotError::NotFound`] when there is no such draft.
     pub async fn release(&self, payment: i64) -> Result<(), HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
         let found = self
             .store
             .find_payment(payment)
@@ -371,24 +373,6 @@ impl HotWallet {
         }
         Ok(locked.edit().take_changes())
     }
-}
-
-async fn load(store: &Store, descriptors: &Descriptors) -> Result<Wallet, HotError> {
-    if let Some(stored) = store.load(descriptors).await? {
-        let mut wallet = Wallet::load(descriptors, stored)?;
-        wallet.set_position(store.position().await?);
-        wallet.set_frozen(store.frozen().await?);
-        for payment in store.payments_in(PaymentState::Signed).await? {
-            if let Some(transaction) = payment.transaction {
-                wallet.apply_unsent(transaction);
-            }
-        }
-        return Ok(wallet);
-    }
-    let mut wallet = Wallet::create(descriptors)?;
-    let changes = wallet.take_changes();
-    store.save(changes.as_ref()).await?;
-    Ok(wallet)
 }
 
 /// Returns the time in Unix seconds.

@@ -4,6 +4,7 @@
 
 pub(crate) mod accounts;
 mod change_set;
+mod checkpoint;
 mod conflicts;
 mod contracts;
 mod delivery;
@@ -149,6 +150,11 @@ static SCHEMA: Schema = Schema::new(
             15,
             "set aside",
             include_str!("../../../migrations/wallet/0015_set_aside.sql"),
+        ),
+        (
+            16,
+            "checkpoint",
+            include_str!("../../../migrations/wallet/0016_checkpoint.sql"),
         ),
     ],
 );

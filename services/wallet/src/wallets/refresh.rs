@@ -95,7 +95,7 @@ impl OpenWallet {
         explorer: &Explorer,
         state: &mut SyncState,
     ) -> Result<bool, HotError> {
-        let unverified = self.hot.read(Wallet::unverified).await?;
+        let unverified = self.hot.read_recent(Wallet::unverified).await?;
         // The second pass checks the scripts that payments of the first one brought into the lookahead.
         for is_first in [true, false] {
             let Some(position) = self.feed.position(self.hot.name()).await else {
@@ -129,7 +129,7 @@ impl OpenWallet {
         let is_verified = unverified.is_empty()
             || self
                 .hot
-                .read(Wallet::unverified)
+                .read_recent(Wallet::unverified)
                 .await?
                 .is_disjoint(&unverified);
         Ok(state.is_following && is_verified)

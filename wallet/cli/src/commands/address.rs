@@ -67,7 +67,7 @@ async fn new(hot: &HotSession, label: Option<&str>) -> Result<Output, Failure> {
             .map_err(failure)?;
     }
     let output = given(&wallet, &new).await?;
-    let warning = wallet.read(gap_warning).await.map_err(failure)?;
+    let warning = wallet.read_recent(gap_warning).await.map_err(failure)?;
     let warning =
         warning.map(|text| format!("{text}; `synod-wallet address unused` returns an earlier one"));
     Ok(output.warn_all(warning))

@@ -74,6 +74,9 @@ impl Wallet {
         {
             return false;
         }
+        if let Some(settled) = self.settled_coins(coin.outpoint.txid) {
+            return settled.spends_own_coins && is_record(&settled.transaction);
+        }
         let known = self.view().get(coin.outpoint.txid);
         known.is_some_and(|it| self.spends_own_coins(&it.transaction) && is_record(&it.transaction))
     }

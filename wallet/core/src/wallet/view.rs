@@ -133,6 +133,18 @@ impl CanonicalView {
             };
             view.insert(known.tx_node.txid, known.tx_node.tx, height, time);
         }
+        if let Some(checkpoint) = &wallet.checkpoint {
+            for (txid, coins) in &checkpoint.coins {
+                view.insert(
+                    *txid,
+                    Arc::clone(&coins.transaction),
+                    Some(coins.height),
+                    None,
+                );
+            }
+            view.stake_scripts
+                .extend(checkpoint.scripts.iter().cloned());
+        }
         let all = view.transactions.keys().copied().collect();
         view.index(wallet, all);
         view

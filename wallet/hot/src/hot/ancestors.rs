@@ -39,10 +39,10 @@ impl HotWallet {
                 return Ok(());
             }
             if with_incoming {
-                txids.extend(self.read(Wallet::incoming_parents).await?);
+                txids.extend(self.read_recent(Wallet::incoming_parents).await?);
             }
             let mut seen = BTreeSet::new();
-            self.read(|wallet| {
+            self.read_recent(|wallet| {
                 txids.retain(|txid| !wallet.is_in_block(*txid) && seen.insert(*txid));
             })
             .await?;

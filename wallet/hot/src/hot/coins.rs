@@ -91,7 +91,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn coins(&self) -> Result<Vec<HeldCoin>, HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_recent().await?;
         let coins = locked.state.wallet.coins();
         let reserved = self.store.reserved().await?;
         let reserved: BTreeMap<OutPoint, i64> = reserved.into_iter().collect();
@@ -114,7 +114,7 @@ impl HotWallet {
         if coins.len() > MAX_NAMED_COINS {
             return Err(BuildError::NamedCoins.into());
         }
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
         let known: BTreeSet<OutPoint> = self.store.frozen().await?.into_iter().collect();
         let wallet = &locked.state.wallet;
         // A frozen coin that was spent since can still be freed.

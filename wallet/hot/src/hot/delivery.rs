@@ -66,7 +66,7 @@ impl HotWallet {
     pub async fn record_broadcast(&self, transaction: &Transaction) {
         let txid = transaction.compute_txid();
         let stored = async {
-            let mut locked = self.lock().await?;
+            let mut locked = self.lock_recent().await?;
             let wallet = &locked.state.wallet;
             if wallet.transaction(txid).is_some()
                 || !wallet.spends_own_coins(transaction)
@@ -105,15 +105,17 @@ impl HotWallet {
         _turn: &Turn<'_>,
         explorer: &Explorer,
     ) -> Result<(), HotError> {
-        for transaction in self.read(Wallet::undelivered).await? {
+        for transaction in self.read_recent(Wallet::undelivered).await? {
             let txid = transaction.compute_txid();
             // An earlier step may have replaced it, or failed it with its parent.
-            if self.read(|wallet| wallet.is_undelivered(txid)).await?
+            if self
+                .read_recent(|wallet| wallet.is_undelivered(txid))
+                .await?
                 && let Delivery::Deferred(reason) =
                     self.deliver(explorer, &transaction, false).await?
             {
                 tracing::debug!(wallet = self.name, %txid, reason, "payment deferred");
-                let remedy = if self.read(|wallet| wallet.is_unsent(txid)).await? {
+                let remedy = if self.read_recent(|wallet| wallet.is_unsent(txid)).await? {
                     format!("`synod-wallet tx drop {txid}` abandons it")
                 } else {
                     format!("`synod-wallet cancel {txid}` cancels it")
@@ -141,7 +143,11 @@ impl HotWallet {
                 Delivery::Accepted | Delivery::Failed(_) => return Ok(delivery),
             };
             let txid = transaction.compute_txid();
-            self.lock().await?.state.wallet.set_refusal(txid, &reason);
+            self.lock_recent()
+                .await?
+                .state
+                .wallet
+                .set_refusal(txid, &reason);
             self.store.explain_unsent(txid, &reason).await?;
             Ok(delivery)
         })
@@ -153,7 +159,7 @@ impl HotWallet {
         explorer: &Explorer,
         transaction: &Transaction,
     ) -> Result<Option<Delivery>, HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
         let wallet = &locked.state.wallet;
         let parent = transaction
             .input
@@ -179,7 +185,8 @@ impl HotWallet {
         Ok(Some(match parent {
             Some(parent) => Delivery::Waiting(parent),
             None if self.foreign_conflict(explorer, &ancestor).await?.is_some() => {
-                self.exclude(self.lock().await?, transaction, None).await?
+                self.exclude(self.lock_recent().await?, transaction, None)
+                    .await?
             }
             None => Delivery::Deferred(waits_for(ancestor.compute_txid())),
         }))
@@ -194,8 +201,12 @@ impl HotWallet {
         let reason = match explorer.deliver(transaction, pending()).await {
             Ok(()) => {
                 let stored = async {
-                    self.settle(&mut self.lock().await?, transaction, Settlement::Accepted)
-                        .await
+                    self.settle(
+                        &mut self.lock_recent().await?,
+                        transaction,
+                        Settlement::Accepted,
+                    )
+                    .await
                 };
                 // After an error the payment stays unsent, so the next sync records the result.
                 if let Err(error) = stored.await {
@@ -212,7 +223,7 @@ impl HotWallet {
             && !self.is_batch(transaction.compute_txid()).await?
         {
             self.settle(
-                &mut self.lock().await?,
+                &mut self.lock_recent().await?,
                 transaction,
                 Settlement::Rejected(&reason),
             )
@@ -221,7 +232,7 @@ impl HotWallet {
         }
         match self.foreign_conflict(explorer, transaction).await? {
             Some(winner) => {
-                self.exclude(self.lock().await?, transaction, Some(winner))
+                self.exclude(self.lock_recent().await?, transaction, Some(winner))
                     .await
             }
             None => Ok(Delivery::Deferred(reason)),

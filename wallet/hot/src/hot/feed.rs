@@ -7,7 +7,7 @@ use synod_wallet_core::{
     wallet::{ChainChange, NewScripts, Observation, ScriptUpdate},
 };
 
-use super::{HotError, HotWallet, now_unix};
+use super::{HotError, HotWallet, LockedWallet, now_unix};
 use crate::{explorer::Explorer, store::WebhookStore};
 
 /// # Errors
@@ -20,7 +20,7 @@ impl HotWallet {
         changes: &[Arc<ChainChange>],
         is_observed: bool,
     ) -> Result<usize, HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_for_changes(changes).await?;
         let (mut count, mut new, mut is_relevant) = (0, Vec::new(), false);
         for change in changes {
             let Some(applied) = locked.edit().apply_change(change, now_unix()) else {
@@ -43,7 +43,7 @@ impl HotWallet {
 
     /// Adds the transactions that came and went in changes that a sync has skipped.
     pub async fn record_skipped(&self, changes: &[Arc<ChainChange>]) -> Result<(), HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_for_changes(changes).await?;
         let mut new = Vec::new();
         for change in changes {
             new.extend(locked.edit().record_past(change.transactions(), now_unix()));
@@ -51,12 +51,29 @@ impl HotWallet {
         self.save_sync_in_order(&mut locked, &new).await
     }
 
+    /// Locks the wallet, with its whole history if a change begins below the checkpoint.
+    async fn lock_for_changes(
+        &self,
+        changes: &[Arc<ChainChange>],
+    ) -> Result<LockedWallet<'_>, HotError> {
+        let locked = self.lock_recent().await?;
+        let base = locked.state.wallet.checkpoint_height();
+        if changes
+            .iter()
+            .all(|change| change.fork_height.or(Some(change.previous_tip.height)) >= base)
+        {
+            return Ok(locked);
+        }
+        drop(locked);
+        self.lock().await
+    }
+
     /// Requests the history of the scripts that were derived since the last sync, if there are any.
     pub async fn query_new_scripts(
         &self,
         explorer: &Explorer,
     ) -> Result<Option<(NewScripts, ScriptUpdate)>, HotError> {
-        let Some(asked) = self.lock().await?.state.wallet.new_scripts() else {
+        let Some(asked) = self.lock_recent().await?.state.wallet.new_scripts() else {
             return Ok(None);
         };
         let response = explorer.script_update(&asked.query).await?;
@@ -69,7 +86,14 @@ impl HotWallet {
         asked: &NewScripts,
         response: ScriptUpdate,
     ) -> Result<bool, HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
+        let mut heights = response
+            .confirmed
+            .iter()
+            .map(|(_, anchor)| anchor.block_id.height);
+        if heights.any(|height| Some(height) <= locked.checkpoint_height) {
+            return Ok(false);
+        }
         let is_accepted = locked.edit().accept_new_scripts(asked, response);
         self.save_sync(&mut locked).await?;
         Ok(is_accepted)

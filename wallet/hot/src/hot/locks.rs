@@ -8,6 +8,7 @@ use std::{
     io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    time::{Duration, Instant},
 };
 
 use futures_util::future::BoxFuture;
@@ -15,8 +16,11 @@ use synod_service::atomic_file::private;
 use synod_wallet_core::wallet::Wallet;
 use tokio::sync::MutexGuard;
 
-use super::{HotError, HotWallet, load};
+use super::{Extent, HotError, HotWallet, load};
 use crate::store::Status;
+
+/// How long the settled history stays in memory after its last use.
+const KEEP_HISTORY: Duration = Duration::from_secs(600);
 
 /// The wallet in memory.
 #[derive(Debug)]
@@ -24,12 +28,16 @@ pub(super) struct State {
     /// Changes that must be stored go through [`LockedWallet::edit`].
     pub(super) wallet: Wallet,
     /// The revision of the database that the wallet reflects.
-    revision: i64,
+    pub(super) revision: i64,
     /// Set from a change in memory until its commit. If the operation fails, panics or is dropped in between, the next one
     /// loads the wallet again.
     is_dirty: bool,
     /// The revision at which the wallet's held coins were read; reservations never change without it.
     held_revision: Option<i64>,
+    /// When an operation last needed the whole history.
+    history_used_at: Option<Instant>,
+    /// The height at which the wallet was last examined for a new checkpoint.
+    pub(super) examined_height: Option<u32>,
 }
 
 impl State {
@@ -39,6 +47,8 @@ impl State {
             revision,
             is_dirty: false,
             held_revision: None,
+            history_used_at: None,
+            examined_height: None,
         }
     }
 }
@@ -49,6 +59,8 @@ pub(super) struct LockedWallet<'a> {
     pub(super) state: MutexGuard<'a, State>,
     /// Whether a payment was a draft, unsent or tracked when the lock was taken.
     pub(super) has_open_payments: bool,
+    /// The height of the stored checkpoint when the lock was taken.
+    pub(super) checkpoint_height: Option<u32>,
 }
 
 impl LockedWallet<'_> {
@@ -75,21 +87,49 @@ pub(super) struct Turn<'a> {
 }
 
 impl HotWallet {
+    /// Locks the wallet with its whole history.
     pub(super) fn lock(&self) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
+        self.lock_with(Extent::Complete)
+    }
+
+    /// Locks the wallet for an operation that needs no settled transactions.
+    pub(super) fn lock_recent(&self) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
+        self.lock_with(Extent::Recent)
+    }
+
+    pub(super) fn lock_with(
+        &self,
+        needed: Extent,
+    ) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
         Box::pin(async move {
             let mut state = self.state.lock().await;
             let file = lock_file(&self.lock_path).await?;
             let Status {
                 revision,
+                checkpoint_height,
                 has_reservations,
                 has_open_payments,
             } = self.store.status().await?;
-            if state.is_dirty || revision != state.revision {
-                let mut wallet = load(&self.store, &self.descriptors).await?;
+            let used_at = match needed {
+                Extent::Complete => Some(Instant::now()),
+                Extent::Recent => state
+                    .history_used_at
+                    .filter(|at| at.elapsed() < KEEP_HISTORY),
+            };
+            let (extent, base) = match used_at {
+                Some(_) => (Extent::Complete, None),
+                None => (Extent::Recent, checkpoint_height),
+            };
+            if state.is_dirty
+                || revision != state.revision
+                || base != state.wallet.checkpoint_height()
+            {
+                let mut wallet = load(&self.store, &self.descriptors, extent).await?;
                 wallet.inherit_mempool(&state.wallet);
                 wallet.inherit_foreign_costs(&state.wallet);
                 *state = State::new(wallet, revision);
             }
+            state.history_used_at = used_at;
             if state.held_revision != Some(revision) {
                 let reserved = if has_reservations {
                     self.store.reserved().await?
@@ -105,6 +145,7 @@ impl HotWallet {
                 _file: file,
                 state,
                 has_open_payments,
+                checkpoint_height,
             })
         })
     }

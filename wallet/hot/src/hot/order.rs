@@ -9,7 +9,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
+    Extent, HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
     attempts::{RequestOutcome, exposed},
     now_unix,
     payment_id::continued_by,
@@ -45,6 +45,8 @@ pub struct Order {
     pub(super) request: String,
     options: String,
     build: Box<Builder>,
+    /// The history that `build` needs.
+    extent: Extent,
 }
 
 impl Order {
@@ -67,6 +69,24 @@ impl Order {
             request,
             options: String::new(),
             build: Box::new(build),
+            extent: Extent::Complete,
+        }
+    }
+
+    /// Declares that a first attempt is built from unspent coins alone.
+    pub(super) fn without_history(self) -> Self {
+        Self {
+            extent: Extent::Recent,
+            ..self
+        }
+    }
+
+    /// Returns the history that is needed unless the request id has earlier attempts.
+    fn extent(&self) -> Extent {
+        if self.exposed.is_empty() && continued_by(&self.request).is_none() {
+            self.extent
+        } else {
+            Extent::Complete
         }
     }
 
@@ -110,6 +130,7 @@ pub struct Preview {
     payment_id: Option<Txid>,
     instead_of: Option<Txid>,
     preconditions: Preconditions,
+    extent: Extent,
 }
 
 /// The result of preparing a payment order.
@@ -180,7 +201,8 @@ impl HotWallet {
     /// When it cannot be built.
     pub async fn preview_order(&self, order: &Order) -> Result<Preview, HotError> {
         let _turn = self.turn().await?;
-        self.build(&self.lock().await?, order, &[]).await
+        self.build(&self.lock_with(order.extent()).await?, order, &[])
+            .await
     }
 
     /// Builds and reviews an order to be signed, unless it was paid before.
@@ -194,7 +216,9 @@ impl HotWallet {
     ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
         Box::pin(async move {
             let turn = self.begin_spend(explorer).await?;
-            let locked = self.lock().await?;
+            let locked = self
+                .lock_for_request(order.extent(), order.request_id.as_deref())
+                .await?;
             let earlier = match self
                 .find_earlier(&locked.state.wallet, &order.intent())
                 .await?
@@ -221,7 +245,9 @@ impl HotWallet {
     /// When the database fails.
     pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
         let turn = self.turn().await?;
-        let locked = self.lock().await?;
+        let locked = self
+            .lock_for_request(preview.extent, preview.intent.id.as_deref())
+            .await?;
         let RequestOutcome::Unpaid(earlier) = self
             .find_earlier(&locked.state.wallet, &preview.intent)
             .await?
@@ -245,7 +271,7 @@ impl HotWallet {
     /// When it cannot be built, or a safety rule refuses.
     pub async fn draft_order(&self, order: &Order) -> Result<(Preview, PaymentRow), HotError> {
         let _turn = self.turn().await?;
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_with(order.extent()).await?;
         let preview = self.build(&locked, order, &[]).await?;
         let review = &preview.review;
         let refused = review.refusals(order.overrides);
@@ -276,6 +302,22 @@ impl HotWallet {
         let row = self.store.find_payment(id).await?;
         let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;
         Ok((preview, row))
+    }
+
+    /// Locks the wallet, with its whole history if a request has earlier attempts. The caller has the turn.
+    async fn lock_for_request(
+        &self,
+        extent: Extent,
+        id: Option<&str>,
+    ) -> Result<LockedWallet<'_>, HotError> {
+        let locked = self.lock_with(extent).await?;
+        if let (Some(id), Some(_)) = (id, locked.state.wallet.checkpoint_height())
+            && !self.store.attempts(id).await?.is_empty()
+        {
+            drop(locked);
+            return self.lock().await;
+        }
+        Ok(locked)
     }
 
     /// Builds the next attempt of an order, which conflicts with each earlier one that could still confirm.
@@ -356,6 +398,7 @@ impl HotWallet {
             retried: earlier.first().map(|payment| payment.id),
             instead_of,
             preconditions,
+            extent: order.extent(),
         })
     }
 
@@ -367,6 +410,7 @@ impl HotWallet {
         label: Option<String>,
         transaction: Transaction,
     ) -> Result<Paid, HotError> {
+        self.unsettle(&locked, &transaction).await?;
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
         let signed = NewPayment {
             request_id: intent.id,

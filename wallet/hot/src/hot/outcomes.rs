@@ -96,10 +96,15 @@ impl HotWallet {
     /// Takes the warnings about lost payments, whichever process found them. After an error they stay for the next call.
     pub(super) async fn take_lost(&self) -> Vec<String> {
         let lost = self.store.take_lost().await.unwrap_or_default();
-        let state = self.state.lock().await;
-        let lost = lost
-            .into_iter()
-            .filter(|(txid, _)| !state.wallet.is_canonical(*txid));
+        if lost.is_empty() {
+            return Vec::new();
+        }
+        let locked = self.lock().await;
+        let lost = lost.into_iter().filter(|(txid, _)| {
+            !locked
+                .as_ref()
+                .is_ok_and(|it| it.state.wallet.is_canonical(*txid))
+        });
         lost.map(|(txid, reason)| {
             format!("payment {txid} is lost and its recipients were not paid: {reason}; `synod-wallet tx list` shows all payments")
         })

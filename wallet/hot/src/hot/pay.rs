@@ -126,6 +126,7 @@ impl PayRequest {
             },
         )
         .with_intent(intent)
+        .without_history()
     }
 }
 
@@ -236,7 +237,7 @@ impl HotWallet {
         explorer: Option<&Explorer>,
         psbt: &Psbt,
     ) -> Result<ChainState, HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_recent().await?;
         let (mut height, revealed) = (
             Some(locked.state.wallet.height()),
             locked.state.wallet.revealed(),

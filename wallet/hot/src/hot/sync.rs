@@ -6,7 +6,7 @@ use synod_wallet_core::{
     wallet::{SyncRun, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
+use super::{Extent, HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
 use crate::{explorer::Explorer, store::PaymentState};
 
 /// The most notices that wait to be shown; later ones are only logged.
@@ -61,9 +61,18 @@ impl HotWallet {
                 SyncScope::Everything(gap) => run.from_the_first(gap),
                 SyncScope::NewNetwork(gap) => run.from_the_first(gap).on_a_new_network(),
             };
+            let mut extent = match scope {
+                SyncScope::Incremental => Extent::Recent,
+                _ => Extent::Complete,
+            };
             let mut shown = None;
             loop {
-                let query = self.lock().await?.state.wallet.next_query(&mut run);
+                let query = self
+                    .lock_with(extent)
+                    .await?
+                    .state
+                    .wallet
+                    .next_query(&mut run);
                 let Some(query) = query else { break };
                 let Some((news, state)) = explorer.script_update(&query).await? else {
                     self.sync_by_address(explorer, scope).await?;
@@ -72,17 +81,21 @@ impl HotWallet {
                 if run.is_at_first_scripts() {
                     shown = Some(state);
                 }
-                let mut locked = self.lock().await?;
+                let mut locked = self.lock_with(extent).await?;
+                if locked.state.wallet.needs_history(&run, &news) {
+                    extent = Extent::Complete;
+                    continue;
+                }
                 locked
                     .edit()
                     .apply_script_update(&mut run, news, now_unix())?;
                 self.save_sync(&mut locked).await?;
             }
             // After a failed request, the next sync tries again.
-            if self.read(Wallet::lacks_first_block).await?
+            if self.read_recent(Wallet::lacks_first_block).await?
                 && let Some(hash) = explorer.first_block().await
             {
-                let mut locked = self.lock().await?;
+                let mut locked = self.lock_recent().await?;
                 locked.edit().set_first_block(hash);
                 self.save(&mut locked).await?;
             }
@@ -99,7 +112,8 @@ impl HotWallet {
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<bool, HotError>> {
         Box::pin(async move {
-            let locked = self.lock().await?;
+            let mut locked = self.lock_recent().await?;
+            self.settle_history(&mut locked).await?;
             if !locked.has_open_payments && locked.state.wallet.undelivered().is_empty() {
                 return Ok(true);
             }
@@ -184,7 +198,10 @@ impl HotWallet {
     /// begins with the same delivery.
     async fn redeliver(&self, explorer: &Explorer) -> Result<bool, HotError> {
         self.check_tracked(explorer).await?;
-        if self.read(|wallet| wallet.undelivered().is_empty()).await? {
+        if self
+            .read_recent(|wallet| wallet.undelivered().is_empty())
+            .await?
+        {
             return Ok(true);
         }
         let Some(turn) = self.try_turn()? else {
@@ -200,7 +217,7 @@ impl HotWallet {
         if drafts.is_empty() {
             return Ok(());
         }
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_recent().await?;
         let now = now_unix();
         let reserved = self.store.reserved().await?;
         for draft in drafts {

@@ -23,7 +23,7 @@ impl HotWallet {
             return Ok(());
         }
         let mut confirmed = self.confirmed_at.lock().await;
-        let tip = self.read(Wallet::tip).await?;
+        let tip = self.read_recent(Wallet::tip).await?;
         confirmed.retain(|_, checked| *checked == tip.hash);
         for payment in &payments {
             if confirmed.contains_key(&payment.txid) {
@@ -33,7 +33,7 @@ impl HotWallet {
                 continue;
             };
             let mut height = self
-                .read(|wallet| wallet.progress(payment.txid, transaction).height)
+                .read_recent(|wallet| wallet.progress(payment.txid, transaction).height)
                 .await?;
             if height.is_none() {
                 match explorer.status(payment.txid).await? {

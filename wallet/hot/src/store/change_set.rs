@@ -27,12 +27,46 @@ type Connection = SqliteConnection;
 /// The most rows of one `INSERT`.
 const ROWS_PER_INSERT: usize = 128;
 
+/// The queries that select a part of the history.
+pub(super) struct Queries {
+    blocks: &'static str,
+    transactions: &'static str,
+    anchors: &'static str,
+}
+
+const ALL: Queries = Queries {
+    blocks: "SELECT height, hash FROM blocks ORDER BY height",
+    transactions: "SELECT txid, raw, first_seen, last_seen, last_evicted FROM transactions ORDER BY txid",
+    anchors: "SELECT txid, block_hash, height, block_time FROM anchors ORDER BY txid, block_hash",
+};
+
+/// What follows the checkpoint, and the two lowest blocks, which identify the network.
+pub(super) const UNSETTLED: Queries = Queries {
+    blocks: "SELECT height, hash FROM blocks WHERE height >= (SELECT height FROM checkpoint) \
+        UNION ALL SELECT * FROM (SELECT height, hash FROM blocks ORDER BY height LIMIT 2)",
+    transactions: "SELECT txid, raw, first_seen, last_seen, last_evicted FROM unsettled CROSS JOIN transactions USING (txid)",
+    anchors: "SELECT txid, block_hash, height, block_time FROM unsettled CROSS JOIN anchors USING (txid)",
+};
+
 pub(super) async fn load(
     connection: &mut Connection,
     descriptors: &Descriptors,
 ) -> Result<Option<ChangeSet>, StoreError> {
+    let mut changes = load_rows(connection, descriptors, &ALL).await?;
+    if let Some(changes) = &mut changes {
+        load_outputs(connection, changes).await?;
+    }
+    Ok(changes)
+}
+
+/// Loads all but the single outputs, which may be spent ones of settled transactions.
+pub(super) async fn load_rows(
+    connection: &mut Connection,
+    descriptors: &Descriptors,
+    queries: &Queries,
+) -> Result<Option<ChangeSet>, StoreError> {
     let mut changes = ChangeSet::default();
-    load_blocks(connection, &mut changes).await?;
+    load_blocks(connection, queries.blocks, &mut changes).await?;
     if changes.local_chain.blocks.is_empty() {
         // The genesis block is stored with the first change set, so without it there is none.
         return Ok(None);
@@ -54,9 +88,8 @@ pub(super) async fn load(
             .parse()
             .map_err(|_| broken("internal"))?,
     );
-    load_transactions(connection, &mut changes).await?;
-    load_outputs(connection, &mut changes).await?;
-    load_anchors(connection, &mut changes).await?;
+    load_transactions(connection, queries.transactions, &mut changes).await?;
+    load_anchors(connection, queries.anchors, &mut changes).await?;
     for row in rows(connection, "SELECT descriptor_id, last_index FROM revealed").await? {
         let id = DescriptorId(hash(
             "revealed",
@@ -116,7 +149,7 @@ async fn save_scripts(connection: &mut Connection, changes: &ChangeSet) -> Resul
     .await
 }
 
-/// Inserts rows by a statement, given as its parts before and after `VALUES`.
+/// Inserts or deletes rows by a statement, given as its parts before and after `VALUES`.
 ///
 /// Speed: each statement is a round trip to the database's thread, so many rows share one.
 pub(super) async fn insert_all<T: Sync>(
@@ -144,14 +177,10 @@ async fn rows(
 
 async fn load_blocks(
     connection: &mut Connection,
+    query: &'static str,
     changes: &mut ChangeSet,
 ) -> Result<(), StoreError> {
-    for row in rows(
-        connection,
-        "SELECT height, hash FROM blocks ORDER BY height",
-    )
-    .await?
-    {
+    for row in rows(connection, query).await? {
         let height = unsigned("blocks", "height", row.try_get("height")?)?;
         changes
             .local_chain
@@ -163,23 +192,13 @@ async fn load_blocks(
 
 async fn load_transactions(
     connection: &mut Connection,
+    query: &'static str,
     changes: &mut ChangeSet,
 ) -> Result<(), StoreError> {
-    let query =
-        "SELECT txid, raw, first_seen, last_seen, last_evicted FROM transactions ORDER BY txid";
     for row in rows(connection, query).await? {
         let txid: Txid = hash("transactions", "txid", row.try_get("txid")?)?;
         if let Some(raw) = row.try_get::<Option<&[u8]>, _>("raw")? {
-            let broken = StoreError::Broken {
-                table: "transactions",
-                what: "raw",
-            };
-            let Ok(transaction) = deserialize::<Transaction>(raw) else {
-                return Err(broken);
-            };
-            if transaction.compute_txid() != txid {
-                return Err(broken);
-            }
+            let transaction = decode_transaction(txid, raw)?;
             changes.tx_graph.txs.insert(Arc::new(transaction));
         }
         let graph = &mut changes.tx_graph;
@@ -194,6 +213,16 @@ async fn load_transactions(
         }
     }
     Ok(())
+}
+
+pub(super) fn decode_transaction(txid: Txid, raw: &[u8]) -> Result<Transaction, StoreError> {
+    deserialize::<Transaction>(raw)
+        .ok()
+        .filter(|transaction| transaction.compute_txid() == txid)
+        .ok_or(StoreError::Broken {
+            table: "transactions",
+            what: "raw",
+        })
 }
 
 async fn load_outputs(
@@ -223,10 +252,9 @@ async fn load_outputs(
 
 async fn load_anchors(
     connection: &mut Connection,
+    query: &'static str,
     changes: &mut ChangeSet,
 ) -> Result<(), StoreError> {
-    let query =
-        "SELECT txid, block_hash, height, block_time FROM anchors ORDER BY txid, block_hash";
     for row in rows(connection, query).await? {
         let block_id = BlockId {
             height: unsigned("anchors", "height", row.try_get("height")?)?,

@@ -6,6 +6,7 @@ use super::{Store, StoreError};
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Status {
     pub(crate) revision: i64,
+    pub(crate) checkpoint_height: Option<u32>,
     pub(crate) has_reservations: bool,
     /// Whether a payment is a draft, unsent or tracked.
     pub(crate) has_open_payments: bool,
@@ -13,16 +14,18 @@ pub(crate) struct Status {
 
 impl Store {
     pub(crate) async fn status(&self) -> Result<Status, StoreError> {
-        let query = "SELECT revision, EXISTS (SELECT 1 FROM reservations), \
+        let query = "SELECT revision, (SELECT height FROM checkpoint), EXISTS (SELECT 1 FROM reservations), \
              EXISTS (SELECT 1 FROM payments WHERE state = 'draft') \
              OR EXISTS (SELECT 1 FROM payments WHERE state = 'signed') \
              OR EXISTS (SELECT 1 FROM payments INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast') \
              FROM wallet WHERE id = 1";
-        let (revision, has_reservations, has_open_payments) = sqlx::query_as(query)
-            .fetch_one(&mut *self.connection().await?)
-            .await?;
+        let (revision, checkpoint_height, has_reservations, has_open_payments) =
+            sqlx::query_as(query)
+                .fetch_one(&mut *self.connection().await?)
+                .await?;
         Ok(Status {
             revision,
+            checkpoint_height,
             has_reservations,
             has_open_payments,
         })

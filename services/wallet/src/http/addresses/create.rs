@@ -48,7 +48,11 @@ pub(crate) async fn create(
     }
     // One that another program had given out may have come with an import.
     let label = wallet.hot().label(&address).await.map_err(of_hot)?;
-    let warning = wallet.hot().read(gap_warning).await.map_err(of_hot)?;
+    let warning = wallet
+        .hot()
+        .read_recent(gap_warning)
+        .await
+        .map_err(of_hot)?;
     let body = AddressBody {
         warning,
         ..address_body(&given, label.as_deref())

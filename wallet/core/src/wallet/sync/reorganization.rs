@@ -2,7 +2,7 @@
 
 use bdk_wallet::{bitcoin::BlockHash, chain::BlockId};
 
-use super::{SyncRun, Wallet, WalletError};
+use super::{ScriptUpdate, Stage, SyncRun, Wallet, WalletError};
 
 /// Known blocks that are named one by one below the last one; further back the gaps double.
 const NAMED_BLOCKS: usize = 16;
@@ -22,6 +22,12 @@ impl Wallet {
             self.blocks
                 .insert(BlockId { height: 1, hash }, &mut self.staged.local_chain);
         }
+    }
+
+    /// Returns whether a response goes back below the checkpoint. The query must then be repeated with the whole history.
+    pub fn needs_history(&self, run: &SyncRun, news: &ScriptUpdate) -> bool {
+        run.stage == Stage::Incremental
+            && news.common.map(|block| block.height) < self.checkpoint_height()
     }
 
     /// Goes back to the highest block that the explorer's chain, which ends at `tip`, shares with the known one.

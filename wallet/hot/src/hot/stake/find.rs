@@ -104,7 +104,7 @@ impl HotWallet {
         let Ok(owner) = self.descriptors.stake_owner() else {
             return Ok(None);
         };
-        let scripts = self.lock().await?.state.wallet.stake_scripts(&owner);
+        let scripts = self.lock_recent().await?.state.wallet.stake_scripts(&owner);
         Ok((!scripts.is_empty()).then_some((owner, scripts)))
     }
 }

@@ -1,0 +1,93 @@
+//! Loading a wallet, with its whole history or from the checkpoint.
+
+use synod_wallet_core::{bitcoin::Transaction, descriptors::Descriptors, wallet::Wallet};
+
+use super::{HotError, HotWallet, LockedWallet};
+use crate::store::{PaymentState, Store};
+
+/// How much of the history an operation needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// Coins, addresses and the transactions after the checkpoint.
+    Recent,
+    /// All transactions.
+    Complete,
+}
+
+impl HotWallet {
+    /// As [`Self::read`], for coins, addresses and unconfirmed transactions: settled transactions may be missing.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn read_recent<T>(&self, read: impl FnOnce(&Wallet) -> T) -> Result<T, HotError> {
+        Ok(read(&self.lock_recent().await?.state.wallet))
+    }
+
+    /// Discards the checkpoint before a transaction is queued that may be settled, or conflict with one that is.
+    pub(super) async fn unsettle(
+        &self,
+        locked: &LockedWallet<'_>,
+        transaction: &Transaction,
+    ) -> Result<(), HotError> {
+        let wallet = &locked.state.wallet;
+        if locked.checkpoint_height.is_some()
+            && (wallet.is_in_block(transaction.compute_txid())
+                || wallet.obstacle(transaction).is_some())
+        {
+            self.store.discard_checkpoint().await?;
+        }
+        Ok(())
+    }
+
+    /// Advances the checkpoint if that is due.
+    pub(super) async fn settle_history(
+        &self,
+        locked: &mut LockedWallet<'_>,
+    ) -> Result<(), HotError> {
+        let wallet = &locked.state.wallet;
+        let height = Some(wallet.height());
+        if locked.state.examined_height == height {
+            return Ok(());
+        }
+        if let Some(next) = wallet.next_checkpoint(locked.checkpoint_height)
+            && let Some(step) = wallet.checkpoint_step(next, &self.store.unsettled().await?)
+        {
+            let revision = self
+                .store
+                .advance_checkpoint(&step, locked.state.revision)
+                .await?;
+            locked.committed(Some(revision));
+        }
+        locked.state.examined_height = height;
+        Ok(())
+    }
+}
+
+pub(super) async fn load(
+    store: &Store,
+    descriptors: &Descriptors,
+    extent: Extent,
+) -> Result<Wallet, HotError> {
+    let mut wallet = if extent == Extent::Recent
+        && let Some((stored, checkpoint)) = store.load_recent(descriptors).await?
+    {
+        let mut wallet = Wallet::load(descriptors, stored)?;
+        wallet.set_checkpoint(checkpoint)?;
+        wallet
+    } else if let Some(stored) = store.load(descriptors).await? {
+        Wallet::load(descriptors, stored)?
+    } else {
+        let mut wallet = Wallet::create(descriptors)?;
+        let changes = wallet.take_changes();
+        store.save(changes.as_ref()).await?;
+        return Ok(wallet);
+    };
+    wallet.set_position(store.position().await?);
+    wallet.set_frozen(store.frozen().await?);
+    for payment in store.payments_in(PaymentState::Signed).await? {
+        if let Some(transaction) = payment.transaction {
+            wallet.apply_unsent(transaction);
+        }
+    }
+    Ok(wallet)
+}
