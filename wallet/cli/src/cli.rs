@@ -16,8 +16,8 @@ use synod_wallet_offline::{
 };
 
 use crate::commands::{
-    HotSession, address, amend, backup, contract, create, history, label, manage, money, payout,
-    psbt, record, reserves, send, serve, stake, stamp, sweep, tx,
+    HotSession, address, amend, backup, consolidate, contract, create, history, label, manage,
+    money, payout, psbt, record, reserves, send, serve, stake, stamp, sweep, tx,
 };
 use crate::{help, interrupt, network::Network};
 
@@ -78,6 +78,8 @@ enum Command {
     Send(send::SendArgs),
     /// Move the coins of private keys (WIF, descriptors) into this wallet
     Sweep(sweep::SweepArgs),
+    /// Merge many coins into few, such as mining rewards
+    Consolidate(consolidate::ConsolidateArgs),
     /// Bump the fee of an unconfirmed payment (RBF)
     Bump(amend::BumpArgs),
     /// Cancel an unconfirmed payment by replacing it with one to this wallet
@@ -228,6 +230,7 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
         Command::Utxo(command) => money::utxo(&hot, &command).await,
         Command::Send(args) => send::send(&hot, &args).await,
         Command::Sweep(args) => sweep::run(&hot, &args).await,
+        Command::Consolidate(args) => consolidate::run(&hot, &args).await,
         Command::Bump(args) => amend::bump(&hot, &args).await,
         Command::Cancel(args) => amend::cancel(&hot, &args).await,
         Command::Cpfp(args) => amend::cpfp(&hot, &args).await,

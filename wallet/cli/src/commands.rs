@@ -4,6 +4,7 @@ pub(crate) mod address;
 pub(crate) mod amend;
 mod attempts;
 pub(crate) mod backup;
+pub(crate) mod consolidate;
 pub(crate) mod contract;
 pub(crate) mod create;
 pub(crate) mod history;

@@ -8,7 +8,15 @@ const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Receive and pay",
         &[
-            "address", "balance", "send", "history", "label", "utxo", "payout", "sweep",
+            "address",
+            "balance",
+            "send",
+            "history",
+            "label",
+            "utxo",
+            "payout",
+            "sweep",
+            "consolidate",
         ],
     ),
     (

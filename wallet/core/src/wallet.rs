@@ -16,6 +16,7 @@ mod bump;
 mod chain_limits;
 mod checkpoint;
 mod conflicts;
+mod consolidation;
 mod cpfp;
 mod data;
 mod delivery;
@@ -63,6 +64,7 @@ pub use self::{
     chain_limits::ChainSize,
     checkpoint::{Checkpoint, CheckpointStep, SettledCoins},
     conflicts::Conflicts,
+    consolidation::{Consolidation, Merge},
     cpfp::MAX_CHILD_COINS,
     delivery::Obstacle,
     error::WalletError,
@@ -222,6 +224,11 @@ impl Wallet {
     /// Sets the coins that pending payments hold: they cannot be spent and are shown as held.
     pub fn set_held(&mut self, coins: impl IntoIterator<Item = OutPoint>) {
         self.held = coins.into_iter().collect();
+    }
+
+    /// Adds to the held coins.
+    pub fn hold(&mut self, coins: &[OutPoint]) {
+        self.held.extend(coins);
     }
 
     /// Sets the coins that their owner has frozen: only payments that name them use them.

@@ -9,6 +9,7 @@ mod ancestors;
 mod attempts;
 mod backup;
 mod coins;
+mod consolidation;
 mod contracts;
 mod data;
 mod delivery;
@@ -56,6 +57,7 @@ pub use self::{
     amend::{AmendRequest, Amendment, MAX_ANCESTORS},
     attempts::{Intent, append_fee_rate},
     coins::{HeldCoin, Holds},
+    consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
     labels::Labels,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
     pages::{ListPage, PageRange},

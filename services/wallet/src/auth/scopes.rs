@@ -38,6 +38,7 @@ const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", "/withdrawals"),
     (Read, "GET", "/withdrawals/{txid}"),
     (Receive, "POST", "/addresses"),
+    (Spend, "POST", "/coins/consolidate"),
     (Spend, "POST", "/coins/freeze"),
     (Spend, "POST", "/coins/unfreeze"),
     (Spend, "PUT", "/labels"),

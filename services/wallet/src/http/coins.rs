@@ -1,7 +1,8 @@
 //! `/v1/wallets/{name}/coins`.
 
+mod consolidate;
 mod freeze;
 mod list;
 mod unfreeze;
 
-pub(crate) use self::{freeze::*, list::*, unfreeze::*};
+pub(crate) use self::{consolidate::*, freeze::*, list::*, unfreeze::*};

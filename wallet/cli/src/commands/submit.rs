@@ -196,7 +196,7 @@ async fn release(hot: &HotSession, draft: i64) {
 }
 
 /// Replaces the general hint for missing keys, which would create a new payment instead of this transaction.
-fn suggest_psbt(failure: Failure) -> Failure {
+pub(super) fn suggest_psbt(failure: Failure) -> Failure {
     if failure
         .hint_text()
         .is_some_and(|hint| hint.contains("psbt create"))

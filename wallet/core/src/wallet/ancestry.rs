@@ -247,7 +247,12 @@ impl Wallet {
             size_vb: review.size_vb,
             parents: parents(&review.psbt().unsigned_tx).collect(),
         };
-        let ancestry = self.ancestry();
+        // Speed: the ancestry covers all unconfirmed transactions.
+        let ancestry = if cost.parents.iter().all(|txid| self.is_in_block(*txid)) {
+            Ancestry::default()
+        } else {
+            self.ancestry()
+        };
         review.effective_fee_rate_sat_per_kvb = ancestry.lowered_rate(&cost);
         let known = ancestors(&ancestry.0, cost.parents.iter().copied());
         let mut all = known

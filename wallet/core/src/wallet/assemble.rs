@@ -130,7 +130,7 @@ impl Wallet {
     }
 
     /// Returns the PSBT of a transaction, with the fields that BDK's builder would give it.
-    fn describe(&self, transaction: Transaction) -> Result<Psbt, BuildError> {
+    pub(super) fn describe(&self, transaction: Transaction) -> Result<Psbt, BuildError> {
         let mut psbt = Psbt::from_unsigned_tx(transaction).map_err(invalid)?;
         for input in 0..psbt.inputs.len() {
             let outpoint = psbt.unsigned_tx.input[input].previous_output;

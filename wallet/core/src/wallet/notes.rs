@@ -1,8 +1,6 @@
 //! Review notes that need wallet state: frozen or unconfirmed inputs, and reduced amounts.
 
-use std::collections::HashSet;
-
-use bdk_wallet::bitcoin::{Address, OutPoint, Transaction, Txid};
+use bdk_wallet::bitcoin::{Address, Transaction, Txid};
 
 use super::{Wallet, view::Coin};
 use crate::{NETWORK, amount::format_btc};
@@ -12,10 +10,8 @@ impl Wallet {
     /// whose place it takes.
     pub fn notes(&self, unsigned: &Transaction, instead_of: Option<Txid>) -> Vec<String> {
         let inputs = unsigned.input.iter().map(|input| input.previous_output);
-        let inputs: HashSet<OutPoint> = inputs.collect();
-        let coins = self.view().coins.values();
-        let spent: Vec<&Coin> = coins
-            .filter(|coin| inputs.contains(&coin.outpoint))
+        let spent: Vec<&Coin> = inputs
+            .filter_map(|coin| self.view().coins.get(&coin))
             .collect();
         let count = |is: &dyn Fn(&Coin) -> bool| spent.iter().filter(|coin| is(coin)).count();
         let mut notes = Vec::new();

@@ -1,6 +1,6 @@
 //! The preconditions of an unsigned transaction, to detect that it has become invalid between its review and its signature.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use bdk_wallet::{
     KeychainKind,
@@ -31,9 +31,7 @@ impl Wallet {
     /// Returns what a transaction relies on; `instead_of` is the one that it replaces.
     pub fn preconditions(&self, unsigned: &Transaction, instead_of: Option<Txid>) -> Preconditions {
         let inputs = unsigned.input.iter().map(|input| input.previous_output);
-        let inputs: HashSet<OutPoint> = inputs.collect();
-        let coins = self.view().coins.values();
-        let coins = coins.filter(|coin| inputs.contains(&coin.outpoint));
+        let coins = inputs.filter_map(|coin| self.view().coins.get(&coin));
         let coins = coins.map(|coin| {
             let state = CoinState {
                 is_held: self.is_held(coin),

@@ -33,6 +33,8 @@ pub(super) struct CanonicalTransaction {
     /// Whether only this wallet could still replace it: all its inputs are the wallet's, and what it
     /// builds on is confirmed or of the same kind.
     pub(super) is_own: bool,
+    /// Whether it is unconfirmed and spends only confirmed coins of the wallet. Updates then skip its inputs.
+    is_independent: bool,
 }
 
 /// An unspent output of the wallet.
@@ -308,6 +310,7 @@ impl CanonicalView {
             time,
             is_unsent: height.is_none() && self.unsent.contains(&txid),
             is_own: false,
+            is_independent: false,
         };
         self.transactions.insert(txid, known);
     }
@@ -321,20 +324,22 @@ impl CanonicalView {
                 .collect(),
         );
         for txid in &self.unconfirmed {
-            let is_own = self.transactions[txid]
-                .transaction
-                .input
-                .iter()
-                .all(|input| {
-                    let parent = self.get(input.previous_output.txid);
-                    wallet.graph.index.txout(input.previous_output).is_some()
-                        && parent.is_some_and(|parent| parent.height.is_some() || parent.is_own)
-                });
-            if let Some(known) = self.transactions.get_mut(txid)
-                && known.is_own != is_own
-            {
-                known.is_own = is_own;
-                changed.insert(*txid);
+            let known = &self.transactions[txid];
+            if known.is_independent {
+                continue;
+            }
+            let has_confirmed_parents =
+                parents(&known.transaction).all(|parent| self.height(parent).is_some());
+            let is_own = known.transaction.input.iter().all(|input| {
+                let parent = self.get(input.previous_output.txid);
+                wallet.graph.index.txout(input.previous_output).is_some()
+                    && parent.is_some_and(|parent| parent.height.is_some() || parent.is_own)
+            });
+            if let Some(known) = self.transactions.get_mut(txid) {
+                known.is_independent = is_own && has_confirmed_parents;
+                if std::mem::replace(&mut known.is_own, is_own) != is_own {
+                    changed.insert(*txid);
+                }
             }
         }
         for txid in changed {
@@ -345,7 +350,9 @@ impl CanonicalView {
     fn parents_first(&self, mut remaining: BTreeSet<Txid>) -> Vec<Txid> {
         let (mut ordered, mut path) = (Vec::new(), Vec::new());
         while let Some(txid) = path.pop().or_else(|| remaining.pop_first()) {
-            match parents(&self.transactions[&txid].transaction)
+            let known = &self.transactions[&txid];
+            match parents(&known.transaction)
+                .take_while(|_| !known.is_independent)
                 .find(|parent| remaining.remove(parent))
             {
                 Some(parent) => path.extend([txid, parent]),

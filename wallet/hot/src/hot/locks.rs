@@ -13,7 +13,7 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use synod_service::atomic_file::private;
-use synod_wallet_core::wallet::Wallet;
+use synod_wallet_core::{bitcoin::OutPoint, wallet::Wallet};
 use tokio::sync::MutexGuard;
 
 use super::{Extent, HotError, HotWallet, load};
@@ -68,6 +68,14 @@ impl LockedWallet<'_> {
     pub(super) fn edit(&mut self) -> &mut Wallet {
         self.state.is_dirty = true;
         &mut self.state.wallet
+    }
+
+    /// Records that the last commit has reserved coins and released none, so that the others are not read again.
+    pub(super) fn reserved(&mut self, coins: &[OutPoint]) {
+        if self.state.held_revision == Some(self.state.revision - 1) {
+            self.state.wallet.hold(coins);
+            self.state.held_revision = Some(self.state.revision);
+        }
     }
 
     /// Records that the database has all changes; `revision` is `None` if there was nothing to write.

@@ -299,6 +299,7 @@ impl HotWallet {
             expires_at: Some(now + DRAFT_HOLD_SECONDS),
         };
         let id = self.store_payment(&mut locked, &draft).await?;
+        locked.reserved(&draft.coins);
         let row = self.store.find_payment(id).await?;
         let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;
         Ok((preview, row))

@@ -1,0 +1,189 @@
+//! Running a consolidation. Each transaction is an ordinary payment and the plan is not stored, so a run can stop anywhere,
+//! and the next one plans with the coins that are left.
+
+use std::collections::VecDeque;
+
+use serde::Serialize;
+use serde_json::json;
+use synod_api::HashHex;
+use synod_wallet_core::{
+    bitcoin::{FeeRate, Transaction},
+    psbt::{Overrides, Signer, encode_base64},
+    wallet::{Consolidation, Merge},
+};
+use utoipa::ToSchema;
+
+use super::{HotError, HotWallet, Order, Paid};
+use crate::{explorer::Explorer, responses::txid_hex};
+
+/// What a consolidation has done, and what is left.
+#[derive(Debug, Default, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConsolidationReport {
+    /// The transactions that were signed.
+    pub transactions: Vec<ConsolidationTransaction>,
+    /// The transactions that are to be signed elsewhere. Their coins are reserved for a day.
+    pub psbts: Vec<ConsolidationTransaction>,
+    /// The number of coins that are still to be merged.
+    pub remaining_coins: usize,
+    /// The number of transactions that they need.
+    pub remaining_transactions: usize,
+    /// The fees of those transactions.
+    pub remaining_fee_sat: u64,
+}
+
+/// One transaction of a consolidation.
+#[derive(Debug, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConsolidationTransaction {
+    /// Its id.
+    pub txid: HashHex,
+    /// The payment's number.
+    pub payment: i64,
+    /// The number of coins that it spends.
+    pub coins: usize,
+    /// Its fee.
+    pub fee_sat: u64,
+    /// The unsigned PSBT in Base64; only in `psbts`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub psbt: Option<String>,
+}
+
+/// A consolidation in progress.
+#[derive(Debug)]
+pub struct ConsolidationRun<'w> {
+    wallet: &'w HotWallet,
+    fee_rate: FeeRate,
+    overrides: Overrides,
+    remaining: VecDeque<Merge>,
+    report: ConsolidationReport,
+}
+
+/// # Errors
+/// When a safety rule or the network refuses, or the database fails.
+impl<'w> ConsolidationRun<'w> {
+    /// Plans the transactions; nothing is stored.
+    pub async fn plan(
+        wallet: &'w HotWallet,
+        wanted: &Consolidation,
+        overrides: Overrides,
+    ) -> Result<Self, HotError> {
+        let merges = wallet
+            .read_recent(|it| it.plan_consolidation(wanted))
+            .await??;
+        let report = ConsolidationReport {
+            remaining_coins: merges.iter().map(|merge| merge.coins.len()).sum(),
+            remaining_transactions: merges.len(),
+            remaining_fee_sat: merges.iter().map(|merge| merge.fee.to_sat()).sum(),
+            ..ConsolidationReport::default()
+        };
+        Ok(Self {
+            wallet,
+            fee_rate: wanted.fee_rate,
+            overrides,
+            remaining: merges.into(),
+            report,
+        })
+    }
+
+    /// Returns the planned transactions that are left.
+    pub fn remaining(&self) -> &VecDeque<Merge> {
+        &self.remaining
+    }
+
+    /// Returns the progress so far.
+    pub fn report(&self) -> &ConsolidationReport {
+        &self.report
+    }
+
+    /// Ends the run.
+    pub fn into_report(self) -> ConsolidationReport {
+        self.report
+    }
+
+    /// Signs and sends the next transaction; `None` if its coins are no longer available.
+    pub async fn send_next(
+        &mut self,
+        keys: &impl Signer,
+        explorer: Option<&Explorer>,
+        deadline: impl Future<Output = ()>,
+    ) -> Result<Option<Paid>, HotError> {
+        let order = self.next_order();
+        let paid = self
+            .wallet
+            .pay_order(keys, explorer, &order, deadline)
+            .await;
+        let paid = self.advance(paid)?;
+        if let Some(paid) = &paid {
+            self.report
+                .transactions
+                .push(describe(&paid.transaction, paid.payment, paid.fee_sat));
+        }
+        Ok(paid)
+    }
+
+    /// Creates the PSBT of the next transaction, unless its coins are no longer available.
+    pub async fn draft_next(&mut self) -> Result<(), HotError> {
+        let drafted = self.wallet.draft_order(&self.next_order()).await;
+        if let Some((preview, row)) = self.advance(drafted)? {
+            let psbt = preview.review.psbt();
+            self.report.psbts.push(ConsolidationTransaction {
+                psbt: Some(encode_base64(psbt)),
+                ..describe(&psbt.unsigned_tx, row.id, preview.review.fee_sat)
+            });
+        }
+        Ok(())
+    }
+
+    /// Releases the last PSBT because it could not be handed over. The run must end then.
+    pub async fn release_last(&mut self) -> Result<(), HotError> {
+        if let Some(draft) = self.report.psbts.pop() {
+            self.wallet.release(draft.payment).await?;
+            self.report.remaining_coins += draft.coins;
+            self.report.remaining_transactions += 1;
+            self.report.remaining_fee_sat += draft.fee_sat;
+        }
+        Ok(())
+    }
+
+    fn next_order(&self) -> Order {
+        let coins = self
+            .remaining
+            .front()
+            .map(|merge| merge.coins.clone())
+            .unwrap_or_default();
+        let (request, fee_rate) = (json!({"consolidate": coins.len()}), self.fee_rate);
+        let mut order = Order::new(request.to_string(), self.overrides, move |wallet, _| {
+            wallet.build_merge(&coins, fee_rate)
+        });
+        order.label = Some("consolidation".to_owned());
+        order.without_history()
+    }
+
+    fn advance<T>(&mut self, result: Result<T, HotError>) -> Result<Option<T>, HotError> {
+        let done = match result {
+            Err(error) if error.code() == "nothing-to-spend" => None,
+            result => Some(result?),
+        };
+        if let Some(merge) = self.remaining.pop_front() {
+            self.report.remaining_coins -= merge.coins.len();
+            self.report.remaining_transactions -= 1;
+            self.report.remaining_fee_sat -= merge.fee.to_sat();
+        }
+        Ok(done)
+    }
+}
+
+fn describe(
+    transaction: &Transaction,
+    payment: i64,
+    fee_sat: Option<u64>,
+) -> ConsolidationTransaction {
+    ConsolidationTransaction {
+        txid: txid_hex(transaction.compute_txid()),
+        payment,
+        coins: transaction.input.len(),
+        fee_sat: fee_sat.unwrap_or(0),
+        psbt: None,
+    }
+}
