@@ -99,6 +99,7 @@ async fn import(hot: &HotSession, args: &ImportArgs) -> Result<Output, Failure> 
     let file = offline::read(&offline::ImportArgs { file: file.clone() })?;
     let wallet = hot.fresh_wallet().await?;
     let done = wallet.import_labels(&file).await.map_err(failure)?;
+    hot.show_notices(&wallet).await;
     let mut text = format!("Labels imported: {}", done.imported);
     for (count, what) in [
         (done.frozen, "Coins frozen"),
@@ -123,6 +124,7 @@ async fn take_over(hot: &HotSession) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
     let taken = wallet.take_sealed_labels(&mut keystore).await;
     let count = taken.map_err(failure)?;
+    hot.show_notices(&wallet).await;
     let text = format!("{} migrated from the keystore.", counted(count, "label"));
     Ok(Output::new(json!({"sealed": true, "labels": count}), text))
 }
@@ -156,5 +158,9 @@ async fn take(
     };
     let directory = session.home.dir();
     let wallet = HotWallet::open(directory, name.as_str(), &descriptors, birthday).await?;
-    wallet.take_sealed_labels(keystore).await
+    let count = wallet.take_sealed_labels(keystore).await?;
+    for notice in wallet.take_notices().await {
+        eprintln!("warning: {notice}");
+    }
+    Ok(count)
 }

@@ -10,7 +10,7 @@ use synod_wallet_core::{
     labels::{Label, LabelFile, LabelKind, normal_reference, origin},
     wallet::{CoinView, HistoryEntry},
 };
-use synod_wallet_offline::commands::label::sealed;
+use synod_wallet_offline::commands::label::{keep_replaced, sealed};
 
 use super::{HotError, HotWallet};
 use crate::store::OnExisting;
@@ -154,6 +154,8 @@ impl HotWallet {
         };
         let (frozen, thawed) = (coins(false), coins(true));
         let known: BTreeSet<OutPoint> = self.store.frozen().await?.into_iter().collect();
+        self.keep(&overridden(self.export_labels().await?, &ours))
+            .await?;
         self.store.put_labels(&ours, OnExisting::Replace).await?;
         for (coins, is_frozen) in [(&frozen, true), (&thawed, false)] {
             if !coins.is_empty() {
@@ -212,10 +214,23 @@ impl HotWallet {
         }
         let labels = labels.iter().map(|(name, text)| sealed(name, text));
         let labels: Vec<Label> = labels.collect();
+        self.keep(&overridden(labels.clone(), &self.store.all_labels().await?))
+            .await?;
         self.store.put_labels(&labels, OnExisting::Keep).await?;
         keystore.payload_mut().take_labels();
         keystore.save()?;
         Ok(labels.len())
+    }
+
+    /// Saves labels that are about to be replaced, and adds a notice.
+    async fn keep(&self, replaced: &[Label]) -> Result<(), HotError> {
+        if let Some(notice) =
+            keep_replaced(&self.lock_path.with_file_name(""), &self.name, replaced)?
+        {
+            tracing::info!(wallet = self.name, notice, "labels replaced");
+            self.add_notice(notice).await;
+        }
+        Ok(())
     }
 
     /// Picks the labels of this wallet; counts the others.
@@ -265,4 +280,24 @@ impl HotWallet {
             .await
             .map_err(|error| HotError::Lock(std::io::Error::other(error)))
     }
+}
+
+/// Returns the `old` entries whose text or `spendable` flag one of `new` changes.
+fn overridden(old: Vec<Label>, new: &[Label]) -> Vec<Label> {
+    let key = |label: &Label| (label.kind.as_str(), label.reference.clone());
+    let mut old: BTreeMap<_, _> = old.into_iter().map(|label| (key(&label), label)).collect();
+    let changed = new.iter().filter_map(|label| {
+        let before = old.get(&key(label))?;
+        let is_changed = before
+            .label
+            .as_ref()
+            .zip(label.label.as_ref())
+            .is_some_and(|(a, b)| a != b)
+            || before
+                .spendable
+                .zip(label.spendable)
+                .is_some_and(|(a, b)| a != b);
+        is_changed.then(|| old.remove(&key(label)))?
+    });
+    changed.collect()
 }

@@ -1,11 +1,11 @@
 //! `label set|list|import|export`: labels that are encrypted in the keystore.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
-    keystore::MAX_LABEL_BYTES,
+    keystore::{KeystoreError, MAX_LABEL_BYTES, create_private_file},
     labels::{Label, LabelFile, LabelKind, MAX_LABEL_FILE_BYTES, clean, normal_reference, write},
     text::{counted, displayable},
 };
@@ -148,6 +148,7 @@ fn set(session: &Session, args: &SetArgs) -> Result<Output, Failure> {
 fn import(session: &Session, args: &ImportArgs) -> Result<Output, Failure> {
     let file = read(args)?;
     let mut keystore = session.keystore()?;
+    let before = keystore.payload().labels().clone();
     let mut imported = 0;
     for label in &file.labels {
         if let Some(text) = &label.label {
@@ -159,12 +160,46 @@ fn import(session: &Session, args: &ImportArgs) -> Result<Output, Failure> {
             imported += 1;
         }
     }
+    let replaced = before
+        .iter()
+        .filter(|(name, text)| keystore.payload().labels().get(*name) != Some(*text));
+    let replaced = Vec::from_iter(replaced.map(|(name, text)| sealed(name, text)));
+    let warning = keep_replaced(
+        session.home.dir(),
+        session.public_wallet()?.name.as_str(),
+        &replaced,
+    )?;
     keystore.save()?;
     let output = Output::new(
         json!({"imported": imported}),
         format!("Labels imported: {imported}"),
     );
-    Ok(output.warn_all(file.remarks()))
+    Ok(output.warn_all(file.remarks()).warn_all(warning))
+}
+
+/// Writes labels that are about to be replaced to a new file beside the wallet, and returns the warning that names it.
+///
+/// # Errors
+/// When the file cannot be written.
+pub fn keep_replaced(
+    directory: &Path,
+    wallet: &str,
+    labels: &[Label],
+) -> Result<Option<String>, KeystoreError> {
+    if labels.is_empty() {
+        return Ok(None);
+    }
+    let file = |number: u32| directory.join(format!("{wallet}.replaced-{number}.jsonl"));
+    let path = (1..u32::MAX)
+        .map(file)
+        .find(|path| !path.exists())
+        .unwrap_or_else(|| file(0));
+    create_private_file(&path, write(labels).as_bytes())?;
+    Ok(Some(format!(
+        "{} replaced; the earlier values are in {}, unencrypted, and importing that file restores them",
+        counted(labels.len(), "label"),
+        path.display()
+    )))
 }
 
 /// Makes a label of what a keystore holds.

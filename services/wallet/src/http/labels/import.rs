@@ -14,7 +14,8 @@ use crate::{
 /// Import labels
 ///
 /// A BIP329 file, one JSON object per line. Entries that do not belong to this wallet are skipped and counted; `spendable`
-/// freezes and unfreezes coins. Syncs with the explorer first.
+/// freezes and unfreezes coins. Syncs with the explorer first. Replaced entries are saved in the wallet directory as
+/// `NAME.replaced-N.jsonl`.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/labels",
