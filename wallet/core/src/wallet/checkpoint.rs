@@ -9,7 +9,10 @@ use std::{
     sync::Arc,
 };
 
-use bdk_wallet::bitcoin::{OutPoint, ScriptBuf, Transaction, Txid};
+use bdk_wallet::{
+    KeychainKind,
+    bitcoin::{OutPoint, ScriptBuf, Transaction, Txid},
+};
 
 use super::{Wallet, WalletError, ancestry::parents};
 use crate::stake::StakeProgram;
@@ -84,6 +87,18 @@ impl Wallet {
         self.checkpoint = Some(checkpoint);
         self.view.clear();
         Ok(())
+    }
+
+    /// Keeps the change addresses of PSBTs in use when the wallet is loaded from another checkpoint; that is not stored.
+    pub fn inherit_used_change(&mut self, previous: &Self) {
+        if self.checkpoint_height() == previous.checkpoint_height() {
+            return;
+        }
+        for index in 0..previous.revealed().internal {
+            if previous.graph.index.is_used(KeychainKind::Internal, index) {
+                self.graph.index.mark_used(KeychainKind::Internal, index);
+            }
+        }
     }
 
     /// Returns the height of the checkpoint that the wallet was loaded from; `None` if it has its whole history.
@@ -173,6 +188,7 @@ impl Wallet {
             if let Some(anchor) = self.anchor(node.txid) {
                 waiting.extend((anchor.block_id.height <= height).then_some(node.txid));
             } else if node.tx.is_coinbase()
+                && !self.is_canonical(node.txid)
                 && node
                     .anchors
                     .iter()

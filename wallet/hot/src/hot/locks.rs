@@ -135,6 +135,7 @@ impl HotWallet {
                 let mut wallet = load(&self.store, &self.descriptors, extent).await?;
                 wallet.inherit_mempool(&state.wallet);
                 wallet.inherit_foreign_costs(&state.wallet);
+                wallet.inherit_used_change(&state.wallet);
                 *state = State::new(wallet, revision);
             }
             state.history_used_at = used_at;
