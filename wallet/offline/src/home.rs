@@ -218,7 +218,7 @@ impl Home {
     /// [`Exit::Refused`] when there is a wallet of that name, [`Exit::Usage`] when it cannot be a name.
     pub fn free_name(&self, name: &str) -> Result<WalletName, Failure> {
         let name = WalletName::parse(name)?;
-        if self.kind(&name)?.is_some() {
+        if self.kind(&name)?.is_some() || self.is_being_removed(&name) {
             let message = format!("wallet '{}' already exists", name.as_str());
             return Err(Failure::new(Exit::Refused, "wallet-exists", message));
         }

@@ -199,6 +199,7 @@ impl Wallets {
 
     fn check_free(&self, registry: &Registry, name: &WalletName) -> Result<(), WalletsError> {
         if self.home.kind(name)?.is_some()
+            || self.home.is_being_removed(name)
             || registry.contains(name.as_str())
             || self.test_file(name.as_str()).exists()
         {

@@ -94,6 +94,13 @@ impl Home {
         done.map_err(|error| self.broken(&error))
     }
 
+    /// Returns whether an unfinished restore, rename or deletion will remove the files of this name.
+    pub fn is_being_removed(&self, name: &WalletName) -> bool {
+        [DELETE, RENAME]
+            .iter()
+            .any(|note| self.hidden(name, note).exists())
+    }
+
     fn check_unused(&self, name: &WalletName) -> Result<(), Failure> {
         self.free_name(name.as_str())?;
         for path in ENDINGS.map(|ending| self.file(name, ending)) {
