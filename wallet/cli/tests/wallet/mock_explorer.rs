@@ -4,6 +4,7 @@
 //! behavior and not consensus. It writes HTTP to the socket itself, because tests need responses
 //! that hang, break off or never end.
 
+mod bulk;
 mod proofs;
 mod sync;
 mod taproot;

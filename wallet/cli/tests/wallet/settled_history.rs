@@ -1,0 +1,378 @@
+//! A wallet that opens from a checkpoint gives the same results as one that loads everything.
+
+use std::{collections::BTreeSet, future::pending, path::Path, sync::Arc};
+
+use serde_json::{Value, json};
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use synod_wallet_core::{
+    bdk_wallet::{KeychainKind, chain::BlockId},
+    bitcoin::{
+        Address, Amount, FeeRate, ScriptBuf,
+        hashes::{Hash as _, sha256},
+    },
+    psbt::Overrides,
+    stake::{Delegate, StakeKind, StakeProgram},
+    wallet::{ChainChange, Funding, Recipient, Wallet},
+};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    history::csv,
+    hot::{AccountIndex, Accounts, AmendRequest, Amendment, HotWallet, PayRequest, SyncScope},
+    store::{AccountFilter, Store},
+};
+
+use crate::{
+    mock_explorer::MockExplorer,
+    running::Running,
+    support::{TestWallet, foreign, keys, open},
+};
+
+fn own(index: u32) -> Address {
+    keys(1)
+        .descriptors()
+        .address_at(KeychainKind::External, index)
+        .unwrap()
+}
+
+fn request(id: &str, sat: Option<u64>) -> PayRequest {
+    PayRequest {
+        recipients: vec![Recipient {
+            address: foreign(2),
+            amount: sat.map(Amount::from_sat),
+        }],
+        fee_rate: FeeRate::BROADCAST_MIN,
+        funding: Funding {
+            is_repeatable: true,
+            ..Funding::default()
+        },
+        request_id: Some(id.to_owned()),
+        overrides: Overrides::default(),
+    }
+}
+
+/// Adds enough history for a checkpoint, and gives it six confirmations.
+fn settle(mock: &MockExplorer, address: &Address) {
+    mock.fund_from_many(address, 400_000, 500);
+    for _ in 0..5 {
+        mock.mine();
+    }
+}
+
+async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
+    wallet.read_recent(Wallet::checkpoint_height).await.unwrap()
+}
+
+/// Opens a backup of a wallet in which no checkpoint can exist.
+async fn reference(wallet: &HotWallet, directory: &Path) -> HotWallet {
+    let path = Store::path(directory, "shop");
+    std::fs::write(&path, wallet.copy_database().await.unwrap()).unwrap();
+    let mut database = SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path))
+        .await
+        .unwrap();
+    let statements = "DELETE FROM checkpoint; CREATE TRIGGER never BEFORE INSERT ON checkpoint BEGIN SELECT RAISE(IGNORE); END";
+    sqlx::raw_sql(statements)
+        .execute(&mut database)
+        .await
+        .unwrap();
+    database.close().await.unwrap();
+    open(directory).await
+}
+
+/// Returns what a wallet shows without its history, including the PSBT that spends all its coins.
+async fn present(wallet: &HotWallet) -> Value {
+    let mut psbts = Vec::new();
+    for sat in [None, Some(1000)] {
+        let preview = wallet.preview(&request("preview", sat)).await;
+        psbts.push(
+            preview
+                .map(|it| sha256::Hash::hash(&it.review.psbt().serialize()))
+                .map_err(|error| error.code()),
+        );
+    }
+    json!({
+        "balance": wallet.balance().await.unwrap(),
+        "coins": wallet.coins().await.unwrap(),
+        "addresses": format!("{:?}", wallet.addresses().await.unwrap()),
+        "stake": format!("{:?}", wallet.stake_scripts().await.unwrap()),
+        "psbts": psbts,
+    })
+}
+
+fn all<S>() -> AccountFilter<S> {
+    AccountFilter {
+        state: None,
+        reference: None,
+        from: None,
+        limit: 1000,
+    }
+}
+
+/// Returns the export, deposits and withdrawals, without the times at which the wallet happened to sync.
+async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
+    let mut history = wallet.history().await.unwrap();
+    history.sort_by_key(|entry| entry.txid);
+    for entry in &mut history {
+        entry.time = entry.height.and(entry.time);
+    }
+    let accounts = Accounts::new(wallet, explorer, None).await.unwrap();
+    AccountIndex::default().update(accounts).await.unwrap();
+    json!({
+        "export": csv::text(&history, &wallet.labels_for(&history).await.unwrap()),
+        "deposits": accounts.deposits(&all()).await.unwrap(),
+        "withdrawals": accounts.withdrawals(&all()).await.unwrap(),
+    })
+}
+
+/// Syncs a newly opened wallet and its reference, and compares them. Returns the checkpoint after the sync.
+async fn compare(test: &TestWallet, scope: SyncScope, case: &str) -> Option<u32> {
+    let directory = tempfile::tempdir().unwrap();
+    let complete = reference(&test.wallet, directory.path()).await;
+    let synced = open(test.directory.path()).await;
+    // Both see the chain before either sends a payment again.
+    for wallet in [&synced, &complete] {
+        wallet.sync_scripts(&test.explorer, scope).await.unwrap();
+    }
+    assert_eq!(present(&synced).await, present(&complete).await, "{case}");
+    for wallet in [&synced, &complete] {
+        wallet.finish_sync(&test.explorer).await.unwrap();
+    }
+    let reopened = open(test.directory.path()).await;
+    assert_eq!(present(&reopened).await, present(&complete).await, "{case}");
+    let height = checkpoint(&reopened).await;
+    assert_eq!(
+        past(&reopened, &test.explorer).await,
+        past(&complete, &test.explorer).await,
+        "{case}"
+    );
+    height
+}
+
+/// Receives or pays, as two random bytes decide.
+async fn transact(test: &TestWallet, id: &str, [kind, size]: [u8; 2]) {
+    let (address, sat) = (own(u32::from(size % 20)), 20_000 + 1000 * u64::from(size));
+    let (wallet, explorer) = (open(test.directory.path()).await, Some(&test.explorer));
+    match kind % 5 {
+        0 => _ = test.mock.reward(&address, sat),
+        1 => _ = test.mock.pay(&address, &[sat, 30_000]),
+        kind => {
+            let Ok(paid) = wallet
+                .pay(&keys(1), explorer, &request(id, Some(sat)))
+                .await
+            else {
+                return;
+            };
+            if kind == 2 {
+                let bump = AmendRequest {
+                    txid: paid.txid,
+                    amendment: Amendment::Bump,
+                    fee_rate: None,
+                    cancels_later: false,
+                    fee_from_amount: false,
+                    overrides: Overrides::default(),
+                };
+                let order = wallet.amendment(explorer, &bump).await.unwrap();
+                let _ = wallet
+                    .pay_order(&keys(1), explorer, &order, pending())
+                    .await;
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn random_histories_and_reorganizations_give_the_results_of_a_complete_wallet() {
+    let seeds = std::env::var("SYNOD_CHECKPOINT_SEEDS").map_or(1, |it| it.parse().unwrap());
+    for seed in 0..seeds {
+        let test = TestWallet::new(&[900_000, 50_000]).await;
+        test.mock.chain().coinbase_maturity = Some(9);
+        test.mock.chain().page = seed % 3;
+        let mut heights = BTreeSet::new();
+        for step in 0..15 {
+            let case = format!("seed {seed}, step {step}");
+            let random = sha256::Hash::hash(case.as_bytes()).to_byte_array();
+            for at in [0, 2] {
+                transact(
+                    &test,
+                    &format!("{case}, {at}"),
+                    [random[at], random[at + 1]],
+                )
+                .await;
+            }
+            match step % 5 {
+                0 | 2 => settle(&test.mock, &own(u32::from(random[4] % 20))),
+                1 => _ = test.mock.mine(),
+                kind => {
+                    let deepest = if kind == 3 {
+                        6
+                    } else {
+                        test.mock.chain().tip() as usize - 1
+                    };
+                    test.mock.reorganize(1 + usize::from(random[4]) % deepest);
+                    test.mock.drop_stale_rewards();
+                    if random[5].is_multiple_of(2) {
+                        test.mock.lose_mempool();
+                    }
+                }
+            }
+            heights.extend(compare(&test, SyncScope::Incremental, &case).await);
+        }
+        assert!(heights.len() >= 6, "seed {seed}: {heights:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_checkpoint_lasts_until_its_own_block_is_replaced() {
+    let test = TestWallet::new(&[900_000]).await;
+    settle(&test.mock, &own(1));
+    test.sync().await;
+    for (depth, expected) in [(5, Some(2)), (7, None)] {
+        test.mock.reorganize(depth);
+        assert_eq!(
+            compare(&test, SyncScope::Incremental, "reorganized").await,
+            expected
+        );
+    }
+}
+
+#[tokio::test]
+async fn the_change_feed_reorganizes_below_the_checkpoint() {
+    let test = TestWallet::new(&[900_000]).await;
+    settle(&test.mock, &own(1));
+    test.sync().await;
+    assert_eq!(checkpoint(&test.wallet).await, Some(2));
+    let previous_tip = test.wallet.read_recent(Wallet::tip).await.unwrap();
+    let change = ChainChange {
+        previous_tip,
+        tip: BlockId {
+            height: 8,
+            ..BlockId::default()
+        },
+        fork_height: Some(1),
+        ..ChainChange::default()
+    };
+    assert_eq!(
+        test.wallet
+            .apply_changes(&[Arc::new(change)], false)
+            .await
+            .unwrap(),
+        1
+    );
+    let balance = open(test.directory.path()).await.balance().await.unwrap();
+    assert_eq!(
+        (balance.confirmed_sat, balance.total_sat),
+        (900_000, 900_000)
+    );
+}
+
+#[tokio::test]
+async fn a_rescan_finds_coins_below_the_checkpoint() {
+    let test = TestWallet::new(&[900_000]).await;
+    test.mock.fund(&own(40), &[7000]);
+    test.mock.fund(&own(120), &[600]);
+    settle(&test.mock, &own(1));
+    test.sync().await;
+    // This payment brings the first address into the lookahead.
+    test.mock.fund(&own(20), &[50_000]);
+    for (scope, sat) in [
+        (SyncScope::Incremental, 1_357_000),
+        (SyncScope::Everything(100), 1_357_600),
+    ] {
+        assert_eq!(compare(&test, scope, "rescanned").await, Some(4));
+        assert_eq!(test.spendable().await, sat);
+    }
+}
+
+#[tokio::test]
+async fn a_settled_request_is_not_paid_again() {
+    let test = TestWallet::new(&[900_000]).await;
+    let (payment, explorer) = (request("rent", None), Some(&test.explorer));
+    let first = test.wallet.pay(&keys(1), explorer, &payment).await.unwrap();
+    settle(&test.mock, &own(1));
+    test.sync().await;
+    let wallet = open(test.directory.path()).await;
+    assert_eq!(
+        wallet
+            .read_recent(|it| it.transaction(first.txid))
+            .await
+            .unwrap(),
+        None
+    );
+    let again = wallet.pay(&keys(1), explorer, &payment).await.unwrap();
+    assert_eq!(
+        (again.txid, again.fee_sat, again.is_repeat),
+        (first.txid, first.fee_sat, true)
+    );
+}
+
+#[tokio::test]
+async fn settled_stake_and_record_markers_are_still_recognized() {
+    let test = TestWallet::new(&[900_000]).await;
+    let owner = keys(1).descriptors().stake_owner().unwrap().hash();
+    let stake = StakeProgram {
+        kind: StakeKind::Bonded,
+        owner,
+        delegate: Delegate([7; 20]),
+    };
+    let (review, _) = test
+        .wallet
+        .draft(&request("bond", Some(100_000)))
+        .await
+        .unwrap();
+    let mut bond = review.psbt().unsigned_tx.clone();
+    bond.output[0].script_pubkey = stake.script();
+    test.mock.chain().accept(bond).unwrap();
+    test.sync().await;
+    let payload: ScriptBuf = synod_records::Payload::Marker.to_script().unwrap().into();
+    let record = test
+        .wallet
+        .read(|it| it.build_record(&payload, None, FeeRate::BROADCAST_MIN))
+        .await;
+    test.mock
+        .chain()
+        .accept(record.unwrap().unwrap().unsigned_tx)
+        .unwrap();
+    settle(&test.mock, &own(1));
+    assert_eq!(
+        compare(&test, SyncScope::Incremental, "settled").await,
+        Some(2)
+    );
+    assert!(test.wallet.balance().await.unwrap().frozen_sat > 0);
+    assert!(test.wallet.stake_scripts().await.unwrap().is_some());
+}
+
+#[tokio::test]
+async fn psbts_before_and_after_a_checkpoint_have_different_change_addresses() {
+    let test = TestWallet::new(&[900_000]).await;
+    let mut scripts = BTreeSet::new();
+    for id in ["before", "after"] {
+        let (review, _) = test.wallet.draft(&request(id, Some(1000))).await.unwrap();
+        assert!(scripts.insert(review.psbt().unsigned_tx.output[1].script_pubkey.clone()));
+        settle(&test.mock, &own(1));
+        test.sync().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_service_shows_a_balance_and_pays_without_loading_the_history() {
+    let running = Running::start().await;
+    running.faucet(&[900_000]).await;
+    let wallet = running.wallets.find("faucet").await.unwrap();
+    settle(
+        &running.mock,
+        &wallet.hot().new_address().await.unwrap().address,
+    );
+    running.client().balance("faucet").await.unwrap();
+    assert_eq!(checkpoint(wallet.hot()).await, Some(2));
+    let payment = json!({"recipients": [{"address": foreign(2), "amount_sat": 5000}]});
+    for (path, body) in [
+        ("coins/consolidate", json!({})),
+        ("addresses", json!({})),
+        ("payments", payment),
+    ] {
+        let (status, response) = crate::consolidation::call(&running, path, Some(body)).await;
+        assert!(status < 202, "{response}");
+        running.client().balance("faucet").await.unwrap();
+        assert_eq!(checkpoint(wallet.hot()).await, Some(2), "{path}");
+    }
+    running.stop().await;
+}
