@@ -80,6 +80,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
         return Ok(Output::new(run.report(), summary(&run)));
     }
     eprintln!("{}", summary(&run));
+    run.check_fees(run.remaining().len()).map_err(failure)?;
     let result = match &args.output {
         Some(path) => draft(&mut run, path).await,
         None => send(hot, &mut run).await,
@@ -114,7 +115,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
 fn summary(run: &ConsolidationRun<'_>) -> String {
     let report = run.report();
     if report.remaining_coins == 0 {
-        return "Nothing to consolidate: only confirmed, spendable coins that are worth their fee are merged.".to_owned();
+        return "Nothing to consolidate: only confirmed, spendable coins that are worth their fee are merged. A fee above 10% of their amount needs --allow-high-fee.".to_owned();
     }
     let amount: Amount = run.remaining().iter().map(|merge| merge.amount).sum();
     format!(

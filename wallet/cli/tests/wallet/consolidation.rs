@@ -108,6 +108,41 @@ fn a_run_that_a_full_mempool_or_an_outage_stops_continues_without_conflicts() {
 }
 
 #[test]
+fn the_fee_limit_applies_to_the_sum() {
+    // Four transactions of 0.03 BTC each.
+    let program = HotProgram::funded(&[100_000_000; 16]);
+    let command = ["consolidate", "--max-inputs=4", "--fee-rate=9000"];
+    assert_eq!(program.run(program.command(&command)).0, 5);
+    assert!(program.mock.chain().posted.is_empty());
+    let allowed = program.ok(&[&command[..], &["--allow-high-fee"]].concat());
+    assert_eq!(sizes(&allowed["transactions"]), [4; 4]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_stops_at_the_fee_limit() {
+    let running = Running::start().await;
+    running.faucet(&[100_000_000; 16]).await;
+    let body = json!({"max_inputs": 4, "fee_rate_sat_vb": 9000});
+    let (_, sent) = call(&running, "coins/consolidate", Some(body)).await;
+    assert_eq!(sent["remaining_coins"], 4, "{sent}");
+    running.stop().await;
+}
+
+#[test]
+fn small_coins_neither_block_a_run_nor_are_spent_on_fees() {
+    // One fee above 10,000 sat, or two below.
+    for max_inputs in ["--max-inputs=4", "--max-inputs=2"] {
+        let program = HotProgram::funded(&[6000; 4]);
+        let address = program.new_address("shop");
+        program.mock.fund(&address, &[900_000; 2]);
+        let command = ["consolidate", max_inputs, "--fee-rate=50"];
+        assert_eq!(sizes(&program.ok(&command)["transactions"]), [2]);
+        let allowed = program.ok(&[&command[..], &["--allow-high-fee"]].concat());
+        assert_eq!(sizes(&allowed["transactions"]).iter().sum::<u64>(), 4);
+    }
+}
+
+#[test]
 fn psbts_are_split_by_size_and_reserve_their_coins() {
     // Each input carries the 62 kB of this transaction.
     let program = HotProgram::funded(&[&[50_000; 55][..], &[1; 1945]].concat());

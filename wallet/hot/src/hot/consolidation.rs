@@ -8,7 +8,10 @@ use serde_json::json;
 use synod_api::HashHex;
 use synod_wallet_core::{
     bitcoin::{FeeRate, Transaction},
-    psbt::{Overrides, Signer, encode_base64},
+    psbt::{
+        FEE_SHARE_FLOOR_SAT, Finding, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, Overrides, PsbtError,
+        Signer, encode_base64,
+    },
     wallet::{Consolidation, Merge},
 };
 use utoipa::ToSchema;
@@ -68,9 +71,12 @@ impl<'w> ConsolidationRun<'w> {
         wanted: &Consolidation,
         overrides: Overrides,
     ) -> Result<Self, HotError> {
-        let merges = wallet
+        let mut merges = wallet
             .read_recent(|it| it.plan_consolidation(wanted))
             .await??;
+        if !overrides.high_fee {
+            skip_costly(&mut merges);
+        }
         let report = ConsolidationReport {
             remaining_coins: merges.iter().map(|merge| merge.coins.len()).sum(),
             remaining_transactions: merges.len(),
@@ -84,6 +90,17 @@ impl<'w> ConsolidationRun<'w> {
             remaining: merges.into(),
             report,
         })
+    }
+
+    /// Applies the fee limit of a payment to the sum of what is done and the next `count` transactions.
+    pub fn check_fees(&self, count: usize) -> Result<(), HotError> {
+        let done = self.report.transactions.iter().chain(&self.report.psbts);
+        let next = self.remaining.iter().take(count).map(|it| it.fee.to_sat());
+        let fee_sat: u64 = done.map(|it| it.fee_sat).chain(next).sum();
+        if fee_sat > MAX_FEE_SAT && !self.overrides.high_fee {
+            return Err(PsbtError::Refused(vec![Finding::FeeTooHigh(fee_sat)]).into());
+        }
+        Ok(())
     }
 
     /// Returns the planned transactions that are left.
@@ -171,6 +188,16 @@ impl<'w> ConsolidationRun<'w> {
             self.report.remaining_fee_sat -= merge.fee.to_sat();
         }
         Ok(done)
+    }
+}
+
+/// Removes the transactions whose fee is too high a share: a refusal would stop every run before the coins that follow.
+/// The exemption for small fees applies to their sum.
+fn skip_costly(merges: &mut Vec<Merge>) {
+    let is_costly = |it: &Merge| it.fee > it.amount * MAX_FEE_SHARE_PERCENT / 100;
+    let costly = merges.iter().filter(|it| is_costly(it));
+    if costly.map(|it| it.fee.to_sat()).sum::<u64>() > FEE_SHARE_FLOOR_SAT {
+        merges.retain(|it| !is_costly(it));
     }
 }
 

@@ -44,8 +44,8 @@ pub(crate) struct ConsolidateCoins {
 /// Consolidate coins
 ///
 /// Merges the confirmed, spendable coins into one change output per transaction, which is neither a deposit nor a withdrawal.
-/// A request stops early before its timeout, or when a later transaction fails. Repeat it until `remaining_coins` is 0, with a
-/// new `Idempotency-Key` if you use one.
+/// A request stops early before its timeout, before its fees exceed 0.1 BTC, or when a later transaction fails. Repeat it
+/// until `remaining_coins` is 0, with a new `Idempotency-Key` if you use one.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/coins/consolidate",
@@ -89,7 +89,7 @@ pub(crate) async fn consolidate(
         match result {
             // The caller must learn what was done; its next request gets the error.
             Err(error) if has_progress => {
-                tracing::warn!(wallet = name, %error, "consolidation stopped")
+                tracing::warn!(wallet = name, %error, "consolidation stopped");
             }
             result => status = result?,
         }
@@ -118,7 +118,7 @@ async fn advance(
                 return Ok(StatusCode::ACCEPTED);
             }
         }
-        if Instant::now() + state.request_timeout / 2 > deadline {
+        if Instant::now() + state.request_timeout / 2 > deadline || run.check_fees(1).is_err() {
             break;
         }
     }
