@@ -54,6 +54,9 @@ async fn run_until_stopped(
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<()> {
+    for notice in crate::stake::rules_notices(&opened.spec) {
+        tracing::warn!("{notice}");
+    }
     let peers = PeerSessions::start(&config, &opened, listener.local_addr()?)?;
     let listeners = (listener, opened.peer_listener.take());
     let node = share_state(&config, opened, &peers, &shutdown).await?;

@@ -3,6 +3,7 @@
 //! The chain thread alone drives the engine ([`EngineDriver`]). HTTP handlers and peer sessions
 //! share the [`PendingDuties`] and the [`EvidencePool`] with it.
 
+mod amendment;
 mod bootstrap;
 mod engine_driver;
 mod evidence_pool;
@@ -25,6 +26,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::config::DevControl;
 
+pub(crate) use amendment::{check_amendment, rules_notices};
 pub(crate) use bootstrap::seal_bootstrap_paying;
 pub use bootstrap::{BootstrapError, seal_bootstrap};
 pub use engine_driver::EngineDriver;

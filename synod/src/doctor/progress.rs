@@ -7,7 +7,7 @@ use synod_api::validator::ValidatorPhase;
 use synod_api::{ClientError, NodeClient, ValidatorClient};
 
 /// The start of a warning that a chain has for good, whether or not it makes progress.
-const LEGACY_RULES: &str = "This chain has stake rules version 1";
+const LEGACY_RULES: &str = "This chain has stake rules version ";
 
 /// What keeps one service from making progress.
 #[derive(Serialize)]

@@ -9,6 +9,9 @@ use utoipa::ToSchema;
 pub struct ChainParameters {
     /// The difficulty adjustment schedule; null where the difficulty is constant.
     pub retarget: Option<Retarget>,
+    /// The first height with the stake amendment: 0 under stake rules version 3, absent if it is not adopted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amendment_height: Option<u32>,
     /// The hardest target of a development network, whose miners keep the block time by waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardest_bits: Option<crate::hex::BitsHex>,

@@ -19,6 +19,15 @@ pub struct ValidatorDetails {
     pub jailed_until: Option<u64>,
     /// The percentage of its delegators' rewards that it keeps; 100 under stake rules version 1.
     pub commission_percent: Option<u8>,
+    /// The higher commission that it has announced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_commission_percent: Option<u8>,
+    /// The first block with that commission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_commission_height: Option<u32>,
+    /// Whether the key or the chain spec has named its owner; absent before the stake amendment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner_proven: Option<bool>,
     /// The subsidy of its blocks among the counted slots, at the present subsidy and without fees.
     pub rewards_sat: Option<AmountSat>,
     /// What delegated stake earns in a year after commission, in percent: an extrapolation of `rewards_sat`.
@@ -34,6 +43,9 @@ impl ValidatorDetails {
             body,
             state: Some(state),
             commission_percent: None,
+            next_commission_percent: None,
+            next_commission_height: None,
+            owner_proven: None,
             rewards_sat: None,
             yield_percent: None,
         }

@@ -222,7 +222,7 @@ impl<'a, 'c> Connection<'a, 'c> {
         if let Some(stake) = &self.rules.stake {
             check_stake_inputs(transaction, spent, self.height, stake)
                 .map_err(|error| in_block(error.into()))?;
-            if !stake.is_legacy {
+            if !stake.is_legacy && !stake.is_amended(self.height) {
                 check_liability(transaction, spent, self.height, self.times, stake)
                     .map_err(|error| in_block(error.into()))?;
             }

@@ -13,6 +13,9 @@
 //! | `03` withdraw | unbonding, when its time is over; votes | signature, key | nothing |
 //! | `04` renew | registrations, under delegated stake | signature, key | register the same program again, less the fee cap |
 //!
+//! The amendment (ADR 28) adds partial unbonding, and renewal and redelegation of locked stake. Its rules on liability
+//! need the engine's stake table, so a node calls [`check_stake_history`] before it connects a block.
+//!
 //! *Registrations and votes.* An output of version 2 at index 1 is a registration: the output
 //! at index 0 carries its delegate's anchor, and it has at least the minimum bond. At any
 //! other index it is a delegation; under delegated stake that is a vote, which is liquid and
@@ -25,8 +28,11 @@ mod change;
 mod coinbase;
 mod create;
 mod error;
+mod history;
+mod moves;
 mod offense;
 mod owner;
+mod ownership;
 mod report;
 mod rules;
 mod slash;
@@ -36,10 +42,12 @@ pub use change::stake_change;
 pub(crate) use coinbase::check_sealed_coinbase;
 pub use create::check_stake_outputs;
 pub use error::{SealRuleError, StakeError};
+pub use history::{StakeView, check_stake_history, needs_stake_history};
 pub use offense::{Offense, check_liability};
+pub use ownership::{PROOF_INDEX, check_key_owner, check_owner_proof, has_owner_proof};
 pub use report::{MAX_SLASHED_INPUTS, report_transaction};
 pub use rules::{REGISTRATION_INDEX, StakeRules};
 pub use spend::{
-    MAX_STAKE_WITNESS_ITEM, StakeTag, check_stake_inputs, is_stake_script, stake_lock,
-    stake_sigop_cost,
+    MAX_STAKE_WITNESS_ITEM, StakeTag, check_stake_amounts, check_stake_inputs, is_stake_script,
+    stake_lock, stake_sigop_cost,
 };

@@ -33,6 +33,7 @@ impl MedianTimes for Chain {
 impl Chain {
     fn context(&self) -> Context<'_> {
         Context {
+            stake: None,
             next_height: HEIGHT,
             tip_median_time: 1_600_599_400,
             times: self,

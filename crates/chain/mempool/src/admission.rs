@@ -11,6 +11,7 @@ mod inputs;
 mod replacement;
 mod scripts;
 mod stages;
+mod stake;
 mod standard;
 mod truc;
 
@@ -22,7 +23,7 @@ pub(crate) use truc::check_package as check_truc_package;
 
 use std::sync::Arc;
 
-use synod_ledger::{CoinsView, MedianTimes, Rules, SignatureCache};
+use synod_ledger::{CoinsView, MedianTimes, Rules, SignatureCache, StakeView};
 use synod_primitives::{Amount, Height, Transaction, Txid, Wtxid};
 use synod_script::Flags;
 
@@ -42,6 +43,8 @@ pub struct Context<'a> {
     pub tip_median_time: u32,
     /// The median times of all blocks of the chain.
     pub times: &'a dyn MedianTimes,
+    /// The stake at the tip; a chain with the stake amendment needs it.
+    pub stake: Option<&'a dyn StakeView>,
     /// The coins of the tip; those that [`Mempool::wanted_coins`] names have been fetched.
     pub coins: &'a dyn CoinsView,
     /// The ledger's rules.

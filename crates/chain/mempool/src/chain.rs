@@ -282,7 +282,10 @@ pub(crate) fn verify_here(prepared: Vec<Prepared>) -> Vec<Result<Verified, Rejec
 /// relative lock times have to be counted again.
 fn needs_coins(entry: &Entry, fork: Height) -> bool {
     let facts = &entry.content.facts;
-    facts.newest_input > fork || facts.locks.height.is_some() || facts.locks.time.is_some()
+    facts.has_stake
+        || facts.newest_input > fork
+        || facts.locks.height.is_some()
+        || facts.locks.time.is_some()
 }
 
 fn is_valid_on(transaction: &Transaction, facts: &ChainFacts, context: &Context<'_>) -> bool {

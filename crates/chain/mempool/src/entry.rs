@@ -57,6 +57,8 @@ pub struct ChainFacts {
     pub newest_coinbase: Option<Height>,
     /// Its relative lock times.
     pub locks: SequenceLocks,
+    /// Whether it creates or moves stake, so that any block can make it invalid.
+    pub has_stake: bool,
 }
 
 impl ChainFacts {

@@ -92,6 +92,15 @@ impl Evidence {
         })
     }
 
+    /// Returns the key that the evidence accuses, without verifying anything.
+    #[must_use]
+    pub fn accused(&self) -> Option<SealKey> {
+        match &self.first {
+            Statement::Block(sealed) => Some(crate::find_seal(&sealed.coinbase).ok()?.key),
+            Statement::Vote(vote) => Some(vote.key),
+        }
+    }
+
     /// Checks the signatures and the contradiction; returns the key that is guilty.
     ///
     /// Bootstrap blocks prove nothing: their key is in the chain spec.

@@ -13,6 +13,7 @@
 //! | [`StakeProgram`] | the witness program of a bond, a delegation or unbonding stake |
 //! | [`Anchor`], [`Candidacy`] | the `OP_RETURN` outputs by which a sealing key is registered |
 //! | [`StakeTable`] | all bonded outputs at one block, changed block by block |
+//! | [`Backing`], [`KeyRecord`] | when stake backed a key, and who owns that key |
 //! | [`RewardShares`] | what a block owes to its proposer's delegators |
 //! | [`HashChain`] | the secrets that a validator reveals one by one |
 //!
@@ -33,8 +34,10 @@ mod contradiction;
 mod error;
 mod evidence;
 mod hash_chain;
+mod history;
 mod membership;
 mod nonce;
+mod ownership;
 mod program;
 mod quantity;
 mod register;
@@ -56,8 +59,10 @@ pub use contradiction::{contradicts_by_height, contradicts_by_slot, contradicts_
 pub use error::{EvidenceError, SealError};
 pub use evidence::{Evidence, MAX_STATEMENT_SIZE, Statement};
 pub use hash_chain::{HashChain, MAX_CHAIN_LENGTH, is_next_reveal};
+pub use history::{Backing, HistoryChange, MovedStake, StakeMove};
 pub use membership::{ApprovedChange, MemberChange};
 pub use nonce::{MAX_NONCE_TRIES, SEALED_BITS, canonical_nonce};
+pub use ownership::{Commission, KeyRecord, OwnerProof};
 pub use program::{STAKE_PROGRAM_SIZE, StakeKind, StakeProgram};
 pub use quantity::{DelegateHash, Epoch, OwnerHash, SealKey, Slot};
 pub use register::{Anchor, Candidacy, MAX_CANDIDATE_NAME, commission_percent};

@@ -26,6 +26,8 @@ pub struct RewardShares {
     own_sat: u128,
     commission_percent: u8,
     seed: [u8; 32],
+    /// Whether shares that total less than one lot can win one (ADR 28).
+    is_amended: bool,
 }
 
 impl RewardShares {
@@ -41,8 +43,9 @@ impl RewardShares {
     ) -> Self {
         let warmup = epoch_slots.saturating_mul(WARMUP_EPOCHS);
         let mut delegators: BTreeMap<OwnerHash, u128> = BTreeMap::new();
-        for coin in table.largest(proposer).take(MAX_EARNING_OUTPUTS) {
-            if coin.anchor.is_some() || height.0.saturating_sub(coin.height.0) >= warmup {
+        for (outpoint, coin) in table.largest(proposer).take(MAX_EARNING_OUTPUTS) {
+            let since = table.bonded_since(outpoint).unwrap_or(coin.height);
+            if coin.anchor.is_some() || height.0.saturating_sub(since.0) >= warmup {
                 *delegators.entry(coin.program.owner).or_default() +=
                     u128::from(coin.amount.to_sat_unsigned());
             }
@@ -52,7 +55,8 @@ impl RewardShares {
         Self {
             delegators,
             own_sat: own_sat.unwrap_or(0),
-            commission_percent: registration.map_or(0, |coin| coin.commission_percent),
+            commission_percent: table.commission_percent(proposer, height),
+            is_amended: table.history.is_some(),
             seed: tagged_hash("synod/rewards/1", &[mix, &height.0.to_le_bytes()]),
         }
     }
@@ -70,7 +74,11 @@ impl RewardShares {
         let share = |stake: u128| shared * stake / (self.own_sat + delegated);
         let mut amounts: Vec<u128> = self.delegators.values().copied().map(share).collect();
         if amounts.len() > MAX_REWARD_OUTPUTS || amounts.iter().any(|sat| *sat < MIN_REWARD_SAT) {
-            amounts = self.draw_lots(share(delegated), delegated);
+            let mut pool = share(delegated);
+            if self.wins_one_lot(reward, shared, delegated) {
+                pool = pool.max(MIN_REWARD_SAT);
+            }
+            amounts = self.draw_lots(pool, delegated);
         }
         self.delegators
             .keys()
@@ -89,6 +97,14 @@ impl RewardShares {
         let outputs = coinbase.outputs();
         let reward: Option<Amount> = outputs.iter().map(|output| output.value).sum();
         reward.is_some_and(|reward| outputs.starts_with(&self.outputs(reward)))
+    }
+
+    /// Returns whether the delegators get a whole lot, with the probability that their shares are of one.
+    fn wins_one_lot(&self, reward: Amount, shared: u128, delegated: u128) -> bool {
+        let draw = u128::from_le_bytes(std::array::from_fn(|i| self.seed[16 + i]));
+        self.is_amended
+            && u128::from(reward.to_sat_unsigned()) >= MIN_REWARD_SAT
+            && draw % (MIN_REWARD_SAT * (self.own_sat + delegated)) < shared * delegated
     }
 
     /// Divides `pool` into equal lots and returns what each delegator wins, by systematic sampling: its expected

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_primitives::{Amount, Height, OutPoint, sha256};
 
+use crate::history::{History, HistoryChange, HistoryUndo};
 use crate::program::StakeProgram;
 use crate::quantity::DelegateHash;
 
@@ -37,10 +38,12 @@ pub struct StakeChange {
     pub spent: Vec<OutPoint>,
     /// Whom it proves guilty, in its order.
     pub guilty: Vec<DelegateHash>,
+    /// What it adds to the history; `None` before the amendment.
+    pub history: Option<HistoryChange>,
 }
 
 impl StakeChange {
-    /// Returns whether the stake stays as it is.
+    /// Returns whether the bonded outputs and slashed keys stay as they are.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.created.is_empty() && self.spent.is_empty() && self.guilty.is_empty()
@@ -53,10 +56,12 @@ pub struct StakeUndo {
     created: Vec<OutPoint>,
     spent: Vec<(OutPoint, StakeCoin)>,
     guilty: Vec<DelegateHash>,
+    /// `None` if there was no history before the change.
+    history: Option<HistoryUndo>,
 }
 
 impl StakeUndo {
-    /// Returns whether there is nothing to undo.
+    /// Returns whether the bonded outputs and slashed keys were unchanged.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.created.is_empty() && self.spent.is_empty() && self.guilty.is_empty()
@@ -75,6 +80,8 @@ pub struct StakeTable {
     /// How many blocks have proven each delegate guilty.
     pub(crate) guilty: BTreeMap<DelegateHash, u32>,
     by_delegate: BTreeMap<DelegateHash, DelegateIndex>,
+    /// `None` before the amendment.
+    pub(crate) history: Option<History>,
 }
 
 /// The bonded outputs of one delegate.
@@ -86,19 +93,27 @@ struct DelegateIndex {
 
 impl StakeTable {
     /// Iterates over a delegate's bonded outputs, the largest first.
-    pub(crate) fn largest(&self, delegate: &DelegateHash) -> impl Iterator<Item = &StakeCoin> {
+    pub(crate) fn largest(
+        &self,
+        delegate: &DelegateHash,
+    ) -> impl Iterator<Item = (&OutPoint, &StakeCoin)> {
         self.by_delegate
             .get(delegate)
             .into_iter()
             .flat_map(|index| &index.by_amount)
-            .filter_map(|(_, outpoint)| self.coins.get(outpoint))
+            .filter_map(|(_, outpoint)| self.coins.get_key_value(outpoint))
     }
 
-    /// Returns a delegate's oldest registration, which is the one that counts.
-    #[must_use]
-    pub fn registration(&self, delegate: &DelegateHash) -> Option<(&OutPoint, &StakeCoin)> {
-        let (_, outpoint) = self.by_delegate.get(delegate)?.registrations.first()?;
-        self.coins.get_key_value(outpoint)
+    /// Iterates over a delegate's registrations, the oldest first.
+    pub(crate) fn registrations<'a>(
+        &'a self,
+        delegate: &DelegateHash,
+    ) -> impl Iterator<Item = (&'a OutPoint, &'a StakeCoin)> + use<'a> {
+        self.by_delegate
+            .get(delegate)
+            .into_iter()
+            .flat_map(|index| &index.registrations)
+            .filter_map(|(_, outpoint)| self.coins.get_key_value(outpoint))
     }
 
     pub(crate) fn insert(&mut self, outpoint: OutPoint, coin: StakeCoin) {
@@ -167,6 +182,10 @@ impl StakeTable {
         if let Some(outpoint) = absent.or(present) {
             return Err(StakeMismatch(*outpoint));
         }
+        let claims = change
+            .history
+            .as_ref()
+            .map(|history| (history, self.claims(change, history)));
         let mut undo = StakeUndo::default();
         for outpoint in &change.spent {
             if let Some(coin) = self.remove(*outpoint) {
@@ -182,11 +201,24 @@ impl StakeTable {
             *count = count.saturating_add(1);
             undo.guilty.push(*delegate);
         }
+        if let Some((history, claims)) = claims {
+            let keys = claims
+                .into_iter()
+                .map(|(delegate, record)| (delegate, self.with_terms(&delegate, record, history)))
+                .collect();
+            let was_amended = self.history.is_some();
+            let replaced = self.history.get_or_insert_default().apply(history, keys);
+            undo.history = was_amended.then_some(replaced);
+        }
         Ok(undo)
     }
 
     /// Undoes the change that was applied last.
     pub fn undo(&mut self, undo: StakeUndo) {
+        match (&mut self.history, undo.history) {
+            (Some(history), Some(replaced)) => history.undo(replaced),
+            _ => self.history = None,
+        }
         for delegate in undo.guilty {
             if let Some(count) = self.guilty.get_mut(&delegate) {
                 *count -= 1;
@@ -221,6 +253,9 @@ impl StakeTable {
         for (delegate, count) in &self.guilty {
             out.extend_from_slice(&delegate.0);
             out.extend_from_slice(&count.to_le_bytes());
+        }
+        if let Some(history) = &self.history {
+            history.encode(&mut out);
         }
         sha256(&out)
     }
@@ -265,6 +300,7 @@ mod tests {
             created: vec![(outpoint(3), coin(1, 4))],
             spent: vec![outpoint(1)],
             guilty: vec![DelegateHash([1; 20]), DelegateHash([1; 20])],
+            history: None,
         };
         let undo = table.apply(&second).expect("fits");
         assert!(table.is_guilty(&DelegateHash([1; 20])));

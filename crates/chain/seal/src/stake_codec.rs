@@ -3,13 +3,17 @@
 //! The number of outputs in 4 bytes, and of each: its outpoint, kind (0 bonded, 1 unbonding),
 //! owner, delegate, amount in 8 bytes, height in 4, 0 or (1 + commission) with the anchor,
 //! 0 or 1 with the candidate's name after its length in 2 bytes. Then the number of guilty delegates, and of
-//! each its hash and count in 4 bytes. Numbers are little-endian.
+//! each its hash and count in 4 bytes. Numbers are little-endian. Under the amendment that number has its highest
+//! bit set, and the history follows.
 
 use synod_primitives::{Amount, Height, OutPoint, Reader, Txid};
 
+use crate::history::History;
 use crate::program::{StakeKind, StakeProgram};
 use crate::quantity::{DelegateHash, OwnerHash};
 use crate::stake::{StakeCoin, StakeTable};
+
+const HAS_HISTORY: u32 = 1 << 31;
 
 impl StakeTable {
     /// Appends the table.
@@ -22,10 +26,18 @@ impl StakeTable {
             put_outpoint(out, outpoint);
             put_coin(out, coin);
         }
-        put_count(out, self.guilty.len());
+        let flag = if self.history.is_some() {
+            HAS_HISTORY
+        } else {
+            0
+        };
+        put_count(out, self.guilty.len() | flag as usize);
         for (delegate, count) in &self.guilty {
             out.extend_from_slice(&delegate.0);
             out.extend_from_slice(&count.to_le_bytes());
+        }
+        if let Some(history) = &self.history {
+            history.encode(out);
         }
     }
 
@@ -41,7 +53,8 @@ impl StakeTable {
                 .is_none_or(|(last, _)| *last < outpoint);
             table.insert(outpoint, read_coin(reader).filter(|_| is_next)?);
         }
-        for _ in 0..reader.read_u32().ok()? {
+        let count = reader.read_u32().ok()?;
+        for _ in 0..count & !HAS_HISTORY {
             let delegate = DelegateHash(reader.read_array().ok()?);
             let is_next = table
                 .guilty
@@ -51,21 +64,24 @@ impl StakeTable {
                 .guilty
                 .insert(delegate, reader.read_u32().ok().filter(|_| is_next)?);
         }
+        if count & HAS_HISTORY != 0 {
+            table.history = Some(History::decode(reader)?);
+        }
         Some(table)
     }
 }
 
-fn put_count(out: &mut Vec<u8>, count: usize) {
+pub(crate) fn put_count(out: &mut Vec<u8>, count: usize) {
     let count = u32::try_from(count).expect("memory holds fewer than 2^32 outputs");
     out.extend_from_slice(&count.to_le_bytes());
 }
 
-fn put_outpoint(out: &mut Vec<u8>, outpoint: &OutPoint) {
+pub(crate) fn put_outpoint(out: &mut Vec<u8>, outpoint: &OutPoint) {
     out.extend_from_slice(outpoint.txid.as_bytes());
     out.extend_from_slice(&outpoint.vout.to_le_bytes());
 }
 
-fn read_outpoint(reader: &mut Reader<'_>) -> Option<OutPoint> {
+pub(crate) fn read_outpoint(reader: &mut Reader<'_>) -> Option<OutPoint> {
     let txid = Txid::from_bytes(reader.read_array().ok()?);
     Some(OutPoint::new(txid, reader.read_u32().ok()?))
 }
@@ -160,6 +176,7 @@ mod tests {
             ],
             spent: Vec::new(),
             guilty: vec![DelegateHash([5; 20]), DelegateHash([5; 20])],
+            history: None,
         };
         table.apply(&change).expect("fits");
         let mut out = Vec::new();

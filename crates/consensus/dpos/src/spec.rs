@@ -52,10 +52,13 @@ pub struct Dpos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct DposFile {
-    /// The version of the stake rules: 1 when absent, or 2, which `synod up` sets and every new network should have.
+    /// The version of the stake rules: 1 when absent, 2, or 3, which `synod up` sets and every new network should have.
     /// Under version 1, stake changes during a partition can finalize conflicting blocks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rules_version: Option<u32>,
+    /// The height from which a network of version 1 or 2 has the stake amendment of version 3. It is outside the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    amendment_height: Option<u32>,
     /// The slot length in seconds, 1 to 86,400.
     slot_s: u32,
     /// The delegates of a round, and its slots, 1 to 101.
@@ -96,6 +99,7 @@ impl From<DposFile> for Dpos {
             jail_needs_quorum: file.jail_needs_quorum,
             stake: StakeSettings {
                 rules_version: file.rules_version.unwrap_or(1),
+                amendment_height: file.amendment_height,
                 min_bond_sat: file.min_bond_sat,
                 unbonding_blocks: file.unbonding_blocks,
                 slash_percent: file.slash_percent,
@@ -110,6 +114,7 @@ impl From<&Dpos> for DposFile {
     fn from(dpos: &Dpos) -> Self {
         Self {
             rules_version: dpos.stake.explicit_rules_version(),
+            amendment_height: dpos.stake.amendment_height,
             slot_s: dpos.slot_s,
             seats: dpos.seats,
             min_bond_sat: dpos.stake.min_bond_sat,

@@ -1,7 +1,7 @@
 //! The vote tally of the candidates, updated block by block.
 //!
 //! Every bonded output is a vote of its amount for its delegate: one coin, one vote. A
-//! delegate is a candidate while one of its outputs is a registration; the oldest counts.
+//! delegate is a candidate while it has a registration that counts.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,14 +74,16 @@ impl Tally {
         self.votes.get(delegate).copied().unwrap_or(0)
     }
 
-    /// Returns a delegate's oldest registration that is not spent.
+    /// Returns the registration that counts for a delegate.
     #[must_use]
     pub fn registration(&self, delegate: &DelegateHash) -> Option<&Registration> {
-        let all = self.registrations.get(delegate)?;
-        all.first_key_value().map(|(_, registration)| registration)
+        let (outpoint, coin) = self.table.registration(delegate)?;
+        self.registrations
+            .get(delegate)?
+            .get(&(coin.height, *outpoint))
     }
 
-    /// Returns the bonded output of a delegate's oldest registration.
+    /// Returns the bonded output of that registration.
     pub(crate) fn registered_bond(
         &self,
         delegate: &DelegateHash,
@@ -226,7 +228,7 @@ impl Tally {
     /// Puts those of the touched delegates into the ranking who can be elected.
     fn enter_ranking(&mut self, touched: &BTreeSet<DelegateHash>) {
         for delegate in touched {
-            if self.registrations.contains_key(delegate) && !self.is_guilty(delegate) {
+            if self.registration(delegate).is_some() && !self.is_guilty(delegate) {
                 let votes = self.votes_for(delegate);
                 self.ranking.insert((Reverse(votes), *delegate));
             }

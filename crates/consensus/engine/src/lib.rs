@@ -85,7 +85,7 @@ pub use validators::{
 
 use bytes::Bytes;
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Work};
-use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, Vote};
+use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, StakeTable, Vote};
 
 /// The record of [`Engine::state_at_final`]; no engine writes it by itself.
 pub const STATE_RECORD: RecordKey = RecordKey(u64::MAX);
@@ -237,6 +237,11 @@ pub trait Engine: Send + Sync {
 
     /// Returns the status of finality and votes; `None` for engines without finality.
     fn finality(&self) -> Option<Finality> {
+        None
+    }
+
+    /// Returns the stake as of the block connected last; `None` under an engine without stake.
+    fn stake_table(&self) -> Option<&StakeTable> {
         None
     }
 

@@ -8,7 +8,7 @@ use synod_engine::{
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Target, Work};
 use synod_seal::{
     Checkpoint, DelegateHash, Mode, RewardShares, SEALED_BITS, Seal, SealedHeader, Slot, StakeCoin,
-    Vote, find_seal,
+    StakeTable, Vote, find_seal,
 };
 
 use crate::ProofOfStake;
@@ -177,6 +177,10 @@ impl Engine for ProofOfStake {
 
     fn finality(&self) -> Option<Finality> {
         Some(self.finality_status())
+    }
+
+    fn stake_table(&self) -> Option<&StakeTable> {
+        Some(&self.active.state.table)
     }
 
     fn bonds_of(&self, delegate: &DelegateHash) -> Vec<(OutPoint, StakeCoin)> {

@@ -8,7 +8,7 @@ use synod_engine::{
     TurnCount, ValidatorOverview, ValidatorStatus, ValidatorSummary,
 };
 use synod_primitives::Height;
-use synod_seal::{Checkpoint, DelegateHash, Epoch, Slot, StakeCoin};
+use synod_seal::{Checkpoint, DelegateHash, Epoch, Slot};
 
 use crate::ProofOfStake;
 use crate::electorate::Electorate;
@@ -19,27 +19,6 @@ use crate::snapshot::Snapshot;
 struct Bonds {
     amount: u128,
     registration: Option<RegistrationBond>,
-}
-
-impl Bonds {
-    fn add(&mut self, outpoint: synod_primitives::OutPoint, coin: &StakeCoin) {
-        let amount = u128::from(coin.amount.to_sat_unsigned());
-        self.amount = self.amount.saturating_add(amount);
-        if coin.anchor.is_none() {
-            return;
-        }
-        let bond = RegistrationBond {
-            outpoint,
-            owner: coin.program.owner,
-            amount: coin.amount,
-            height: coin.height,
-            commission_percent: coin.commission_percent,
-        };
-        let order = |it: &RegistrationBond| (it.height, it.outpoint);
-        if self.registration.is_none_or(|it| order(&bond) < order(&it)) {
-            self.registration = Some(bond);
-        }
-    }
 }
 
 /// What the summaries of all validators need.
@@ -101,9 +80,22 @@ impl ProofOfStake {
 
     fn bonds(&self) -> BTreeMap<DelegateHash, Bonds> {
         let mut bonds: BTreeMap<DelegateHash, Bonds> = BTreeMap::new();
-        for (outpoint, coin) in self.active.state.table.coins() {
-            let of_delegate = bonds.entry(coin.program.delegate).or_default();
-            of_delegate.add(*outpoint, coin);
+        let table = &self.active.state.table;
+        for (_, coin) in table.coins() {
+            bonds.entry(coin.program.delegate).or_default().amount +=
+                u128::from(coin.amount.to_sat_unsigned());
+        }
+        for (delegate, bonded) in &mut bonds {
+            bonded.registration =
+                table
+                    .registration(delegate)
+                    .map(|(outpoint, coin)| RegistrationBond {
+                        outpoint: *outpoint,
+                        owner: coin.program.owner,
+                        amount: coin.amount,
+                        height: coin.height,
+                        commission_percent: coin.commission_percent,
+                    });
         }
         bonds
     }

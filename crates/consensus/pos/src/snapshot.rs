@@ -17,7 +17,7 @@ const ONLINE_EPOCHS: u64 = 8;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Validator {
     pub(crate) delegate: DelegateHash,
-    /// The bond that registered it.
+    /// The bond that registered its anchor.
     pub(crate) registration: OutPoint,
     /// The start of its hash chain.
     pub(crate) anchor: [u8; 32],
@@ -219,16 +219,9 @@ fn candidates(state: &ChainState, epoch: Epoch, settings: &Pos) -> Vec<Validator
         candidate.amount = candidate.amount.saturating_add(amount);
         let age = age(state, *outpoint, delegate, epoch, settings);
         candidate.weight += u128::from(amount) * u128::from(age);
-        if let Some(anchor) = coin.anchor {
-            let registration = (coin.height, *outpoint, anchor);
-            let earlier = candidate.registration.is_none_or(|it| registration < it);
-            if earlier {
-                candidate.registration = Some(registration);
-            }
-        }
     }
     let registered = found.into_iter().filter_map(|(delegate, candidate)| {
-        let (_, registration, anchor) = candidate.registration?;
+        let (registration, anchor) = state.table.anchor(&delegate)?;
         Some(Validator {
             delegate,
             registration,
@@ -244,7 +237,6 @@ fn candidates(state: &ChainState, epoch: Epoch, settings: &Pos) -> Vec<Validator
 struct Candidate {
     amount: u64,
     weight: u128,
-    registration: Option<(synod_primitives::Height, OutPoint, [u8; 32])>,
 }
 
 /// Returns the age that a bond counts with: zero until it has the least age since it was made;

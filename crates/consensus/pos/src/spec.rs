@@ -50,10 +50,13 @@ pub struct Pos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PosFile {
-    /// The version of the stake rules: 1 when absent, or 2, which `synod up` sets and every new network should have.
+    /// The version of the stake rules: 1 when absent, 2, or 3, which `synod up` sets and every new network should have.
     /// Under version 1, stake changes during a partition can finalize conflicting blocks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rules_version: Option<u32>,
+    /// The height from which a network of version 1 or 2 has the stake amendment of version 3. It is outside the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    amendment_height: Option<u32>,
     /// The slot length in seconds, 1 to 86,400.
     slot_s: u32,
     /// The slots of an epoch, 2 to 65,536; a block is final after two epochs at best.
@@ -86,6 +89,7 @@ impl From<PosFile> for Pos {
             max_age_epochs: file.max_age_epochs,
             stake: StakeSettings {
                 rules_version: file.rules_version.unwrap_or(1),
+                amendment_height: file.amendment_height,
                 min_bond_sat: file.min_bond_sat,
                 unbonding_blocks: file.unbonding_blocks,
                 slash_percent: file.slash_percent,
@@ -100,6 +104,7 @@ impl From<&Pos> for PosFile {
     fn from(pos: &Pos) -> Self {
         Self {
             rules_version: pos.stake.explicit_rules_version(),
+            amendment_height: pos.stake.amendment_height,
             slot_s: pos.slot_s,
             epoch_slots: pos.epoch_slots,
             max_validators: pos.max_validators,

@@ -108,14 +108,23 @@ impl ChainState {
             proposer: None,
             included: Vec::new(),
         };
+        // A renewed bond, and what stays of a partly unbonded one, keep their age.
+        let kept: BTreeMap<OutPoint, Option<Epoch>> = connected
+            .stake
+            .history
+            .iter()
+            .flat_map(|history| &history.moves)
+            .filter_map(|step| Some((step.outpoint, *self.bonded_in.get(&step.continues?)?)))
+            .collect();
         for outpoint in &connected.stake.spent {
             if let Some(bonded) = self.bonded_in.remove(outpoint) {
                 undo.bonded_in.push((*outpoint, bonded));
             }
         }
         for (outpoint, _) in &connected.stake.created {
+            let now = proposer.map(|it| it.epoch);
             self.bonded_in
-                .insert(*outpoint, proposer.map(|it| it.epoch));
+                .insert(*outpoint, kept.get(outpoint).copied().unwrap_or(now));
             undo.created.push(*outpoint);
         }
         if let Some(proposer) = proposer {

@@ -104,6 +104,11 @@ impl Node {
         if !change.disconnected.is_empty() {
             self.finish_reorg(change, cause, now)?;
         }
+        if self.chain.rules().stake.is_some() {
+            let wanted = read(&self.mempool).stake_coins();
+            self.chain.fetch_coins(wanted)?;
+            write(&self.mempool).recheck_stake(&context(&self.chain, now));
+        }
         self.admit_orphans_of(confirmed, now)?;
         self.take_mempool_events();
         Ok(())

@@ -308,6 +308,7 @@ pub(crate) fn context(chain: &Chain, now: u64) -> Context<'_> {
         next_height: tree.entry(tree.tip()).record.height.next(),
         tip_median_time: tree.median_time_past(tree.tip()),
         times: chain,
+        stake: Some(chain),
         coins: chain.cached_coins(),
         rules: chain.rules(),
         now,

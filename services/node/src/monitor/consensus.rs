@@ -60,9 +60,8 @@ pub(crate) fn legacy_rules(spec: &ChainSpec) -> Option<String> {
     let stake = spec.consensus.engine.settings().stake()?;
     stake.has_legacy_rules().then(|| {
         let expiry = if spec.renews_keys() { "" } else { ". Validator keys expire until the operators run `synod-node recover --renew-keys`" };
-        "This chain has stake rules version 1: stake changes during a partition can finalize conflicting blocks, \
-         and a proposer can slash stake that did not back an offense. Do not change stake while finality lags; \
-         create new networks with rules_version = 2".to_owned() + expiry
+        "This chain has stake rules version 1, the default without rules_version: stake changes during a partition can finalize \
+         conflicting blocks. Do not change stake while finality lags; create new networks with rules_version = 3".to_owned() + expiry
     })
 }
 

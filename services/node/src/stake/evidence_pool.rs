@@ -2,14 +2,14 @@
 
 mod record;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use synod_api::node::evidence::MAX_EVIDENCE;
 use synod_ledger::{Offense, StakeTag, report_transaction};
 use synod_node_core::Node;
 use synod_primitives::{Amount, Block, BlockHash, Height, OutPoint, Script, Transaction, Txid};
-use synod_seal::{DelegateHash, Evidence, SealKey, StakeKind, StakeProgram};
+use synod_seal::{Backing, DelegateHash, Evidence, SealKey, StakeKind, StakeProgram};
 
 use super::unbonding::UnbondingStake;
 
@@ -104,8 +104,11 @@ impl EvidencePool {
     /// Builds slashing transactions against the keys that still have liable stake, oldest evidence first.
     pub(super) fn slashing_transactions(&self, node: &Node, reward: &Script) -> Vec<Transaction> {
         let rules = node.chain().rules().stake.as_ref();
+        // Redelegated stake can be liable for two keys, but is spent once.
+        let mut taken = BTreeSet::new();
         let reports = self.newest_first().into_iter().rev().filter_map(|piece| {
-            let stake = self.liable_stake(node, &piece.key, &piece.evidence);
+            let mut stake = self.liable_stake(node, &piece.key, &piece.evidence);
+            stake.retain(|(outpoint, ..)| taken.insert(*outpoint));
             report_transaction(&stake, &piece.evidence, reward.clone(), rules?)
         });
         reports.take(MAX_REPORTS_PER_BLOCK).collect()
@@ -122,22 +125,54 @@ impl EvidencePool {
         let Some(rules) = &chain.rules().stake else {
             return Vec::new();
         };
-        let offense = Offense::new(evidence, node.view().height.next(), chain, rules);
+        let Some(table) = chain.engine().stake_table() else {
+            return Vec::new();
+        };
+        let height = node.view().height.next();
+        let offense = Offense::new(evidence, height, chain, rules);
+        let is_amended = rules.is_amended(height);
+        let bonded = chain
+            .engine()
+            .bonds_of(&delegate)
+            .into_iter()
+            .filter(|(outpoint, coin)| {
+                // A founder's bond is in a coinbase, and a block that spent it too early would be invalid.
+                let is_immature = coin.height <= rules.bootstrap_height
+                    && height.0 - coin.height.0 < chain.rules().coinbase_maturity;
+                !is_immature
+                    && table.moved(outpoint).is_none()
+                    && (is_amended || offense.is_backed_by(StakeKind::Bonded, coin.height))
+                    && rules
+                        .unmoved_backing(outpoint, coin.program, coin.amount, coin.height)
+                        .is_some_and(|backing| offense.overlaps(&backing, chain))
+            });
+        let moved = table.moved_from(delegate).filter(|(_, stake)| {
+            stake
+                .backings
+                .iter()
+                .any(|backing| offense.overlaps(backing, chain))
+        });
+        // The ledger has no history of what was unbonded before the amendment, but this node spares what it knows to be innocent.
         let unbonding = self
             .lock()
             .unbonding
             .matching(&delegate, |created, origin| {
-                offense.is_backed_by(StakeKind::Unbonding, created)
+                let backing = Backing {
+                    delegate,
+                    from: Height(created.0.saturating_sub(rules.unbonding_blocks)),
+                    left: Some(created),
+                    is_registration: rules.has_liquid_votes
+                        || (origin.has_registration && !is_amended),
+                };
+                !rules.is_amended(created)
+                    && offense.overlaps(&backing, chain)
+                    && offense.is_backed_by(StakeKind::Unbonding, created)
                     && (origin.has_registration || !rules.has_liquid_votes)
                     && offense.is_backed_by(StakeKind::Bonded, origin.bonded)
             });
-        chain
-            .engine()
-            .bonds_of(&delegate)
-            .into_iter()
-            .filter(|(outpoint, _)| rules.is_slashable(outpoint))
-            .filter(|(_, coin)| offense.is_backed_by(StakeKind::Bonded, coin.height))
+        bonded
             .map(|(outpoint, coin)| (outpoint, coin.program, coin.amount))
+            .chain(moved.map(|(outpoint, stake)| (*outpoint, stake.program, stake.amount)))
             .chain(unbonding)
             .collect()
     }
@@ -157,6 +192,16 @@ impl EvidencePool {
                 }
             }
         }
+    }
+
+    /// Returns whether any stake backs a key, is unbonding from it, or was recently redelegated from it.
+    pub(crate) fn has_stake(&self, node: &Node, delegate: &DelegateHash) -> bool {
+        let engine = node.chain().engine();
+        !engine.bonds_of(delegate).is_empty()
+            || self.has_unbonding_stake(delegate)
+            || engine
+                .stake_table()
+                .is_some_and(|table| table.moved_from(*delegate).next().is_some())
     }
 
     /// Returns whether a delegate has unbonding stake, which can still be slashed.

@@ -132,8 +132,7 @@ impl StakeState {
             }
             return EvidenceOutcome::Known;
         }
-        let bonds = node.chain().engine().bonds_of(&key.delegate_hash());
-        if bonds.is_empty() && !self.evidence.has_unbonding_stake(&key.delegate_hash()) {
+        if !self.evidence.has_stake(node, &key.delegate_hash()) {
             return EvidenceOutcome::NoStake;
         }
         if !self.evidence.add(key, evidence) {

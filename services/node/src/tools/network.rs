@@ -13,6 +13,7 @@ use synod_primitives::hex;
 use synod_sqlite::{Reader, SPEC_RECORD, stored_network};
 
 use super::recover::check_adoption;
+use crate::stake::check_amendment;
 
 /// Returns the chain spec of a data directory; `None` if there is no readable database, which
 /// opening it reports.
@@ -55,16 +56,17 @@ pub(crate) fn stored_text(spec: &ChainSpec) -> Bytes {
 /// Returns the spec that a database should store; `None` if it has it already.
 ///
 /// # Errors
-/// The database cannot be read, or its blocks do not fit the recoveries of the spec.
+/// The database cannot be read, or its blocks do not fit the recoveries or the amendment of the spec.
 pub(crate) async fn missing_text(reader: &Reader, spec: &ChainSpec) -> Result<Option<Bytes>> {
     let (stored, text) = (reader.record(SPEC_RECORD).await?, stored_text(spec));
     if stored.as_ref() == Some(&text) {
         return Ok(None);
     }
     let stored = stored.as_deref().and_then(parse);
-    let recoveries = stored.map(|it| it.recoveries).unwrap_or_default();
     let tip = reader.status().await?.tip;
     let height = tip.map(|(height, _)| height).unwrap_or_default();
+    check_amendment(stored.as_ref(), spec, height)?;
+    let recoveries = stored.map(|it| it.recoveries).unwrap_or_default();
     check_adoption(&recoveries, &spec.recoveries, height)?;
     Ok(Some(text))
 }

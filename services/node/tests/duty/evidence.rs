@@ -209,3 +209,24 @@ async fn an_equivocating_delegate_is_slashed_and_evidence_survives_a_restart() {
     }
     node.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_continue_until_a_founders_bond_is_mature_enough_to_be_slashed() {
+    let mut network = Network::new("dpos", &[1, 2, 3, 4], DPOS).await;
+    network.set_maturity(16);
+    let node = network.node("node").await;
+    let mut validators = Vec::new();
+    for number in 2..=4 {
+        validators.push(network.validator(number, &[&node]).await);
+    }
+    let honest: Vec<_> = validators.iter().collect();
+    let slot = equivocate(&network, &node, 1, &honest).await;
+    run_slots(slot + 1..=slot + 14, &[&node], &honest).await;
+    let known = node.open_client.evidence().await.expect("a page").evidence;
+    // The bond is in the coinbase of block 1.
+    assert_eq!(known[0].included_height, Some(17));
+    for validator in validators {
+        validator.stop().await;
+    }
+    node.stop().await;
+}

@@ -61,6 +61,12 @@ impl Network {
         }
     }
 
+    /// Changes the confirmations that a coinbase needs, before any node has started.
+    pub(crate) fn set_maturity(&mut self, blocks: u32) {
+        self.spec.consensus.coinbase_maturity = blocks;
+        std::fs::write(&self.file, self.spec.format()).expect("written");
+    }
+
     /// Starts a node with the bootstrap.
     pub(crate) async fn node(&self, name: &str) -> TestNode {
         self.node_with_peers(name, Vec::new()).await

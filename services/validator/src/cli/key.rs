@@ -5,7 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
-use synod_api::HashHex;
+use synod_api::{HashHex, KeyHashHex};
+use synod_primitives::hex;
+use synod_seal::{OwnerHash, OwnerProof};
 use synod_service::DataDir;
 
 use super::{DataArgs, KEYS, chain_id};
@@ -23,6 +25,23 @@ pub(super) enum KeyCommand {
     Activate(ChainArgs),
     /// List the keys; no passphrase is needed
     List(DataArgs),
+    /// Name the wallet that owns a key, for good; prints the --proof of `stake bond` and `stake renew`
+    Prove(ProveOwner),
+}
+
+#[derive(Debug, Args)]
+pub(super) struct ProveOwner {
+    #[command(flatten)]
+    place: DataArgs,
+    /// The wallet's owner hash, as `synod-wallet stake status` shows it
+    #[arg(long, value_name = "HEX")]
+    owner: KeyHashHex,
+    /// The sealing key, if there are several
+    #[arg(long, value_name = "HEX")]
+    key: Option<HashHex>,
+    /// Read the passphrase from the first line of this file
+    #[arg(long, value_name = "FILE")]
+    passphrase_file: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
@@ -55,6 +74,7 @@ impl KeyCommand {
             Self::New(new) => new.run().await,
             Self::Activate(chain) => activate(&chain).await,
             Self::List(place) => list(&place),
+            Self::Prove(prove) => prove.run(),
         }
     }
 }
@@ -108,6 +128,34 @@ impl NewKey {
         println!("delegate  {}", shown.delegate);
         println!("anchor    {}", shown.anchor);
         println!("file      {}", path.display());
+        Ok(())
+    }
+}
+
+impl ProveOwner {
+    /// A proof cannot be slashed, so this takes no lock and works while the validator runs.
+    fn run(&self) -> Result<()> {
+        self.place.check_directory_exists()?;
+        let directory = self.place.data.display();
+        let Some(chain_id) = Protection::chain_of(&self.place.paths())? else {
+            bail!(
+                "{directory} has no key for a chain; run `synod-validator key new`, or name its --high-water file"
+            );
+        };
+        let mut files = KeyFile::read_all(&self.place.data.join(KEYS))?;
+        files.retain(|file| self.key.is_none_or(|key| key == file.header().key));
+        let [file] = files.as_slice() else {
+            bail!(
+                "{directory} has {} matching keys; name one from `synod-validator key list` with --key",
+                files.len()
+            );
+        };
+        let key = file.open(&passphrase::read(self.passphrase_file.as_deref())?)?;
+        let signature = key.sign(&OwnerProof::digest(
+            &chain_id,
+            OwnerHash(self.owner.to_bytes()),
+        ));
+        println!("proof     {}{}", file.header().key, hex::encode(signature));
         Ok(())
     }
 }

@@ -15,6 +15,8 @@ const MAX_MONEY_SAT: u64 = 2_100_000_000_000_000;
 pub struct StakeSettings {
     /// The version of the stake rules, 1 to [`StakeSettings::LATEST_RULES`].
     pub rules_version: u32,
+    /// The height from which a chain of version 1 or 2 has the amendment of version 3. It is outside the chain id.
+    pub amendment_height: Option<u32>,
     /// The least amount of a bond that registers a validator or candidate, in satoshis.
     pub min_bond_sat: u64,
     /// Blocks after which unbonding stake can be withdrawn.
@@ -30,7 +32,17 @@ pub struct StakeSettings {
 
 impl StakeSettings {
     /// The rules version for new networks.
-    pub const LATEST_RULES: u32 = 2;
+    pub const LATEST_RULES: u32 = 3;
+
+    /// Returns the first height with the rules for liability, ownership and commissions of ADR 28.
+    #[must_use]
+    pub fn amended_from(&self) -> Option<u32> {
+        if self.rules_version >= 3 {
+            Some(0)
+        } else {
+            self.amendment_height
+        }
+    }
 
     /// Returns whether the chain has rules version 1, under which validator sets change without a handover and
     /// evidence slashes stake of any age.
@@ -52,7 +64,11 @@ impl StakeSettings {
     pub fn check(&self) -> Result<(), SpecError> {
         refuse(
             is_outside(self.rules_version, 1, Self::LATEST_RULES),
-            "rules_version must be 1 or 2; a later version needs a newer release",
+            "rules_version must be 1 to 3; a later version needs a newer release",
+        )?;
+        refuse(
+            self.rules_version >= 3 && self.amendment_height.is_some(),
+            "rules_version 3 includes the amendment; remove amendment_height",
         )?;
         refuse(
             self.min_bond_sat == 0 || self.min_bond_sat > MAX_MONEY_SAT,

@@ -3,11 +3,16 @@
 use std::collections::BTreeSet;
 
 use synod_primitives::{Block, Height, OutPoint, Transaction};
-use synod_seal::{Candidacy, DelegateHash, StakeChange, StakeCoin, StakeKind, StakeProgram};
+use synod_seal::{
+    Candidacy, DelegateHash, Evidence, HistoryChange, StakeChange, StakeCoin, StakeKind,
+    StakeProgram,
+};
 
 use super::create::{find_anchor, find_commission};
+use super::moves::Moves;
+use super::ownership::proven;
 use super::rules::{REGISTRATION_INDEX, StakeRules};
-use super::spend::{StakeTag, program_of};
+use super::spend::{StakeTag, program_of, read_witness, stake_inputs};
 use crate::coin::Coin;
 use crate::undo::BlockUndo;
 
@@ -28,8 +33,9 @@ pub fn stake_change(
             let Some(program) = program_of(coin) else {
                 continue;
             };
-            if input.witness.last() == Some(&[StakeTag::Slash.byte()]) {
-                change.guilty.push(program.delegate);
+            if let Ok(([first, second], StakeTag::Slash)) = read_witness(&input.witness) {
+                let accused = Evidence::decode(first, second).ok()?.accused()?;
+                change.guilty.push(accused.delegate_hash());
             }
             if counts(&input.prevout, coin, program, rules) {
                 spent_here.insert(input.prevout);
@@ -48,6 +54,41 @@ pub fn stake_change(
     }
     // What was made and spent within the block was never there.
     change.spent.retain(|outpoint| !made.contains(outpoint));
+    if rules.is_amended(height) {
+        change.history = Some(history_change(block, undo, height, rules)?);
+    }
+    Some(change)
+}
+
+fn history_change(
+    block: &Block,
+    undo: &BlockUndo,
+    height: Height,
+    rules: &StakeRules,
+) -> Option<HistoryChange> {
+    let mut change = HistoryChange {
+        height,
+        bootstrap_height: rules.bootstrap_height,
+        unbonding_blocks: rules.unbonding_blocks,
+        moves: Vec::new(),
+        spent: Vec::new(),
+        proven: Vec::new(),
+    };
+    for (transaction, coins) in undo.spent_by(block)? {
+        let inputs = stake_inputs(transaction, coins).ok()?;
+        let delegated = inputs
+            .iter()
+            .filter(|input| input.program.delegate != DelegateHash::ZERO);
+        change.spent.extend(delegated.map(|input| input.outpoint));
+        if let Some(moves) = Moves::new(transaction, &inputs, rules) {
+            change.moves.extend(moves.successors());
+        }
+        if let Some(bond) = proven(transaction, rules) {
+            change
+                .proven
+                .push((transaction.outpoint(REGISTRATION_INDEX), bond));
+        }
+    }
     Some(change)
 }
 

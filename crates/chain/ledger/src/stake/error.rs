@@ -35,9 +35,31 @@ pub enum StakeError {
     /// The statements are evidence against another key.
     #[error("the evidence is against another key")]
     EvidenceKey,
-    /// The stake was bonded after the offense, or too recently to be dated.
-    #[error("the stake was bonded after the offense, or has fewer than 6 confirmations")]
+    /// The stake did not back the offense, is past its unbonding period, or is too recent to be dated.
+    #[error(
+        "the stake did not back the key at the offense, is past its unbonding period, or has too few confirmations"
+    )]
     NotLiable,
+    /// Stake that stays bonded loses value or is split too often.
+    #[error(
+        "unless all of it is unbonded, stake must keep its whole amount, in outputs of at least the minimum; pay the fee from other coins, and add at most one stake output"
+    )]
+    Move,
+    /// A delegation is unconfirmed, or still liable for its former key.
+    #[error(
+        "a delegation can be redelegated once it is confirmed, and again after one unbonding period"
+    )]
+    Redelegation,
+    /// Policy: the registration would not count.
+    #[error(
+        "the validator key has another owner; delegate to it instead, or if it is yours, see `synod-validator key prove --help`"
+    )]
+    KeyOwned,
+    /// Policy: the proof would not count.
+    #[error(
+        "the ownership proof is for another key, owner or chain, or the chain does not have the stake amendment yet"
+    )]
+    Proof,
     /// Too little of the penalty is burned.
     #[error("the transaction burns less than the penalty minus the reporter's reward")]
     Burn,
@@ -72,6 +94,10 @@ impl StakeError {
             Self::Evidence(error) => error.code(),
             Self::EvidenceKey => "bad-evidence-delegate",
             Self::NotLiable => "bad-slash-not-liable",
+            Self::Move => "bad-stake-move",
+            Self::Redelegation => "bad-stake-redelegation",
+            Self::KeyOwned => "bad-stake-key-owned",
+            Self::Proof => "bad-stake-proof",
             Self::Burn => "bad-slash-burn",
             Self::Rest => "bad-slash-rest",
             Self::Registration => "bad-stake-registration",

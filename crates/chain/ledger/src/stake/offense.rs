@@ -1,9 +1,10 @@
-//! Which stake backed an offense (ADR 5). This is consensus from rules version 2 on, and policy before.
+//! Which stake backed an offense: by its history under the amendment (ADR 28), and by its age before (ADR 5).
 
 use synod_primitives::{Height, Transaction};
-use synod_seal::{Evidence, Slot, StakeKind, Statement};
+use synod_seal::{Backing, DelegateHash, Evidence, Slot, StakeKind, Statement};
 
 use super::error::StakeError;
+use super::history::StakeView;
 use super::rules::StakeRules;
 use super::spend::{StakeTag, stake_inputs};
 use crate::MedianTimes;
@@ -16,6 +17,9 @@ const MEDIAN_LAG: u32 = 5;
 pub struct Offense<'a> {
     /// Stake in blocks up to this time backed it.
     cutoff: u32,
+    /// Delegations that left up to this time gave it no weight.
+    weighed_from: u32,
+    accused: Option<DelegateHash>,
     height: Height,
     times: &'a dyn MedianTimes,
     rules: &'a StakeRules,
@@ -30,17 +34,28 @@ impl<'a> Offense<'a> {
         times: &'a dyn MedianTimes,
         rules: &'a StakeRules,
     ) -> Self {
-        let cutoff = |statement: &Statement| match statement {
-            Statement::Block(sealed) => sealed.header.time.saturating_sub(1),
-            Statement::Vote(vote) => {
-                // The weights of a vote are taken one epoch before its target.
-                let epoch = vote.link.target.epoch.0.saturating_sub(1);
-                let slot = Slot(epoch.saturating_mul(rules.epoch_slots.into()));
-                rules.slot_time(slot).unwrap_or(u32::MAX)
-            }
+        let epoch_start = |epoch: u64| {
+            let slot = Slot(epoch.saturating_mul(rules.epoch_slots.into()));
+            rules.slot_time(slot).unwrap_or(u32::MAX)
         };
+        let [first, second] =
+            [&evidence.first, &evidence.second].map(|statement| match statement {
+                Statement::Block(sealed) => {
+                    let before = sealed.header.time.saturating_sub(1);
+                    let epoch =
+                        before.saturating_sub(rules.start_time) / rules.slot_s / rules.epoch_slots;
+                    epoch_start(epoch.saturating_sub(1).into())..before
+                }
+                Statement::Vote(vote) => {
+                    // The outgoing set is from two epochs before the source, the newest weights from one before the target.
+                    epoch_start(vote.link.source.epoch.0.saturating_sub(2))
+                        ..epoch_start(vote.link.target.epoch.0.saturating_sub(1))
+                }
+            });
         Self {
-            cutoff: cutoff(&evidence.first).max(cutoff(&evidence.second)),
+            cutoff: first.end.max(second.end),
+            weighed_from: first.start.min(second.start),
+            accused: evidence.accused().map(|key| key.delegate_hash()),
             height,
             times,
             rules,
@@ -56,7 +71,23 @@ impl<'a> Offense<'a> {
         (earliest..=now).contains(&u64::from(self.cutoff))
     }
 
-    /// Returns whether a stake output that the block at `created` made is liable for the offense.
+    /// Returns whether stake with this backing is liable for the offense.
+    #[must_use]
+    pub fn overlaps(&self, backing: &Backing, view: &dyn StakeView) -> bool {
+        let is_by = |block: Height, time: u32| {
+            block <= self.rules.bootstrap_height
+                || view.block_time(block).is_some_and(|sealed| sealed <= time)
+        };
+        self.accused == Some(backing.delegate)
+            && !backing.has_expired(self.height, self.rules.unbonding_blocks)
+            && is_by(backing.from, self.cutoff)
+            && (backing.is_registration
+                || backing
+                    .left
+                    .is_none_or(|left| !is_by(left, self.weighed_from)))
+    }
+
+    /// Returns whether a stake output that the block at `created` made is liable under rules version 2.
     ///
     /// Security: unbonding and renewal create new outputs, and must not clear the liability. Such outputs count as
     /// one unbonding period older, so that evidence always has that long to arrive.

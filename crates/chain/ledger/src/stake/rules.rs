@@ -25,6 +25,8 @@ pub struct StakeRules {
     pub epoch_slots: u32,
     /// Rules version 1: blocks may slash stake of any age, and unbond votes. Rewards are not shared.
     pub is_legacy: bool,
+    /// The first block with the amendment (ADR 28).
+    pub amended_from: Option<Height>,
     /// The least amount of a registration.
     pub min_bond: Amount,
     /// The least amount of another bonded output that counts.
@@ -65,6 +67,7 @@ impl StakeRules {
             slot_s: engine.slots()?.slot_s,
             epoch_slots: engine.slots()?.per_epoch,
             is_legacy: settings.has_legacy_rules(),
+            amended_from: settings.amended_from().map(Height),
             min_bond: sat(settings.min_bond_sat),
             min_delegation: sat(engine.min_delegation_sat()?),
             has_liquid_votes: engine.kind().has_elections,
@@ -77,6 +80,12 @@ impl StakeRules {
                 .as_ref()
                 .map_or_else(Vec::new, |seal| seal.bonds.clone()),
         })
+    }
+
+    /// Returns whether the block at `height` has the amendment.
+    #[must_use]
+    pub fn is_amended(&self, height: Height) -> bool {
+        self.amended_from.is_some_and(|from| from <= height)
     }
 
     /// Returns whether a stake output can be slashed: liquid votes cannot.

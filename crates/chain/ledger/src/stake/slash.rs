@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use synod_primitives::{Amount, Transaction};
-use synod_seal::{DelegateHash, Evidence, StakeProgram};
+use synod_seal::StakeProgram;
 
 use super::error::StakeError;
 use super::rules::StakeRules;
@@ -82,22 +82,6 @@ impl Slashing {
             Ok(())
         } else {
             Err(StakeError::Rest)
-        }
-    }
-
-    /// Checks that two statements prove the delegate guilty.
-    pub(super) fn check_evidence(
-        statements: [&[u8]; 2],
-        delegate: DelegateHash,
-        chain_id: &[u8; 32],
-    ) -> Result<(), StakeError> {
-        let [first, second] = statements;
-        let evidence = Evidence::decode(first, second)?;
-        let key = evidence.check(chain_id)?;
-        if key.delegate_hash() == delegate {
-            Ok(())
-        } else {
-            Err(StakeError::EvidenceKey)
         }
     }
 }

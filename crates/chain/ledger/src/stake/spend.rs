@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use synod_primitives::{Amount, Height, OutPoint, Transaction, Witness};
 use synod_script::SpendContext;
-use synod_seal::{DelegateHash, OwnerHash, StakeKind, StakeProgram};
+use synod_seal::{DelegateHash, Evidence, OwnerHash, StakeKind, StakeProgram};
 
 use super::error::StakeError;
+use super::moves::Moves;
 use super::owner::check_owner;
 use super::rules::{REGISTRATION_INDEX, StakeRules, is_registration};
 use super::slash::Slashing;
@@ -58,9 +59,9 @@ impl StakeTag {
 /// A stake output that a transaction spends.
 pub(super) struct StakeInput<'t> {
     index: usize,
-    outpoint: OutPoint,
+    pub(super) outpoint: OutPoint,
     pub(super) program: StakeProgram,
-    amount: Amount,
+    pub(super) amount: Amount,
     pub(super) height: Height,
     pub(super) items: [&'t [u8]; 2],
     pub(super) tag: StakeTag,
@@ -80,21 +81,13 @@ pub fn check_stake_inputs(
     rules: &StakeRules,
 ) -> Result<Vec<DelegateHash>, StakeError> {
     let inputs = stake_inputs(transaction, spent)?;
-    let Some(first) = inputs.first() else {
-        return Ok(Vec::new());
-    };
-    if inputs.iter().any(|input| input.tag != first.tag) {
-        return Err(StakeError::Mixed);
-    }
-    for input in &inputs {
-        check_spend_path(input, height, rules)?;
-    }
-    match first.tag {
-        StakeTag::Unbond => check_unbond(transaction, &inputs, rules)?,
-        StakeTag::Redelegate => check_redelegate(transaction, &inputs, rules)?,
-        StakeTag::Slash => return check_slash(transaction, &inputs, rules),
-        StakeTag::Withdraw => {}
-        StakeTag::Renew => check_renew(transaction, &inputs, rules)?,
+    // Amounts are cheap to check, signatures are not.
+    check_amounts(transaction, &inputs, height, rules)?;
+    if inputs.iter().all(|input| input.tag == StakeTag::Slash) {
+        return inputs
+            .iter()
+            .map(|input| check_evidence(input, height, rules))
+            .collect();
     }
     let outputs = SpentCoins(spent);
     let context = SpendContext::borrowing(transaction, &outputs);
@@ -103,6 +96,53 @@ pub fn check_stake_inputs(
         check_owner(&context, input.index, input.program.owner, signature, key)?;
     }
     Ok(Vec::new())
+}
+
+/// Like [`check_stake_inputs`], for a transaction whose signatures were verified before.
+///
+/// # Errors
+/// The rule that is broken.
+pub fn check_stake_amounts(
+    transaction: &Transaction,
+    spent: &[Coin],
+    height: Height,
+    rules: &StakeRules,
+) -> Result<(), StakeError> {
+    check_amounts(
+        transaction,
+        &stake_inputs(transaction, spent)?,
+        height,
+        rules,
+    )
+}
+
+fn check_amounts(
+    transaction: &Transaction,
+    inputs: &[StakeInput<'_>],
+    height: Height,
+    rules: &StakeRules,
+) -> Result<(), StakeError> {
+    let Some(first) = inputs.first() else {
+        return Ok(());
+    };
+    if inputs.iter().any(|input| input.tag != first.tag) {
+        return Err(StakeError::Mixed);
+    }
+    for input in inputs {
+        check_spend_path(input, height, rules)?;
+    }
+    if rules.is_amended(height)
+        && let Some(moves) = Moves::new(transaction, inputs, rules)
+    {
+        return moves.check();
+    }
+    match first.tag {
+        StakeTag::Unbond => check_unbond(transaction, inputs, rules),
+        StakeTag::Redelegate => check_redelegate(transaction, inputs, rules),
+        StakeTag::Slash => check_slash(transaction, inputs, rules),
+        StakeTag::Withdraw => Ok(()),
+        StakeTag::Renew => check_renew(transaction, inputs, rules),
+    }
 }
 
 /// Returns the last height at which a transaction cannot be in a block because stake that it
@@ -169,7 +209,7 @@ pub(super) fn stake_inputs<'t>(
     Ok(inputs)
 }
 
-fn read_witness(witness: &Witness) -> Result<([&[u8]; 2], StakeTag), StakeError> {
+pub(super) fn read_witness(witness: &Witness) -> Result<([&[u8]; 2], StakeTag), StakeError> {
     // Security: the number of items is looked at before they are gathered.
     if witness.len() != 3 || witness.iter().any(|it| it.len() > MAX_STAKE_WITNESS_ITEM) {
         return Err(StakeError::Witness);
@@ -188,17 +228,27 @@ fn check_spend_path(
     rules: &StakeRules,
 ) -> Result<(), StakeError> {
     let is_bonded = input.program.kind == StakeKind::Bonded;
-    let is_vote = is_bonded && rules.has_liquid_votes && !is_registration(&input.outpoint);
+    let is_amended = rules.is_amended(height);
+    let is_delegation = is_bonded && !is_registration(&input.outpoint);
+    let is_vote = is_delegation && rules.has_liquid_votes;
     let is_allowed = match input.tag {
         // An unbonding output can be slashed, so a vote is withdrawn instead.
         StakeTag::Unbond => is_bonded && (!is_vote || rules.is_legacy),
-        StakeTag::Redelegate => is_vote,
+        StakeTag::Redelegate => is_vote || (is_delegation && is_amended),
         StakeTag::Slash => !is_vote && input.program.delegate != DelegateHash::ZERO,
         StakeTag::Withdraw => is_vote || !is_bonded,
-        StakeTag::Renew => is_bonded && !is_vote && rules.has_liquid_votes,
+        StakeTag::Renew => is_bonded && !is_delegation && (rules.has_liquid_votes || is_amended),
     };
     if !is_allowed {
         return Err(StakeError::Tag);
+    }
+    // Consensus: the history is checked as of the parent block, which lacks the outputs of this one.
+    if is_amended && input.height >= height {
+        match input.tag {
+            StakeTag::Slash => return Err(StakeError::NotLiable),
+            StakeTag::Redelegate if !is_vote => return Err(StakeError::Redelegation),
+            _ => {}
+        }
     }
     if input.tag == StakeTag::Withdraw && !is_vote {
         let opens = input.height.0.saturating_add(rules.unbonding_blocks);
@@ -298,15 +348,27 @@ fn check_slash(
     transaction: &Transaction,
     inputs: &[StakeInput<'_>],
     rules: &StakeRules,
-) -> Result<Vec<DelegateHash>, StakeError> {
+) -> Result<(), StakeError> {
     let mut slashing = Slashing::default();
     for input in inputs {
         slashing.add(input.program, input.amount, rules)?;
     }
-    // Amounts are cheap to check, signatures are not.
-    slashing.check_outputs(transaction)?;
-    for input in inputs {
-        Slashing::check_evidence(input.items, input.program.delegate, &rules.chain_id)?;
+    slashing.check_outputs(transaction)
+}
+
+/// Verifies the evidence of an input; returns the offender. Under the amendment that may be a former delegate, which
+/// the history decides.
+fn check_evidence(
+    input: &StakeInput<'_>,
+    height: Height,
+    rules: &StakeRules,
+) -> Result<DelegateHash, StakeError> {
+    let [first, second] = input.items;
+    let offender = Evidence::decode(first, second)?
+        .check(&rules.chain_id)?
+        .delegate_hash();
+    if offender != input.program.delegate && !rules.is_amended(height) {
+        return Err(StakeError::EvidenceKey);
     }
-    Ok(inputs.iter().map(|it| it.program.delegate).collect())
+    Ok(offender)
 }

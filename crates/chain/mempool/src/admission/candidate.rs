@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use synod_ledger::{
-    Coin, StakeError, TransactionError, check_inputs, check_liability, check_stake_inputs,
-    check_stake_outputs, check_transaction, is_final_transaction, sequence_locks, stake_lock,
-    stake_sigop_cost,
+    Coin, StakeError, TransactionError, check_inputs, check_owner_proof, check_stake_inputs,
+    check_stake_outputs, check_transaction, has_owner_proof, is_final_transaction, sequence_locks,
+    stake_lock, stake_sigop_cost,
 };
 use synod_primitives::{Amount, Height, OutPoint, Transaction, TxOut, Txid, Weight};
 use synod_script::{Flags, transaction_sigop_cost};
 
 use super::standard::check_standard;
-use super::{Context, Mode, check_fee, inputs, truc};
+use super::{Context, Mode, check_fee, inputs, stake, truc};
 use crate::entry::{ChainFacts, Cost};
 use crate::fee_rate::modified_fee;
 use crate::graph::Slots;
@@ -99,6 +99,7 @@ impl AdmissionContext<'_> {
         // Security: after everything that costs less than its signatures.
         if let Some(stake) = &context.rules.stake {
             check_stake_inputs(transaction, &spent.coins, context.next_height, stake)
+                .and_then(|_| check_owner_proof(transaction, stake))
                 .map_err(TransactionError::from)?;
         }
         let candidate = Candidate {
@@ -126,7 +127,8 @@ impl AdmissionContext<'_> {
             check_stake_outputs(transaction, stake).map_err(TransactionError::from)?;
         }
         if policy.require_standard {
-            check_standard(transaction, policy)?;
+            let has_proof = self.context.rules.stake.is_some() && has_owner_proof(transaction);
+            check_standard(transaction, policy, has_proof)?;
         }
         let stripped = transaction.stripped_size();
         if stripped < policy.min_standard_stripped_size {
@@ -222,13 +224,8 @@ impl AdmissionContext<'_> {
             // reorganization.
             let last = stake_lock(transaction, &coins, stake);
             facts.locks.height = facts.locks.height.max(last);
-            let (height, times) = (self.context.next_height, self.context.times);
-            if check_liability(transaction, &coins, height, times, stake)
-                .map_err(TransactionError::from)?
-            {
-                // An entry with a lock, even an open one, is checked again after every reorganization.
-                facts.locks.height.get_or_insert(0);
-            }
+            facts.has_stake = stake::check(transaction, &coins, self.context, stake)
+                .map_err(TransactionError::from)?;
         }
         Ok(Spent { coins, facts })
     }

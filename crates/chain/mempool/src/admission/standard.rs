@@ -1,5 +1,6 @@
 //! What makes a transaction standard by itself (Core: `IsStandardTx`).
 
+use synod_ledger::PROOF_INDEX;
 use synod_primitives::{Transaction, TxOut};
 use synod_script::{Template, is_push_only, is_unspendable, solve, witness_program};
 
@@ -15,10 +16,11 @@ const WITNESS_INPUT_SIZE: usize = 32 + 4 + 1 + 107 / 4 + 4;
 /// Bytes of an input that spends without a witness.
 const PLAIN_INPUT_SIZE: usize = 32 + 4 + 1 + 107 + 4;
 
-/// Checks a transaction by itself.
+/// Checks a transaction by itself. A validator's proof of ownership does not count as data.
 pub(super) fn check_standard(
     transaction: &Transaction,
     policy: &Policy,
+    has_proof: bool,
 ) -> Result<(), NotStandard> {
     let version = transaction.version();
     if !(1..=MAX_STANDARD_VERSION).contains(&version.cast_unsigned()) {
@@ -38,7 +40,9 @@ pub(super) fn check_standard(
     }
     let mut data_outputs = 0;
     for (index, output) in (0..).zip(transaction.outputs()) {
-        data_outputs += usize::from(check_output(index, output, policy)?);
+        if !has_proof || index != PROOF_INDEX {
+            data_outputs += usize::from(check_output(index, output, policy)?);
+        }
     }
     if data_outputs > 1 {
         return Err(NotStandard::MultiOpReturn);

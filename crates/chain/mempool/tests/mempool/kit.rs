@@ -82,6 +82,7 @@ impl Chain {
 
     pub(crate) fn context(&self) -> Context<'_> {
         Context {
+            stake: None,
             next_height: self.height().next(),
             tip_median_time: self.median_time_past(self.height()),
             times: self,

@@ -8,6 +8,7 @@ use synod_engine::{
 use synod_primitives::{Block, CompactTarget, Header, Height, OutPoint, Target, Work};
 use synod_seal::{
     DelegateHash, Mode, RewardShares, SEALED_BITS, SealedHeader, Sections, Slot, StakeCoin,
+    StakeTable,
 };
 
 use super::{DelegatedStake, EARLY_TIMER, MAX_REPORTED_KEYS, SLOT_TIMER};
@@ -150,6 +151,10 @@ impl Engine for DelegatedStake {
 
     fn finality(&self) -> Option<Finality> {
         Some(self.finality_status())
+    }
+
+    fn stake_table(&self) -> Option<&StakeTable> {
+        Some(self.chain.tally().table())
     }
 
     fn bonds_of(&self, delegate: &DelegateHash) -> Vec<(OutPoint, StakeCoin)> {

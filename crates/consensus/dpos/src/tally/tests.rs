@@ -44,6 +44,7 @@ fn change(created: Vec<(OutPoint, StakeCoin)>, spent: &[u32]) -> Arc<StakeChange
         created,
         spent: spent.iter().map(|number| outpoint(*number)).collect(),
         guilty: vec![],
+        history: None,
     })
 }
 
@@ -111,6 +112,7 @@ fn evidence_expels_a_candidate_and_undoing_it_brings_the_candidate_back() {
         created: vec![],
         spent: vec![outpoint(2)],
         guilty: vec![delegate(2)],
+        history: None,
     };
     let undo = tally.apply(&Arc::new(guilty)).expect("fits");
     assert!(tally.is_guilty(&delegate(2)));

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Work};
-use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, Vote};
+use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, StakeTable, Vote};
 
 use super::Script;
 use crate::{
@@ -154,6 +154,10 @@ impl Engine for Recorder {
 
     fn reward_shares(&self, time: u32) -> Option<RewardShares> {
         self.engine.reward_shares(time)
+    }
+
+    fn stake_table(&self) -> Option<&StakeTable> {
+        self.engine.stake_table()
     }
 
     fn bonds_of(&self, delegate: &DelegateHash) -> Vec<(OutPoint, StakeCoin)> {

@@ -25,6 +25,7 @@ impl Chain {
         let hash = self.tree.entry(id).record.hash;
         let block = self.contextual_block(id)?;
         let stored = self.check_proposer(id, block.block())?;
+        self.check_stake_history(block.block(), block.height())?;
         let was_valid = self.tree.entry(id).record.status == BlockStatus::Valid;
         let (undo, scripts) = if was_valid {
             (self.connect_coins(&block, None)?, None)

@@ -6,6 +6,7 @@
 
 mod notify;
 mod records;
+mod stake;
 mod start;
 mod state;
 

@@ -66,6 +66,7 @@ impl Chain {
         check_header(block.header(), &context, &self.rules).map_err(|it| rules(it.into()))?;
         let checked = CheckedBlock::validate(block).map_err(rules)?;
         let block = self.check_block_on(checked, tip)?;
+        self.check_stake_history(block.block(), block.height())?;
         self.check_coins(&block, cache)
     }
 }

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::node::{ChainParameters, Retarget};
+use synod_chainspec::StakeSettings;
 use synod_service::ApiError;
 
 use crate::http::render::response;
@@ -13,7 +14,7 @@ use crate::state::AppState;
 #[utoipa::path(
     get, path = "/v1/chain/parameters", tag = "chain", operation_id = "getChainParameters",
     summary = "Get the chain's parameters",
-    description = "The difficulty adjustment schedule of the chain spec. It never changes.",
+    description = "The difficulty adjustment schedule of the chain spec, and the height of its stake amendment.",
     responses(
         (status = 200, description = "The parameters", headers(("ETag" = String, description = "Changes with the response")), body = ChainParameters,
             example = json!({"retarget": {"interval": 36, "spacing_s": 5}})),
@@ -31,5 +32,7 @@ pub(crate) async fn get_parameters(
     });
     let hardest = state.spec.consensus.engine.settings().hardest_bits();
     parameters.hardest_bits = hardest.map(|bits| bits.0.into());
+    let stake = state.spec.consensus.engine.settings().stake();
+    parameters.amendment_height = stake.and_then(StakeSettings::amended_from);
     response::json(&headers, &parameters)
 }

@@ -124,7 +124,7 @@ fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<Strin
     all.extend(invalid_chain.map(warnings::invalid_chain));
     all.extend(monitor::warnings(state).into_iter().map(|(_, text)| text));
     all.extend(missing_blocks::warning(&state.peers));
-    all.extend(monitor::consensus::legacy_rules(&state.spec));
+    all.extend(crate::stake::rules_notices(&state.spec));
     all
 }
 

@@ -39,14 +39,9 @@ pub(crate) async fn list_evidence(
     slot_schedule(&state)?;
     let evidence = Arc::clone(&state.stake.evidence);
     let known = state.chain.query(move |node, _| {
-        let engine = node.chain().engine();
         let known = evidence.newest_first().into_iter().map(|piece| {
-            let delegate = piece.key.delegate_hash();
-            let has_no_stake = engine.bonds_of(&delegate).is_empty();
-            (
-                piece,
-                has_no_stake && !evidence.has_unbonding_stake(&delegate),
-            )
+            let has_stake = evidence.has_stake(node, &piece.key.delegate_hash());
+            (piece, !has_stake)
         });
         Ok(known.collect::<Vec<_>>())
     });

@@ -51,11 +51,11 @@ async fn answer(
     outcome: EvidenceOutcome,
 ) -> Result<SubmittedEvidence, ApiError> {
     let hash = guilty.delegate_hash();
-    let bonds = state
+    let stake = state.stake.clone();
+    let has_stake = state
         .chain
-        .query(move |node, _| Ok(node.chain().engine().bonds_of(&hash)));
-    let bonds = bonds.await.map_err(error::unavailable)?;
-    let has_no_stake = bonds.is_empty() && !state.stake.evidence.has_unbonding_stake(&hash);
+        .query(move |node, _| Ok(stake.evidence.has_stake(node, &hash)));
+    let has_no_stake = !has_stake.await.map_err(error::unavailable)?;
     let piece = state.stake.evidence.find(guilty);
     Ok(SubmittedEvidence {
         key: key(guilty),

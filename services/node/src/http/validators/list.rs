@@ -1,5 +1,7 @@
 //! `GET /v1/validators`.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
@@ -11,6 +13,9 @@ use synod_api::node::{
 };
 use synod_api::{AmountSat, HashHex, KeyHashHex};
 use synod_engine::{Millis, ValidatorOverview, ValidatorStatus, ValidatorSummary};
+use synod_node_core::Chain;
+use synod_primitives::Height;
+use synod_seal::{DelegateHash, KeyRecord};
 use synod_service::{ApiError, Query};
 
 use super::rewards::Emission;
@@ -65,21 +70,47 @@ pub(crate) async fn list_validators(
             let overview = chain.engine().validators(Millis(clock::now_ms()));
             Ok(overview.map(|it| {
                 let emission = Emission::new(chain.rules(), &it, is_shared);
-                (it, emission)
+                let records = key_records(chain, &it).unwrap_or_default();
+                (it, emission, records)
             }))
         })
         .await
         .map_err(error::unavailable)?;
-    let (overview, emission) =
+    let (overview, emission, records) =
         overview.ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
     let engine = state.spec.consensus.engine.name().to_owned();
-    response::json(&headers, &body(engine, &overview, &emission, &page)?)
+    response::json(
+        &headers,
+        &body(engine, &overview, &emission, &records, &page)?,
+    )
+}
+
+/// Returns the owners and commissions of the registered keys; `None` before the stake amendment.
+fn key_records(
+    chain: &Chain,
+    overview: &ValidatorOverview,
+) -> Option<BTreeMap<DelegateHash, KeyRecord>> {
+    let (rules, table) = (chain.rules().stake.as_ref()?, chain.engine().stake_table()?);
+    let records = overview
+        .validators
+        .iter()
+        .filter(|summary| summary.registration.is_some())
+        .filter_map(|summary| {
+            Some((
+                summary.delegate,
+                table.key_record(&summary.delegate, rules.bootstrap_height)?,
+            ))
+        });
+    rules
+        .is_amended(overview.at.height.next())
+        .then(|| records.collect())
 }
 
 fn body(
     engine: String,
     overview: &ValidatorOverview,
     emission: &Emission,
+    records: &BTreeMap<DelegateHash, KeyRecord>,
     page: &Page,
 ) -> Result<ValidatorPage<ValidatorDetails>, ApiError> {
     let listed = &overview.validators;
@@ -96,7 +127,15 @@ fn body(
     let end = start.saturating_add(page.limit.count()).min(listed.len());
     let ranked = (1..).zip(listed).skip(start).take(end - start);
     let validators: Vec<_> = ranked
-        .map(|(rank, summary)| details(rank, summary, emission))
+        .map(|(rank, summary)| {
+            details(
+                rank,
+                summary,
+                emission,
+                records.get(&summary.delegate),
+                overview.at.height.next(),
+            )
+        })
         .collect();
     let is_last = end == listed.len();
     let last = validators.last().filter(|_| !is_last);
@@ -144,16 +183,30 @@ fn turns(overview: &ValidatorOverview) -> Vec<Turn> {
     turns.collect()
 }
 
-fn details(rank: u32, summary: &ValidatorSummary, emission: &Emission) -> ValidatorDetails {
+fn details(
+    rank: u32,
+    summary: &ValidatorSummary,
+    emission: &Emission,
+    record: Option<&KeyRecord>,
+    height: Height,
+) -> ValidatorDetails {
     let body = validator(rank, summary);
     let state = match summary.state {
         ValidatorStatus::Excluded => KeyState::Excluded,
         _ => body.status.into(),
     };
     let mut details = ValidatorDetails::new(body, state);
-    let commission = summary
-        .registration
-        .map(|bond| emission.commission_percent(bond.commission_percent));
+    let commission = summary.registration.map(|bond| {
+        emission.commission_percent(record.map_or(bond.commission_percent, |record| {
+            record.commission.percent_at(height)
+        }))
+    });
+    let announced = record
+        .map(|record| record.commission)
+        .filter(|next| height < next.from);
+    details.next_commission_percent = announced.map(|next| next.declared_percent);
+    details.next_commission_height = announced.map(|next| next.from.0);
+    details.owner_proven = record.map(|record| record.is_proven);
     details.commission_percent = commission;
     details.rewards_sat = Some(satoshis(emission.rewards_sat(summary.sealed)));
     // Recent blocks say nothing about a validator that has lost its seat since.

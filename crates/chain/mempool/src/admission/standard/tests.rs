@@ -32,7 +32,7 @@ fn code(transaction: &Transaction) -> &'static str {
 }
 
 fn code_under(transaction: &Transaction, policy: &Policy) -> &'static str {
-    check_standard(transaction, policy).map_or_else(|error| error.code(), |()| "")
+    check_standard(transaction, policy, false).map_or_else(|error| error.code(), |()| "")
 }
 
 #[test]

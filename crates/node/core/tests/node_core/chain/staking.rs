@@ -1,6 +1,9 @@
 //! What keeps `pos` and `dpos` chains running, on one node that signs for all online keys.
 
+mod amended;
+mod liability;
 mod liveness;
+mod ownership;
 mod renewal;
 mod restarts;
 mod rewards;
