@@ -355,6 +355,11 @@ impl Node {
         self.client().tips().await
     }
 
+    /// Reads the height of the stake amendment, which a restart of the node can change.
+    pub async fn amendment_height(&self) -> Result<Option<u32>, ClientError> {
+        Ok(self.client().chain_parameters().await?.amendment_height)
+    }
+
     /// Reads a page of validators.
     pub async fn validators(
         &self,

@@ -1,10 +1,27 @@
 //! `GET /stake`: an extension to Esplora, for staking wallets.
 
+use std::time::Duration;
+
 use axum::extract::State;
+use serde::Serialize;
 use synod_api::stake::StakeStatus;
+use utoipa::ToSchema;
 
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
+
+/// A node that hangs must not hold up the wallets' sync.
+const NODE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The engine and its terms of stake, with the height of the stake amendment.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct StakeDetails {
+    #[serde(flatten)]
+    status: StakeStatus,
+    /// The first height with the stake amendment; absent if it is not adopted, or while the node is unreachable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    amendment_height: Option<u32>,
+}
 
 /// Get the consensus engine and staking parameters
 ///
@@ -15,7 +32,7 @@ use crate::http::state::Explorer;
     operation_id = "getStake",
     tag = "synod",
     responses(
-        (status = 200, description = "The consensus engine and staking parameters.", body = StakeStatus),
+        (status = 200, description = "The consensus engine and staking parameters.", body = StakeDetails),
     ),
 )]
 pub(crate) async fn stake(State(explorer): State<Explorer>) -> HandlerResult {
@@ -29,5 +46,18 @@ pub(crate) async fn stake(State(explorer): State<Explorer>) -> HandlerResult {
         final_height: explorer.follower.final_height(),
         terms: network.stake,
     };
-    Reply::json(&status, CachePolicy::Revalidate)
+    let mut amendment_height = None;
+    if network.stake.is_some()
+        && let Ok(Ok(height)) =
+            tokio::time::timeout(NODE_TIMEOUT, explorer.node.amendment_height()).await
+    {
+        amendment_height = height;
+    }
+    Reply::json(
+        &StakeDetails {
+            status,
+            amendment_height,
+        },
+        CachePolicy::Revalidate,
+    )
 }

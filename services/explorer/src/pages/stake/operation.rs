@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::names::Names;
-use synod_primitives::TxOut;
-use synod_seal::{DelegateHash, StakeKind, StakeProgram};
+use synod_primitives::{TxOut, Witness};
+use synod_seal::{DelegateHash, Evidence, StakeKind, StakeProgram};
 
 use super::delegate_link;
 use crate::pages::html::{self, Html};
@@ -26,15 +26,18 @@ pub(crate) fn program(output: &TxOut) -> Option<StakeProgram> {
 /// Returns a phrase for each stake operation of a transaction.
 pub(crate) fn describe(view: &TxView, names: &Names, t: &Texts) -> Vec<Html> {
     let mut inputs = view.transaction.inputs().iter().zip(&view.prevouts);
-    let tag = inputs
+    let witness = inputs
         .find(|(_, prevout)| prevout.as_ref().and_then(program).is_some())
-        .and_then(|(input, _)| input.witness.last());
-    let spent = |pattern| phrase(pattern, view.prevouts.iter().flatten(), names, t);
+        .map(|(input, _)| &input.witness);
+    let tag = witness.and_then(Witness::last);
+    // Redelegated stake is slashed for a key that its script no longer names.
+    let offender = witness.filter(|_| tag == Some(SLASH)).and_then(accused);
+    let spent = |pattern| phrase(pattern, view.prevouts.iter().flatten(), offender, names, t);
     let created = |pattern, kind| {
         let outputs = view.transaction.outputs().iter();
         let outputs =
             outputs.filter(|output| program(output).is_some_and(|stake| stake.kind == kind));
-        phrase(pattern, outputs, names, t)
+        phrase(pattern, outputs, None, names, t)
     };
     let bonded = |pattern| created(pattern, StakeKind::Bonded);
     let phrases = match tag {
@@ -48,15 +51,27 @@ pub(crate) fn describe(view: &TxView, names: &Names, t: &Texts) -> Vec<Html> {
     phrases.into_iter().flatten().collect()
 }
 
+fn accused(witness: &Witness) -> Option<DelegateHash> {
+    let mut items = witness.iter();
+    let evidence = Evidence::decode(items.next()?, items.next()?).ok()?;
+    Some(evidence.accused()?.delegate_hash())
+}
+
 /// Fills in the sum and the validators of the stake among `outputs`; `None` if there is none.
 fn phrase<'v>(
     pattern: &str,
     outputs: impl Iterator<Item = &'v TxOut>,
+    offender: Option<DelegateHash>,
     names: &Names,
     t: &Texts,
 ) -> Option<Html> {
     let (delegates, amounts): (BTreeSet<DelegateHash>, Vec<i64>) = outputs
-        .filter_map(|output| Some((program(output)?.delegate, output.value.sat())))
+        .filter_map(|output| {
+            Some((
+                offender.unwrap_or(program(output)?.delegate),
+                output.value.sat(),
+            ))
+        })
         .unzip();
     let validator = match delegates.len() {
         0 | 1 => delegate_link(*delegates.first()?, names),

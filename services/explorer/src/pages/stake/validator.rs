@@ -10,7 +10,9 @@ use synod_api::node::{ValidatorBody, ValidatorDetails, ValidatorsQuery};
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 
-use super::validators::{SlotRow, ValidatorPage, amount, named_validators, rate, standing, turns};
+use super::validators::{
+    SlotRow, ValidatorPage, amount, commission, named_validators, rate, standing, turns,
+};
 use super::{StakeError, has_validators, node_unreachable_page, percent};
 use crate::http::state::Explorer;
 use crate::pages::failure::not_found_page;
@@ -141,9 +143,17 @@ fn stake_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> 
         rich(t.delegated, amount(body.delegated_sat.to_sat())),
         rich(t.voting_weight, amount(body.active_sat.to_sat())),
         fact(t.weight_share, percent(body.active_sat.to_sat(), active)),
-        fact(t.commission, rate(details.commission_percent)),
+        fact(t.commission, commission(details, t)),
         fact(t.annual_yield, rate(details.yield_percent)),
     ];
+    if let Some(is_proven) = details.owner_proven {
+        let words = if is_proven {
+            t.ownership_proven
+        } else {
+            t.ownership_unproven
+        };
+        facts.push(fact(t.ownership, words));
+    }
     if let Some(bond) = &body.bond {
         let txid = Txid::from_bytes(bond.txid.to_internal());
         let link = output_link(OutPoint::new(txid, bond.vout));

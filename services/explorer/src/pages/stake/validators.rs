@@ -302,6 +302,18 @@ pub(super) fn rate(percent: Option<impl std::fmt::Display>) -> String {
     percent.map_or_else(|| "–".to_owned(), |percent| format!("{percent} %"))
 }
 
+/// The commission in force, and an increase that is announced.
+pub(super) fn commission(details: &ValidatorDetails, t: &Texts) -> String {
+    let now = rate(details.commission_percent);
+    let Some(height) = details.next_commission_height else {
+        return now;
+    };
+    t.commission_rises
+        .replace("{now}", &now)
+        .replace("{next}", &rate(details.next_commission_percent))
+        .replace("{height}", &height.to_string())
+}
+
 /// A badge with a validator's status.
 pub(super) fn standing(standing: KeyState, t: &Texts) -> Html {
     let (class, words) = match standing {
@@ -328,7 +340,7 @@ impl Row {
             rank: body.rank,
             whose: validator_link(body.delegate, body.name.as_deref()),
             standing: standing(details.state(), t),
-            commission: rate(details.commission_percent),
+            commission: commission(details, t),
             annual_yield: rate(details.yield_percent),
             stake: compact(stake),
             weight: percent(weight, active),

@@ -447,6 +447,10 @@ catalogue! {
     last_vote: "Last vote for epoch", "最近投票纪元";
     jailed_until: "Jailed until round", "监禁至轮次";
     commission: "Commission", "佣金";
+    commission_rises: "{now}, {next} from block {height}", "{now}，自区块 {height} 起为 {next}";
+    ownership: "Ownership of the key", "密钥所有权";
+    ownership_proven: "Proven", "已证明";
+    ownership_unproven: "Not proven", "未证明";
     annual_yield: "Annual yield", "年化收益率";
     recent_rewards: "Rewards, without fees", "奖励（不含手续费）";
     stake_reward: "Delegator's reward, or remainder of slashed stake", "委托奖励，或罚没后的剩余质押";
