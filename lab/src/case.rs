@@ -70,7 +70,13 @@ impl Case {
     /// Returns how many payments the run can make.
     pub(crate) fn coins(&self) -> u32 {
         let extra = self.plan.0.iter().map(|(_, step)| self.payments_of(step));
-        PAYMENTS + extra.sum::<u32>()
+        // Under the amendment, a jailed delegate needs a coin for the fee of each renewal.
+        let renewals = if self.rules > Some(2) {
+            4 * self.count()
+        } else {
+            0
+        };
+        PAYMENTS + renewals + extra.sum::<u32>()
     }
 
     fn payments_of(&self, step: &Step) -> u32 {
@@ -249,7 +255,7 @@ impl FromStr for Case {
             match name {
                 "nodes" => case.nodes = value.parse().map_err(|_| wrong())?,
                 "liars" | "byzantine" => case.byzantine = value.parse().map_err(|_| wrong())?,
-                "rules" if has_stake(engine) && ["1", "2"].contains(&value) => {
+                "rules" if has_stake(engine) && ["1", "2", "3"].contains(&value) => {
                     case.rules = value.parse().ok();
                 }
                 "seed" => case.seed = value.parse().map_err(|_| wrong())?,

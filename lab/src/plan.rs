@@ -100,6 +100,7 @@ const NODE_NAMES: [(&str, u32); 3] = [
 
 const STEPS: &str = "`split 0,1/2,3`, `heal`, `kill 1`, `cut-power 1`, `start 1`, `slow 1 300ms`, \
                      `bond 1 200%`, `delegate 1 200%`, `unbond 1`, `retire 1`, `report 1`, \
+                     `rebond 1`, `renew 1`, `redelegate 1`, `unbond-half 1`, \
                      `fill-disk 1`, `slow-disk 1 300ms`, `fill-block`, \
                      `silence 1`, `withhold 1`, `equivocate 1`, `lose 5%`, `clock 1 3600s`, \
                      `clock 1 -3600s`, `cut 0/1,2`, `wipe 1`, `lose-signatures 1`, `lose-duties 1`, \

@@ -39,10 +39,16 @@ pub enum Violation {
         /// Its reason.
         why: String,
     },
-    /// A node accepted the slashing of a vote, or of stake that was bonded after the offense.
+    /// A node accepted the slashing of stake that did not back the offense.
     #[error("node {by} accepted the slashing of stake that did not back the offense")]
     InnocentSlashed {
         /// The accepting node.
+        by: u32,
+    },
+    /// Under the stake amendment, a node would not slash stake that backed the offense.
+    #[error("node {by} refused the slashing of stake that backed the offense")]
+    LiableSpared {
+        /// The refusing node.
         by: u32,
     },
     /// A block did not add exactly its subsidy to the sum of all outputs, burned ones included.
@@ -71,6 +77,7 @@ impl Violation {
             Self::HonestAccused { .. } => "honest-accused",
             Self::GoodBlockRefused { .. } => "good-block-refused",
             Self::InnocentSlashed { .. } => "innocent-slashed",
+            Self::LiableSpared { .. } => "liable-spared",
             Self::SupplyChanged { .. } => "supply-changed",
             Self::Stuck { .. } => "stuck",
         }

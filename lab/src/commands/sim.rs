@@ -58,7 +58,7 @@ pub struct SearchArgs {
     #[arg(long, value_name = "PROFILE", default_value = "wan", value_parser = profiles())]
     profile: String,
     /// The version of the stake rules, under pos and dpos.
-    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=2))]
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=3))]
     rules: u32,
     /// The first seed.
     #[arg(long, value_name = "N", default_value_t = 1)]

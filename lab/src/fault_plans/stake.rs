@@ -79,6 +79,7 @@ impl PlanGenerator {
     fn offense(&mut self, offender: u32, reporter: u32) {
         let mut at = self.time(0, self.end / 4);
         self.steps.push((at, Step::Equivocate(vec![offender])));
+        self.moves_around(at, offender, reporter);
         for step in [
             StakeStep::Delegate(10),
             StakeStep::Unbond,
@@ -87,6 +88,33 @@ impl PlanGenerator {
             at = self.stake_step(at, offender, step);
             self.stake_step(at, reporter, StakeStep::Report);
         }
+    }
+
+    /// Stake moves before and after an offense that begins at `offense`.
+    fn moves_around(&mut self, offense: Micros, offender: u32, reporter: u32) {
+        let moves = if self.engine.has_elections {
+            [
+                StakeStep::Rebond,
+                StakeStep::Rebond,
+                StakeStep::Renew,
+                StakeStep::Unbond,
+            ]
+        } else {
+            [
+                StakeStep::Redelegate,
+                StakeStep::UnbondHalf,
+                StakeStep::Renew,
+                StakeStep::Unbond,
+            ]
+        };
+        self.steps
+            .push((0, Step::Stake(vec![offender], StakeStep::Delegate(20))));
+        for latest in [offense, self.end / 4, self.end / 2] {
+            let at = self.time(0, latest + SECOND);
+            let step = moves[self.random.index(moves.len())];
+            self.steps.push((at, Step::Stake(vec![offender], step)));
+        }
+        self.stake_step(self.end * 3 / 4, reporter, StakeStep::Report);
     }
 
     /// Adds a step in the first half of the time that remains after `from`; returns its time.

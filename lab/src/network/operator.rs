@@ -26,7 +26,7 @@ impl Network {
                 self.apply(&Step::Start(vec![at]));
             }
             if self.is_jailed(at)
-                && let Some(renewal) = self.renewal(at, None).map(Arc::new)
+                && let Some(renewal) = self.funded_renewal(at).map(Arc::new)
             {
                 self.stake.jailed.insert(at);
                 self.admit(at, None, &renewal);
@@ -76,8 +76,12 @@ impl Network {
     pub fn renewal(&self, at: u32, anchor: Option<[u8; 32]>) -> Option<Transaction> {
         let machine = &self.machines[at as usize];
         let delegate = machine.signers.first()?.public.delegate_hash();
-        let bonds = self.node(at)?.chain().engine().bonds_of(&delegate);
-        let (outpoint, bond) = bonds.into_iter().find(|(_, it)| it.anchor.is_some())?;
+        let (&outpoint, bond) = self
+            .node(at)?
+            .chain()
+            .engine()
+            .stake_table()?
+            .registration(&delegate)?;
         let anchor = anchor.or(bond.anchor)?;
         let candidacy = Candidacy::new(Anchor { delegate, anchor }, bond.candidate.as_ref()?);
         let output = |script_pubkey, sat| TxOut {

@@ -1,10 +1,14 @@
 //! Builds the stake transactions of a plan, and checks the invariants of stake.
 
+mod model;
+mod moves;
+mod report;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use synod_ledger::{Rules, StakeRules, StakeTag, report_transaction};
+use synod_ledger::{Rules, StakeRules, StakeTag};
 use synod_primitives::{Amount, Height, OutPoint, Script, Transaction, TxOut};
-use synod_seal::{Anchor, Candidacy, DelegateHash, Evidence, StakeKind, StakeProgram, Statement};
+use synod_seal::{Anchor, Candidacy, StakeKind, StakeProgram};
 use synod_testkit::{Author, Owner, Signer};
 
 use super::Network;
@@ -18,19 +22,13 @@ use crate::violation::Violation;
 /// The seeds of the keys that are bonded during a run.
 const NEW_KEYS: std::ops::Range<u8> = 101..160;
 
-/// An output that a step has created, on whichever branch.
-#[derive(Clone, Copy)]
-struct Created {
-    program: StakeProgram,
-    amount: Amount,
-    /// An offense before this Unix time must not slash it.
-    liable_from: u64,
-}
-
 /// What the stake steps of a run have done.
 #[derive(Default)]
 pub(super) struct StakeLog {
-    outputs: BTreeMap<OutPoint, Created>,
+    /// The outputs that steps have added, on whichever branch.
+    outputs: BTreeMap<OutPoint, TxOut>,
+    /// The renewal of each registration, so that a retry spends the same coin.
+    renewals: BTreeMap<OutPoint, Transaction>,
     coins_used: u32,
     keys_used: usize,
     /// The nodes that were jailed while running.
@@ -50,6 +48,16 @@ impl Network {
                     .and_then(|key| self.lock_stake(at, Some(key), percent, &rules)),
                 StakeStep::Delegate(percent) => self.lock_stake(at, None, percent, &rules),
                 StakeStep::Unbond | StakeStep::Retire => self.unbond(at, step, &rules),
+                StakeStep::Rebond => self.lock_stake(
+                    at,
+                    self.machines[at as usize].keys.first().copied(),
+                    10,
+                    &rules,
+                ),
+                StakeStep::Renew => self
+                    .funded_renewal(at)
+                    .and_then(|renewal| self.send_transaction(at, &renewal).then_some(())),
+                StakeStep::Redelegate | StakeStep::UnbondHalf => self.move_delegation(at, step),
                 StakeStep::Report => self.report_offenses(at, &rules),
             };
         }
@@ -68,7 +76,7 @@ impl Network {
         Some(seed)
     }
 
-    /// Registers a new key, or without one delegates to the node's first key.
+    /// Registers a key, or without one delegates to the node's first key.
     fn lock_stake(
         &mut self,
         at: u32,
@@ -101,13 +109,7 @@ impl Network {
         let change = Amount::from_sat(funding.outputs()[0].value.sat() - sat);
         outputs.extend([output(program.script(), sat), unlocked(change)]);
         let transaction = Transaction::new(2, funding.inputs().to_vec(), outputs, 0);
-        let is_slashable = rules.is_slashable(&transaction.outpoint(vout));
-        let liable_from = if is_slashable {
-            self.time().seconds()
-        } else {
-            u64::MAX
-        };
-        self.send_stake(at, &transaction, vout, liable_from)
+        self.send_stake(at, &transaction, vout)
     }
 
     /// Returns an unused payment, whose coin funds a stake transaction. Ordinary payments count from the other end.
@@ -117,20 +119,8 @@ impl Network {
             .payment(self.base.payments().checked_sub(self.stake.coins_used)?)
     }
 
-    fn send_stake(
-        &mut self,
-        at: u32,
-        transaction: &Transaction,
-        vout: u32,
-        liable_from: u64,
-    ) -> Option<()> {
-        let stake = &transaction.outputs()[vout as usize];
-        let program = StakeProgram::of_script(stake.script_pubkey.as_bytes())?;
-        let created = Created {
-            program,
-            amount: stake.value,
-            liable_from,
-        };
+    fn send_stake(&mut self, at: u32, transaction: &Transaction, vout: u32) -> Option<()> {
+        let created = transaction.outputs()[vout as usize].clone();
         self.stake
             .outputs
             .insert(transaction.outpoint(vout), created);
@@ -139,7 +129,7 @@ impl Network {
 
     fn unbond(&mut self, at: u32, step: StakeStep, rules: &StakeRules) -> Option<()> {
         let machine = &self.machines[at as usize];
-        let (first, engine) = (*machine.keys.first()?, self.node(at)?.chain().engine());
+        let engine = self.node(at)?.chain().engine();
         let bonds: Vec<_> = machine
             .signers
             .iter()
@@ -149,64 +139,17 @@ impl Network {
             })
             .collect();
         for (outpoint, coin) in bonds {
-            let owner = owner(first, coin.anchor.is_some());
+            let owner = self.owner_of(&coin)?;
             let spent = [(outpoint, output(coin.program.script(), coin.amount.sat()))];
             let rest = output(
                 coin.program.unbonding().script(),
                 coin.amount.sat() - FEE_SAT / 5,
             );
             let withdrawn = [unlocked(rest.value)];
-            // Unbonding stake has no age (ADR 5), but a vote must never be slashed.
             let is_vote = !rules.is_slashable(&outpoint);
-            let liable_from = if is_vote { u64::MAX } else { 0 };
             let unbond = owner.spend(&spent, &[rest], StakeTag::Unbond);
-            if self.send_stake(at, &unbond, 0, liable_from).is_none() && is_vote {
+            if self.send_stake(at, &unbond, 0).is_none() && is_vote {
                 self.send_transaction(at, &owner.spend(&spent, &withdrawn, StakeTag::Withdraw));
-            }
-        }
-        Some(())
-    }
-
-    /// Slashes whatever a node accepts, with the first evidence against each key.
-    fn report_offenses(&mut self, at: u32, rules: &StakeRules) -> Option<()> {
-        let offenses: BTreeMap<DelegateHash, Evidence> = self
-            .evidence
-            .iter()
-            .rev()
-            .filter_map(|(_, evidence)| {
-                Some((
-                    evidence.check(&rules.chain_id).ok()?.delegate_hash(),
-                    evidence.clone(),
-                ))
-            })
-            .collect();
-        // The rewards are too small for the fees. Each report's change funds the next one.
-        let funding = self.spare_payment()?;
-        let (mut input, mut change) = (funding.inputs()[0].clone(), funding.outputs()[0].clone());
-        for (delegate, evidence) in offenses {
-            let mut targets = self.stake.outputs.clone();
-            targets.retain(|_, stake| stake.program.delegate == delegate);
-            for (outpoint, coin) in self.node(at)?.chain().engine().bonds_of(&delegate) {
-                targets.entry(outpoint).or_insert(Created {
-                    program: coin.program,
-                    amount: coin.amount,
-                    liable_from: 0,
-                });
-            }
-            for (outpoint, stake) in targets {
-                let slashed = [(outpoint, stake.program, stake.amount)];
-                let free = report_transaction(&slashed, &evidence, Script::default(), rules)?;
-                let (_reward, kept) = free.outputs().split_last()?;
-                change.value = Amount::from_sat(change.value.sat() - 3 * FEE_SAT);
-                let inputs = vec![free.inputs()[0].clone(), input.clone()];
-                let outputs = [std::slice::from_ref(&change), kept].concat();
-                let report = Transaction::new(2, inputs, outputs, 0);
-                if self.send_transaction(at, &report) {
-                    input.prevout = report.outpoint(0);
-                    if offense_time(&evidence, rules) < stake.liable_from {
-                        self.record_violation(Violation::InnocentSlashed { by: at });
-                    }
-                }
             }
         }
         Some(())
@@ -264,16 +207,6 @@ impl Network {
 /// Returns the owner of a node's bonds or of its delegations. They differ, so that blocks have to share their rewards.
 fn owner(first_key: u8, is_bond: bool) -> Owner {
     Owner::new(if is_bond { first_key } else { first_key | 0x80 })
-}
-
-/// Returns the Unix time of the later statement's slot or target epoch.
-fn offense_time(evidence: &Evidence, rules: &StakeRules) -> u64 {
-    let epoch_s = u64::from(rules.epoch_slots * rules.slot_s);
-    let time = |statement: &Statement| match statement {
-        Statement::Block(sealed) => u64::from(sealed.header.time),
-        Statement::Vote(vote) => u64::from(rules.start_time) + vote.link.target.epoch.0 * epoch_s,
-    };
-    time(&evidence.first).max(time(&evidence.second))
 }
 
 fn output(script_pubkey: Script, sat: i64) -> TxOut {

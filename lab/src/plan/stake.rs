@@ -12,7 +12,15 @@ pub enum StakeStep {
     Bond(u16),
     /// Delegates this percentage of an initial bond to the node's first key.
     Delegate(u16),
-    /// Unbonds what the two steps above have added.
+    /// Registers the node's first key once more, with the minimum bond.
+    Rebond,
+    /// Renews the registration of the node's first key.
+    Renew,
+    /// Moves the largest delegation to the node's first key to that of the next node.
+    Redelegate,
+    /// Unbonds half of the largest delegation to the node's first key.
+    UnbondHalf,
+    /// Unbonds what bonds and delegations have added to the node's keys.
     Unbond,
     /// Unbonds the registration of the node's first key.
     Retire,
@@ -26,6 +34,10 @@ impl StakeStep {
         match self {
             Self::Bond(percent) => format!("bond {nodes} {percent}%"),
             Self::Delegate(percent) => format!("delegate {nodes} {percent}%"),
+            Self::Rebond => format!("rebond {nodes}"),
+            Self::Renew => format!("renew {nodes}"),
+            Self::Redelegate => format!("redelegate {nodes}"),
+            Self::UnbondHalf => format!("unbond-half {nodes}"),
             Self::Unbond => format!("unbond {nodes}"),
             Self::Retire => format!("retire {nodes}"),
             Self::Report => format!("report {nodes}"),
@@ -40,6 +52,10 @@ impl StakeStep {
         let step = match (name, words) {
             ("bond", [_, amount]) => Self::Bond(percent(amount)?),
             ("delegate", [_, amount]) => Self::Delegate(percent(amount)?),
+            ("rebond", [_]) => Self::Rebond,
+            ("renew", [_]) => Self::Renew,
+            ("redelegate", [_]) => Self::Redelegate,
+            ("unbond-half", [_]) => Self::UnbondHalf,
             ("unbond", [_]) => Self::Unbond,
             ("retire", [_]) => Self::Retire,
             ("report", [_]) => Self::Report,

@@ -1,4 +1,4 @@
-//! Stake changes during faults, under both versions of the stake rules.
+//! Stake changes during faults, under each version of the stake rules.
 
 use synod_engine::ValidatorStatus;
 use synod_lab::{Case, Network, StakingRun, Step, search};
@@ -143,6 +143,47 @@ fn an_unbonded_vote_is_burned_only_under_rules_version_1() {
 }
 
 #[test]
+fn stake_that_came_after_an_offense_is_slashed_only_without_the_amendment() {
+    for (engine, arrival) in [
+        ("pos", "60s delegate 3 20%; 70s unbond 3"),
+        ("dpos", "60s rebond 3"),
+    ] {
+        let plan = format!("2s equivocate 3; 50s heal; {arrival}; 90s report 0");
+        assert_eq!(
+            violation(&format!("{engine} rules=2: {plan}")),
+            Some("innocent-slashed"),
+            "{engine}"
+        );
+        assert_eq!(
+            violation(&format!("{engine} rules=3: {plan}")),
+            None,
+            "{engine}"
+        );
+    }
+}
+
+#[test]
+fn renewed_split_and_redelegated_stake_is_slashed_for_its_former_key() {
+    let mut network = start(
+        "pos rules=3: 1s delegate 3 40%; 30s equivocate 3; 80s heal; 81s unbond-half 3; 82s renew 3; 90s redelegate 3; \
+         110s report 0; 112s pay 0",
+    );
+    let stakes = |network: &Network| -> Vec<u128> {
+        let engine = network.node(0).expect("running").chain().engine();
+        let overview = engine.validators(network.time()).expect("stake");
+        overview
+            .validators
+            .iter()
+            .map(|validator| validator.amount_sat)
+            .collect()
+    };
+    network.run_until(109 * SECOND);
+    assert_eq!(stakes(&network), [14_400, 12_000, 12_000, 12_000]);
+    assert_eq!(network.finish().broken, []);
+    assert_eq!(stakes(&network), [12_000, 12_000, 12_000, 0]);
+}
+
+#[test]
 fn evidence_slashes_the_earlier_stake_only_and_finality_continues_without_it() {
     let mut network = start(
         "pos rules=2: 1s delegate 3 800%; 60s equivocate 3; 80s heal; 81s delegate 3 20%; 110s kill 3; \
@@ -161,7 +202,7 @@ fn random_faults_with_stake_changes_violate_no_invariant() {
     let runs =
         std::env::var("SYNOD_SEARCH_RUNS").map_or(10, |runs| runs.parse().expect("a number"));
     let found = ["pos", "dpos"].map(|engine| {
-        let first = format!("{engine} rules=2 profile=wan")
+        let first = format!("{engine} rules=3 profile=wan")
             .parse()
             .expect("a run");
         search(&first, None, runs, drop).map(|found| format!("{}: {}", found.violation, found.case))
