@@ -24,6 +24,11 @@ const DEFAULT_EPOCH_SLOTS: u32 = 8;
 /// The minimum bond, which equals the faucet's maximum payment.
 const MIN_BOND_SAT: u64 = 1_000_000_000;
 
+/// The subsidy after the bootstrap: the smallest that can pay a delegator. The default validators earn 79 % a year.
+const SUBSIDY_SAT: u64 = 1_000;
+/// Four years of default slots.
+const HALVING_BLOCKS: u32 = 1461 * 86_400 / DEFAULT_SLOT_S;
+
 /// The options for creating a network.
 pub(super) struct Choices {
     /// The time of the last bootstrap block; slots count from it.
@@ -108,8 +113,11 @@ pub(super) fn new_spec(
     } else {
         ""
     };
+    // Each bootstrap block pays the subsidy of the preset, as a bond or to the faucet.
+    let allocation_sat = base.subsidy.initial_sat - SUBSIDY_SAT;
     let mut text = format!(
         "base = \"sealed\"\nengine = \"{name}\"\n[{name}]\nrules_version = {}\n{jail}slot_s = {slot_s}\n{} = {epoch_slots}\nmin_bond_sat = {MIN_BOND_SAT}\n\
+         [subsidy]\ninitial_sat = {SUBSIDY_SAT}\nhalving_interval = {HALVING_BLOCKS}\nbootstrap_sat = {allocation_sat}\n\
          [bootstrap]\ntime = {}\nblocks = {blocks}\nkey = \"{}\"\n",
         StakeSettings::LATEST_RULES,
         engine.epoch_setting,

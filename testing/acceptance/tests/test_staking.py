@@ -4,6 +4,7 @@ import subprocess
 import tomllib
 
 import documented
+from edited_spec import network_with
 from network import PATIENCE_S, SOMEBODY, Network, Person, Process, bearer, free_port, get, post, program, wait_for
 from reader import Reader
 
@@ -20,18 +21,22 @@ def test_founders_start_a_long_lived_pos_network(tmp_path):
                 assert "shorter than 256 blocks" in reader.type(f"{text} --unbonding 14")[1]
             code, output = reader.type(text)
             assert code == 0, f"{text}\n{output}"
+            if "create-network" in text:
+                assert "loses 5 % of its bond and of the stake delegated to it" in (tmp_path / "errors.log").read_text()
             if "stake validators" in text:
                 assert output.count("commission 5 %") == 2
     finally:
         reader.close()
     spec = tomllib.loads((tmp_path / "network.toml").read_text())
-    assert (spec["pos"]["rules_version"], spec["pos"]["unbonding_blocks"]) == (2, 14 * 86_400)
+    assert (spec["pos"]["rules_version"], spec["pos"]["unbonding_blocks"]) == (3, 14 * 86_400)
+    assert spec["pos"]["slash_percent"] == 5
     assert spec["subsidy"]["halving_interval"] == 4 * 365.25 * 86_400
     assert [bond["amount_sat"] for bond in spec["bootstrap"]["bonds"]] == [4_725_000 * COIN] * 2
 
 
 def test_a_delegator_earns_its_share_and_withdraws_it(tmp_path):
-    network = Network(tmp_path, "--engine", "dpos", "--nodes", "1", "--validators", "1", "--mine", "manual")
+    regtest = {"initial_sat": 50 * COIN, "halving_interval": 150, "bootstrap_sat": None}
+    network = network_with(tmp_path, regtest, "--engine", "dpos", "--nodes", "1", "--validators", "1", "--mine", "manual")
     person = Person(tmp_path, network)
 
     def mine(blocks):
@@ -67,6 +72,17 @@ def test_a_delegator_earns_its_share_and_withdraws_it(tmp_path):
         withdrawn = person.json("stake", "withdraw", "--all", "--yes")
         assert [len(get(f"{network.api}/tx/{txid}").json["vin"]) for txid in withdrawn["txids"]] == [100, 1]
         person.hot("stake", "withdraw", "--all", "--yes", code=3)
+    finally:
+        assert network.stop() == 0
+
+
+def test_a_development_network_has_a_plausible_yield(tmp_path):
+    network = Network(tmp_path, "--engine", "dpos", "--nodes", "1", "--mine", "manual")
+    try:
+        network.control.mine(40)
+        listed = get(f"{network.pages}/v1/validators").json["validators"]
+        # 1,000 sat every two seconds are 158 coins a year, for 200 that are bonded.
+        assert all(0 < row["yield_percent"] < 100 for row in listed), listed
     finally:
         assert network.stop() == 0
 

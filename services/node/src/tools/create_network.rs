@@ -120,6 +120,9 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
     new_file
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
+    if let Some(terms) = staked::terms(&spec) {
+        eprintln!("{terms}");
+    }
     Ok(format!(
         "{} has the network {} with {summary}; its first {blocks} blocks are in {} and pay {}",
         file.display(),

@@ -10,6 +10,7 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 use synod_chainspec::{ChainSpec, EngineKind, StakeSettings};
 use synod_gossip::MemberKey;
+use synod_ledger::StakeRules;
 use synod_service::seconds_in;
 
 use super::{NewNetwork, period_blocks};
@@ -29,6 +30,9 @@ pub(super) struct StakeArgs {
     /// The unbonding period, which is also how long a node can be offline without needing a trusted checkpoint.
     #[arg(long, value_name = "TIME", default_value = "14d", requires = "founder", value_parser = seconds_in(1..=u32::MAX))]
     unbonding: u32,
+    /// The percentage of its stake that an equivocating validator loses, and under pos its delegators too.
+    #[arg(long, value_name = "PERCENT", default_value_t = 5, requires = "founder", value_parser = clap::value_parser!(u32).range(1..=100))]
+    slash_percent: u32,
     /// The most validators at a time [default: 128 under pos, the number of founders under dpos]
     #[arg(long, value_name = "N", requires = "founder")]
     seats: Option<u32>,
@@ -95,6 +99,30 @@ pub(super) fn new_spec(
     Ok((synod_registry::parse_spec(&text)?, payouts))
 }
 
+/// Describes what founders and delegators agree to; `None` without stake.
+pub(super) fn terms(spec: &ChainSpec) -> Option<String> {
+    let rules = StakeRules::of_spec(spec)?;
+    let liable = if rules.has_liquid_votes {
+        "its bond; votes are never slashed"
+    } else {
+        "its bond and of the stake delegated to it"
+    };
+    let days = f64::from(rules.unbonding_blocks) * f64::from(rules.slot_s) / 86_400.0;
+    let subsidy = &spec.consensus.subsidy;
+    Some(format!(
+        "Slashing: a key that signs conflicting blocks or votes is removed, and loses {} % of {liable}\n\
+         Unbonding, and notice of a higher commission: {} blocks ({days:.1} days)\n\
+         Minimum bond: {} sat; minimum delegation: {} sat\n\
+         Subsidy: {} sat per block, halved every {} blocks",
+        rules.slash_percent,
+        rules.unbonding_blocks,
+        rules.min_bond.sat(),
+        rules.min_delegation.sat(),
+        subsidy.initial_sat,
+        subsidy.halving_interval,
+    ))
+}
+
 fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> Result<String> {
     let seats = match network.stake.seats {
         seats if kind.has_elections => format!(
@@ -105,9 +133,10 @@ fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> Resul
         None => String::new(),
     };
     Ok(format!(
-        "[{}]\nrules_version = {}\nslot_s = {}\nunbonding_blocks = {}\n{seats}",
+        "[{}]\nrules_version = {}\nslash_percent = {}\nslot_s = {}\nunbonding_blocks = {}\n{seats}",
         kind.name,
         StakeSettings::LATEST_RULES,
+        network.stake.slash_percent,
         network.sealed_block_time_s(),
         period_blocks(
             "--unbonding",
