@@ -11,6 +11,8 @@ use crate::{keys::ScriptKind, mnemonic::SeedWords};
 
 /// Most signed transactions that are remembered; the oldest is forgotten first.
 pub const MAX_SIGNED_RECORDS: usize = 10_000;
+/// Most inputs of all remembered transactions: 7 MB, well within the size of a keystore that can be opened.
+const MAX_SIGNED_INPUTS: usize = 100_000;
 /// Most labels.
 pub const MAX_LABELS: usize = 10_000;
 /// Longest label, in bytes.
@@ -182,6 +184,37 @@ impl Payload {
         if self.signed.len() >= MAX_SIGNED_RECORDS {
             self.signed.remove(0);
         }
+        let mut inputs: usize = self.signed.iter().map(|known| known.inputs.len()).sum();
+        while inputs > MAX_SIGNED_INPUTS.saturating_sub(record.inputs.len()) {
+            // Transfers within the wallet are forgotten first, since they cannot pay anyone twice.
+            let internal = self
+                .signed
+                .iter()
+                .position(|known| known.payments.is_empty());
+            inputs -= self.signed.remove(internal.unwrap_or(0)).inputs.len();
+        }
         self.signed.push(record);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bdk_wallet::bitcoin::hashes::Hash as _;
+
+    use super::*;
+
+    #[test]
+    fn large_withdrawals_neither_overfill_the_keystore_nor_displace_payments() {
+        let words = SeedWords::parse(&format!("{}about", "abandon ".repeat(11))).expect("valid");
+        let mut payload = Payload::new(&words, ScriptKind::Wpkh, 0);
+        for number in 0..=250 {
+            payload.remember_signed(SignedRecord {
+                txid: Txid::from_byte_array([number; 32]),
+                inputs: vec![OutPoint::null(); 1000],
+                payments: Vec::from_iter((number == 0).then(|| ("51".to_owned(), 1))),
+            });
+        }
+        let kept = payload.signed().iter().map(|it| it.txid.to_byte_array()[0]);
+        assert!(kept.eq([0].into_iter().chain(152..=250)));
     }
 }
