@@ -4,6 +4,7 @@
 //! and only a [`ApprovedPsbt`] can be signed. Raw transactions of test wallets are the one exception.
 
 mod amounts;
+mod batch;
 mod chain_state;
 mod codec;
 mod compare;
@@ -30,6 +31,7 @@ mod views;
 
 pub(crate) use self::sign::sign_unreviewed;
 pub use self::{
+    batch::{MAX_BATCH_BYTES, MAX_BATCH_PSBTS, decode_batch, review_batch},
     chain_state::ChainState,
     codec::{MAX_PSBT_BYTES, decode, encode_base64, encode_binary},
     compare::{Comparison, claimed_signers, combine, compare},

@@ -47,14 +47,14 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
             return offline::finalize(&args, psbt);
         }
         PsbtCommand::Local(offline::PsbtCommand::Inspect(args)) => {
-            let psbt = read_whole(hot, &args.file).await?;
-            let chain_state = chain_state(hot, &psbt).await;
-            return offline::inspect(&hot.session, &args, psbt, chain_state);
+            let psbts = read_whole(hot, &args.file).await?;
+            let chain_state = chain_state(hot, &psbts[0]).await;
+            return offline::inspect(&hot.session, &args, psbts, chain_state);
         }
         PsbtCommand::Local(offline::PsbtCommand::Sign(args)) => {
-            let psbt = read_whole(hot, &args.file).await?;
-            let chain_state = chain_state(hot, &psbt).await;
-            return offline::run_sign(&hot.session, &args, psbt, chain_state);
+            let psbts = read_whole(hot, &args.file).await?;
+            let chain_state = chain_state(hot, &psbts[0]).await;
+            return offline::run_sign(&hot.session, &args, psbts, chain_state);
         }
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
     };
@@ -67,17 +67,19 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
     release_on_failure(hot, payment.id, output).await
 }
 
-/// Reads a PSBT and puts in the previous transactions that prove its amounts: many programs leave them out. Taproot
+/// Reads PSBTs and puts in the previous transactions that prove their amounts: many programs leave them out. Taproot
 /// signatures prove the amounts by themselves.
-async fn read_whole(hot: &HotSession, file: &str) -> Result<Psbt, Failure> {
-    let mut psbt = offline::read_psbt(file)?;
-    if lacks_proof(&psbt)
+async fn read_whole(hot: &HotSession, file: &str) -> Result<Vec<Psbt>, Failure> {
+    let mut psbts = offline::read_psbts(file)?;
+    if psbts.iter().any(lacks_proof)
         && let Ok(wallet) = hot.fresh_wallet().await
     {
-        wallet.restore(&mut psbt).await.map_err(failure)?;
+        for psbt in &mut psbts {
+            wallet.restore(psbt).await.map_err(failure)?;
+        }
     }
     // The review names what is missing still.
-    Ok(psbt)
+    Ok(psbts)
 }
 
 /// Returns what the wallet that a PSBT spends from knows for its review; without such a wallet, what a cold one does.

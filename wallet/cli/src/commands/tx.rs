@@ -2,7 +2,7 @@
 
 mod track;
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, future::pending};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -10,15 +10,16 @@ use synod_api::wallet::{FullWalletPayment, WalletPaymentState};
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::deserialize, hex::FromHex},
     dates::utc,
-    psbt::{self, MAX_PSBT_BYTES, PsbtError},
+    psbt::{self, PsbtError},
 };
 use synod_wallet_hot::{
+    explorer::ExplorerError,
     hot::{HotError, HotWallet, PageRange, PaymentFilter},
     store::{MAX_PAYMENTS_LISTED, Store},
 };
 use synod_wallet_offline::{
+    commands::psbt::read_batch_file,
     exit::{Exit, Failure},
-    io::read_or_paste,
     output::Output,
 };
 
@@ -42,7 +43,7 @@ pub(crate) enum TxCommand {
 /// Options of `tx broadcast`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct BroadcastArgs {
-    /// The transaction, - for standard input
+    /// The transaction, or a batch with one PSBT per line; - for standard input
     file: String,
 }
 
@@ -168,33 +169,65 @@ async fn give_up(hot: &HotSession, txid: Txid) -> Result<Output, Failure> {
 }
 
 async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Failure> {
-    let transaction = read_transaction(&args.file)?;
-    hot.explorer
-        .broadcast(&transaction)
-        .await
-        .map_err(|e| explorer_failure(&e))?;
+    let transactions = read_transactions(&args.file)?;
     let home = &hot.session.home;
     let has_database = hot
         .session
         .public_wallet()
         .is_ok_and(|public| Store::path(home.dir(), public.name.as_str()).exists());
-    if has_database && let Ok(wallet) = hot.wallet().await {
-        wallet.record_broadcast(&transaction).await;
+    let (mut txids, mut failures, mut wallet) = (Vec::new(), Vec::new(), None);
+    for transaction in &transactions {
+        // A batch can be repeated after some of it has confirmed.
+        let sent = match transactions.len() {
+            1 => hot.explorer.broadcast(transaction).await,
+            _ => hot.explorer.deliver(transaction, pending()).await,
+        };
+        if let Err(error) = sent {
+            failures.push(explorer_failure(&error));
+            if matches!(error, ExplorerError::Rejected(_)) {
+                continue;
+            }
+            break;
+        }
+        if has_database && wallet.is_none() {
+            wallet = hot.wallet().await.ok();
+        }
+        if let Some(wallet) = &wallet {
+            wallet.record_broadcast(transaction).await;
+        }
+        txids.push(transaction.compute_txid().to_string());
     }
-    let txid = transaction.compute_txid();
-    Ok(Output::new(json!({"txid": txid}), txid.to_string()).of_payment())
+    let (data, text) = (json!({"txids": txids}), txids.join("\n"));
+    match (failures.into_iter().next(), transactions.len()) {
+        (None, 1) => Ok(Output::new(json!({"txid": text}), text).of_payment()),
+        (None, _) => Ok(Output::new(data, text).of_payment()),
+        (Some(failure), 1) => Err(failure),
+        (Some(failure), all) => {
+            let hint = format!(
+                "{} of {all} were sent; it is safe to repeat this command",
+                txids.len()
+            );
+            Err(failure.hint(hint).with_output(data, text))
+        }
+    }
 }
 
-fn read_transaction(file: &str) -> Result<Transaction, Failure> {
-    let bytes = read_or_paste(file, MAX_PSBT_BYTES)?;
-    match psbt::decode(&bytes) {
-        Ok(psbt) => return Ok(psbt::finalize(psbt)?.1),
+fn read_transactions(file: &str) -> Result<Vec<Transaction>, Failure> {
+    let bytes = read_batch_file(file)?;
+    match psbt::decode_batch(&bytes) {
+        Ok(psbts) => {
+            return psbts
+                .into_iter()
+                .map(|it| Ok(psbt::finalize(it)?.1))
+                .collect();
+        }
         Err(PsbtError::NoMagic) => {}
         Err(error) => return Err(error.into()),
     }
     let text = String::from_utf8_lossy(&bytes);
     let raw = Vec::<u8>::from_hex(text.trim()).ok();
-    raw.and_then(|raw| deserialize(&raw).ok()).ok_or_else(|| {
+    let transaction = raw.and_then(|raw| deserialize(&raw).ok());
+    transaction.map(|it| vec![it]).ok_or_else(|| {
         Failure::new(
             Exit::InvalidData,
             "tx-malformed",

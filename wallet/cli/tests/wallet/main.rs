@@ -31,6 +31,7 @@ mod payout_rescue;
 mod payouts;
 mod private_reserves;
 mod prompts;
+mod psbt_batches;
 mod records;
 mod repeated_spends;
 mod replacing;

@@ -233,3 +233,33 @@ fn a_cosigner_without_the_shared_wallet_is_told_to_import_it() {
         );
     }
 }
+
+#[test]
+fn two_of_three_sign_a_batch_in_turn() {
+    let group = Group::with_shared("wsh");
+    let own = group.ok("alice", &["address", "new", "-w", "shared"]);
+    group.mock.fund(
+        &address(own["address"].as_str().expect("text")),
+        &[1_000_000; 2],
+    );
+    let psbts = ["100000", "200000"].map(|sat| {
+        group.ok(
+            "alice",
+            &[
+                "psbt",
+                "create",
+                "-w",
+                "shared",
+                "--to",
+                &format!("{ELSEWHERE}:{sat}"),
+            ],
+        )
+    });
+    fs::write(group.path("batch"), json!({"psbts": psbts}).to_string()).expect("file");
+    for (person, is_complete) in [("bob", false), ("carol", true)] {
+        let signed = group.ok(person, &["psbt", "sign", "batch", "-o", "batch", "--force"]);
+        assert_eq!(signed["is_complete"], is_complete);
+    }
+    let sent = group.ok("alice", &["tx", "broadcast", "batch"]);
+    assert_eq!(sent["txids"], json!([psbts[0]["txid"], psbts[1]["txid"]]));
+}

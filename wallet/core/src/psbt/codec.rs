@@ -19,7 +19,7 @@ use crate::{codes, text};
 pub const MAX_PSBT_BYTES: usize = 4 * 1024 * 1024;
 
 pub(super) const MAGIC: &[u8] = b"psbt\xff";
-const MAGIC_BASE64: &str = "cHNidP";
+pub(super) const MAGIC_BASE64: &str = "cHNidP";
 const MAGIC_HEX: &str = "70736274ff";
 
 /// Base64 whose last signs may have got lost in copying.

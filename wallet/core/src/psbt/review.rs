@@ -298,7 +298,7 @@ impl Review {
     }
 
     /// The payment as it is remembered: own coins, and what others are paid.
-    fn record(&self) -> SignedRecord {
+    pub(super) fn record(&self) -> SignedRecord {
         let own = self
             .inputs
             .iter()
@@ -336,13 +336,18 @@ impl Review {
     }
 
     fn check_history(&mut self, signed: &[SignedRecord]) {
-        let this = self.record();
+        let mut this = self.record();
+        this.inputs.sort_unstable();
         for earlier in signed
             .iter()
             .rev()
             .filter(|earlier| earlier.txid != this.txid)
         {
-            if earlier.inputs.iter().any(|coin| this.inputs.contains(coin)) {
+            if earlier
+                .inputs
+                .iter()
+                .any(|coin| this.inputs.binary_search(coin).is_ok())
+            {
                 self.findings
                     .push(Finding::ConflictsWithSigned(earlier.txid));
             } else if !this.payments.is_empty() && earlier.payments == this.payments {

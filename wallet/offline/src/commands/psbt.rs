@@ -1,5 +1,6 @@
 //! `psbt inspect|verify|sign|combine|finalize|qr`.
 
+mod batch;
 mod contract;
 mod device;
 mod output;
@@ -15,12 +16,12 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{Psbt, bip32::Fingerprint, consensus::encode::serialize_hex},
-    codes::MAX_IMAGE_BYTES,
     keystore::Revealed,
     psbt::{self, ChainState, Context, Overrides},
 };
 
 pub use self::{
+    batch::{batch_output, read_batch_file, read_psbts, render_batch},
     device::{DeviceSigned, sign_on_device},
     output::{OutputArgs, psbt_output},
     qr::QrArgs,
@@ -35,7 +36,6 @@ use super::{PublicWallet, Session, shared};
 use crate::{
     exit::{Exit, Failure},
     hints::quote_file,
-    io::read_or_paste,
     output::Output,
 };
 
@@ -59,7 +59,7 @@ pub enum PsbtCommand {
 /// Options of `psbt inspect`.
 #[derive(Debug, Clone, Args)]
 pub struct InspectArgs {
-    /// The PSBT, - for standard input
+    /// The PSBT, or a batch with one per line; - for standard input
     pub file: String,
     /// Exit with code 9 unless it is fully signed
     #[arg(long)]
@@ -82,7 +82,7 @@ pub struct VerifyArgs {
 /// Options of `psbt sign`.
 #[derive(Debug, Clone, Args)]
 pub struct SignArgs {
-    /// The PSBT, - for standard input
+    /// The PSBT, or a batch with one per line; - for standard input
     pub file: String,
     /// Where the signed PSBT goes.
     #[command(flatten)]
@@ -151,13 +151,19 @@ pub struct FinalizeArgs {
 /// See the commands; nothing is signed that a rule refuses.
 pub fn run(session: &Session, command: &PsbtCommand) -> Result<Output, Failure> {
     match command {
-        PsbtCommand::Inspect(args) => {
-            inspect(session, args, read_psbt(&args.file)?, offline_chain_state())
-        }
+        PsbtCommand::Inspect(args) => inspect(
+            session,
+            args,
+            read_psbts(&args.file)?,
+            offline_chain_state(),
+        ),
         PsbtCommand::Verify(args) => verify(args),
-        PsbtCommand::Sign(args) => {
-            run_sign(session, args, read_psbt(&args.file)?, offline_chain_state())
-        }
+        PsbtCommand::Sign(args) => run_sign(
+            session,
+            args,
+            read_psbts(&args.file)?,
+            offline_chain_state(),
+        ),
         PsbtCommand::Combine(args) => combine(args),
         PsbtCommand::Finalize(args) => finalize(args, read_psbt(&args.file)?),
         PsbtCommand::Qr(args) => qr::run(args),
@@ -178,7 +184,7 @@ pub fn offline_chain_state() -> ChainState {
 /// # Errors
 /// When it is missing, too long or invalid.
 pub fn read_psbt(file: &str) -> Result<Psbt, Failure> {
-    Ok(psbt::decode(&read_or_paste(file, MAX_IMAGE_BYTES)?)?)
+    batch::single(read_psbts(file)?)
 }
 
 /// Finds the wallet that a PSBT is reviewed for. Without one, all inputs and outputs count as foreign.
@@ -196,16 +202,20 @@ pub fn wallet_for(session: &Session, psbt: &Psbt) -> Result<Option<PublicWallet>
     }
 }
 
-/// Runs `psbt inspect` on a decoded PSBT.
+/// Runs `psbt inspect` on a decoded PSBT or batch.
 ///
 /// # Errors
 /// When the wallet that was named cannot be read, or signatures are missing that `args` require.
 pub fn inspect(
     session: &Session,
     args: &InspectArgs,
-    psbt: Psbt,
+    psbts: Vec<Psbt>,
     chain_state: ChainState,
 ) -> Result<Output, Failure> {
+    if psbts.len() > 1 {
+        return batch::inspect(session, args, psbts, chain_state);
+    }
+    let psbt = batch::single(psbts)?;
     let public = wallet_for(session, &psbt)?;
     let is_complete = psbt::finalize(psbt.clone()).is_ok();
     let descriptors = public.as_ref().map(|public| &public.descriptors);

@@ -9,7 +9,7 @@ use synod_wallet_core::{
 
 use super::{
     super::{Session, shared},
-    AllowArgs, SignArgs, device, psbt_output, render, sign_shared,
+    AllowArgs, SignArgs, batch, device, psbt_output, render, sign_shared,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -17,16 +17,20 @@ use crate::{
     output::Output,
 };
 
-/// Runs `psbt sign` on a decoded PSBT.
+/// Runs `psbt sign` on a decoded PSBT or batch.
 ///
 /// # Errors
 /// As [`sign`], and when signatures are missing that `args` require.
 pub fn run_sign(
     session: &Session,
     args: &SignArgs,
-    psbt: Psbt,
+    psbts: Vec<Psbt>,
     chain_state: ChainState,
 ) -> Result<Output, Failure> {
+    if psbts.len() > 1 {
+        return batch::sign(session, args, psbts, chain_state);
+    }
+    let psbt = batch::single(psbts)?;
     let approval = Approval {
         allow: args.allow,
         is_stdin_taken: args.file == "-",
@@ -185,7 +189,7 @@ pub fn ask(
     }
 }
 
-fn check_warnings(review: &Review) -> Result<(), Failure> {
+pub(super) fn check_warnings(review: &Review) -> Result<(), Failure> {
     match review.warnings().first() {
         None => Ok(()),
         Some(warning) => {
