@@ -62,8 +62,9 @@ pub use self::reserves::{
 };
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
 pub use self::stake::{
-    BondStake, DelegateStake, UnbondStake, WalletSlashedStake, WalletStake, WalletStakeOutput,
-    WalletStakeReport, WalletStakeTerms, WithdrawStake,
+    BondStake, DelegateStake, StakeNotice, UnbondStake, UnspentReward, UnspentRewards,
+    WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
+    WithdrawStake,
 };
 pub use self::stamps::{
     CreateStamp, MAX_STAMPED_DIGESTS, StampBody, StampReceipt, StampStatus, StampVerification,

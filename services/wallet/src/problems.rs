@@ -114,9 +114,11 @@ synod_service::problems! {
         UnknownValidator = 409 => "validator-unknown",
         /// The key was slashed
         SlashedValidator = 409 => "validator-slashed",
+        /// Another wallet has registered the key
+        OwnedValidator = 409 => "validator-owned",
         /// The network would be left without an active validator
         LastValidator = 409 => "last-validator",
-        /// Exactly one of `outputs` and `delegate` is required
+        /// Exactly one of the alternative fields is required
         Unselected = 422 => "stake-selection",
     }
 

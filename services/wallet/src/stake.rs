@@ -1,19 +1,22 @@
 //! Stake transactions of the service, each made at most once per `Idempotency-Key`.
 
+pub(crate) mod bodies;
+
 use axum::http::{HeaderMap, StatusCode};
 use synod_api::wallet::FullPaymentBody;
 use synod_service::{ApiError, Json};
-use synod_wallet_core::psbt::Overrides;
+use synod_wallet_core::psbt::{MAX_BATCH_PSBTS, Overrides, Review};
 use synod_wallet_hot::{
     hot::Intent,
     staking::{StakeRequest, Staking},
 };
 use synod_wallet_offline::exit::Failure;
 
+use self::bodies::Operation;
 use super::{
     AppState,
     bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key, paid_body},
-    error::of_failure,
+    error::{of_failure, of_hot},
     problems::StakeProblem,
     spend::Spend,
 };
@@ -22,7 +25,7 @@ use super::{
 #[derive(Debug, Default, serde::Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct StakeQuery {
-    /// Proceed even if the key is unknown, slashed, or the last validator.
+    /// Proceed even if the key is unknown, slashed, another wallet's, or the last validator.
     #[serde(default)]
     force: bool,
 }
@@ -30,11 +33,15 @@ pub(crate) struct StakeQuery {
 /// Builds, signs, stores and broadcasts the transaction of a request.
 pub(crate) async fn submit(
     state: &AppState,
-    (name, headers): (&str, &HeaderMap),
-    request: StakeRequest,
-    fee_rate_sat_vb: Option<f64>,
+    name: &str,
+    headers: &HeaderMap,
+    operation: Operation,
     query: StakeQuery,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    let Operation {
+        request,
+        fee_rate_sat_vb,
+    } = operation;
     let intent = Intent::new(idempotency_key(headers)?, request.canonical())
         .with_fee_rate(given_fee_rate(fee_rate_sat_vb)?);
     let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
@@ -55,6 +62,33 @@ pub(crate) async fn submit(
     ))
 }
 
+/// Builds the PSBTs of a request.
+pub(crate) async fn draft(
+    state: &AppState,
+    name: &str,
+    operation: Operation,
+    query: StakeQuery,
+) -> Result<Vec<Review>, ApiError> {
+    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
+    let fee_rate = fee_rate_or_estimate(operation.fee_rate_sat_vb, explorer).await?;
+    wallet.refresh(explorer).await?;
+    let mut staking = Staking::new(wallet.hot(), explorer)
+        .await
+        .map_err(refusal)?;
+    staking.is_forced = query.force;
+    let (request, overrides) = (operation.request, Overrides::default());
+    if matches!(&request, StakeRequest::Withdraw(outputs) if outputs.is_empty()) {
+        let drafted = staking.draft_withdrawals(MAX_BATCH_PSBTS, fee_rate, overrides);
+        return Ok(drafted.await.map_err(refusal)?.0);
+    }
+    let (order, _) = staking
+        .order(&request, fee_rate, overrides)
+        .await
+        .map_err(refusal)?;
+    let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    Ok(vec![preview.review])
+}
+
 /// Converts a failure of the shared staking code, with the remedy that there is over REST.
 #[expect(clippy::needless_pass_by_value, reason = "an argument of `map_err`")]
 pub(crate) fn refusal(failure: Failure) -> ApiError {
@@ -71,12 +105,15 @@ pub(crate) fn refusal(failure: Failure) -> ApiError {
             .error(detail)
             .with_hint(FORCE),
         "validator-slashed" => StakeProblem::SlashedValidator.error(detail),
+        "validator-owned" => StakeProblem::OwnedValidator.error(detail),
         "last-validator" => StakeProblem::LastValidator.error(detail).with_hint(FORCE),
         "nothing-free" => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
         "stake-locked" => StakeProblem::Locked.error(detail).with_hint(STATUS),
         "stake-unknown" | "stake-way" => of_failure(&failure).with_hint(STATUS),
         "stake-delegate" => of_failure(&failure).with("field", "delegate"),
         "stake-anchor" => of_failure(&failure).with("field", "anchor"),
+        "stake-proof" => of_failure(&failure).with("field", "proof"),
+        "stake-amount" => of_failure(&failure).with("field", "amount_sat"),
         "stake-name" => of_failure(&failure).with("field", "name"),
         "stake-commission" => of_failure(&failure).with("field", "commission_percent"),
         _ => of_failure(&failure),

@@ -5,7 +5,7 @@ use serde_json::Value;
 /// The prefixes of routes that follow other specifications: Esplora, mempool.space and the peer protocol.
 const FOREIGN: [&str; 2] = ["/api/", "/p2p/"];
 /// The last path segments of POST routes that move money or mine.
-const SPENDING: [&str; 21] = [
+const SPENDING: [&str; 23] = [
     "mine",
     "reorg",
     "faucet",
@@ -21,6 +21,8 @@ const SPENDING: [&str; 21] = [
     "sweep",
     "bond",
     "delegate",
+    "redelegate",
+    "renew",
     "unbond",
     "withdraw",
     "channels",

@@ -50,6 +50,7 @@ fn terms(engine: &str) -> StakeTerms {
         unbonding_blocks: rules.unbonding_blocks,
         slash_percent: rules.slash_percent,
         fee_cap_sat: sat(rules.fee_cap),
+        is_amended: false,
         liquid_votes: None,
     }
 }

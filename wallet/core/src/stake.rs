@@ -32,6 +32,8 @@ pub const OWNER_CHAIN: u32 = 2;
 pub const OWNER_INDEX: u32 = 0;
 /// The index of the output that registers a validator or candidate; its anchor is output 0.
 pub const REGISTRATION_INDEX: u32 = 1;
+/// The index of the output with the proof of a registration.
+pub const PROOF_INDEX: usize = 2;
 /// The most that moving stake may take of it, in satoshis. Chains may set less or more; their
 /// nodes hold transactions against their own number.
 pub const MAX_LOSS_SAT: u64 = 10_000;
@@ -75,6 +77,10 @@ impl Delegate {
     /// Rewards and the remainders of slashed stake have no delegate.
     pub const NOBODY: Self = Self([0; 20]);
 
+    fn of_key(x_only: &[u8]) -> Self {
+        Self(hash160::Hash::hash(&[&[2], x_only].concat()).to_byte_array())
+    }
+
     /// Reads 40 hex digits as the hash, or 64 as the X-only sealing key itself.
     ///
     /// # Errors
@@ -82,9 +88,7 @@ impl Delegate {
     pub fn parse(text: &str) -> Result<Self, StakeError> {
         let text = text.trim();
         let found = if let Ok(key) = <[u8; 32]>::from_hex(text) {
-            let mut compressed = [2; 33];
-            compressed[1..].copy_from_slice(&key);
-            Self(hash160::Hash::hash(&compressed).to_byte_array())
+            Self::of_key(&key)
         } else {
             Self(<[u8; 20]>::from_hex(text).map_err(|_| StakeError::Delegate)?)
         };
@@ -190,7 +194,7 @@ impl StakeProgram {
 pub(crate) fn data_script(data: &[u8]) -> ScriptBuf {
     let mut push = bdk_wallet::bitcoin::script::PushBytesBuf::new();
     push.extend_from_slice(data)
-        .expect("data of stake has 75 bytes at most");
+        .expect("data of stake has 100 bytes at most");
     Builder::new()
         .push_opcode(bdk_wallet::bitcoin::opcodes::all::OP_RETURN)
         .push_slice(push)
@@ -232,6 +236,21 @@ impl StakeCoin {
     pub fn is_registration(&self) -> bool {
         self.program.kind == StakeKind::Bonded && self.vout == REGISTRATION_INDEX
     }
+
+    /// Returns whether the output is a delegation or a vote.
+    pub fn is_delegation(&self) -> bool {
+        self.program.kind == StakeKind::Bonded && !self.is_registration()
+    }
+
+    /// Returns what the output registers, without a proof.
+    pub fn registration(&self) -> Option<Registration> {
+        let data = self
+            .previous
+            .output
+            .first()
+            .filter(|_| self.is_registration())?;
+        Registration::of_script(&data.script_pubkey)
+    }
 }
 
 /// Why something about stake was not understood.
@@ -251,6 +270,11 @@ pub enum StakeError {
     /// Not a percentage.
     #[error("invalid commission (expected a whole percentage from 0 to 100)")]
     Commission,
+    /// Not a proof, or that of another key.
+    #[error(
+        "invalid proof (expected 192 hex digits, as printed by `synod-validator key prove` for this key)"
+    )]
+    Proof,
 }
 
 impl StakeError {
@@ -261,6 +285,7 @@ impl StakeError {
             Self::Anchor => "stake-anchor",
             Self::Name => "stake-name",
             Self::Commission => "stake-commission",
+            Self::Proof => "stake-proof",
         }
     }
 }

@@ -235,7 +235,20 @@ impl Explorer {
     /// # Errors
     /// See [`ExplorerError`].
     pub async fn stake_terms(&self) -> Result<Option<StakeTerms>, ExplorerError> {
-        let status = self.stake_status().await?;
+        #[derive(serde::Deserialize)]
+        struct Rules {
+            #[serde(flatten)]
+            status: StakeStatus,
+            amendment_height: Option<u32>,
+        }
+        let Rules {
+            status,
+            amendment_height,
+        } = self.http.send("/stake", None).await?.json()?;
+        let is_amended = match amendment_height {
+            Some(first) => first <= self.height().await?.saturating_add(1),
+            None => false,
+        };
         let engine = status.engine;
         Ok(status.terms.map(|terms| {
             let known = StakeTerms {
@@ -246,6 +259,7 @@ impl Explorer {
                 slash_percent: terms.slash_percent,
                 fee_cap_sat: terms.fee_cap_sat.to_sat(),
                 liquid_votes: None,
+                is_amended,
             };
             known.with_liquid_votes(terms.has_liquid_votes)
         }))

@@ -1,75 +1,30 @@
 //! Staking as the command line and the service share it: the stake of a wallet, and the transaction of a request.
 
+mod notices;
+mod request;
 mod rewards;
 mod risk;
 mod status;
 
-use serde_json::json;
+use std::collections::BTreeSet;
+
 use synod_wallet_core::{
-    bitcoin::{Amount, FeeRate, OutPoint, hex::DisplayHex},
+    bitcoin::{Amount, FeeRate, OutPoint},
     psbt::Overrides,
-    stake::{Delegate, Registration, StakeCoin, StakeError, StakeKind, StakeOwner, StakeTerms},
-    wallet::{MAX_STAKE_INPUTS, StakeAction, StakePlan},
+    stake::{Delegate, StakeCoin, StakeKind, StakeOwner, StakeTerms},
+    wallet::{StakeAction, StakePlan},
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
+pub use self::request::{Renewal, Selection, StakeRequest, parse_delegate, parse_registration};
 use crate::{
     explorer::Explorer,
     failure::{explorer_failure, failure},
     hot::{HotWallet, Order, Stake, StakeEntry},
 };
 
-/// What is to be done with stake, before its outputs are looked up.
-#[derive(Debug, Clone)]
-pub enum StakeRequest {
-    /// Registers a validator with its own stake.
-    Bond(Registration, Amount),
-    /// Delegates an amount.
-    Delegate(Delegate, Amount),
-    /// Unbonds these outputs.
-    Unbond(Vec<OutPoint>),
-    /// Unbonds all stake with one delegate.
-    UnbondAll(Delegate),
-    /// Moves these outputs to another delegate.
-    Redelegate(Vec<OutPoint>, Delegate),
-    /// Without outputs, withdraws the stake and rewards whose unbonding period is over.
-    Withdraw(Vec<OutPoint>),
-    /// Registers again; what is absent stays as it was.
-    Renew {
-        /// The current registration.
-        registration: OutPoint,
-        /// The new anchor.
-        anchor: Option<String>,
-        /// The new name.
-        name: Option<String>,
-        /// The new commission in percent.
-        commission: Option<u8>,
-    },
-}
-
-impl StakeRequest {
-    /// Returns the request as text, which is compared when its id is reused.
-    pub fn canonical(&self) -> String {
-        let request = match self {
-            Self::Bond(key, amount) => json!({"bond": [key.script(), amount.to_sat()]}),
-            Self::Delegate(to, amount) => json!({"delegate": [to, amount.to_sat()]}),
-            Self::Unbond(outputs) => json!({"unbond": outputs}),
-            Self::UnbondAll(delegate) => json!({"unbond": delegate}),
-            Self::Redelegate(outputs, to) => json!({"redelegate": [outputs, to]}),
-            Self::Withdraw(outputs) => json!({"withdraw": outputs}),
-            Self::Renew {
-                registration,
-                anchor,
-                name,
-                commission,
-            } => match commission {
-                None => json!({"renew": [registration, anchor, name]}),
-                Some(percent) => json!({"renew": [registration, anchor, name, percent]}),
-            },
-        };
-        request.to_string()
-    }
-}
+/// The most outputs that a withdrawal selects, unless it is signed elsewhere.
+pub const WITHDRAWAL_INPUTS: usize = 100;
 
 /// A wallet on a network with stake.
 pub struct Staking<'a> {
@@ -77,7 +32,7 @@ pub struct Staking<'a> {
     explorer: &'a Explorer,
     owner: StakeOwner,
     terms: StakeTerms,
-    /// Whether unknown and slashed keys are accepted.
+    /// Whether unknown, slashed and foreign keys are accepted.
     pub is_forced: bool,
 }
 
@@ -107,13 +62,7 @@ impl<'a> Staking<'a> {
         fee_rate: FeeRate,
         overrides: Overrides,
     ) -> Result<(Order, Option<String>), Failure> {
-        let plan = StakePlan {
-            action: self.action(request.clone()).await?,
-            owner: self.owner.clone(),
-            terms: self.terms.clone(),
-            fee_rate,
-            reserved: Vec::new(),
-        };
+        let plan = self.plan(self.action(request.clone()).await?, fee_rate);
         // The wallet does not know the fees of transactions that spend stake.
         let parents = plan
             .action
@@ -131,6 +80,16 @@ impl<'a> Staking<'a> {
         Ok((order, risk))
     }
 
+    fn plan(&self, action: StakeAction, fee_rate: FeeRate) -> StakePlan {
+        StakePlan {
+            action,
+            owner: self.owner.clone(),
+            terms: self.terms.clone(),
+            fee_rate,
+            reserved: Vec::new(),
+        }
+    }
+
     async fn action(&self, request: StakeRequest) -> Result<StakeAction, Failure> {
         Ok(match request {
             StakeRequest::Bond(registration, amount) => StakeAction::Bond {
@@ -138,31 +97,24 @@ impl<'a> Staking<'a> {
                 amount,
             },
             StakeRequest::Delegate(delegate, amount) => StakeAction::Delegate { delegate, amount },
-            StakeRequest::Unbond(outputs) => self.release(named(&self.find().await?, &outputs)?)?,
-            StakeRequest::UnbondAll(delegate) => {
-                self.release(bonded(&self.find().await?, delegate)?)?
+            StakeRequest::Unbond(selection, amount) => {
+                let mut coins = select(&self.find().await?, &selection)?;
+                let kept = amount.map_or(Ok(Amount::ZERO), |amount| take(&mut coins, amount))?;
+                self.release(coins, kept)?
             }
-            StakeRequest::Redelegate(outputs, delegate) => StakeAction::Redelegate {
-                coins: named(&self.find().await?, &outputs)?,
-                delegate,
-            },
+            StakeRequest::Redelegate(selection, delegate) => {
+                let mut coins = select(&self.find().await?, &selection)?;
+                if matches!(selection, Selection::Delegate(_))
+                    && coins.iter().any(StakeCoin::is_delegation)
+                {
+                    coins.retain(StakeCoin::is_delegation);
+                }
+                StakeAction::Redelegate { coins, delegate }
+            }
             StakeRequest::Withdraw(outputs) => {
                 StakeAction::Withdraw(self.free(&self.find().await?, &outputs).await?)
             }
-            StakeRequest::Renew {
-                registration,
-                anchor,
-                name,
-                commission,
-            } => {
-                let stake = self.find().await?;
-                renewal(
-                    entry(&stake, registration)?,
-                    anchor,
-                    name.as_deref(),
-                    commission,
-                )?
-            }
+            StakeRequest::Renew(changes) => renewal(&self.find().await?, &changes)?,
         })
     }
 
@@ -204,11 +156,11 @@ impl<'a> Staking<'a> {
             .entries
             .iter()
             .filter(|entry| self.is_free(stake, entry))
-            .take(MAX_STAKE_INPUTS)
+            .take(WITHDRAWAL_INPUTS)
             .map(|entry| entry.coin.clone())
             .collect();
         coins.extend(
-            self.free_rewards(stake, MAX_STAKE_INPUTS - coins.len())
+            self.free_rewards(stake, WITHDRAWAL_INPUTS - coins.len())
                 .await?,
         );
         if coins.is_empty() {
@@ -223,25 +175,41 @@ impl<'a> Staking<'a> {
     }
 }
 
-/// Parses a sealing key or its hash.
-pub fn parse_delegate(text: &str) -> Result<Delegate, Failure> {
-    Delegate::parse(text).map_err(invalid)
+fn select(stake: &Stake, selection: &Selection) -> Result<Vec<StakeCoin>, Failure> {
+    match selection {
+        Selection::Outputs(outputs) => named(stake, outputs),
+        Selection::Delegate(delegate) => bonded(stake, *delegate),
+    }
 }
 
-/// Parses the registration of a key.
-pub fn parse_registration(
-    delegate: &str,
-    anchor: &str,
-    name: Option<&str>,
-    commission_percent: u8,
-) -> Result<Registration, Failure> {
-    Registration::parse(parse_delegate(delegate)?, anchor, name)
-        .and_then(|key| key.with_commission(commission_percent))
-        .map_err(invalid)
+/// Keeps the coins that make up an amount, and returns the excess, which is part of the first. Registrations are taken last.
+fn take(coins: &mut Vec<StakeCoin>, amount: Amount) -> Result<Amount, Failure> {
+    let (wanted, mut sum) = (amount.to_sat(), 0_u64);
+    coins.sort_by_key(|coin| {
+        (
+            coin.is_registration(),
+            coin.amount_sat != wanted,
+            coin.amount_sat,
+        )
+    });
+    let last = coins.iter().position(|coin| {
+        sum = sum.saturating_add(coin.amount_sat);
+        (1..=sum).contains(&wanted)
+    });
+    let last = last.ok_or_else(|| {
+        let message =
+            format!("cannot unbond {wanted} sat (expected 1 to the {sum} sat that are bonded)");
+        Failure::new(Exit::Usage, "stake-amount", message)
+    })?;
+    coins.truncate(last + 1);
+    coins.reverse();
+    Ok(Amount::from_sat(sum - wanted))
 }
 
 fn named(stake: &Stake, outputs: &[OutPoint]) -> Result<Vec<StakeCoin>, Failure> {
-    let coins = outputs.iter().map(|it| Ok(entry(stake, *it)?.coin.clone()));
+    let mut seen = BTreeSet::new();
+    let distinct = outputs.iter().filter(|it| seen.insert(**it));
+    let coins = distinct.map(|it| Ok(entry(stake, *it)?.coin.clone()));
     coins.collect()
 }
 
@@ -268,31 +236,33 @@ fn entry(stake: &Stake, outpoint: OutPoint) -> Result<&StakeEntry, Failure> {
     })
 }
 
-fn renewal(
-    entry: &StakeEntry,
-    anchor: Option<String>,
-    name: Option<&str>,
-    commission: Option<u8>,
-) -> Result<StakeAction, Failure> {
+fn renewal(stake: &Stake, changes: &Renewal) -> Result<StakeAction, Failure> {
+    let all: Vec<_> = stake
+        .entries
+        .iter()
+        .filter(|it| it.registration.is_some())
+        .collect();
+    let entry = match (changes.registration, all.as_slice()) {
+        (Some(outpoint), _) => entry(stake, outpoint)?,
+        (None, [only]) => *only,
+        (None, []) => return Err(unknown("this wallet has no registration".to_owned())),
+        (None, _) => {
+            return Err(unknown(
+                "this wallet has several registrations; name the one to renew".to_owned(),
+            ));
+        }
+    };
     let before = entry.registration.as_ref().ok_or_else(|| {
         let message = format!("{} is not a registration", entry.coin.outpoint());
         Failure::new(Exit::Refused, "stake-way", message)
     })?;
-    let anchor = anchor.unwrap_or_else(|| before.anchor().to_lower_hex_string());
-    let name = name.or(before.name());
     Ok(StakeAction::Renew {
         coin: entry.coin.clone(),
-        registration: Registration::parse(before.delegate(), &anchor, name)
-            .and_then(|key| key.with_commission(commission.unwrap_or(before.commission_percent())))
-            .map_err(invalid)?,
+        registration: changes.apply(before)?,
     })
 }
 
 fn unknown(message: String) -> Failure {
     Failure::new(Exit::NotFound, "stake-unknown", message)
         .hint("`synod-wallet stake status` lists the stake")
-}
-
-fn invalid(error: StakeError) -> Failure {
-    Failure::new(Exit::Usage, error.code(), error)
 }

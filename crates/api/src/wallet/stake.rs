@@ -1,9 +1,9 @@
-//! A wallet's stake: `/v1/wallets/{name}/stake[/bond|/delegate|/unbond|/withdraw]`.
+//! A wallet's stake: `/v1/wallets/{name}/stake` and the routes below it.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{AmountSat, HashHex};
+use crate::{AmountSat, HashHex, HexBytes, KeyHashHex};
 
 /// A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -17,6 +17,38 @@ pub struct WalletStakeReport {
     pub rewards_sat: AmountSat,
     /// The first block that can withdraw the oldest of them.
     pub rewards_free_height: Option<u32>,
+    /// The hash of the key that owns the stake, for `synod-validator key prove`.
+    pub owner: Option<KeyHashHex>,
+    /// Whether the network's stake amendment is in force.
+    #[serde(default)]
+    pub is_amended: bool,
+    /// What may need the owner's action.
+    #[serde(default)]
+    pub notices: Vec<StakeNotice>,
+}
+
+/// Something that may need the action of a stake owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct StakeNotice {
+    /// `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven` or `still-slashable`.
+    pub code: String,
+    /// The hash of the sealing key that it concerns.
+    pub delegate: String,
+    /// The notice as text.
+    pub message: String,
+}
+
+impl StakeNotice {
+    /// Creates a notice.
+    #[must_use]
+    pub fn new(code: &str, delegate: String, message: String) -> Self {
+        Self {
+            code: code.to_owned(),
+            delegate,
+            message,
+        }
+    }
 }
 
 impl From<WalletStake> for WalletStakeReport {
@@ -25,6 +57,9 @@ impl From<WalletStake> for WalletStakeReport {
             stake,
             rewards_sat: AmountSat::default(),
             rewards_free_height: None,
+            owner: None,
+            is_amended: false,
+            notices: Vec::new(),
         }
     }
 }
@@ -170,4 +205,38 @@ pub struct WithdrawStake {
     /// The fee rate in sat/vB; the network's estimate, when absent. The fee is deducted from the stake.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fee_rate_sat_vb: Option<f64>,
+}
+
+/// A page of a delegator's unspent rewards: the explorer's `GET /v1/rewards/{owner}/outputs`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UnspentRewards {
+    /// The rewards, newest first.
+    pub outputs: Vec<UnspentReward>,
+    /// The `cursor` of the next page; null on the last.
+    pub next_cursor: Option<String>,
+}
+
+/// A reward with all that a wallet needs to withdraw it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UnspentReward {
+    /// The transaction that pays it, without its witness.
+    pub coinbase: HexBytes,
+    /// Its index among the outputs.
+    pub vout: u32,
+    /// The height of its block.
+    pub height: u32,
+}
+
+impl UnspentReward {
+    /// Describes an output of a coinbase transaction.
+    #[must_use]
+    pub fn new(coinbase: HexBytes, vout: u32, height: u32) -> Self {
+        Self {
+            coinbase,
+            vout,
+            height,
+        }
+    }
 }

@@ -5,6 +5,7 @@ pub(crate) mod faucet;
 pub(crate) mod names;
 pub(crate) mod records;
 pub(crate) mod reorgs;
+mod reward_outputs;
 mod rewards;
 pub(crate) mod stake;
 mod webhook_deliveries;
@@ -38,6 +39,7 @@ pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
     records::routes()
         .routes(routes!(stake::validators))
         .routes(routes!(rewards::show))
+        .routes(routes!(reward_outputs::list))
 }
 
 /// Routes that stream.

@@ -32,6 +32,7 @@ async fn the_esplora_listener_has_every_extension_that_wallets_use() {
         "/taproot-coins",
         "/v1/backend-info",
         "/v1/rewards/{owner}",
+        "/v1/rewards/{owner}/outputs",
         "/v1/stores",
         "/v1/stores/{store}",
         "/v1/stores/{store}/history",

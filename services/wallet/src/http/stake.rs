@@ -2,8 +2,13 @@
 
 mod bond;
 mod delegate;
+mod psbts;
+mod redelegate;
+mod renew;
 mod show;
 mod unbond;
 mod withdraw;
 
-pub(crate) use self::{bond::*, delegate::*, show::*, unbond::*, withdraw::*};
+pub(crate) use self::{
+    bond::*, delegate::*, psbts::*, redelegate::*, renew::*, show::*, unbond::*, withdraw::*,
+};

@@ -10,7 +10,9 @@ use synod_wallet_core::{
     bitcoin::OutPoint,
     stake::Registration,
 };
-use synod_wallet_hot::staking::{StakeRequest, Staking, parse_delegate, parse_registration};
+use synod_wallet_hot::staking::{
+    Renewal, Selection, StakeRequest, Staking, parse_delegate, parse_registration,
+};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -30,11 +32,11 @@ pub(crate) enum StakeCommand {
     Delegate(DelegateArgs),
     /// Start unbonding stake; it can be slashed until the unbonding period ends. Votes are withdrawn at once
     Unbond(UnbondArgs),
-    /// Move votes to another delegate
+    /// Move delegations or votes to another delegate
     Redelegate(RedelegateArgs),
     /// Withdraw stake and rewards whose unbonding period has ended, or the given votes
     Withdraw(WithdrawArgs),
-    /// Register a jailed candidate again, or change its name or commission
+    /// Unjail a candidate, change a commission, name or anchor, or add a proof of ownership
     Renew(RenewArgs),
     /// Show bonds, delegations, unbonding stake with its release height, slashed stake and rewards
     Status,
@@ -62,12 +64,13 @@ pub(crate) struct KeyArgs {
 }
 
 impl KeyArgs {
-    fn registration(&self) -> Result<Registration, Failure> {
+    fn registration(&self, proof: Option<&str>) -> Result<Registration, Failure> {
         parse_registration(
             &self.delegate,
             &self.anchor,
             self.name.as_deref(),
             self.commission,
+            proof,
         )
     }
 }
@@ -78,7 +81,7 @@ pub(crate) struct TransactionArgs {
     /// Fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
-    /// Proceed even if the key is unknown, slashed, or the last validator
+    /// Proceed even if the key is unknown, slashed, another wallet's, or the last validator
     #[arg(long)]
     allow_any_validator: bool,
     #[command(flatten)]
@@ -92,6 +95,9 @@ pub(crate) struct BondArgs {
     amount: String,
     #[command(flatten)]
     key: KeyArgs,
+    /// The proof that the key accepts this wallet as its owner, from `synod-validator key prove`
+    #[arg(long, value_name = "HEX")]
+    proof: Option<String>,
     #[command(flatten)]
     transaction: TransactionArgs,
 }
@@ -112,8 +118,14 @@ pub(crate) struct DelegateArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct UnbondArgs {
     /// Stake outputs as TXID:VOUT, all for one delegate
-    #[arg(required = true)]
+    #[arg(required_unless_present = "delegate")]
     outputs: Vec<OutPoint>,
+    /// Select all stake with this sealing key or delegate hash
+    #[arg(long, value_name = "HEX", conflicts_with = "outputs")]
+    delegate: Option<String>,
+    /// Unbond only this much: 50000, 50000sat or 0.0005btc [default: all]
+    #[arg(long, value_name = "AMOUNT")]
+    amount: Option<String>,
     #[command(flatten)]
     transaction: TransactionArgs,
 }
@@ -121,9 +133,12 @@ pub(crate) struct UnbondArgs {
 /// Options of `stake redelegate`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RedelegateArgs {
-    /// Votes as TXID:VOUT
-    #[arg(required = true)]
+    /// Delegations or votes as TXID:VOUT
+    #[arg(required_unless_present = "from")]
     outputs: Vec<OutPoint>,
+    /// Select all delegations to this sealing key or delegate hash
+    #[arg(long, value_name = "HEX", conflicts_with = "outputs")]
+    from: Option<String>,
     /// The new delegate's sealing key, or its delegate hash
     #[arg(long, value_name = "HEX")]
     delegate: String,
@@ -134,10 +149,10 @@ pub(crate) struct RedelegateArgs {
 /// Options of `stake withdraw`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct WithdrawArgs {
-    /// Stake outputs as TXID:VOUT [default: up to 100 that have finished unbonding]
+    /// Stake outputs as TXID:VOUT [default: up to 100 that have finished unbonding, or 500 in a PSBT]
     outputs: Vec<OutPoint>,
-    /// Withdraw everything that has finished unbonding, in as many transactions as it takes
-    #[arg(long, conflicts_with_all = ["outputs", "dry_run", "psbt", "output"])]
+    /// Withdraw everything that has finished unbonding, in as many transactions as it takes; with -o, as a batch of PSBTs
+    #[arg(long, conflicts_with_all = ["outputs", "dry_run"])]
     all: bool,
     #[command(flatten)]
     transaction: TransactionArgs,
@@ -146,24 +161,27 @@ pub(crate) struct WithdrawArgs {
 /// Options of `stake renew`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RenewArgs {
-    /// The registration as TXID:VOUT
-    registration: OutPoint,
+    /// The registration as TXID:VOUT [default: the wallet's only one]
+    registration: Option<OutPoint>,
     /// New anchor [default: the registered one]
     #[arg(long, value_name = "HEX")]
     anchor: Option<String>,
     /// New name [default: the registered one]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// New commission [default: the registered one]
+    /// New commission; under the stake amendment an increase applies after the unbonding period [default: the registered one]
     #[arg(long, value_name = "PERCENT")]
     commission: Option<u8>,
+    /// The proof that the key accepts this wallet as its owner, from `synod-validator key prove`
+    #[arg(long, value_name = "HEX")]
+    proof: Option<String>,
     #[command(flatten)]
     transaction: TransactionArgs,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Output, Failure> {
     if let StakeCommand::Founder(key) = &command {
-        return founder::run(hot, &key.registration()?);
+        return founder::run(hot, &key.registration(None)?);
     }
     if hot.offline {
         let message = "this command needs the explorer to look up the stake; remove --offline";
@@ -193,6 +211,11 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
         }
     };
     let overrides = args.submit.allow.overrides();
+    let withdraws_free = matches!(&request, StakeRequest::Withdraw(outputs) if outputs.is_empty());
+    if withdraws_free && args.submit.wants_psbt() && !args.submit.dry_run {
+        let draft = withdraw_all::draft(hot, &staking, fee_rate, &args.submit, withdraws_all);
+        return Box::pin(draft).await;
+    }
     if withdraws_all {
         return Box::pin(withdraw_all::run(
             hot, &wallet, &staking, fee_rate, overrides,
@@ -217,30 +240,44 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
 fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArgs)>, Failure> {
     Ok(Some(match command {
         StakeCommand::Bond(args) => (
-            StakeRequest::Bond(args.key.registration()?, parse_amount(&args.amount)?),
+            StakeRequest::Bond(
+                args.key.registration(args.proof.as_deref())?,
+                parse_amount(&args.amount)?,
+            ),
             args.transaction,
         ),
         StakeCommand::Delegate(args) => {
             let (to, amount) = (parse_delegate(&args.delegate)?, parse_amount(&args.amount)?);
             (StakeRequest::Delegate(to, amount), args.transaction)
         }
-        StakeCommand::Unbond(args) => (StakeRequest::Unbond(args.outputs), args.transaction),
+        StakeCommand::Unbond(args) => {
+            let amount = args.amount.as_deref().map(parse_amount).transpose()?;
+            let stake = selection(args.outputs, args.delegate.as_deref())?;
+            (StakeRequest::Unbond(stake, amount), args.transaction)
+        }
         StakeCommand::Redelegate(args) => {
             let to = parse_delegate(&args.delegate)?;
-            (StakeRequest::Redelegate(args.outputs, to), args.transaction)
+            let stake = selection(args.outputs, args.from.as_deref())?;
+            (StakeRequest::Redelegate(stake, to), args.transaction)
         }
         StakeCommand::Withdraw(args) => (StakeRequest::Withdraw(args.outputs), args.transaction),
         StakeCommand::Renew(args) => {
-            let request = StakeRequest::Renew {
+            let request = StakeRequest::Renew(Renewal {
                 registration: args.registration,
                 anchor: args.anchor,
                 name: args.name,
                 commission: args.commission,
-            };
+                proof: args.proof,
+            });
             (request, args.transaction)
         }
         StakeCommand::Status | StakeCommand::Validators | StakeCommand::Founder(_) => {
             return Ok(None);
         }
     }))
+}
+
+fn selection(outputs: Vec<OutPoint>, delegate: Option<&str>) -> Result<Selection, Failure> {
+    let delegate = delegate.map(parse_delegate).transpose()?;
+    Ok(delegate.map_or(Selection::Outputs(outputs), Selection::Delegate))
 }

@@ -144,6 +144,27 @@ async fn stake_is_recovered_from_the_seed_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn slashed_stake_and_its_remainder_are_reported() {
+    check_slashing(&[1], delegate()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slashing_names_the_key_of_its_evidence() {
+    let former = Delegate::parse(&"09".repeat(32)).expect("a key");
+    let vote = [&[2][..], &[0; 80], &[9; 32], &[0; 64]];
+    let block = [
+        &[1][..],
+        &[0; 130],
+        b"SEAL\x01",
+        &[0; 21],
+        &[3; 32],
+        &[9; 32],
+        &[0; 64],
+    ];
+    check_slashing(&vote.concat(), former).await;
+    check_slashing(&block.concat(), former).await;
+}
+
+async fn check_slashing(statement: &[u8], offender: Delegate) {
     let directory = tempfile::tempdir().expect("directory");
     let test = Staker::start(directory.path(), &[5_000_000]).await;
     let bond = test.bond().await;
@@ -163,7 +184,7 @@ async fn slashed_stake_and_its_remainder_are_reported() {
             previous_output: OutPoint::new(bond.txid, 1),
             script_sig: ScriptBuf::new(),
             sequence: Sequence::MAX,
-            witness: Witness::from_slice(&[&[1][..], &[2][..], &[2][..]]),
+            witness: Witness::from_slice(&[statement, &[2][..], &[2][..]]),
         }],
         output: vec![
             output(ScriptBuf::new_op_return([]), BOND / 2 - 10_000),
@@ -177,7 +198,7 @@ async fn slashed_stake_and_its_remainder_are_reported() {
     let slashed = &stake.slashed[0];
     assert_eq!(slashed.txid, slashing.compute_txid());
     assert_eq!((slashed.amount_sat, slashed.lost_sat), (BOND, BOND / 2));
-    assert_eq!(slashed.delegate, delegate());
+    assert_eq!(slashed.delegate, offender);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -19,12 +19,15 @@ const NEED_OWN_DATA: [&str; 10] = [
     "/stores",
 ];
 /// The operations that depend on each other, in order; all others follow `createWallet`.
-const LAST: [&str; 9] = [
+const LAST: [&str; 12] = [
     "unloadTestWallet",
     "loadTestWallet",
     "sweepKeys",
     "bondStake",
     "delegateStake",
+    "redelegateStake",
+    "renewStake",
+    "createStakePsbts",
     "unbondStake",
     "withdrawStake",
     "renameWallet",
@@ -50,6 +53,7 @@ async fn every_example_succeeds_and_takes_effect_once_per_key() {
     let running = Running::start().await;
     running.faucet(&[5_000_000_000; 3]).await;
     running.mock.chain().has_stake = true;
+    running.mock.chain().has_votes = true;
     let document = json!(synod_wallet_service::openapi());
     let mut operations = Vec::new();
     for (path, methods) in document["paths"].as_object().expect("paths") {

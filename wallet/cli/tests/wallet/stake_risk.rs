@@ -125,3 +125,81 @@ fn a_renewal_keeps_the_commission_unless_it_is_changed() {
         assert_eq!(&renewal.output[0].script_pubkey.as_bytes()[2..6], tag);
     }
 }
+
+#[test]
+fn a_bond_for_the_key_of_another_wallet_is_refused() {
+    let program = staking_wallet();
+    list_key(&program, "active");
+    program.mock.chain().validators[0]["bond_sat"] = json!(2_000_000);
+    let second = [
+        "stake",
+        "bond",
+        "2000000",
+        "--delegate",
+        KEY,
+        "--yes",
+        "--anchor",
+        &"ab".repeat(32),
+    ];
+    assert_eq!(program.fails(&second, 5), "validator-owned");
+    let other_key = "ab".repeat(96);
+    assert_eq!(
+        program.fails(&[&second[..], &["--proof", &other_key]].concat(), 2),
+        "stake-proof"
+    );
+    bond(&program, &["--allow-any-validator"]);
+    program.ok(&second);
+}
+
+#[test]
+fn a_partial_unbonding_leaves_the_minimum_and_can_be_bumped() {
+    let program = staking_wallet();
+    program.mock.chain().has_votes = true;
+    list_key(&program, "active");
+    program.ok(&DELEGATE);
+    program.mock.mine();
+    let unbond = |amount| {
+        [
+            "stake",
+            "unbond",
+            "--delegate",
+            KEY,
+            "--yes",
+            "--amount",
+            amount,
+        ]
+    };
+    assert_eq!(program.fails(&unbond("2000001"), 2), "stake-amount");
+    let (_, refused) = program.run(program.command(&unbond("1999000")));
+    assert_eq!(refused["error"]["code"], "stake-too-small");
+    let sent = program.ok(&unbond("500000"));
+    program.ok(&[
+        "bump",
+        sent["txid"].as_str().expect("a txid"),
+        "--fee-rate=10",
+        "--yes",
+    ]);
+    assert_eq!(program.ok(&["stake", "status"])["bonded_sat"], 1_500_000);
+}
+
+#[test]
+fn the_wallet_pays_for_an_unbonding_of_several_outputs_above_the_fee_cap() {
+    let program = staking_wallet();
+    list_key(&program, "active");
+    program.ok(&DELEGATE);
+    program.ok(&DELEGATE);
+    program.mock.mine();
+    program.ok(&[
+        "stake",
+        "unbond",
+        "--delegate",
+        KEY,
+        "--fee-rate=50",
+        "--yes",
+    ]);
+    let stake = &program.ok(&["stake", "status"])["stake"];
+    for output in [&stake[0], &stake[1]] {
+        assert_eq!(output["kind"], "unbonding");
+        assert_eq!(output["amount_sat"], 2_000_000);
+    }
+}

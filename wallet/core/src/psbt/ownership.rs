@@ -22,7 +22,9 @@ use super::{
     stake::{OwnStake, registration, stake_of},
     views::{InputView, OutputView, Role},
 };
-use crate::{NETWORK, descriptors::Descriptors, keys::ScriptKind, keystore::Revealed};
+use crate::{
+    NETWORK, descriptors::Descriptors, keys::ScriptKind, keystore::Revealed, stake::PROOF_INDEX,
+};
 
 /// Finds the place in the wallet that a set of key claims names and whose script is the given one; without
 /// a claim, the place that a search found.
@@ -173,7 +175,10 @@ pub(super) fn output_views(
     findings: &mut Vec<Finding>,
 ) -> Vec<OutputView> {
     let owner = LazyCell::new(|| Some(context.descriptors?.stake_owner().ok()?.hash()));
-    let has_registration = registration(psbt).is_some();
+    let registration = registration(psbt);
+    let has_proof = registration
+        .as_ref()
+        .is_some_and(|it| it.proof_script().is_some());
     let mut views = Vec::with_capacity(psbt.outputs.len());
     for (index, (output, hints)) in psbt
         .unsigned_tx
@@ -213,7 +218,8 @@ pub(super) fn output_views(
                 }
                 match stake {
                     Some((program, _)) if Some(program.owner) == *owner => Role::Stake,
-                    None if index == 0 && has_registration => Role::Registration,
+                    None if index == 0 && registration.is_some() => Role::Registration,
+                    None if index == PROOF_INDEX && has_proof => Role::Registration,
                     _ => Role::Payment,
                 }
             }

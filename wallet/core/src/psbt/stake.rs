@@ -65,7 +65,7 @@ pub(super) fn registration(psbt: &Psbt) -> Option<Registration> {
     let data = outputs.first()?;
     let registers = usize::try_from(REGISTRATION_INDEX).ok()?;
     let program = StakeProgram::of_script(&outputs.get(registers)?.script_pubkey)?;
-    let found = Registration::of_script(&data.script_pubkey)?;
+    let found = Registration::of_outputs(outputs)?;
     let fits = data.value.to_sat() == 0
         && program.kind == StakeKind::Bonded
         && program.delegate == found.delegate();
@@ -157,9 +157,14 @@ pub(super) fn check_stake(
     }
     let lost = match first.tag {
         None | Some(StakeTag::Withdraw) => 0,
-        Some(StakeTag::Unbond) => lost(&own, outputs, |program, at| {
-            (program.kind == StakeKind::Unbonding).then_some((program.delegate, at))
-        }),
+        Some(StakeTag::Unbond) => {
+            // The rest of a partial unbonding stays bonded to the same key.
+            let mut made = outputs.iter().filter_map(|output| output.stake);
+            let unbonds = made.any(|stake| stake.kind == StakeKind::Unbonding);
+            lost(&own, outputs, |program, _| {
+                unbonds.then_some((program.delegate, false))
+            })
+        }
         Some(StakeTag::Redelegate) => lost(&own, outputs, |program, _| {
             (program.kind == StakeKind::Bonded).then_some((Delegate::NOBODY, false))
         }),

@@ -1,13 +1,14 @@
 //! The registration output of a bond: the anchor of the validator's hash chain, and a candidate's name.
 
-use bdk_wallet::bitcoin::{Script, ScriptBuf, hex::FromHex};
+use bdk_wallet::bitcoin::{Script, ScriptBuf, TxOut, hex::FromHex};
 
-use super::{Delegate, StakeError, data_script};
+use super::{Delegate, PROOF_INDEX, StakeError, data_script};
 
 const OP_RETURN: u8 = 0x6a;
 const ANCHOR_TAG: [u8; 4] = *b"SYNA";
 const CANDIDACY_TAG: [u8; 4] = *b"SYNR";
 const COMMISSION_TAG: [u8; 3] = *b"SYC";
+const PROOF_TAG: [u8; 4] = *b"SYNP";
 const FIXED_BYTES: usize = 4 + 20 + 32;
 
 /// The longest name of a candidate, so that all of it is one direct push.
@@ -21,6 +22,8 @@ pub struct Registration {
     anchor: [u8; 32],
     name: Option<String>,
     commission_percent: u8,
+    /// The X-only sealing key, and its signature over the chain id and the owner.
+    proof: Option<[u8; 96]>,
 }
 
 impl Registration {
@@ -38,6 +41,7 @@ impl Registration {
             anchor,
             name: name.map(str::to_owned),
             commission_percent: 0,
+            proof: None,
         })
     }
 
@@ -53,6 +57,42 @@ impl Registration {
             commission_percent,
             ..self
         })
+    }
+
+    /// Adds the proof that the sealing key accepts the bond's owner. Nodes verify its signature.
+    ///
+    /// # Errors
+    /// When it is not 192 hex digits that begin with this key.
+    pub fn with_proof(self, hex: &str) -> Result<Self, StakeError> {
+        let proof = <[u8; 96]>::from_hex(hex.trim()).ok();
+        proof
+            .and_then(|proof| self.proven(proof))
+            .ok_or(StakeError::Proof)
+    }
+
+    fn proven(self, proof: [u8; 96]) -> Option<Self> {
+        (Delegate::of_key(&proof[..32]) == self.delegate).then_some(Self {
+            proof: Some(proof),
+            ..self
+        })
+    }
+
+    /// Reads the registration of a transaction, with its proof.
+    pub fn of_outputs(outputs: &[TxOut]) -> Option<Self> {
+        let plain = Self::of_script(&outputs.first()?.script_pubkey)?;
+        let proven = outputs.get(PROOF_INDEX).and_then(|output| {
+            let proven = plain
+                .clone()
+                .proven(*output.script_pubkey.as_bytes().last_chunk()?)?;
+            (output.value.to_sat() == 0 && proven.proof_script()? == output.script_pubkey)
+                .then_some(proven)
+        });
+        Some(proven.unwrap_or(plain))
+    }
+
+    /// Returns `OP_RETURN <"SYNP" || key || signature>`, if there is a proof.
+    pub fn proof_script(&self) -> Option<ScriptBuf> {
+        Some(data_script(&[&PROOF_TAG[..], &self.proof?].concat()))
     }
 
     /// Reads an output script; `None` when it is no registration.
@@ -82,6 +122,7 @@ impl Registration {
             anchor: *anchor,
             name,
             commission_percent,
+            proof: None,
         })
     }
 

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::StakeCoin;
+
 /// The terms of a network's stake, as its explorer reports them.
 ///
 /// Nothing in a transaction binds a network to these numbers, so a signer that cannot query the network
@@ -23,6 +25,9 @@ pub struct StakeTerms {
     /// Whether stake outputs past the registrations are votes, where the engine's name does not imply it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub liquid_votes: Option<bool>,
+    /// Whether the stake amendment (ADR 28) applies to the next block.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_amended: bool,
 }
 
 impl StakeTerms {
@@ -30,6 +35,11 @@ impl StakeTerms {
     /// can be taken out at any time.
     pub fn has_liquid_votes(&self) -> bool {
         self.liquid_votes.unwrap_or(self.engine == "dpos")
+    }
+
+    /// Returns whether a stake output is a vote.
+    pub fn is_vote(&self, coin: &StakeCoin) -> bool {
+        self.has_liquid_votes() && coin.is_delegation()
     }
 
     /// Applies what the network reports about its votes. The terms of engines that earlier wallets know stay

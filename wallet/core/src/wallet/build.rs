@@ -159,7 +159,7 @@ pub enum BuildError {
     },
     /// No stake output, too many, or of several delegates where one is moved.
     #[error(
-        "a stake transaction must spend 1 to 100 stake outputs, and an unbonding only those of one delegate"
+        "a stake transaction must spend 1 to 500 stake outputs, and an unbonding only those of one delegate"
     )]
     StakeCoins,
     /// A stake output that another key owns.
@@ -168,7 +168,8 @@ pub enum BuildError {
     /// A stake output that cannot be spent this way.
     #[error(
         "stake output {0} cannot be spent this way: bonds are unbonded and then withdrawn, votes \
-         redelegated or withdrawn, registrations of candidates renewed"
+         redelegated or withdrawn, registrations of candidates renewed; with the stake amendment \
+         (docs/consensus.md), stake is also unbonded in part, and redelegated and renewed under pos"
     )]
     StakeWay(OutPoint),
     /// Less stake than the network counts.

@@ -1,6 +1,7 @@
 //! Building the PSBTs that bond, redelegate, unbond and withdraw stake.
 //!
 //! Consensus: a registration is output 0 and the stake that it registers is output 1; votes may be at any other position.
+//! Stake inputs pass their liability on to the stake outputs in order (ADR 28), so slashable stake moves to one output per input.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,7 @@ use bdk_wallet::{
     TxOrdering,
     bitcoin::{
         Amount, FeeRate, OutPoint, Psbt, PublicKey, ScriptBuf, Sequence, Transaction, Weight,
-        psbt::Input,
+        absolute::LockTime, psbt::Input,
     },
     coin_selection::LargestFirstCoinSelection,
     tx_builder::{AddForeignUtxoError, TxBuilder},
@@ -22,11 +23,11 @@ use super::{
 };
 use crate::stake::{
     Delegate, Registration, StakeCoin, StakeKind, StakeOwner, StakeProgram, StakeTag, StakeTerms,
-    WITNESS_WEIGHT, tag_field, terms_field,
+    WITNESS_WEIGHT, data_script, tag_field, terms_field,
 };
 
 /// Most stake outputs that one transaction spends.
-pub const MAX_STAKE_INPUTS: usize = 100;
+pub const MAX_STAKE_INPUTS: usize = 500;
 
 /// What is to be done with stake.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,11 +46,15 @@ pub enum StakeAction {
         /// How much.
         amount: Amount,
     },
-    /// Starts the unbonding of stake of one delegate; the fee comes out of the stake.
+    /// Starts the unbonding of stake of one delegate; the fee comes out of the last coin.
     Unbond(Vec<StakeCoin>),
-    /// Moves votes to another delegate; the fee comes from the wallet.
+    /// As `Unbond`, but this amount of the first coin stays bonded; the fee comes from the wallet.
+    UnbondPart(Vec<StakeCoin>, Amount),
+    /// Withdraws votes, except for this amount of the first; the fee comes out of what is withdrawn.
+    WithdrawPart(Vec<StakeCoin>, Amount),
+    /// Moves delegations or votes to another delegate; the fee comes from the wallet.
     Redelegate {
-        /// The votes.
+        /// The delegations or votes.
         coins: Vec<StakeCoin>,
         /// The new delegate.
         delegate: Delegate,
@@ -70,7 +75,11 @@ impl StakeAction {
     pub fn coins(&self) -> &[StakeCoin] {
         match self {
             Self::Bond { .. } | Self::Delegate { .. } => &[],
-            Self::Unbond(coins) | Self::Withdraw(coins) | Self::Redelegate { coins, .. } => coins,
+            Self::Unbond(coins)
+            | Self::UnbondPart(coins, _)
+            | Self::WithdrawPart(coins, _)
+            | Self::Withdraw(coins)
+            | Self::Redelegate { coins, .. } => coins,
             Self::Renew { coin, .. } => std::slice::from_ref(coin),
         }
     }
@@ -79,9 +88,9 @@ impl StakeAction {
     pub fn tag(&self) -> Option<StakeTag> {
         match self {
             Self::Bond { .. } | Self::Delegate { .. } => None,
-            Self::Unbond(_) => Some(StakeTag::Unbond),
+            Self::Unbond(_) | Self::UnbondPart(..) => Some(StakeTag::Unbond),
             Self::Redelegate { .. } => Some(StakeTag::Redelegate),
-            Self::Withdraw(_) => Some(StakeTag::Withdraw),
+            Self::Withdraw(_) | Self::WithdrawPart(..) => Some(StakeTag::Withdraw),
             Self::Renew { .. } => Some(StakeTag::Renew),
         }
     }
@@ -115,6 +124,62 @@ impl StakePlan {
         self.program(StakeKind::Bonded, delegate).script()
     }
 
+    fn registered(&self, key: &Registration, amount: Amount) -> Vec<(ScriptBuf, Amount)> {
+        let mut outputs = vec![
+            (key.script(), Amount::ZERO),
+            (self.bonded(key.delegate()), amount),
+        ];
+        outputs.extend(key.proof_script().map(|script| (script, Amount::ZERO)));
+        outputs
+    }
+
+    /// Returns all outputs of a checked plan but the change, before any fee.
+    fn outputs(&self) -> Result<Vec<(ScriptBuf, Amount)>, BuildError> {
+        let each_to = |script: ScriptBuf| -> Vec<_> {
+            let coins = self.action.coins().iter();
+            coins
+                .map(|coin| (script.clone(), Amount::from_sat(coin.amount_sat)))
+                .collect()
+        };
+        Ok(match &self.action {
+            StakeAction::Bond {
+                registration,
+                amount,
+            } => self.registered(registration, *amount),
+            StakeAction::Renew { coin, registration } => {
+                self.registered(registration, Amount::from_sat(coin.amount_sat))
+            }
+            StakeAction::Delegate { delegate, amount } => vec![(self.bonded(*delegate), *amount)],
+            StakeAction::Redelegate { coins, delegate }
+                if self.terms.has_liquid_votes() || coins.len() == 1 =>
+            {
+                vec![(self.bonded(*delegate), sum(coins)?)]
+            }
+            StakeAction::Redelegate { delegate, .. } => {
+                let mut outputs = each_to(self.bonded(*delegate));
+                // Consensus: a bonded output at index 1 would be a registration.
+                outputs.insert(1, (data_script(&[]), Amount::ZERO));
+                outputs
+            }
+            StakeAction::Unbond(coins) => each_to(one_program(coins)?.unbonding().script()),
+            StakeAction::UnbondPart(coins, kept) => {
+                let program = one_program(coins)?;
+                let mut leaving = each_to(program.unbonding().script());
+                leaving[0].1 = leaving[0]
+                    .1
+                    .checked_sub(*kept)
+                    .ok_or(BuildError::StakeCoins)?;
+                let staying = match coins[0].registration() {
+                    Some(key) => self.registered(&key, *kept),
+                    None => vec![(program.script(), *kept)],
+                };
+                [staying, leaving].concat()
+            }
+            StakeAction::WithdrawPart(coins, kept) => vec![(one_program(coins)?.script(), *kept)],
+            StakeAction::Withdraw(_) => Vec::new(),
+        })
+    }
+
     fn check(&self) -> Result<(), BuildError> {
         let coins = self.action.coins();
         if self.action.tag().is_some() && (coins.is_empty() || coins.len() > MAX_STAKE_INPUTS) {
@@ -126,17 +191,20 @@ impl StakePlan {
         {
             return Err(BuildError::ForeignStake(foreign.outpoint()));
         }
-        let is_vote = |coin: &StakeCoin| {
-            self.terms.has_liquid_votes()
-                && coin.program.kind == StakeKind::Bonded
-                && !coin.is_registration()
-        };
+        let terms = &self.terms;
+        let can_move = terms.is_amended || terms.has_liquid_votes();
         let fits = |coin: &StakeCoin| match self.action {
             StakeAction::Bond { .. } | StakeAction::Delegate { .. } => false,
             StakeAction::Unbond(_) => coin.program.kind == StakeKind::Bonded,
-            StakeAction::Redelegate { .. } => is_vote(coin),
-            StakeAction::Withdraw(_) => coin.program.kind == StakeKind::Unbonding || is_vote(coin),
-            StakeAction::Renew { .. } => self.terms.has_liquid_votes() && coin.is_registration(),
+            StakeAction::UnbondPart(..) => {
+                terms.is_amended && coin.program.kind == StakeKind::Bonded
+            }
+            StakeAction::Redelegate { .. } => can_move && coin.is_delegation(),
+            StakeAction::Withdraw(_) => {
+                coin.program.kind == StakeKind::Unbonding || terms.is_vote(coin)
+            }
+            StakeAction::WithdrawPart(..) => terms.is_vote(coin),
+            StakeAction::Renew { .. } => can_move && coin.is_registration(),
         };
         match coins.iter().find(|coin| !fits(coin)) {
             None => self.check_amount(),
@@ -148,7 +216,12 @@ impl StakePlan {
     fn check_amount(&self) -> Result<(), BuildError> {
         let (amount, least) = match &self.action {
             StakeAction::Bond { amount, .. } => (*amount, self.terms.min_bond_sat),
-            StakeAction::Delegate { amount, .. } => (*amount, self.terms.min_delegation_sat),
+            StakeAction::UnbondPart(coins, kept) if coins[0].is_registration() => {
+                (*kept, self.terms.min_bond_sat)
+            }
+            StakeAction::Delegate { amount, .. }
+            | StakeAction::UnbondPart(_, amount)
+            | StakeAction::WithdrawPart(_, amount) => (*amount, self.terms.min_delegation_sat),
             _ => return Ok(()),
         };
         if amount.to_sat() < least {
@@ -200,38 +273,56 @@ impl Wallet {
         plan.check()?;
         let mut psbt = match &plan.action {
             StakeAction::Unbond(coins) => {
-                let program = one_program(coins)?.unbonding();
-                self.build_moved(plan, Some(program.script()), ancestry)?
+                match self.build_moved(plan, Ancestry(ancestry.0.clone())) {
+                    // The fee of many outputs can exceed what the stake may pay.
+                    Err(error @ BuildError::StakeFee { .. }) if coins.len() > 1 => self
+                        .build_locked(plan, required, optional, ancestry)
+                        .or(Err(error))?,
+                    built => built?,
+                }
             }
-            StakeAction::Withdraw(_) => self.build_moved(plan, None, ancestry)?,
+            StakeAction::Withdraw(_) | StakeAction::WithdrawPart(..) => {
+                self.build_moved(plan, ancestry)?
+            }
             _ => {
                 let built = self.build_locked(plan, required, optional, ancestry);
                 built.map_err(|error| self.with_incoming(error))?
             }
         };
+        order_inputs(&mut psbt, plan.action.coins());
         let (key, value) = terms_field(&plan.terms);
         psbt.proprietary.insert(key, value);
         Ok(psbt)
     }
 
-    /// Moves all of some stake to one script, or to a change address; the fee comes out of it.
-    fn build_moved(
-        &self,
-        plan: &StakePlan,
-        to: Option<ScriptBuf>,
-        ancestry: Ancestry,
-    ) -> Result<Psbt, BuildError> {
+    /// Unbonds or withdraws stake; the fee comes out of it.
+    fn build_moved(&self, plan: &StakePlan, ancestry: Ancestry) -> Result<Psbt, BuildError> {
+        let is_capped = plan.action.tag() == Some(StakeTag::Unbond);
+        let mut outputs = plan.outputs()?;
+        let to = outputs.pop_if(|_| is_capped).map(|(script, _)| script);
+        // Rewards prove no recent height to an offline signer, which would warn about a lock at the tip.
+        let has_rewards = plan
+            .action
+            .coins()
+            .iter()
+            .any(|coin| coin.previous.is_coinbase());
+        let lock = if has_rewards {
+            LockTime::ZERO
+        } else {
+            tip_lock(self.height())
+        };
         let mut wallet_to_build = self.builder_wallet(&[], None)?;
         let builder = wallet_to_build.wallet.build_tx();
         let mut builder = builder.coin_selection(ancestry.selection(LargestFirstCoinSelection));
         builder
             .manually_selected_only()
             .fee_rate(plan.fee_rate)
-            .nlocktime(tip_lock(self.height()))
+            .nlocktime(lock)
+            .set_recipients(outputs)
+            .ordering(TxOrdering::Untouched)
             .drain_to(to.unwrap_or(wallet_to_build.change));
         spend_stake(&mut builder, plan)?;
         let psbt = builder.finish().map_err(create_error)?;
-        let is_capped = plan.action.tag() == Some(StakeTag::Unbond);
         let fee = psbt.fee().map_err(|e| BuildError::Other(e.to_string()))?;
         if is_capped && fee.to_sat() > plan.terms.fee_cap_sat {
             return Err(BuildError::StakeFee {
@@ -263,29 +354,7 @@ impl Wallet {
             .drain_to(wallet_to_build.change)
             .ordering(TxOrdering::Untouched);
         spend_stake(&mut builder, plan)?;
-        match &plan.action {
-            StakeAction::Bond {
-                registration,
-                amount,
-            } => {
-                builder
-                    .add_recipient(registration.script(), Amount::ZERO)
-                    .add_recipient(plan.bonded(registration.delegate()), *amount);
-            }
-            StakeAction::Delegate { delegate, amount } => {
-                builder.add_recipient(plan.bonded(*delegate), *amount);
-            }
-            StakeAction::Redelegate { coins, delegate } => {
-                builder.add_recipient(plan.bonded(*delegate), sum(coins)?);
-            }
-            StakeAction::Renew { coin, registration } => {
-                let amount = sum(std::slice::from_ref(coin))?;
-                builder
-                    .add_recipient(registration.script(), Amount::ZERO)
-                    .add_recipient(plan.bonded(registration.delegate()), amount);
-            }
-            StakeAction::Unbond(_) | StakeAction::Withdraw(_) => {}
-        }
+        builder.set_recipients(plan.outputs()?);
         builder.finish().map_err(create_error)
     }
 
@@ -323,6 +392,24 @@ pub fn own_scripts(transaction: &Transaction, owner: &StakeOwner) -> BTreeSet<Sc
         .filter(|script| StakeProgram::of_script(script).is_some_and(|it| it.owner == hash))
         .cloned()
         .collect()
+}
+
+/// Puts the stake inputs first, in the order of the plan.
+fn order_inputs(psbt: &mut Psbt, coins: &[StakeCoin]) {
+    let order: Vec<OutPoint> = coins.iter().map(StakeCoin::outpoint).collect();
+    let mut inputs: Vec<_> = psbt
+        .unsigned_tx
+        .input
+        .drain(..)
+        .zip(psbt.inputs.drain(..))
+        .collect();
+    inputs.sort_by_cached_key(|(input, _)| {
+        order
+            .iter()
+            .position(|it| *it == input.previous_output)
+            .unwrap_or(usize::MAX)
+    });
+    (psbt.unsigned_tx.input, psbt.inputs) = inputs.into_iter().unzip();
 }
 
 fn one_program(coins: &[StakeCoin]) -> Result<StakeProgram, BuildError> {

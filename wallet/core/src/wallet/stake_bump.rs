@@ -3,7 +3,9 @@
 use bdk_wallet::bitcoin::{FeeRate, Psbt, ScriptBuf, Transaction, TxIn};
 
 use super::{BuildError, StakeAction, StakePlan, Wallet, ancestry::Ancestry, view::Coin};
-use crate::stake::{Registration, StakeCoin, StakeOwner, StakeProgram, StakeTag, StakeTerms};
+use crate::stake::{
+    Registration, StakeCoin, StakeKind, StakeOwner, StakeProgram, StakeTag, StakeTerms,
+};
 
 /// An unconfirmed stake transaction that is to be replaced.
 #[derive(Debug, Clone)]
@@ -38,15 +40,25 @@ impl StakeReplacement {
     fn action(&self) -> Option<StakeAction> {
         let (outputs, coins) = (&self.transaction.output, self.coins.clone());
         let first = outputs.first()?;
-        let registration = Registration::of_script(&first.script_pubkey);
+        let registration = Registration::of_outputs(outputs);
+        let kept = outputs.iter().find_map(|output| {
+            let program = StakeProgram::of_script(&output.script_pubkey)?;
+            (program.kind == StakeKind::Bonded).then_some(output.value)
+        });
         let delegate = StakeProgram::of_script(&first.script_pubkey).map(|it| it.delegate);
         Some(
             match (
                 self.transaction.input.iter().find_map(stake_tag),
                 registration,
             ) {
-                (Some(StakeTag::Unbond), _) => StakeAction::Unbond(coins),
-                (Some(StakeTag::Withdraw), _) => StakeAction::Withdraw(coins),
+                (Some(StakeTag::Unbond), _) => match kept {
+                    Some(kept) => StakeAction::UnbondPart(coins, kept),
+                    None => StakeAction::Unbond(coins),
+                },
+                (Some(StakeTag::Withdraw), _) => match kept {
+                    Some(kept) => StakeAction::WithdrawPart(coins, kept),
+                    None => StakeAction::Withdraw(coins),
+                },
                 (Some(StakeTag::Redelegate), _) => StakeAction::Redelegate {
                     coins,
                     delegate: delegate?,

@@ -10,8 +10,20 @@ use super::{Explorer, ExplorerError};
 /// The most inputs of a transaction that are looked up to find a conflict.
 const MAX_SPENDER_LOOKUPS: usize = 25;
 
-/// Bitcoin Core's reject reasons, each with what to do about it.
-const ADVICE: [(&[&str], &str); 8] = [
+/// The reject reasons of nodes, each with what to do about it.
+const ADVICE: [(&[&str], &str); 11] = [
+    (
+        &["bad-stake-key-owned"],
+        "another wallet owns this key: delegate to it, or add a proof that you hold it",
+    ),
+    (
+        &["bad-stake-proof"],
+        "the proof is for another owner or network, or the network lacks the stake amendment",
+    ),
+    (
+        &["bad-stake-redelegation"],
+        "a delegation moves once it is confirmed, and at most once per unbonding period",
+    ),
     (
         &["too-long-mempool-chain"],
         "it depends on too many unconfirmed transactions: wait for the next block; payouts (`synod-wallet payout`, POST /v1/wallets/{name}/payouts) pay many recipients per transaction",

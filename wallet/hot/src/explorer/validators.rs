@@ -5,6 +5,7 @@ use synod_api::{
     AmountSat, KeyHashHex,
     node::{DelegateStatus, KeyState},
     stake::OwnerRewards,
+    wallet::UnspentRewards,
 };
 use synod_wallet_core::stake::StakeOwner;
 
@@ -30,6 +31,13 @@ pub struct Validator {
     #[serde(default)]
     pub delegated_sat: AmountSat,
     commission_percent: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_commission_percent: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_commission_height: Option<u32>,
+    /// Whether its owner has proven that it holds the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner_proven: Option<bool>,
     rewards_sat: Option<AmountSat>,
     yield_percent: Option<f64>,
 }
@@ -40,9 +48,18 @@ impl Validator {
         self.state.unwrap_or(self.status.into())
     }
 
+    /// Describes the increase of its commission that it has announced.
+    pub fn increase(&self) -> Option<String> {
+        Some(format!(
+            "commission {} %, rising to {} % at block {}",
+            self.commission_percent?, self.next_commission_percent?, self.next_commission_height?
+        ))
+    }
+
     /// Describes its commission and yield, if the explorer reports them.
     pub fn terms(&self) -> Option<String> {
         let commission = format!("commission {} %", self.commission_percent?);
+        let commission = self.increase().unwrap_or(commission);
         Some(match self.yield_percent {
             Some(percent) => format!("{commission}, yield {percent} % a year"),
             None => commission,
@@ -69,6 +86,24 @@ impl Explorer {
             return Ok(OwnerRewards::default());
         }
         response.json()
+    }
+
+    /// Reads a page of a delegator's unspent rewards; `None` if the explorer lacks the route.
+    pub(crate) async fn unspent_rewards(
+        &self,
+        owner: &StakeOwner,
+        cursor: Option<&str>,
+    ) -> Result<Option<UnspentRewards>, ExplorerError> {
+        let owner = KeyHashHex::from_bytes(owner.hash());
+        let cursor = cursor.map_or_else(String::new, |cursor| format!("&cursor={cursor}"));
+        let url = format!(
+            "{}/v1/rewards/{owner}/outputs?limit=500{cursor}",
+            self.origin()
+        );
+        let response = self.http.get_url(&url).await?;
+        (response.status != 404)
+            .then(|| response.json())
+            .transpose()
     }
 
     /// Lists the registered and the slashed keys; none if the explorer lacks the route.

@@ -1,12 +1,127 @@
 //! Selects the rewards of delegated stake that can be withdrawn.
 
-use synod_wallet_core::{bitcoin::OutPoint, stake::StakeCoin};
+use synod_wallet_core::{
+    bitcoin::{FeeRate, OutPoint, consensus::deserialize},
+    psbt::{MAX_BATCH_BYTES, MAX_BATCH_PSBTS, MAX_PSBT_BYTES, Overrides, Review},
+    stake::StakeCoin,
+    wallet::{MAX_STAKE_INPUTS, StakeAction},
+};
 use synod_wallet_offline::exit::Failure;
 
 use super::Staking;
-use crate::{failure::explorer_failure, hot::Stake};
+use crate::{
+    explorer::ExplorerError,
+    failure::{explorer_failure, failure},
+    hot::{Order, Stake},
+    store::PaymentRow,
+};
+
+/// What a signed stake input adds to a PSBT beside its previous transaction, with a margin, in bytes.
+const INPUT_BYTES: usize = 400;
+/// The most pages of 500 rewards that are read, including those that are still locked.
+const MAX_PAGES: usize = 10_000;
 
 impl Staking<'_> {
+    /// Makes up to `limit` PSBTs that withdraw the free stake and rewards.
+    ///
+    /// The stake key links them anyway, so all pay one address. Only the first is stored as a draft, which reveals that address.
+    pub async fn draft_withdrawals(
+        &self,
+        limit: usize,
+        fee_rate: FeeRate,
+        overrides: Overrides,
+    ) -> Result<(Vec<Review>, PaymentRow), Failure> {
+        let stake = self.find().await?;
+        let free = stake.entries.iter().filter(|it| self.is_free(&stake, it));
+        let mut coins: Vec<StakeCoin> = free.map(|entry| entry.coin.clone()).collect();
+        let limit = limit.clamp(1, MAX_BATCH_PSBTS);
+        let rewards = self
+            .all_free_rewards(&stake, limit * MAX_STAKE_INPUTS)
+            .await;
+        match rewards.map_err(|error| explorer_failure(&error))? {
+            Some(rewards) if coins.len() + rewards.len() > 0 => coins.extend(rewards),
+            // This works with an explorer of an earlier release, and fails if nothing is free.
+            _ => coins = self.free(&stake, &[]).await?,
+        }
+        let input_bytes = coins.iter().map(psbt_bytes).max().unwrap_or(1);
+        let most = (MAX_PSBT_BYTES / input_bytes).clamp(1, MAX_STAKE_INPUTS);
+        coins.truncate(limit * most);
+        // Equal parts, so that the last is not too small for its fee.
+        let (first, rest) = coins.split_at(coins.len().div_ceil(coins.len().div_ceil(most)));
+        let order = |coins: &[StakeCoin]| {
+            Order::of_stake(
+                self.plan(StakeAction::Withdraw(coins.to_vec()), fee_rate),
+                overrides,
+            )
+        };
+        let mut reviews = Vec::new();
+        for part in rest.chunks(first.len()) {
+            reviews.push(
+                self.wallet
+                    .preview_order(&order(part))
+                    .await
+                    .map_err(failure)?
+                    .review,
+            );
+        }
+        let (preview, draft) = self
+            .wallet
+            .draft_order(&order(first))
+            .await
+            .map_err(failure)?;
+        reviews.insert(0, preview.review);
+        Ok((reviews, draft))
+    }
+
+    /// Fetches as many free rewards as fit into a batch, up to `limit`; `None` if the explorer lacks the route.
+    async fn all_free_rewards(
+        &self,
+        stake: &Stake,
+        limit: usize,
+    ) -> Result<Option<Vec<StakeCoin>>, ExplorerError> {
+        let (mut coins, mut cursor) = (Vec::new(), None::<String>);
+        if stake.rewards_sat == 0 {
+            return Ok(Some(coins));
+        }
+        let delay = self.reward_delay().await?;
+        let mut bytes: usize = stake.entries.iter().map(|it| psbt_bytes(&it.coin)).sum();
+        for _ in 0..MAX_PAGES {
+            let Some(page) = self
+                .explorer
+                .unspent_rewards(&self.owner, cursor.as_deref())
+                .await?
+            else {
+                return Ok(None);
+            };
+            for reward in page.outputs {
+                if reward.height.saturating_add(delay) > stake.height.saturating_add(1) {
+                    continue;
+                }
+                let coinbase = deserialize(&reward.coinbase.0).ok();
+                let coin = coinbase.and_then(|it| StakeCoin::of(&it, reward.vout));
+                let coin = coin.ok_or_else(|| {
+                    ExplorerError::Invalid("a reward is not a stake output".to_owned())
+                })?;
+                bytes += psbt_bytes(&coin);
+                if coins.len() == limit || bytes > MAX_BATCH_BYTES {
+                    return Ok(Some(coins));
+                }
+                coins.push(coin);
+            }
+            cursor = page.next_cursor;
+            if cursor.is_none() {
+                break;
+            }
+        }
+        Ok(Some(coins))
+    }
+
+    /// Returns the number of blocks after which a reward can be withdrawn.
+    async fn reward_delay(&self) -> Result<u32, ExplorerError> {
+        let maturity = self.explorer.coinbase_maturity().await?;
+        Ok(maturity.max(self.terms.unbonding_blocks))
+    }
+
     /// Returns the oldest rewards, each with the first block that can withdraw it.
     pub(super) async fn reward_releases(
         &self,
@@ -15,12 +130,10 @@ impl Staking<'_> {
         if stake.oldest_rewards.is_empty() {
             return Ok(Vec::new());
         }
-        let maturity = self
-            .explorer
-            .coinbase_maturity()
+        let delay = self
+            .reward_delay()
             .await
             .map_err(|error| explorer_failure(&error))?;
-        let delay = maturity.max(self.terms.unbonding_blocks);
         Ok(stake
             .oldest_rewards
             .iter()
@@ -48,4 +161,9 @@ impl Staking<'_> {
         }
         Ok(coins)
     }
+}
+
+/// Returns the most base64 text that spending a coin adds to a PSBT.
+fn psbt_bytes(coin: &StakeCoin) -> usize {
+    (coin.previous.total_size() + INPUT_BYTES).div_ceil(3) * 4
 }

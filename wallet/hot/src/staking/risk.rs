@@ -3,7 +3,8 @@
 use synod_api::node::KeyState;
 use synod_wallet_core::{
     amount::format_btc,
-    stake::{Delegate, StakeCoin, StakeKind},
+    bitcoin::Amount,
+    stake::{Delegate, StakeCoin},
     wallet::StakeAction,
 };
 use synod_wallet_offline::exit::{Exit, Failure};
@@ -30,6 +31,7 @@ impl Staking<'_> {
         let status = validator.map(Validator::state);
         if !self.is_forced {
             self.check(action, delegate, status).await?;
+            self.check_owner(action, validator).await?;
             check_last_validator(action, status, &validators)?;
         }
         let state = status.map_or("not registered", KeyState::name);
@@ -47,13 +49,20 @@ impl Staking<'_> {
             0 => "nothing: votes are never slashed".to_owned(),
             sat => format!("{} if this key equivocates", format_btc(sat)),
         };
-        Ok(Some(format!(
+        let mut lines = vec![format!(
             "validator    {key}{name}, {state}{terms}\nat risk      {risk}"
-        )))
+        )];
+        lines.extend(
+            self.caution(action)
+                .map(|text| format!("note         {text}")),
+        );
+        Ok(Some(lines.join("\n")))
     }
 
     /// Returns the key of the stake that an action creates, and how many of its satoshis are slashable.
     fn exposure(&self, action: &StakeAction) -> Option<(Delegate, u64)> {
+        let amounts = action.coins().iter().map(|coin| coin.amount_sat);
+        let moved_sat = amounts.fold(0, u64::saturating_add);
         Some(match action {
             StakeAction::Bond {
                 registration,
@@ -62,17 +71,16 @@ impl Staking<'_> {
             StakeAction::Delegate { delegate, amount } if !self.terms.has_liquid_votes() => {
                 (*delegate, amount.to_sat())
             }
+            StakeAction::Redelegate { delegate, .. } if !self.terms.has_liquid_votes() => {
+                (*delegate, moved_sat)
+            }
             StakeAction::Delegate { delegate, .. } | StakeAction::Redelegate { delegate, .. } => {
                 (*delegate, 0)
             }
-            StakeAction::Unbond(_) | StakeAction::Renew { .. } => {
-                let amounts = action.coins().iter().map(|coin| coin.amount_sat);
-                (
-                    action.coins().first()?.program.delegate,
-                    amounts.fold(0, u64::saturating_add),
-                )
+            StakeAction::Unbond(_) | StakeAction::UnbondPart(..) | StakeAction::Renew { .. } => {
+                (action.coins().first()?.program.delegate, moved_sat)
             }
-            StakeAction::Withdraw(_) => return None,
+            StakeAction::Withdraw(_) | StakeAction::WithdrawPart(..) => return None,
         })
     }
 
@@ -83,9 +91,10 @@ impl Staking<'_> {
         status: Option<KeyState>,
     ) -> Result<(), Failure> {
         match (status, action) {
-            (Some(KeyState::Slashed), StakeAction::Unbond(coins)) => {
-                self.check_unbonding(coins).await
-            }
+            (
+                Some(KeyState::Slashed),
+                StakeAction::Unbond(coins) | StakeAction::UnbondPart(coins, _),
+            ) => self.check_unbonding(coins).await,
             (Some(KeyState::Slashed), _) => {
                 let message =
                     format!("the key {delegate} was slashed and can never validate again");
@@ -93,12 +102,7 @@ impl Staking<'_> {
             }
             (None, StakeAction::Delegate { .. } | StakeAction::Redelegate { .. }) => {
                 // The wallet's own registration may still be unconfirmed.
-                let stake = self.find().await?;
-                let mut own = stake
-                    .entries
-                    .iter()
-                    .filter_map(|entry| entry.registration.as_ref());
-                if own.any(|registration| registration.delegate() == delegate) {
+                if self.has_registered(delegate).await? {
                     return Ok(());
                 }
                 let message = format!("the explorer lists no validator with the key {delegate}");
@@ -108,8 +112,41 @@ impl Staking<'_> {
         }
     }
 
-    /// Stake that arrived after an offense becomes liable if it is unbonded within an unbonding period of it (ADR 5).
+    async fn has_registered(&self, delegate: Delegate) -> Result<bool, Failure> {
+        let stake = self.find().await?;
+        let mut own = stake
+            .entries
+            .iter()
+            .filter_map(|entry| entry.registration.as_ref());
+        Ok(own.any(|registration| registration.delegate() == delegate))
+    }
+
+    /// Refuses a bond for another wallet's key, unless it has a proof.
+    async fn check_owner(
+        &self,
+        action: &StakeAction,
+        listed: Option<&Validator>,
+    ) -> Result<(), Failure> {
+        if let StakeAction::Bond { registration, .. } = action
+            && registration.proof_script().is_none()
+            && listed
+                .is_some_and(|it| it.bond_sat.to_sat() > 0 && it.state() != KeyState::Unbonding)
+            && !self.has_registered(registration.delegate()).await?
+        {
+            let key = registration.delegate();
+            let message = format!(
+                "another wallet has registered the key {key}; delegate to it, or add a proof that you hold it"
+            );
+            return Err(refusal("validator-owned", message));
+        }
+        Ok(())
+    }
+
+    /// Before the amendment, stake that arrived after an offense becomes liable if it is unbonded within an unbonding period of it (ADR 5).
     async fn check_unbonding(&self, coins: &[StakeCoin]) -> Result<(), Failure> {
+        if self.terms.is_amended {
+            return Ok(());
+        }
         let stake = self.find().await?;
         for outpoint in coins.iter().map(StakeCoin::outpoint) {
             let bonded = entry(&stake, outpoint)?.height.unwrap_or(stake.height);
@@ -125,19 +162,29 @@ impl Staking<'_> {
         Ok(())
     }
 
-    /// Returns the action that releases stake. Votes are withdrawn at once, because unbonding outputs can be slashed.
-    pub(super) fn release(&self, coins: Vec<StakeCoin>) -> Result<StakeAction, Failure> {
-        let is_vote = |coin: &StakeCoin| {
-            self.terms.has_liquid_votes()
-                && coin.program.kind == StakeKind::Bonded
-                && !coin.is_registration()
-        };
+    /// Returns the action that releases stake, except for `kept` of the first coin.
+    /// Votes are withdrawn at once, because unbonding outputs can be slashed.
+    pub(super) fn release(
+        &self,
+        mut coins: Vec<StakeCoin>,
+        kept: Amount,
+    ) -> Result<StakeAction, Failure> {
+        let is_vote = |coin: &StakeCoin| self.terms.is_vote(coin);
+        let is_partial = kept > Amount::ZERO;
         match coins
             .iter()
             .find(|coin| is_vote(coin))
             .map(StakeCoin::outpoint)
         {
-            None => Ok(StakeAction::Unbond(coins)),
+            None if is_partial => Ok(StakeAction::UnbondPart(coins, kept)),
+            None => {
+                // The last one pays the fee.
+                coins.sort_by_key(|coin| coin.amount_sat);
+                Ok(StakeAction::Unbond(coins))
+            }
+            Some(_) if is_partial && coins.iter().all(is_vote) => {
+                Ok(StakeAction::WithdrawPart(coins, kept))
+            }
             Some(_) if coins.iter().all(is_vote) => Ok(StakeAction::Withdraw(coins)),
             Some(vote) => {
                 let message = format!(

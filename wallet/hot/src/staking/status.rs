@@ -1,5 +1,6 @@
 //! A wallet's stake as REST returns it and `stake status --json` prints it.
 
+use synod_api::KeyHashHex;
 use synod_api::wallet::{
     WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
 };
@@ -17,6 +18,9 @@ impl Staking<'_> {
     pub async fn status(&self) -> Result<WalletStakeReport, Failure> {
         let stake = self.find().await?;
         let mut report = WalletStakeReport::from(self.summary(&stake)?);
+        report.owner = Some(KeyHashHex::from_bytes(self.owner.hash()));
+        report.is_amended = self.terms.is_amended;
+        report.notices = self.notices(&stake).await;
         report.rewards_sat = amount(stake.rewards_sat)?;
         report.rewards_free_height = self
             .reward_releases(&stake)

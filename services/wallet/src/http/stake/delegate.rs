@@ -6,13 +6,11 @@ use axum::{
 };
 use synod_api::wallet::{DelegateStake, FullPaymentBody};
 use synod_service::{ApiError, Json, Path, Query};
-use synod_wallet_core::bitcoin::Amount;
-use synod_wallet_hot::staking::{StakeRequest, parse_delegate};
 
 use crate::{
     AppState,
     problems::{StakeProblem, WalletProblem},
-    stake::{StakeQuery, refusal, submit},
+    stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
 
 /// Delegate coins to a registered key
@@ -45,14 +43,5 @@ pub(crate) async fn delegate(
     headers: HeaderMap,
     Json(body): Json<DelegateStake>,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
-    let delegate = parse_delegate(&body.delegate).map_err(refusal)?;
-    let request = StakeRequest::Delegate(delegate, Amount::from_sat(body.amount_sat.to_sat()));
-    submit(
-        &state,
-        (&name, &headers),
-        request,
-        body.fee_rate_sat_vb,
-        query,
-    )
-    .await
+    submit(&state, &name, &headers, body.parse()?, query).await
 }

@@ -4,21 +4,24 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use synod_api::wallet::{FullPaymentBody, UnbondStake};
+use synod_api::wallet::FullPaymentBody;
 use synod_service::{ApiError, Json, Path, Query};
-use synod_wallet_hot::staking::{StakeRequest, parse_delegate};
 
 use crate::{
     AppState,
-    coins::outpoints,
     problems::{StakeProblem, WalletProblem},
-    stake::{StakeQuery, refusal, submit},
+    stake::{
+        StakeQuery,
+        bodies::{StakeBody as _, UnbondStake},
+        submit,
+    },
 };
 
 /// Start unbonding stake
 ///
 /// Either the listed `outputs`, or all stake with one `delegate`. It can be slashed until the unbonding period ends, and be
-/// withdrawn afterwards. Votes under `dpos` are withdrawn at once instead.
+/// withdrawn afterwards. Votes under `dpos` are withdrawn at once instead. The stake pays the fee. Splitting a slashable
+/// output with `amount_sat` requires the stake amendment, and the wallet's coins pay for it.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/stake/unbond",
@@ -45,17 +48,5 @@ pub(crate) async fn unbond(
     headers: HeaderMap,
     Json(body): Json<UnbondStake>,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
-    let request = match (&body.delegate, body.outputs.is_empty()) {
-        (Some(key), true) => StakeRequest::UnbondAll(parse_delegate(key).map_err(refusal)?),
-        (None, false) => StakeRequest::Unbond(outpoints(&body.outputs)?),
-        _ => return Err(StakeProblem::Unselected.error("Give either `outputs` or `delegate`.")),
-    };
-    submit(
-        &state,
-        (&name, &headers),
-        request,
-        body.fee_rate_sat_vb,
-        query,
-    )
-    .await
+    submit(&state, &name, &headers, body.parse()?, query).await
 }

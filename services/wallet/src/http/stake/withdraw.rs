@@ -6,13 +6,11 @@ use axum::{
 };
 use synod_api::wallet::{FullPaymentBody, WithdrawStake};
 use synod_service::{ApiError, Json, Path};
-use synod_wallet_hot::staking::StakeRequest;
 
 use crate::{
     AppState,
-    coins::outpoints,
     problems::{StakeProblem, WalletProblem},
-    stake::{StakeQuery, submit},
+    stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
 
 /// Withdraw stake
@@ -43,12 +41,11 @@ pub(crate) async fn withdraw(
     headers: HeaderMap,
     Json(body): Json<WithdrawStake>,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
-    let request = StakeRequest::Withdraw(outpoints(&body.outputs)?);
     submit(
         &state,
-        (&name, &headers),
-        request,
-        body.fee_rate_sat_vb,
+        &name,
+        &headers,
+        body.parse()?,
         StakeQuery::default(),
     )
     .await

@@ -29,6 +29,7 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
         ));
     }
     totals.push(("height", stake.height.to_string()));
+    totals.extend(report.owner.map(|owner| ("owner", owner.to_string())));
     let mut text = vec![table(
         totals.iter().map(|(name, value)| [name, value.as_str()]),
     )];
@@ -56,7 +57,8 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
             it.delegate
         ));
     }
-    Output::new(report, text.join("\n"))
+    let notices = report.notices.iter().map(|it| it.message.clone());
+    Output::new(report, text.join("\n")).warn_all(notices)
 }
 
 pub(super) fn validators(validators: &[Validator]) -> Output {

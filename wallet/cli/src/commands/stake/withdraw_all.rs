@@ -3,19 +3,26 @@
 use std::pin::pin;
 
 use serde_json::json;
-use synod_wallet_core::{bitcoin::FeeRate, psbt::Overrides, wallet::MAX_STAKE_INPUTS};
+use synod_wallet_core::{
+    bitcoin::FeeRate,
+    psbt::{MAX_BATCH_PSBTS, Overrides, Review},
+};
 use synod_wallet_hot::{
     hot::HotWallet,
-    staking::{StakeRequest, Staking},
+    staking::{StakeRequest, Staking, WITHDRAWAL_INPUTS},
 };
 use synod_wallet_offline::{
-    commands::psbt::ask,
+    commands::psbt::{ask, batch_output, render_batch},
     exit::{Exit, Failure},
     output::Output,
 };
 
 use crate::{
-    commands::{HotSession, failure, submit::payment_output},
+    commands::{
+        HotSession, failure,
+        psbt::draft_output,
+        submit::{SubmitArgs, payment_output, release_on_failure},
+    },
     interrupt,
 };
 
@@ -46,7 +53,7 @@ pub(super) async fn run(
             fee_sat += paid.fee_sat.unwrap_or(0);
             payment_output(&paid)?;
             // Every block can release another reward, so waiting for none to be left might never end.
-            if paid.transaction.input.len() < MAX_STAKE_INPUTS {
+            if paid.transaction.input.len() < WITHDRAWAL_INPUTS {
                 return Ok(());
             }
             order = tokio::select! {
@@ -65,4 +72,30 @@ pub(super) async fn run(
         }
         _ => Ok(Output::new(data, txids.join("\n")).of_payment()),
     }
+}
+
+/// Writes one PSBT that withdraws what is free, or with `all` as many as that takes.
+pub(super) async fn draft(
+    hot: &HotSession,
+    staking: &Staking<'_>,
+    fee_rate: FeeRate,
+    args: &SubmitArgs,
+    all: bool,
+) -> Result<Output, Failure> {
+    let limit = if all { MAX_BATCH_PSBTS } else { 1 };
+    let (reviews, draft) = staking
+        .draft_withdrawals(limit, fee_rate, args.allow.overrides())
+        .await?;
+    let output = if all {
+        eprintln!("{}", render_batch(&hot.session, &reviews));
+        let fee_sat: u64 = reviews.iter().filter_map(|review| review.fee_sat).sum();
+        batch_output(
+            reviews.iter().map(Review::psbt),
+            &args.output,
+            json!({"fee_sat": fee_sat}),
+        )
+    } else {
+        draft_output(hot, &reviews[0], &draft, &args.output)
+    };
+    release_on_failure(hot, draft.id, output).await
 }

@@ -28,6 +28,7 @@ pub(crate) fn terms(engine: &str) -> StakeTerms {
         unbonding_blocks: 256,
         slash_percent: 50,
         fee_cap_sat: 10_000,
+        is_amended: false,
         liquid_votes: None,
     }
 }

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_wallet_core::{
-    bitcoin::{OutPoint, ScriptBuf, Transaction, Txid, hashes::Hash as _},
+    bitcoin::{OutPoint, ScriptBuf, Transaction, Txid, hashes::Hash as _, hex::DisplayHex as _},
     stake::{Delegate, Registration, StakeCoin, StakeOwner, StakeProgram},
     wallet::own_scripts,
 };
@@ -23,6 +23,10 @@ use crate::{
 pub const MAX_STAKE_TRANSACTIONS: usize = 10_000;
 /// The last witness item of a slashing.
 const SLASH_TAG: &[u8] = &[2];
+/// The magic and version of a seal.
+const SEAL_START: &[u8] = b"SEAL\x01";
+/// The position of the key in a seal, in bytes.
+const SEAL_KEY_OFFSET: usize = 58;
 
 /// A stake output that is unspent.
 #[derive(Debug, Clone)]
@@ -206,10 +210,7 @@ fn unspent(found: &Found, owner: &StakeOwner) -> Vec<StakeEntry> {
             if spent.contains(&coin.outpoint()) {
                 continue;
             }
-            let data = transaction.output.first();
-            let registration = data
-                .and_then(|output| Registration::of_script(&output.script_pubkey))
-                .filter(|_| coin.is_registration());
+            let registration = coin.registration();
             entries.push(StakeEntry {
                 coin,
                 height: *height,
@@ -229,18 +230,19 @@ fn slashed(found: &Found, owner: &StakeOwner) -> Vec<SlashedStake> {
             let previous = found.get(&input.previous_output.txid);
             let coin = previous.and_then(|(it, _)| StakeCoin::of(it, input.previous_output.vout));
             let is_slash = input.witness.last() == Some(SLASH_TAG);
-            own.extend(coin.filter(|it| is_slash && it.program.owner == owner.hash()));
+            let coin = coin.filter(|it| is_slash && it.program.owner == owner.hash());
+            own.extend(coin.map(|coin| (coin, input.witness.nth(0).and_then(signer))));
         }
         let kept = kept_sat(transaction, owner);
-        let total: u64 = own.iter().map(|coin| coin.amount_sat).sum();
-        for coin in own {
+        let total: u64 = own.iter().map(|(coin, _)| coin.amount_sat).sum();
+        for (coin, offender) in own {
             // What is kept is one sum for all; each loses its share, rounded up.
             let share = u128::from(kept) * u128::from(coin.amount_sat) / u128::from(total.max(1));
             let share = u64::try_from(share).unwrap_or(u64::MAX);
             slashed.push(SlashedStake {
                 outpoint: coin.outpoint(),
                 txid: transaction.compute_txid(),
-                delegate: coin.program.delegate,
+                delegate: offender.unwrap_or(coin.program.delegate),
                 amount_sat: coin.amount_sat,
                 lost_sat: coin.amount_sat.saturating_sub(share),
                 height: *height,
@@ -249,6 +251,21 @@ fn slashed(found: &Found, owner: &StakeOwner) -> Vec<SlashedStake> {
     }
     slashed.sort_by_key(|it| (it.height.unwrap_or(u32::MAX), it.outpoint));
     slashed
+}
+
+/// Reads the key of a statement in evidence. After a redelegation, that is not the key in the stake's script.
+fn signer(statement: &[u8]) -> Option<Delegate> {
+    // The kind is followed by 80 bytes: a block's header, or a vote's two checkpoints.
+    let rest = statement.get(81..)?;
+    let start = match statement.first()? {
+        1 => {
+            rest.windows(SEAL_START.len())
+                .position(|it| it == SEAL_START)?
+                + SEAL_KEY_OFFSET
+        }
+        _ => 0,
+    };
+    Delegate::parse(&rest.get(start..start + 32)?.to_lower_hex_string()).ok()
 }
 
 /// Returns what a slashing leaves to the owner: unbonding stake without a delegate.

@@ -54,7 +54,7 @@ fn meaning(tag: StakeTag) -> &'static str {
         StakeTag::Unbond => {
             "is unbonded: it no longer counts, and can be slashed until unbonding ends"
         }
-        StakeTag::Redelegate => "votes for another delegate from now on",
+        StakeTag::Redelegate => "backs another delegate from now on",
         StakeTag::Withdraw => "is withdrawn",
         StakeTag::Renew => "is registered again",
     }

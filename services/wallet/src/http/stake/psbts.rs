@@ -1,0 +1,55 @@
+//! `POST /v1/wallets/{name}/stake/psbts`.
+
+use axum::{extract::State, http::StatusCode};
+use synod_api::wallet::PsbtBody;
+use synod_service::{ApiError, Json, Path, Query};
+
+use crate::{
+    AppState,
+    bodies::draft_body,
+    problems::{StakeProblem, WalletProblem},
+    stake::{
+        StakeQuery,
+        bodies::{CreateStakePsbts, StakeBody as _},
+        draft,
+    },
+};
+
+/// The PSBTs of a stake operation.
+#[derive(serde::Serialize, utoipa::ToSchema)]
+pub(crate) struct StakePsbts {
+    /// One PSBT, or for a withdrawal as many as it takes.
+    psbts: Vec<PsbtBody>,
+}
+
+/// Create the unsigned PSBTs of a stake operation
+///
+/// For a watch-only or locked wallet. `{"withdraw": {}}` collects all free stake and rewards, 500 outputs per PSBT.
+/// `synod-wallet-cold psbt sign` reads the response as it is, and `POST /v1/psbts/finalize` broadcasts each line of its result.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/stake/psbts",
+    operation_id = "createStakePsbts",
+    tag = "stake",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name."), StakeQuery),
+    request_body = CreateStakePsbts,
+    responses(
+        (status = 201, description = "The PSBTs.", body = StakePsbts),
+        WalletProblem,
+        StakeProblem,
+    ),
+)]
+pub(crate) async fn create_psbts(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
+    Json(body): Json<CreateStakePsbts>,
+) -> Result<(StatusCode, Json<StakePsbts>), ApiError> {
+    let mut psbts = Vec::new();
+    for review in Box::pin(draft(&state, &name, body.parse()?, query)).await? {
+        let (_, Json(psbt)) = draft_body(&review)?;
+        psbts.push(psbt);
+    }
+    Ok((StatusCode::CREATED, Json(StakePsbts { psbts })))
+}

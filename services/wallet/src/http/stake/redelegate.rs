@@ -1,0 +1,51 @@
+//! `POST /v1/wallets/{name}/stake/redelegate`.
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use synod_api::wallet::FullPaymentBody;
+use synod_service::{ApiError, Json, Path, Query};
+
+use crate::{
+    AppState,
+    problems::{StakeProblem, WalletProblem},
+    stake::{
+        StakeQuery,
+        bodies::{RedelegateStake, StakeBody as _},
+        submit,
+    },
+};
+
+/// Move delegations or votes to another key
+///
+/// Under `pos` this requires the stake amendment. For one unbonding period a delegation then stays liable for its former key,
+/// and cannot move again. The wallet's coins pay the fee.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/stake/redelegate",
+    operation_id = "redelegateStake",
+    tag = "stake",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        StakeQuery,
+    ),
+    request_body = RedelegateStake,
+    responses(
+        (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
+        WalletProblem,
+        StakeProblem,
+    ),
+)]
+pub(crate) async fn redelegate(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Query(query): Query<StakeQuery>,
+    headers: HeaderMap,
+    Json(body): Json<RedelegateStake>,
+) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    submit(&state, &name, &headers, body.parse()?, query).await
+}
