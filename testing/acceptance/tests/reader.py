@@ -74,7 +74,7 @@ class Reader:
         text = text.replace("--passphrase-file FILE", "--passphrase-file password")
         if spent := re.search("stake (unbond|renew|redelegate)", text):
             kind = "vote" if spent[1] == "redelegate" else "bond"
-            text = re.sub("TXID:(VOUT|1)", self.known[kind], text)
+            text = re.sub("TXID:(VOUT|1)", lambda _: self.known[kind], text)
         if "stake redelegate" in text:
             text = text.replace("KEY", self.another_delegate())
         if re.match(UP, text) and "--ports" not in text:
