@@ -1,11 +1,18 @@
 //! Membership changes that wait for a quorum of approvals.
+//!
+//! The record: in 4 bytes zero, or one more than the number of the change for which this member has withdrawn its
+//! approval; then each approval after its length in 4 bytes. Numbers are little-endian.
 
 use std::collections::BTreeMap;
 
-use synod_engine::Millis;
+use bytes::Bytes;
+use synod_engine::{Millis, Record, RecordKey};
+use synod_primitives::Reader;
 use synod_seal::{ApprovedChange, MemberChange, SealKey, Signature};
 
 use crate::chain::MemberChain;
+
+pub(crate) const APPROVALS_RECORD: RecordKey = RecordKey(19);
 
 /// The payload by which a member withdraws its approval. It begins like a heartbeat, so that members of earlier
 /// releases ignore it.
@@ -22,9 +29,39 @@ const HOLD_MS: u64 = 1_000;
 pub struct Approvals {
     by_member: BTreeMap<SealKey, (MemberChange, Signature)>,
     held_until: BTreeMap<SealKey, Millis>,
+    /// The number of the change for which this member's operator has withdrawn an approval.
+    pub(crate) withdrawn: Option<u32>,
 }
 
 impl Approvals {
+    pub(crate) fn record(&self) -> Record {
+        let withdrawn = self.withdrawn.map_or(0, |it| it.saturating_add(1));
+        let mut value = withdrawn.to_le_bytes().to_vec();
+        for approved in self.by_member.keys().filter_map(|key| self.of(key)) {
+            let bytes = approved.encode();
+            let length = u32::try_from(bytes.len()).expect("one approval is small");
+            value.extend_from_slice(&length.to_le_bytes());
+            value.extend_from_slice(&bytes);
+        }
+        Record {
+            key: APPROVALS_RECORD,
+            value: value.into(),
+        }
+    }
+
+    pub(crate) fn restore(&mut self, value: &Bytes) -> Option<()> {
+        let mut reader = Reader::new(value);
+        self.withdrawn = reader.read_u32().ok()?.checked_sub(1);
+        while reader.remaining() > 0 {
+            let length = usize::try_from(reader.read_u32().ok()?).ok()?;
+            let approved = ApprovedChange::decode(&reader.read_bytes(length).ok()?).ok()?;
+            for (key, signature) in approved.approvals {
+                self.by_member.insert(key, (approved.change, signature));
+            }
+        }
+        Some(())
+    }
+
     /// Adds approvals; returns whether one of them is new.
     pub(crate) fn add(
         &mut self,
@@ -64,8 +101,9 @@ impl Approvals {
             .is_some_and(|until| now < *until)
     }
 
-    pub(crate) fn remove(&mut self, member: &SealKey) {
-        self.by_member.remove(member);
+    /// Removes a member's approval; returns whether it had one.
+    pub(crate) fn remove(&mut self, member: &SealKey) -> bool {
+        self.by_member.remove(member).is_some()
     }
 
     /// Returns a change that enough members approve.
@@ -73,7 +111,7 @@ impl Approvals {
         let quorum = chain.members().quorum();
         self.proposed()
             .into_iter()
-            .find(|(_, keys)| keys.len() >= quorum)
+            .find(|(change, keys)| change.number == chain.changes() && keys.len() >= quorum)
             .map(|(change, keys)| self.with_signatures(change, &keys[..quorum]))
     }
 
@@ -93,10 +131,10 @@ impl Approvals {
         changes.into_iter().collect()
     }
 
-    /// Forgets what can no longer be decided.
+    /// Forgets what can no longer be decided. Restored approvals are ahead of the chain while it is replayed.
     pub(crate) fn prune(&mut self, chain: &MemberChain) {
         self.by_member
-            .retain(|_, (change, _)| change.number == chain.changes());
+            .retain(|_, (change, _)| change.number >= chain.changes());
         self.held_until
             .retain(|key, _| self.by_member.contains_key(key));
     }

@@ -14,7 +14,7 @@ use synod_engine::{
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, PeerId, Target, Work};
 use synod_seal::{Certificate, SEALED_BITS, SealedHeader};
 
-use crate::approvals::WITHDRAWAL;
+use crate::approvals::{APPROVALS_RECORD, WITHDRAWAL};
 use crate::barrier::{Barrier, BarrierMessage};
 use crate::chain::MemberChain;
 use crate::clock::SteadyClock;
@@ -54,8 +54,6 @@ pub struct PermissionedEngine<P> {
     member_peers: Vec<PeerId>,
     /// The peers that the node announces no blocks to.
     skipped: Vec<PeerId>,
-    /// The number of the membership change for which the operator has withdrawn an approval.
-    withdrawn: Option<u32>,
 }
 
 impl<P: Protocol> PermissionedEngine<P> {
@@ -82,7 +80,6 @@ impl<P: Protocol> PermissionedEngine<P> {
             wake_at: None,
             member_peers: Vec::new(),
             skipped: Vec::new(),
-            withdrawn: None,
         }
     }
 
@@ -130,9 +127,13 @@ impl<P: Protocol> PermissionedEngine<P> {
                 WRITES_RECORD => {
                     self.link.writes.restore(&record.value);
                 }
+                APPROVALS_RECORD => {
+                    self.link.approvals.restore(&record.value);
+                }
                 _ => {}
             }
         }
+        self.link.approvals.prune(&self.chain);
         // A member that lacks the last block needs this certificate, and the others may need that member.
         let record = records.iter().find(|it| it.key == CERTIFICATE_RECORD);
         if let Some(Ok(certificate)) = record.map(|it| Certificate::decode(&it.value)) {
@@ -206,7 +207,7 @@ impl<P: Protocol> PermissionedEngine<P> {
         }
         match heartbeat {
             Some(heartbeat) => self.receive_heartbeat(message.from, bytes, heartbeat),
-            None if message.payload == WITHDRAWAL => self.link.approvals.remove(&message.from),
+            None if message.payload == WITHDRAWAL => self.receive_withdrawal(&message.from),
             None if is_early => {}
             None => match BarrierMessage::decode(&message.payload) {
                 Some(barrier) => self.receive_barrier(message.from, barrier),

@@ -1,7 +1,7 @@
 //! Sends and receives approvals of membership changes, and their withdrawal.
 
 use synod_engine::Output;
-use synod_seal::{ApprovedChange, MemberChange};
+use synod_seal::{ApprovedChange, MemberChange, SealKey};
 
 use super::PermissionedEngine;
 use crate::approvals::WITHDRAWAL;
@@ -22,12 +22,26 @@ impl<P: Protocol> PermissionedEngine<P> {
         self.add_approvals(&approved);
     }
 
+    pub(super) fn receive_withdrawal(&mut self, member: &SealKey) {
+        if self.link.approvals.remove(member) {
+            self.persist_approvals();
+        }
+    }
+
+    fn persist_approvals(&mut self) {
+        self.link.outputs.push(Output::Persist {
+            records: vec![self.link.approvals.record()],
+            barrier: true,
+        });
+    }
+
     fn add_approvals(&mut self, approved: &ApprovedChange) {
         if self
             .link
             .approvals
             .add(approved, &self.chain, self.clock.now())
         {
+            self.persist_approvals();
             // Relayed for members that are not connected to the sender.
             let message = Message::of_change(approved);
             self.link.outputs.push(Output::Broadcast(message));
@@ -46,13 +60,14 @@ impl<P: Protocol> PermissionedEngine<P> {
     pub(super) fn withdraw_approval(&mut self) {
         if let Some(own) = self.link.own_key() {
             self.link.approvals.remove(&own);
-            self.withdrawn = Some(self.chain.changes());
+            self.link.approvals.withdrawn = Some(self.chain.changes());
+            self.persist_approvals();
             self.repeat_approval();
         }
     }
 
     fn has_withdrawn(&self) -> bool {
-        self.withdrawn == Some(self.chain.changes())
+        self.link.approvals.withdrawn == Some(self.chain.changes())
     }
 
     /// Retransmits this member's approval or its withdrawal, since messages may get lost.

@@ -46,6 +46,50 @@ fn members_are_added_removed_and_replaced_by_decided_blocks() {
     }
 }
 
+fn restart_all(world: &mut World) {
+    world.cut_power();
+    for at in 0..4 {
+        world.start(at);
+    }
+}
+
+#[test]
+fn approvals_and_withdrawals_survive_a_power_cut() {
+    for engine in ["bft", "raft", "paxos"] {
+        let mut world = World::idle(engine, 4);
+        // Before the second change is restored, the first is replayed.
+        for (number, joins, leaves) in [(0, 20, 4), (1, 4, 20)] {
+            let change = MemberChange {
+                joins: Some(member_key(joins)),
+                leaves: Some(member_key(leaves)),
+                number,
+            };
+            world.input(0, Input::Approve(change));
+            world.input(1, Input::Approve(change));
+            world.run(1_000);
+            world.stop(2);
+            world.input(1, Input::WithdrawApproval);
+            world.run(1_000);
+            restart_all(&mut world);
+            let pending = [(change, vec![member_key(1)])];
+            for at in [0, 1] {
+                assert_eq!(world.overview(at).proposed, pending, "{engine}");
+            }
+            world.run(5_000);
+            assert_eq!(world.overview(2).proposed, pending, "{engine}");
+
+            world.input(1, Input::Approve(change));
+            world.input(2, Input::Approve(change));
+            world.run(20_000);
+            assert_eq!(changes_of(&world), number + 1, "{engine}");
+            world.close(0);
+            restart_all(&mut world);
+            assert_eq!(world.overview(0).proposed, [], "{engine}");
+            world.run(5_000);
+        }
+    }
+}
+
 fn changes_of(world: &World) -> u32 {
     let engine = world.node(2).chain().engine();
     let overview = engine.members(Millis(world.now()));
