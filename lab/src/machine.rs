@@ -10,6 +10,7 @@ use synod_engine::{Input, MemberSigner, Millis, Proposal, Timer, TimerId};
 use synod_node_core::{MIN_FINAL_WINDOW, MemberDuties, Node, engine_of};
 use synod_primitives::{Block, BlockHash, Height, PeerId, Script};
 use synod_seal::{SealKey, UnsealedHeader};
+use synod_sync::Claim;
 use synod_testkit::{Author, anyone_can_spend, settings};
 
 use crate::base_chain::{BaseChain, OP_TRUE};
@@ -68,6 +69,8 @@ pub(crate) struct Machine {
     pub(crate) skipped: Vec<PeerId>,
     /// The block whose ancestors it last requested, and when.
     pub(crate) asked: Option<(BlockHash, Micros)>,
+    /// What each peer has claimed in its handshakes.
+    pub(crate) claims: BTreeMap<u32, Claim>,
     /// The microseconds that its clock is ahead; negative when it is behind.
     pub(crate) clock_ahead: i64,
     pub(crate) is_silent: bool,
@@ -121,6 +124,7 @@ impl Machine {
             greeting: None,
             skipped: Vec::new(),
             asked: None,
+            claims: BTreeMap::new(),
             clock_ahead: 0,
             is_silent: false,
             withheld: None,
@@ -198,6 +202,7 @@ impl Machine {
         self.timers.clear();
         self.greeting = None;
         self.skipped.clear();
+        self.claims.clear();
     }
 
     pub(crate) fn height(&self) -> u32 {

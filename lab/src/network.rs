@@ -13,6 +13,7 @@ mod outputs;
 mod relay;
 mod stake;
 mod status;
+mod sync;
 mod tracing;
 
 use std::collections::{BTreeMap, HashMap};

@@ -40,6 +40,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-ledger",
         ],
     ),
+    ("synod-sync", &["synod-primitives"]),
     ("synod-storage", &["synod-primitives", "synod-ledger"]),
     ("synod-engine", &["synod-primitives", "synod-seal"]),
     (
@@ -69,6 +70,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-node-core",
         &[
+            "synod-sync",
             "synod-primitives",
             "synod-chainspec",
             "synod-ledger",
@@ -113,6 +115,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-lab",
         &[
+            "synod-sync",
             "synod-time",
             "synod-primitives",
             "synod-sigcheck",
@@ -134,6 +137,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-gossip",
         &[
+            "synod-sync",
             "synod-primitives",
             "synod-sigcheck",
             "synod-time",

@@ -145,7 +145,7 @@ impl Network {
         // The validator signs nothing for a node whose clock differs from its own by half a slot.
         let slot_s = self.base.spec.consensus.engine.slot_s().unwrap_or(0);
         let is_skewed = now.0.abs_diff(self.time().0) > u64::from(slot_s) * 500;
-        if is_skewed || self.machines[at as usize].validator.misses_duties {
+        if is_skewed || self.is_behind(at) || self.machines[at as usize].validator.misses_duties {
             return;
         }
         let machine = &mut self.machines[at as usize];

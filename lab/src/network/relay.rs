@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use synod_engine::{Input, MAX_ENGINE_MESSAGE_BYTES};
 use synod_mempool::Options;
-use synod_node_core::{Admission, Blame, Durability, PeerTip, SubmittedTransaction};
+use synod_node_core::{Admission, Blame, Durability, SubmittedTransaction};
 use synod_primitives::{BlockHash, Height, PeerId, Transaction};
 
 use super::Network;
@@ -77,37 +77,9 @@ impl Network {
         }
     }
 
-    fn tip_of(&self, at: u32) -> Option<Arc<SentBlock>> {
+    pub(super) fn tip_of(&self, at: u32) -> Option<Arc<SentBlock>> {
         let view = self.machines[at as usize].node.as_ref()?.view();
         self.blocks.get(&view.hash).map(Arc::clone)
-    }
-
-    /// Returns whether a node would sync with a peer after a handshake.
-    fn should_fetch(&self, at: u32, from: u32) -> bool {
-        self.node(at)
-            .zip(self.node(from))
-            .is_some_and(|(node, peer)| {
-                let view = peer.view();
-                node.chain().should_fetch(&PeerTip {
-                    hash: view.hash,
-                    height: view.height,
-                    chainwork: view.chainwork,
-                })
-            })
-    }
-
-    /// Sends each node the tips of its neighbours that it lacks and could prefer.
-    pub(super) fn compare_tips(&mut self) {
-        for from in 0..self.count() {
-            let Some(tip) = self.tip_of(from) else {
-                continue;
-            };
-            for to in self.machines[from as usize].neighbours.clone() {
-                if self.should_fetch(to, from) && !self.has_block(to, tip.hash) {
-                    self.send(from, to, Packet::Block(Arc::clone(&tip)));
-                }
-            }
-        }
     }
 
     /// Sends a new peer the engine's greeting, the tip and the mempool.
@@ -204,7 +176,7 @@ impl Network {
         self.send(at, from, Packet::Ask(block.hash, known));
     }
 
-    fn has_block(&self, at: u32, hash: BlockHash) -> bool {
+    pub(super) fn has_block(&self, at: u32, hash: BlockHash) -> bool {
         self.machines[at as usize]
             .node
             .as_ref()
@@ -256,6 +228,7 @@ impl Network {
         let Some(node) = self.machines[at as usize].writable_node() else {
             return;
         };
+        let before = node.view().tip();
         let mut prepared = blocks.iter().map(|it| it.prepared.clone());
         let verdicts = node.submit_prepared(&mut prepared, now, durability);
         let verdicts = unless_full(verdicts).unwrap_or_default();
@@ -264,6 +237,7 @@ impl Network {
                 self.note_refused(at, refusal.to_string());
             }
         }
+        self.record_sync(at, from, &before);
         self.settle(at, Some(from));
     }
 

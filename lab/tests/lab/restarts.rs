@@ -71,3 +71,58 @@ fn a_node_that_sealed_alone_adopts_the_final_branch_however_much_shorter_it_is()
         assert_eq!(network.broken(), [], "{name}");
     }
 }
+
+#[test]
+fn a_validator_waits_30_seconds_for_blocks_that_do_not_come_and_then_seals() {
+    for name in ["pos", "dpos"] {
+        let engine = synod_registry::find(name).expect("an engine");
+        let mut setup = Setup::new(4, 1);
+        setup.has_handshakes = true;
+        let mut network = Network::new(&Arc::new(BaseChain::new(engine, 4, 0)), setup);
+        network.apply(&Step::LoseBlocks(vec![3]));
+        assert!(
+            !network.run_while(60 * SECOND, |it| !it.is_behind(3)),
+            "{name}"
+        );
+        let (since, height) = (network.now(), network.height(3));
+        network.run_until(since + 30 * SECOND - 1);
+        assert!(
+            network.is_behind(3) && network.height(3) == height,
+            "{name}"
+        );
+        network.run_until(since + 30 * SECOND);
+        assert!(!network.is_behind(3), "{name}");
+        network.run_until(since + 90 * SECOND);
+        assert!(network.height(3) > height, "{name}");
+    }
+}
+
+#[test]
+fn after_a_long_history_a_restarted_node_decides_like_one_that_never_stopped() {
+    for engine in synod_registry::ALL {
+        let mut setup = Setup::new(4, 1);
+        (setup.has_handshakes, setup.is_busy) = (true, true);
+        setup.block_time = 2 * SECOND;
+        let mut network = Network::new(&Arc::new(BaseChain::new(engine, 4, 0)), setup);
+        // Members keep 256 certificates and 1,024 messages.
+        let first = network.height(0) + 300;
+        for height in first..first + 32 {
+            let is_unsettled =
+                |it: &Network| it.height(0) < height || decisions(it, 0) != decisions(it, 1);
+            assert!(
+                !network.run_while(2_000 * SECOND, is_unsettled),
+                "{}",
+                engine.name
+            );
+            network.apply(&Step::Kill(vec![1]));
+            network.apply(&Step::Start(vec![1]));
+            assert_eq!(
+                decisions(&network, 1),
+                decisions(&network, 0),
+                "{}, height {height}",
+                engine.name
+            );
+        }
+        assert_eq!(network.broken(), [], "{}", engine.name);
+    }
+}

@@ -45,6 +45,7 @@ pub(crate) enum Kind {
     MissingVotes,
     FinalityLag,
     SyncStalled,
+    FarBehind,
     Clock,
     Isolated,
     CertificateExpired,
@@ -54,7 +55,7 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 13] = [
+    pub(crate) const LABELS: [(Self, &str); 14] = [
         (Self::Conflict, "conflict"),
         (Self::MissingRecovery, "missing_recovery"),
         (Self::OutdatedPeer, "outdated_peer"),
@@ -68,6 +69,7 @@ impl Kind {
         (Self::SyncStalled, "sync_stalled"),
         (Self::Clock, "clock"),
         (Self::Damaged, "damaged"),
+        (Self::FarBehind, "far_behind"),
     ];
 }
 
@@ -166,6 +168,7 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         (Kind::Damaged, crate::damage::warning(state.reader.damage())),
         (Kind::Isolated, monitor.isolation(&peers, now)),
         (Kind::SyncStalled, sync::stall(state, &view)),
+        (Kind::FarBehind, sync::far_behind(state, &view)),
         (Kind::Clock, sync::clock(state, &peers)),
     ];
     if let Some(members) = state.chain.members() {

@@ -64,7 +64,6 @@ pub use self::headers::MAX_HEADERS_WITHOUT_BLOCK;
 pub use self::open::genesis_batch;
 pub use self::operator::BLOCK_IS_FINAL;
 use self::orphans::OrphanBlocks;
-pub use self::peer_chain::PeerTip;
 pub(crate) use self::pending_verdict::PendingVerdict;
 pub use self::prune::MIN_BLOCKS_KEPT;
 use self::recent::RecentBlocks;

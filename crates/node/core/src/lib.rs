@@ -48,8 +48,8 @@ pub use chain::{
     DEFAULT_FINAL_WINDOW, EngineStart, Entry, EntryId, FORK_WARNING_BLOCKS, HeaderSync,
     HeadersProgress, HeavierInvalidChain, MAX_HEADERS_WITHOUT_BLOCK, MAX_REDOWNLOAD_PROOF_BYTES,
     MAX_UNCOMMITTED_BYTES, MAX_WAITING_OUTPUTS, MIN_BLOCKS_KEPT, MIN_FINAL_WINDOW, NEEDS_TRUST,
-    NeedsTrust, PeerTip, REDOWNLOAD_HEADERS, SIGNAL_BITS, SIGNAL_PERIOD, SIGNAL_THRESHOLD,
-    Submission, TipChange, UnknownRules, genesis_batch,
+    NeedsTrust, REDOWNLOAD_HEADERS, SIGNAL_BITS, SIGNAL_PERIOD, SIGNAL_THRESHOLD, Submission,
+    TipChange, UnknownRules, genesis_batch,
 };
 pub use engines::engine_of;
 pub use event::Event;

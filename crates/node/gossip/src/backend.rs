@@ -1,18 +1,8 @@
 //! The interface of the node that the peer-to-peer code calls.
 
 use bytes::Bytes;
-use synod_primitives::{BlockHash, Header, Height, PeerId, Transaction, Txid, Work, Wtxid};
-
-/// The tip of a node's active chain.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Tip {
-    /// Its hash.
-    pub hash: BlockHash,
-    /// Its height.
-    pub height: Height,
-    /// The work of the chain.
-    pub chainwork: Work,
-}
+use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
+pub use synod_sync::{Progress, Ranking, Tip};
 
 /// A position in the mempool, ordered by arrival.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -79,6 +69,9 @@ pub trait NodeBackend: Clone + Send + Sync + 'static {
     /// Returns the tip of the active chain.
     fn tip(&self) -> Tip;
 
+    /// Returns how the consensus engine ranks the tips that peers claim.
+    fn ranking(&self) -> Ranking;
+
     /// Returns the lowest height with a stored block; `None` when nothing was pruned.
     fn prune_height(&self) -> Option<u32> {
         None
@@ -90,9 +83,9 @@ pub trait NodeBackend: Clone + Send + Sync + 'static {
     /// Returns whether a peer with this tip could prefer the node's chain.
     fn should_offer(&self, theirs: Tip) -> impl Future<Output = bool> + Send;
 
-    /// Returns a number that grows as the node catches up with the header `best`; `None` unless that header shows that
+    /// Returns how far the node has caught up with the header `best`; `None` unless that header shows that
     /// the node is behind.
-    fn sync_progress(&self, best: BlockHash) -> impl Future<Output = Option<u64>> + Send;
+    fn sync_progress(&self, best: BlockHash) -> impl Future<Output = Option<Progress>> + Send;
 
     /// Returns the locator of the best chain of headers.
     fn locator(&self) -> impl Future<Output = Vec<BlockHash>> + Send;

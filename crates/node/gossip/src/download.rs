@@ -11,11 +11,10 @@ pub mod scheduler;
 
 use std::sync::Arc;
 
-use synod_api::NumberHex;
 use synod_api::p2p::Handshake;
 
 use crate::backend::NodeBackend;
-use crate::registry::PeerRegistry;
+use crate::registry::{PeerRegistry, claimed_tip};
 
 pub use push_reply::PushReply;
 pub(crate) use queue::DownloadQueue;
@@ -44,15 +43,15 @@ impl<N: NodeBackend> BlockDownloads<N> {
         &self.queue
     }
 
-    /// Returns the height of the next block that this node needs, if all peers with more work have
+    /// Returns the height of the next block that this node needs, if all peers that are ahead have
     /// pruned it.
     #[must_use]
     pub fn next_block_if_pruned_everywhere(&self) -> Option<u32> {
         let tip = self.node.tip();
         let next = tip.height.next().0;
-        let own_work = NumberHex::from_bytes(tip.chainwork.to_be_bytes());
+        let ranking = self.node.ranking();
         let mut ahead = self.registry.trusted_handshakes();
-        ahead.retain(|it| it.chainwork > own_work);
+        ahead.retain(|it| ranking.is_ahead(&claimed_tip(it), &tip));
         let has_next = |it: &Handshake| it.prune_height.is_none_or(|lowest| lowest <= next);
         (!ahead.is_empty() && !ahead.iter().any(has_next)).then_some(next)
     }

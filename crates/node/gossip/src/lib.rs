@@ -44,7 +44,10 @@ pub mod relay;
 pub mod wire;
 
 pub use address_book::{AddressBook, SavedAddressBook};
-pub use backend::{HeadersOutcome, MempoolPosition, NodeBackend, Tip, TransactionVerdict, Verdict};
+pub use backend::{
+    HeadersOutcome, MempoolPosition, NodeBackend, Progress, Ranking, Tip, TransactionVerdict,
+    Verdict,
+};
 pub use client::{BlockStreamItem, ClientError, PeerClient};
 pub use compact::{CompactBlock, MAX_BLOCK_TRANSACTIONS, transactions_by_rank};
 pub use config::{PeerNetworkConfig, PeerTunnel};

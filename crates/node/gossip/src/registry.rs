@@ -32,6 +32,7 @@ use peer::NewPeer;
 use peers::Peers;
 
 pub use claim::PeerAhead;
+pub(crate) use claim::claimed_tip;
 pub use peer::{AcceptedPeer, Origin, PeerHandle, PeerState};
 pub use peers::{MAX_INBOUND, MAX_PEERS};
 
@@ -223,7 +224,7 @@ impl<S> PeerRegistry<S> {
             .states()
             .filter(|it| it.is_connected && !it.is_inbound())
             .filter(|it| {
-                !it.claim.is_refuted
+                !it.claim.is_refuted()
                     || it
                         .handshake
                         .as_ref()

@@ -83,6 +83,12 @@ synod_service::problems! {
         NoTemplate = 404 => "template-not-found",
     }
 
+    /// Why a miner gets no template.
+    SyncProblem {
+        /// A peer's headers show that the node is far behind
+        FarBehind = 503 => "far-behind",
+    }
+
     /// Why blocks cannot pay to an address.
     PayoutProblem {
         /// The text is not an address of this network

@@ -14,25 +14,38 @@ const MIN_OFFSET_S: u64 = 3;
 fn peers_ahead(state: &AppState, view: &ChainView) -> Vec<PeerAhead> {
     // A handshake from before blocks were invalidated here still shows them.
     let abandoned = state.dev.as_ref().and_then(DevState::abandoned_height);
-    let mut peers = state.peers.registry().peers_ahead(view.chainwork);
+    let mut peers = state.peers.registry().peers_ahead(&view.tip());
     peers.retain(|peer| abandoned.is_none_or(|top| peer.height > top));
     peers
 }
 
 /// Returns whether a peer is credibly ahead. The age of the tip does not count, since a network may be idle for a day.
-///
-/// Security: where validators wait for the sync, a stalled one does not count.
 pub(crate) fn is_behind(state: &AppState, view: &ChainView) -> bool {
-    let has_validators = state.stake.slots.is_some();
-    peers_ahead(state, view)
+    peers_ahead(state, view).iter().any(|peer| {
+        if peer.state.is_connected {
+            peer.claim.is_credible(&view.tip(), peer.now_ms)
+        } else {
+            peer.claim.is_far_ahead(&view.tip(), peer.now_ms)
+        }
+    })
+}
+
+/// Returns a warning if a reachable peer's verified headers show that the node is far behind.
+pub(crate) fn far_behind(state: &AppState, view: &ChainView) -> Option<String> {
+    let peers = peers_ahead(state, view);
+    let peer = peers
         .iter()
-        .any(|peer| !(peer.is_refuted || (has_validators && peer.is_stalled)))
+        .find(|peer| peer.claim.is_far_ahead(&view.tip(), peer.now_ms))?;
+    Some(format!(
+        "This node is far behind, at height {} of {}; wait until it has synced",
+        view.height, peer.height
+    ))
 }
 
 /// Returns a warning if peers are ahead and none brings the node closer, unless the cause has a warning of its own.
 pub(super) fn stall(state: &AppState, view: &ChainView) -> Option<String> {
     let mut peers = peers_ahead(state, view);
-    peers.retain(|peer| peer.state.is_configured() || !peer.is_refuted);
+    peers.retain(|peer| peer.state.is_configured() || !peer.claim.is_refuted());
     let has_cause = view.needs_trust.is_some()
         || view.heavier_invalid.is_some()
         || state
@@ -40,11 +53,11 @@ pub(super) fn stall(state: &AppState, view: &ChainView) -> Option<String> {
             .downloads()
             .next_block_if_pruned_everywhere()
             .is_some();
-    if has_cause || peers.iter().any(|peer| !peer.is_stalled) {
+    if has_cause || peers.iter().any(|peer| !peer.claim.is_stalled(peer.now_ms)) {
         return None;
     }
     let peer = peers.iter().max_by_key(|peer| peer.height)?;
-    let cause = if peer.is_refuted {
+    let cause = if peer.claim.is_refuted() {
         "has sent no chain that this node can adopt; compare the clocks, final blocks and versions of both nodes"
     } else {
         "does not deliver the blocks; check the connection and this node's disk, or add another peer"

@@ -2,11 +2,12 @@
 
 use bytes::Bytes;
 use synod_gossip::{
-    HeadersOutcome, MempoolPosition, NodeBackend, Tip, TransactionVerdict, Verdict,
+    HeadersOutcome, MempoolPosition, NodeBackend, Progress, Ranking, Tip, TransactionVerdict,
+    Verdict,
 };
 use synod_mempool::{Arrival, Options, Rejected, RejectionClass};
 use synod_node_core::{
-    Accepted, Admission, Blame, Chain, Durability, HeaderSync, PeerTip, Placement, Refusal,
+    Accepted, Admission, Blame, Chain, Durability, HeaderSync, Placement, Refusal,
     SubmittedTransaction,
 };
 use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
@@ -52,12 +53,11 @@ impl NodeBackend for GossipAdapter {
     type HeaderSync = HeaderSync;
 
     fn tip(&self) -> Tip {
-        let view = self.chain.view();
-        Tip {
-            hash: view.hash,
-            height: view.height,
-            chainwork: view.chainwork,
-        }
+        self.chain.view().tip()
+    }
+
+    fn ranking(&self) -> Ranking {
+        self.chain.view().ranking
     }
 
     fn prune_height(&self) -> Option<u32> {
@@ -67,18 +67,18 @@ impl NodeBackend for GossipAdapter {
     async fn should_fetch(&self, theirs: Tip) -> bool {
         let query = self
             .chain
-            .query(move |node, _| Ok(node.chain().should_fetch(&peer_tip(theirs))));
+            .query(move |node, _| Ok(node.chain().should_fetch(&theirs)));
         query.await.unwrap_or(false)
     }
 
     async fn should_offer(&self, theirs: Tip) -> bool {
         let query = self
             .chain
-            .query(move |node, _| Ok(node.chain().should_offer(&peer_tip(theirs))));
+            .query(move |node, _| Ok(node.chain().should_offer(&theirs)));
         query.await.unwrap_or(false)
     }
 
-    async fn sync_progress(&self, best: BlockHash) -> Option<u64> {
+    async fn sync_progress(&self, best: BlockHash) -> Option<Progress> {
         let query = self
             .chain
             .query(move |node, _| Ok(node.chain().sync_progress(best)));
@@ -236,14 +236,6 @@ impl NodeBackend for GossipAdapter {
         });
         // All are queued before the first one is awaited, so they are verified together.
         futures_util::future::join_all(admissions).await
-    }
-}
-
-fn peer_tip(tip: Tip) -> PeerTip {
-    PeerTip {
-        hash: tip.hash,
-        height: tip.height,
-        chainwork: tip.chainwork,
     }
 }
 

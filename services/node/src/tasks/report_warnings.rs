@@ -52,7 +52,7 @@ pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
 /// that are started after it is ready.
 fn fails(kind: Kind, has_progressed: bool) -> bool {
     match kind {
-        Kind::Conflict | Kind::MissingRecovery | Kind::CertificateExpired => true,
+        Kind::Conflict | Kind::MissingRecovery | Kind::CertificateExpired | Kind::FarBehind => true,
         Kind::Halted | Kind::FinalityLag => has_progressed,
         Kind::OutdatedPeer
         | Kind::LostVotes
@@ -76,7 +76,7 @@ fn log_changes(state: &AppState, before: &[(Kind, String)], now: &[(Kind, String
             let conflict = members.as_ref().and_then(|it| it.conflict.as_ref());
             let evidence = conflict.map(|it| hex::encode(&it.evidence));
             tracing::error!(evidence, "{warning}");
-        } else if *kind == Kind::LostVotes || fails(*kind, false) {
+        } else if *kind == Kind::LostVotes || (*kind != Kind::FarBehind && fails(*kind, false)) {
             tracing::error!("{warning}");
         } else {
             tracing::warn!("{warning}");

@@ -2,6 +2,7 @@
 
 use synod_engine::FinalBlock;
 use synod_primitives::{BlockHash, CompactTarget, Header, Height, Work};
+use synod_sync::{Ranking, Tip};
 
 use super::{Chain, EntryId, HeavierInvalidChain, NeedsTrust, UnknownRules};
 
@@ -28,6 +29,20 @@ pub struct ChainView {
     pub finalized: Option<FinalBlock>,
     /// Why the node does not sync, if it does not.
     pub needs_trust: Option<NeedsTrust>,
+    /// How the engine ranks the tips that peers claim.
+    pub ranking: Ranking,
+}
+
+impl ChainView {
+    /// Returns the tip as peers compare it.
+    #[must_use]
+    pub fn tip(&self) -> Tip {
+        Tip {
+            hash: self.hash,
+            height: self.height,
+            chainwork: self.chainwork,
+        }
+    }
 }
 
 impl Chain {
@@ -55,6 +70,7 @@ impl Chain {
             heavier_invalid: self.heavier_invalid(),
             finalized: self.finality().map(|(block, _)| *block),
             needs_trust: self.needs_trust(),
+            ranking: self.ranking(),
         }
     }
 }

@@ -72,6 +72,7 @@ impl<N: NodeBackend> Session<N> {
         let state = registry.update(self.peer.id, |state| {
             let is_new = state.origin.is_manual() && state.logged_error.as_deref() != Some(why);
             state.last_error = Some(why.to_owned());
+            state.was_reached = state.is_connected;
             (std::mem::take(&mut state.is_connected), is_new)
         });
         let (was_connected, is_new) = state.unwrap_or_default();

@@ -3,13 +3,12 @@
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::{Handshake, PROTOCOL_VERSION};
 use synod_api::{HashHex, NumberHex};
-use synod_primitives::{BlockHash, Height, Work};
 use tokio::time::Instant;
 
 use super::error::SessionError;
 use super::session::Session;
 use crate::backend::{NodeBackend, Tip};
-use crate::registry::penalty;
+use crate::registry::{claimed_tip, penalty};
 
 impl<N: NodeBackend> Session<N> {
     fn own_handshake(&self) -> Handshake {
@@ -41,10 +40,9 @@ impl<N: NodeBackend> Session<N> {
         let round_trip = started.elapsed();
         let latency = u64::try_from(round_trip.as_millis()).unwrap_or(u64::MAX);
         let now = self.context.clock.unix_s();
-        let best = BlockHash::from_bytes(theirs.best_block_hash.to_internal());
-        let height = theirs.height;
-        let work = Work::from_be_bytes(theirs.chainwork.to_bytes());
-        let own = self.context.node.tip().chainwork;
+        let tip = claimed_tip(&theirs);
+        let (best, height) = (tip.hash, theirs.height);
+        let (own, ranking) = (self.context.node.tip(), self.context.node.ranking());
         let registry = &self.context.registry;
         let was_connected = registry.update(self.peer.id, |state| {
             state.last_seen = Some(now);
@@ -53,7 +51,9 @@ impl<N: NodeBackend> Session<N> {
             state.logged_error = None;
             state.round_trip = Some(round_trip);
             state.record_handshake(theirs);
-            state.claim.update(work, own, self.context.clock.now_ms());
+            state
+                .claim
+                .update(ranking, tip, &own, self.context.clock.now_ms());
             std::mem::replace(&mut state.is_connected, true)
         });
         if was_connected == Some(false) && registry.may_log() {
@@ -92,12 +92,7 @@ impl<N: NodeBackend> Session<N> {
     /// Returns the tip of the peer's latest handshake.
     pub(super) fn peer_tip(&self) -> Option<Tip> {
         let tip = self.context.registry.read(self.peer.id, |state| {
-            let theirs = state.handshake.as_ref()?;
-            Some(Tip {
-                hash: BlockHash::from_bytes(theirs.best_block_hash.to_internal()),
-                height: Height(theirs.height),
-                chainwork: Work::from_be_bytes(theirs.chainwork.to_bytes()),
-            })
+            state.handshake.as_ref().map(claimed_tip)
         });
         tip.flatten()
     }
@@ -116,10 +111,7 @@ impl<N: NodeBackend> Session<N> {
     pub(super) async fn sync_if_behind(&self) -> Result<(), SessionError> {
         let (node, registry) = (&self.context.node, &self.context.registry);
         let before = node.tip();
-        let Some(theirs) = self
-            .peer_tip()
-            .filter(|tip| tip.hash != before.hash || tip.chainwork > before.chainwork)
-        else {
+        let Some(theirs) = self.peer_tip().filter(|tip| *tip != before) else {
             return Ok(());
         };
         if self.has_pruned_next_block() {
@@ -128,14 +120,9 @@ impl<N: NodeBackend> Session<N> {
         let is_wanted = node.should_fetch(theirs).await && !node.knows_block(theirs.hash).await;
         let is_unproven = is_wanted && !self.sync().await?;
         let own = node.tip();
-        if theirs.chainwork <= own.chainwork {
-            return Ok(());
-        }
-        // A long chain arrives in several rounds, each of which moves the tip.
-        if is_unproven || own == before {
-            registry.update(self.peer.id, |state| state.claim.refute());
-        }
-        if is_unproven && !node.knows_block(theirs.hash).await {
+        let has_moved = !is_unproven && own != before;
+        registry.update(self.peer.id, |state| state.claim.conclude(&own, has_moved));
+        if is_unproven && theirs.chainwork > own.chainwork && !node.knows_block(theirs.hash).await {
             let why = "it claims more work than its headers prove";
             registry.penalize(self.peer.id, penalty::UNPROVEN_WORK, why);
         }

@@ -7,10 +7,10 @@ use std::time::Duration;
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::Handshake;
 use synod_primitives::{BlockHash, PeerId};
+use synod_sync::Claim;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use super::claim::Claim;
 use crate::client::{PeerClient, Traffic};
 use crate::member::MemberId;
 use crate::net::{PeerUrl, UrlPolicy};
@@ -68,6 +68,8 @@ pub struct PeerState {
     pub clock_offset_s: Option<i64>,
     /// Its claim to be ahead of this node.
     pub(crate) claim: Claim,
+    /// Whether the last failure came after a handshake, so that the peer is probably still there.
+    pub(crate) was_reached: bool,
     /// The shortest duration of a handshake, in milliseconds.
     pub latency_ms: Option<u64>,
     /// Its misbehaviour score; it is dropped at 100.
@@ -189,6 +191,7 @@ impl<S> Peer<S> {
             last_seen: None,
             clock_offset_s: None,
             claim: Claim::default(),
+            was_reached: false,
             latency_ms: None,
             misbehavior: 0,
             last_error: None,

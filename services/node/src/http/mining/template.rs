@@ -16,10 +16,11 @@ use tokio::time::timeout;
 
 use crate::clock;
 use crate::http::error;
-use crate::http::problems::PayoutProblem;
+use crate::http::problems::{PayoutProblem, SyncProblem};
 use crate::http::render::response;
 use crate::mining::IssuedTemplate;
 use crate::mining::payout_script;
+use crate::monitor::sync::far_behind;
 use crate::state::AppState;
 
 /// Returns a block template.
@@ -38,6 +39,7 @@ use crate::state::AppState;
     responses(
         (status = 200, description = "A template", body = Template),
         PayoutProblem,
+        SyncProblem,
     )
 )]
 pub(crate) async fn get_template(
@@ -47,6 +49,9 @@ pub(crate) async fn get_template(
     let script = payout_script(&query.payout)?;
     if let Some(known) = &query.longpoll {
         wait_for_change(&state, known, query.longpoll_mempool.unwrap_or(false)).await;
+    }
+    if let Some(warning) = far_behind(&state, &state.chain.view()) {
+        return Err(SyncProblem::FarBehind.error(warning));
     }
     let longpoll_id = longpoll_id(&state);
     let template = state

@@ -292,6 +292,7 @@ async fn a_node_offline_too_long_reports_needs_trust_until_given_a_trusted_check
 async fn an_unverified_claim_stops_holding_validators_back_and_is_reported_with_the_clock() {
     let handshake = |axum::Json(mut greeting): axum::Json<Value>| {
         greeting["time"] = json!(now() + 300);
+        greeting["height"] = json!(1_000);
         claim_work(axum::Json(greeting))
     };
     let router = axum::Router::new()

@@ -213,3 +213,39 @@ async fn p05_headers_with_unavailable_blocks_do_not_stall_the_active_chain() {
     node.stop().await;
     honest.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_is_far_behind_is_unready_and_gives_no_template_until_it_is_alone() {
+    let headers = encode_headers(&headers_on(synod_chainspec::genesis_block().hash(), 145));
+    let router = axum::Router::new()
+        .route("/p2p/v1/handshake", post(claim_work))
+        .route(
+            "/p2p/v1/headers",
+            post(move || std::future::ready(headers.clone())),
+        )
+        .route(
+            "/p2p/v1/blocks",
+            post(|| async { axum::http::StatusCode::INTERNAL_SERVER_ERROR }),
+        );
+    let node = TestNode::with_peers(&[&serve(router).await]).await;
+    let template = "/v1/mining/template?payout=bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+    let status = async |path: &str| node.get(path).send().await.expect("a response").status();
+    let chain = async || node.client.chain().await.expect("the chain");
+    until(async || chain().await.warnings.concat().contains("far behind")).await;
+    // Each failed download ends the connection for a while.
+    until(async || chain().await.peer_count == 0).await;
+    assert_eq!(status(template).await, 503);
+    until(async || status("/health/ready").await == 503).await;
+
+    let peer = format!("{}/v1/peers/{}", node.url, node.peers().await[0]["id"]);
+    let removed = node
+        .http
+        .delete(peer)
+        .bearer_auth(node.token())
+        .send()
+        .await;
+    assert!(removed.expect("a response").status().is_success());
+    assert_eq!(status(template).await, 200);
+    until(async || status("/health/ready").await == 200).await;
+    node.stop().await;
+}

@@ -196,10 +196,95 @@ fn a_header_in_each_slot_is_no_sync_progress_without_the_blocks() {
             chain
                 .insert_headers(&[header], peer.now())
                 .expect("a valid header");
-            progress.push(chain.sync_progress(block.hash()).expect("it is behind"));
+            progress.push(
+                chain
+                    .sync_progress(block.hash())
+                    .expect("it is behind")
+                    .steps,
+            );
         }
         assert_eq!(progress.first(), progress.last(), "{engine}");
         submit(&mut own.node, &blocks[0], peer.now()).expect("a valid block");
-        assert!(own.node.chain().sync_progress(peer.node.view().hash) > progress.pop());
+        let after = own.node.chain().sync_progress(peer.node.view().hash);
+        assert!(after.map(|it| it.steps) > progress.pop());
+    }
+}
+
+#[test]
+fn a_dpos_restart_during_and_after_a_long_stall_changes_nothing() {
+    compare_after_dpos_stall(70);
+}
+
+#[test]
+#[ignore = "takes half a minute"]
+fn a_dpos_restart_after_more_stalled_rounds_than_are_kept_changes_nothing() {
+    compare_after_dpos_stall(synod_engine_dpos::MAX_PENDING_ROUNDS as u64 + 2);
+}
+
+fn compare_after_dpos_stall(rounds: u64) {
+    let mut twins = Twins::new("dpos", 2);
+    let set_online = |chain: &mut Chain, keys: &[u8]| {
+        chain.author = Author::new(chain.author.spec.clone(), keys)
+    };
+    twins.both(|chain| {
+        chain.run(12);
+        set_online(chain, &[1]);
+        chain.run(4 * rounds);
+    });
+    twins.compare(4);
+    let height = twins.running.node.view().height;
+    twins.both(|chain| set_online(chain, &[1, 2]));
+    twins.compare(16);
+    assert!(twins.restarted.final_height() >= height);
+}
+
+#[test]
+fn dpos_blocks_after_a_recovery_contradict_no_lost_block_and_become_final() {
+    for version in [1, 2] {
+        let Twins {
+            running: mut original,
+            restarted: mut chain,
+        } = Twins::new("dpos", version);
+        original.run(10);
+        chain.run(10);
+        // More than a vote reaches back.
+        let lost = original.run(30);
+        let signed = original.node.view().height;
+        let (tip, mut spec) = (chain.node.view(), chain.author.spec.clone());
+        spec.recoveries.push(Recovery {
+            height: tip.height,
+            hash: tip.hash,
+            members: Vec::new(),
+            excluded: Vec::new(),
+            renew_keys: false,
+            justified_epoch: None,
+            signed_height: Some(signed),
+        });
+        chain.author.spec = synod_registry::parse_spec(&spec.format()).expect("a valid spec");
+        chain.slot = original.slot;
+        chain.restart();
+        assert!(submit(&mut chain.node, &lost[0], original.now()).is_err());
+
+        let before = chain.final_height();
+        chain.run(30);
+        assert_eq!(
+            (chain.node.view().height, chain.final_height()),
+            (signed, before)
+        );
+        for _ in 0..12 {
+            chain.restart();
+            assert_eq!(chain.next().len(), 1);
+        }
+        assert!(chain.final_height() > signed);
+        assert_a_new_node_finalizes(&mut chain);
+
+        let blocks = chain.blocks[chain.bootstrap.len()..].iter().chain(&lost);
+        let headers = blocks.map(|it| SealedHeader::of_block(it).expect("a coinbase"));
+        let seals: Vec<_> = headers
+            .map(|it| it.check(&spec.chain_id().0).expect("a valid seal"))
+            .collect();
+        for seal in &seals {
+            assert!(!seals.iter().any(|it| contradicts_by_height(seal, it)));
+        }
     }
 }
