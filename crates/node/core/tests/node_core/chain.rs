@@ -13,6 +13,7 @@ mod mempool;
 mod mutations;
 mod pos;
 mod random;
+mod retargeting;
 mod slashing;
 mod staked_chain;
 mod staking;
