@@ -69,6 +69,7 @@ pub async fn run() -> Result<ExitCode> {
             keep_members: _,
             renew_keys,
             resume_finality,
+            resume_sealing,
             add,
             file,
         } => {
@@ -77,6 +78,7 @@ pub async fn run() -> Result<ExitCode> {
                 add,
                 renew_keys,
                 resume_finality,
+                resume_sealing,
             };
             recover(node, &changes, &file).await?;
         }

@@ -101,8 +101,9 @@ fn failed_duty(error: &str, refused: u64) -> String {
     let remedy = if refused == 0 {
         "if this stays, check its log, its disk and its nodes"
     } else {
-        "if its node has lost blocks or votes, connect it to one that has them. Under pos, if none has, \
-         run `synod-node recover --resume-finality`. Do not reset the slashing protection"
+        "if its node has lost blocks or votes, connect it to one that has them. If none has, \
+         run `synod-node recover --resume-finality` under pos, or under dpos `synod-node recover --resume-sealing HEIGHT` \
+         with the greatest height in the validators' reports. Do not reset the slashing protection"
     };
     format!("Its last duty failed: {error}; {remedy}")
 }

@@ -6,6 +6,7 @@ SYNOD_RESTART_SEEDS is the number of random plans for each engine, and SYNOD_RES
 import contextlib
 import os
 import random
+import re
 import shutil
 import subprocess
 import time
@@ -31,9 +32,10 @@ def call(service, path, body=None, method="POST", timeout=PATIENCE_S):
 
 def allow(seconds, condition):
     """Gives the services time for something that a fault may prevent."""
-    deadline = time.monotonic() + seconds
+    deadline, pause = time.monotonic() + seconds, 0.01
     while not condition() and time.monotonic() < deadline:
-        time.sleep(0.01)
+        time.sleep(pause)
+        pause = min(2 * pause, 0.2)
 
 
 class Cluster:
@@ -56,9 +58,6 @@ class Cluster:
 
     def _read(self, at, path="/v1/chain"):
         return get(self.network.node(at) + path).json
-
-    def _has_one_tip(self, side):
-        return len({self._read(at)["best_block_hash"] for at in self.running.intersection(side)}) <= 1
 
     def _is_connected(self, at, side):
         if self._read(at)["peer_count"] < len(self.running.intersection(side)) - 1:
@@ -85,9 +84,15 @@ class Cluster:
                 call(self.network.endpoints["nodes"][min(side)], "/dev/v1/mine", {"blocks": 1, "payout": SOMEBODY})
         else:
             self._request_all("/dev/v1/decide", {"height": max(self._read(at)["height"] for at in self.running) + 1})
-        allow(0.3, lambda: all(map(self._has_one_tip, self.sides)))
-        for at in self.running:
-            if final := self._read(at)["finalized"]:
+        chains = {}
+
+        def has_one_tip_per_side():
+            chains.update({at: self._read(at) for at in self.running})
+            return all(len({chains[at]["best_block_hash"] for at in self.running & side}) <= 1 for side in self.sides)
+
+        allow(0.3, has_one_tip_per_side)
+        for chain in chains.values():
+            if final := chain["finalized"]:
                 assert self.finals.setdefault(final["height"], final["hash"]) == final["hash"]
 
     def begin(self):
@@ -154,6 +159,53 @@ class Cluster:
         self.network.start()
         self.begin()
 
+    def back_up(self, *nodes):
+        for at in nodes:
+            self.stop(at)
+            shutil.copytree(self.data / f"nodes/{at + 1}", self.data.parent / f"backups/{at + 1}")
+            self.start(at)
+
+    def _recover(self, *options):
+        spec, recovered = self.data / "network.toml", self.data.parent / "recovered.toml"
+        command = [program("synod-node"), "recover", "--data", self.data / "nodes/1", "--network", spec]
+        done = subprocess.run([*command, *options, recovered], capture_output=True, text=True, timeout=PATIENCE_S)
+        assert done.returncode == 0, done.stderr
+        recovered.replace(spec)
+
+    def restore(self):
+        """All nodes return to their backups and lose final blocks. Validators keep their slashing protection."""
+
+        def replace():
+            for backup in (self.data.parent / "backups").iterdir():
+                shutil.rmtree(self.data / "nodes" / backup.name)
+                backup.rename(self.data / "nodes" / backup.name)
+            if self.engine not in STAKED:
+                self._recover("--keep-members")
+
+        self.outage(20, meanwhile=replace)
+        height = self._read(0)["height"]
+        assert height < max(self.finals)
+        self.finals = {at: block for at, block in self.finals.items() if at <= height}
+
+    def follow_doctor(self):
+        """Runs until the first validator refuses a duty, and then does what the report says."""
+        url = self.network.endpoints["validators"][0]["url"]
+        for _ in range(MAX_SLOTS):
+            self.run(1)
+            if get(f"{url}/v1/status").json["refused"]:
+                break
+        code, report = doctor("--validator", url)
+        option = "--resume-finality" if self.engine == "pos" else "--resume-sealing"
+        assert code != 0 and f"recover {option}" in report, report
+
+        def recover():
+            if self.engine == "dpos":
+                with pytest.raises(AssertionError, match="cannot have passed height"):
+                    self._recover(option, "4000000000")
+            self._recover(option, *re.findall(r"sealed before, but (\d+) was", report))
+
+        self.outage(20, meanwhile=recover)
+
     def alone(self, at, slots):
         """One node stops first, starts first, and runs alone until its branch is the longest or the slots are over."""
         others = [other for other in FOUNDERS if other != at]
@@ -168,8 +220,9 @@ class Cluster:
         self.stop(*others)
         self.start(at)
         for _ in range(slots):
-            if self._read(at)["height"] <= height:
-                self.run(1)
+            if self._read(at)["height"] > height:
+                break
+            self.run(1)
         self.start(*others)
 
     def _settled(self, chain):
@@ -177,7 +230,7 @@ class Cluster:
 
     def _converge(self, urls):
         def chains():
-            return [get(f"{url}/v1/chain").json for url in urls]
+            return (get(f"{url}/v1/chain").json for url in urls)
 
         height = max(chain["height"] for chain in chains())
         self.run(0)
@@ -260,6 +313,13 @@ def test_resuming_finality_by_a_recovery_accuses_no_key(tmp_path):
         recovered.replace(spec)
 
     play(tmp_path, "pos", [("run", 6), ("stop", 1, 2, 3), ("run", 12), ("outage", 60, False, recover)])
+
+
+@pytest.mark.parametrize("engine", [*STAKED, "bft", "raft", "paxos"])
+def test_a_network_continues_after_all_nodes_are_restored_from_backups(tmp_path, engine):
+    is_staked = engine in STAKED
+    plan = [("run", 2), ("back_up", 2, 3), ("run", 2), ("back_up", 0, 1), ("run", 16 if is_staked else 3), ("restore",)]
+    play(tmp_path, engine, plan + [("follow_doctor",)] * is_staked)
 
 
 def doctor(*options):

@@ -23,6 +23,9 @@ pub struct Recovery {
     pub renew_keys: bool,
     /// Under `pos`: an epoch whose checkpoint is that block, and is justified without votes.
     pub justified_epoch: Option<u64>,
+    /// Under `dpos`: a height above all blocks that were signed and then lost. Later seals state at least this height
+    /// as sealed and as prevoted, so they contradict none of those blocks.
+    pub signed_height: Option<Height>,
 }
 
 impl Recovery {
@@ -43,7 +46,8 @@ impl Recovery {
 
     fn network_id(&self, before: ChainId) -> ChainId {
         let epoch = self.justified_epoch.map(u64::to_le_bytes);
-        let parts: [&[u8]; 7] = [
+        let signed = self.signed_height.map(|it| it.0.to_le_bytes());
+        let parts: [&[u8]; 8] = [
             &before.0,
             &self.height.0.to_le_bytes(),
             self.hash.as_bytes(),
@@ -51,6 +55,7 @@ impl Recovery {
             self.excluded.as_flattened(),
             if self.renew_keys { &[1] } else { &[] },
             epoch.as_slice().as_flattened(),
+            signed.as_slice().as_flattened(),
         ];
         ChainId(tagged_hash("synod/recovery/1", &parts))
     }
@@ -99,6 +104,9 @@ pub(crate) struct RecoveryFile {
     /// Under `pos`: the epoch from which finality resumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     justified_epoch: Option<u64>,
+    /// Under `dpos`: a height above all blocks that were signed and then lost. Finality resumes above it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    signed_height: Option<u32>,
 }
 
 impl From<&Recovery> for RecoveryFile {
@@ -110,6 +118,7 @@ impl From<&Recovery> for RecoveryFile {
             excluded: recovery.excluded.iter().map(hex::encode).collect(),
             renew_keys: recovery.renew_keys,
             justified_epoch: recovery.justified_epoch,
+            signed_height: recovery.signed_height.map(|it| it.0),
         }
     }
 }
@@ -136,12 +145,17 @@ impl RecoveryFile {
                 .is_some_and(|it| self.height < it.blocks),
             "the height of a recovery is at least bootstrap.blocks",
         )?;
-        let resumes_finality = kind.has_checkpoint_votes && self.justified_epoch.is_some();
+        refuse(
+            self.signed_height.is_some() && (kind.has_members || kind.has_checkpoint_votes),
+            "`signed_height` in a recovery is only for dpos",
+        )?;
+        let resumes_finality = self.signed_height.is_some()
+            || (kind.has_checkpoint_votes && self.justified_epoch.is_some());
         refuse(
             self.members.is_empty() == kind.has_members
                 || (self.excluded.is_empty() && !self.renew_keys && !resumes_finality)
                     != kind.has_members,
-            "a recovery lists `members` under bft, raft and paxos, and `excluded` or `renew_keys` under pos and dpos, or `justified_epoch` under pos",
+            "a recovery lists `members` under bft, raft and paxos, and `excluded` or `renew_keys` under pos and dpos, or `justified_epoch` under pos, or `signed_height` under dpos",
         )?;
         if kind.has_members {
             self.check_members(consensus)?;
@@ -153,6 +167,7 @@ impl RecoveryFile {
             excluded: sorted(&self.excluded)?,
             renew_keys: self.renew_keys,
             justified_epoch: self.justified_epoch,
+            signed_height: self.signed_height.map(Height),
         })
     }
 

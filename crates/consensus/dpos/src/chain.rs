@@ -215,6 +215,19 @@ impl ActiveChain {
         }
     }
 
+    /// Returns the least height that the seal of a block must state as sealed and as prevoted, after a recovery from
+    /// lost blocks.
+    ///
+    /// Correctness: no such block votes for a height up to this one, so the stated prevotes, which no quorum has cast,
+    /// finalize nothing.
+    pub(crate) fn statement_floor(&self, height: Height) -> Height {
+        let earlier = self.recoveries.iter().filter(|it| it.height < height);
+        earlier
+            .filter_map(|it| it.signed_height)
+            .max()
+            .unwrap_or_default()
+    }
+
     /// Checks the block above the tip: slot, seat, reveal, what the seal states, and rewards.
     pub(crate) fn check(&self, block: &StoredBlock) -> Result<(), HeaderError> {
         if block.height <= self.settings.bootstrap_height {
@@ -269,8 +282,9 @@ impl ActiveChain {
             .check(&seal, &self.reveal_before(&seat))
             .ok_or(HeaderError::Reveal)?;
         let last = self.votes.last_sealed(&seat.delegate);
-        let forgets = last.is_some_and(|last| seal.previously_sealed < last);
-        if forgets || seal.prevoted != self.votes.prevoted() {
+        let floor = self.statement_floor(block.height);
+        let forgets = seal.previously_sealed < last.unwrap_or_default().max(floor);
+        if forgets || seal.prevoted != self.votes.prevoted().max(floor) {
             return Err(HeaderError::SealStatement);
         }
         Ok(EntitledBlock {

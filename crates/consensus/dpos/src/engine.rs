@@ -250,7 +250,8 @@ impl DelegatedStake {
         }
         let tip = self.chain.tip();
         let height = Height(tip.height.0.checked_add(1)?);
-        let prevoted = self.chain.votes().prevoted();
+        let floor = self.chain.statement_floor(height);
+        let prevoted = self.chain.votes().prevoted().max(floor);
         if !self.duties.may_seal(&key, height, prevoted) {
             return None;
         }
@@ -258,7 +259,7 @@ impl DelegatedStake {
             mode: Mode::Dpos,
             slot,
             round: 0,
-            previously_sealed: self.duties.history(&key).height,
+            previously_sealed: self.duties.history(&key).height.max(floor),
             prevoted,
             reveal: self.chain.reveal_before(seat),
             key,

@@ -101,7 +101,7 @@ pub(super) enum Command {
         #[command(flatten)]
         node: NodeArgs,
         /// The key of a lost member, or the delegate hash of a lost validator.
-        #[arg(long, value_name = "KEY", required_unless_present_any = ["keep_members", "renew_keys", "resume_finality"])]
+        #[arg(long, value_name = "KEY", required_unless_present_any = ["keep_members", "renew_keys", "resume_finality", "resume_sealing"])]
         remove: Vec<String>,
         /// Remove no member, and only discard the votes: after all members were restored from backups (bft, raft
         /// and paxos).
@@ -113,6 +113,10 @@ pub(super) enum Command {
         /// Justify the tip without votes, when nodes report missing votes (pos). No validator is removed or slashed.
         #[arg(long, conflicts_with = "keep_members")]
         resume_finality: bool,
+        /// Continue after all nodes have lost signed blocks (dpos). HEIGHT is the greatest that a validator has sealed,
+        /// as `synod doctor --validator` reports it. No validator is removed or slashed.
+        #[arg(long, value_name = "HEIGHT", conflicts_with_all = ["keep_members", "resume_finality"])]
+        resume_sealing: Option<u32>,
         /// The key of a new member (bft, raft and paxos).
         #[arg(long, value_name = "KEY")]
         add: Vec<String>,

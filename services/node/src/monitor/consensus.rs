@@ -41,6 +41,10 @@ pub(super) fn finality_lag(spec: &ChainSpec, view: &ChainView) -> Option<String>
         .0
         .saturating_sub(finalized.max(spec.bootstrap_height()).0);
     (lag > MAX_LAG_EPOCHS.saturating_mul(epoch)).then(|| {
+        let signed = spec.recoveries.iter().filter_map(|it| it.signed_height).max();
+        if let Some(height) = signed.filter(|it| view.height.0.saturating_sub(it.0) <= MAX_LAG_EPOCHS.saturating_mul(epoch)) {
+            return format!("The last {lag} blocks are not final: after the recovery, finality resumes above height {height}");
+        }
         format!(
             "The last {lag} blocks are not final: a third of the validators or more are down or unreachable; \
              GET /v1/validators shows which"
@@ -84,7 +88,8 @@ pub(super) fn lost_votes(overview: &MemberOverview) -> Option<String> {
         "it resumes when the other members have decided a new block"
     };
     overview.has_lost_memory.then(|| {
-        format!("This member has stopped voting: its data is older than votes that it has cast; {remedy}")
+        format!("This member has stopped voting: its data is older than votes that it has cast; {remedy}. If all members \
+             were restored from backups, run `synod-node recover --keep-members`")
     })
 }
 

@@ -20,6 +20,9 @@ use crate::app::open_node;
 use crate::clock;
 use crate::config::NodeConfig;
 
+/// By how many blocks a signed height may exceed what the clock allows.
+const CLOCK_TOLERANCE_BLOCKS: u64 = 1_000;
+
 /// Who leaves and joins.
 #[derive(Clone, Debug)]
 pub struct Changes {
@@ -31,6 +34,8 @@ pub struct Changes {
     pub renew_keys: bool,
     /// Whether the tip becomes a justified checkpoint.
     pub resume_finality: bool,
+    /// The greatest height of the signed blocks that all nodes have lost.
+    pub resume_sealing: Option<u32>,
 }
 
 /// Writes the chain spec, with a recovery at the tip of the data directory, into a new file; returns a summary.
@@ -49,7 +54,10 @@ pub async fn run(config: &NodeConfig, changes: &Changes, file: &Path) -> Result<
     let recovery = recovery?;
     let outcome = match recovery.members.len() {
         0 if recovery.excluded.is_empty() && !recovery.renew_keys => {
-            "finality resumes from it".to_owned()
+            recovery.signed_height.map_or_else(
+                || "finality resumes from it".to_owned(),
+                |height| format!("finality resumes above height {height}"),
+            )
         }
         0 if recovery.excluded.is_empty() => "validator keys renew themselves".to_owned(),
         0 => format!("excluded validators: {}", recovery.excluded.len()),
@@ -99,6 +107,7 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         excluded: Vec::new(),
         renew_keys: changes.renew_keys,
         justified_epoch: None,
+        signed_height: None,
     };
     let now = Millis(clock::now_ms());
     if let Some(overview) = engine.members(now) {
@@ -116,6 +125,7 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         let kept = replaced.into_iter().flat_map(|it| &it.excluded);
         recovery.excluded.extend(kept);
         recovery.renew_keys |= replaced.is_some_and(|earlier| earlier.renew_keys);
+        recovery.signed_height = replaced.and_then(|earlier| earlier.signed_height);
         // The tip is final if checkpoint votes have continued without blocks.
         let is_halted = engine.finalized() == Some(overview.at);
         let has_checkpoints = engine
@@ -128,20 +138,56 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         bail!("{} has no quorum that could be lost", engine.name());
     }
     if changes.resume_finality {
-        recovery.justified_epoch = Some(resume_epoch(node, now)?);
+        recovery.justified_epoch = Some(resume_epoch(node)?);
+    }
+    if let Some(reported) = changes.resume_sealing {
+        recovery.signed_height = Some(signed_height(node, spec, reported, now)?);
     }
     Ok(recovery)
 }
 
-/// Returns an epoch after the tip in which no key has voted yet, so that a vote from it surrounds none.
-fn resume_epoch(node: &Node, now: Millis) -> Result<u64> {
+/// Returns an epoch after the tip and after every source that this node knows, so that a vote from it surrounds none.
+///
+/// Correctness: the clock is not used. With too early an epoch, slashing protection refuses the votes and the recovery
+/// can be repeated; one in the future would stop finality until then.
+fn resume_epoch(node: &Node) -> Result<u64> {
     let engine = node.chain().engine();
-    let now = now.max(Millis::from_seconds(node.view().header.time.into()));
-    let justified = engine.finality().and_then(|finality| finality.justified);
-    let (justified, overview) = justified
-        .zip(engine.validators(now))
-        .context("--resume-finality is only for pos")?;
-    Ok(overview.epoch.max(justified.checkpoint.epoch).0 + 1)
+    let tip_time = Millis::from_seconds(node.view().header.time.into());
+    let source = engine.finality().and_then(|finality| {
+        finality
+            .unjustified_source
+            .or(finality.justified.map(|it| it.checkpoint.epoch))
+    });
+    let (source, overview) = source
+        .zip(engine.validators(tip_time))
+        .context("--resume-finality is only for pos; under dpos use --resume-sealing")?;
+    Ok(overview.epoch.max(source).0 + 1)
+}
+
+/// Returns a height above all lost blocks: two rounds above the reported one, since every delegate seals in that span.
+///
+/// Correctness: once keys have stated that height, nothing is final until the chain passes it. So a height that the
+/// lost chain cannot have reached is refused.
+fn signed_height(node: &Node, spec: &ChainSpec, reported: u32, now: Millis) -> Result<Height> {
+    let (tip, engine) = (node.view(), &spec.consensus.engine);
+    let slots = engine
+        .settings()
+        .slots()
+        .filter(|_| !engine.kind().has_checkpoint_votes);
+    let slots =
+        slots.context("--resume-sealing is only for dpos; under pos use --resume-finality")?;
+    let earlier = spec.recoveries.iter().filter_map(|it| it.signed_height);
+    let known = earlier.fold(tip.height, Height::max).0;
+    let age_s = now.seconds().saturating_sub(tip.header.time.into());
+    let possible = u64::from(known) + age_s / u64::from(slots.slot_s);
+    ensure!(
+        u64::from(reported) <= possible + CLOCK_TOLERANCE_BLOCKS,
+        "--resume-sealing {reported}: the chain cannot have passed height {possible} yet; check the height that \
+         `synod doctor --validator URL` reports, and this computer's clock"
+    );
+    Ok(Height(
+        reported.max(known).saturating_add(2 * slots.per_epoch),
+    ))
 }
 
 fn remaining_members(mut members: BTreeSet<[u8; 32]>, changes: &Changes) -> Result<Vec<[u8; 32]>> {
@@ -173,7 +219,10 @@ fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Res
         "--add is for bft, raft and paxos; a new validator bonds stake after the recovery"
     );
     ensure!(
-        !changes.remove.is_empty() || changes.renew_keys || changes.resume_finality,
+        !changes.remove.is_empty()
+            || changes.renew_keys
+            || changes.resume_finality
+            || changes.resume_sealing.is_some(),
         "--keep-members is for bft, raft and paxos; name the lost validators with --remove"
     );
     let current: Vec<String> = validators.iter().map(hex::encode).collect();
@@ -235,6 +284,7 @@ mod tests {
             members: vec![[member; 32]],
             renew_keys: false,
             justified_epoch: None,
+            signed_height: None,
             excluded: Vec::new(),
         };
         for (stored, wanted, tip, is_allowed) in [

@@ -54,7 +54,8 @@ impl Engine for DelegatedStake {
         if seal.slot == Slot(0) || self.settings.slot_time(seal.slot) != Some(header.time) {
             return Err(HeaderError::SealSlot);
         }
-        if seal.prevoted >= height {
+        let floor = self.chain.statement_floor(height);
+        if seal.prevoted < floor || (seal.prevoted > floor && seal.prevoted >= height) {
             return Err(HeaderError::SealStatement);
         }
         Ok(())

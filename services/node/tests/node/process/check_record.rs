@@ -251,6 +251,7 @@ fn a_replayed_change_does_not_readmit_a_member_that_a_recovery_has_removed() {
         excluded: Vec::new(),
         renew_keys: false,
         justified_epoch: None,
+        signed_height: None,
     });
     let (write, grant, _) = valid(QUORUM);
     for (height, signers, changed_at, expected) in [

@@ -311,3 +311,29 @@ async fn an_unverified_claim_stops_holding_validators_back_and_is_reported_with_
     .await;
     node.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn finality_resumes_from_the_epoch_after_the_tip_however_far_the_clock_is_ahead() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut sealed = SealedChain::new("pos", "epoch_slots = 4", 200);
+    let network = sealed.network(directory.path());
+    // Slot 10 is in epoch 2.
+    sealed.run(1..=10);
+    let node = start(&network, &[]).await;
+    feed(&node, &sealed.blocks).await;
+    let (data, file) = (node.stop().await, directory.path().join("resumed.toml"));
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_synod-node"))
+        .args([
+            "recover",
+            "--resume-finality",
+            "--network",
+            &network,
+            "--data",
+        ])
+        .args([data.path(), file.as_path()])
+        .output()
+        .expect("the program starts");
+    assert!(output.status.success(), "{output:?}");
+    let spec = std::fs::read_to_string(file).expect("the new spec");
+    assert!(spec.contains("justified_epoch = 3\n"), "{spec}");
+}

@@ -58,6 +58,7 @@ fn recover(chain: &mut Chain, justified_epoch: Option<u64>) {
         excluded: Vec::new(),
         renew_keys: true,
         justified_epoch,
+        signed_height: None,
     });
     assert_eq!(spec.chain_id(), chain.author.spec.chain_id());
     assert_ne!(spec.network_id(), chain.author.spec.network_id());

@@ -3,7 +3,7 @@
 use synod_chainspec::Recovery;
 use synod_node_core::{Batch, Storage};
 use synod_primitives::Reader;
-use synod_seal::Epoch;
+use synod_seal::{Epoch, SealedHeader, contradicts_by_height};
 use synod_testkit::{Author, submit};
 
 use super::renewal::vote_without_blocks;
@@ -172,6 +172,7 @@ fn a_recovery_resumes_finality_after_votes_were_lost() {
             excluded: Vec::new(),
             renew_keys: false,
             justified_epoch: Some(chain.slot.div_ceil(4)),
+            signed_height: None,
         });
         chain.author.spec = synod_registry::parse_spec(&spec.format()).expect("a valid spec");
         for _ in 0..16 {
