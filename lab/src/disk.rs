@@ -7,7 +7,7 @@ use bytes::Bytes;
 use synod_node_core::{
     Batch, Durability, HeaderRecord, MemoryStorage, Storage, StorageError, StoredChain,
 };
-use synod_primitives::{BlockHash, Height, OutPoint};
+use synod_primitives::{BlockHash, Height, OutPoint, Work};
 use synod_storage::Coin;
 
 use crate::queue::Micros;
@@ -128,6 +128,10 @@ impl Storage for Disk {
 
     fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
         self.lock().written.load_subtree(root)
+    }
+
+    fn load_stale(&mut self, least: Work) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().written.load_stale(least)
     }
 
     fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {

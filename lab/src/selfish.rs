@@ -89,9 +89,8 @@ fn earned(race: &mut Race, first: u32) -> (u64, u64) {
     let tip = race.public.view().height.0;
     let mut own = 0;
     for height in first + 1..=tip {
-        let tree = race.public.chain().tree();
-        let id = tree.active_at(Height(height)).expect("below the tip");
-        let hash = tree.entry(id).record.hash;
+        let hash = race.public.chain().active_hash(Height(height));
+        let hash = hash.expect("storage is in memory").expect("below the tip");
         let block = race.public.chain_mut().block(hash).expect("it is stored");
         let pays = &block.transactions()[0].outputs()[0].script_pubkey;
         own += u64::from(*pays == payout);

@@ -154,6 +154,7 @@ pub struct NodeConfig {
     pub coins_cache_bytes: usize,
     /// How many final headers stay in memory, at least 16. A start after a crash replays up to that
     /// many final blocks.
+    /// Under pow, 16 times as many below the tip.
     #[serde(default = "default_final_window")]
     pub final_window: u32,
     /// Seconds between two saves of the mempool, at least 1; it is also saved at shutdown.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use synod_storage::{Durability, StorageError};
 
-use crate::chain::{Chain, ChainView, PendingVerdict};
+use crate::chain::{Chain, ChainView, Origin, PendingVerdict};
 use crate::event::Event;
 use crate::node::{Node, read};
 use crate::prepared::PreparedBlock;
@@ -62,7 +62,9 @@ impl BulkImport<'_> {
     pub fn push(&mut self, block: PreparedBlock, now: u64) -> Result<Verdicts, StorageError> {
         let verdict = {
             let mempool = read(&self.node.mempool);
-            self.node.chain.accept(block, now, &*mempool)?
+            self.node
+                .chain
+                .accept(block, Origin::Requested, now, &*mempool)?
         };
         let (storage, unverified) = (self.node.chain.storage(), self.node.chain.unverified());
         self.pending.push_back((unverified.added(), verdict));
@@ -128,6 +130,13 @@ impl BulkImport<'_> {
     }
 
     fn commit(&mut self, now: u64) -> Result<(), StorageError> {
+        for id in self
+            .pending
+            .iter()
+            .filter_map(|(_, verdict)| verdict.stored())
+        {
+            self.node.chain.keep_entry(id);
+        }
         let change = self.node.chain.commit(Durability::Deferred)?;
         self.node.follow_chain(&change, now)
     }

@@ -6,7 +6,7 @@
 //!
 //! | type | what it keeps |
 //! |---|---|
-//! | [`BlockTree`] | the headers except old final ones, and which of them are the active chain |
+//! | [`BlockTree`] | the headers except old ones, and which of them are the active chain |
 //! | `TipCoins` | the coins at the tip |
 //! | `BufferedStorage` | storage, and what is not written to it yet |
 //! | `Consensus` | the engine, and what it asks for |
@@ -76,7 +76,8 @@ use self::unknown_rules::VersionSignals;
 pub use self::unknown_rules::{SIGNAL_BITS, SIGNAL_PERIOD, SIGNAL_THRESHOLD, UnknownRules};
 use self::unverified::UnverifiedBlocks;
 pub use self::view::ChainView;
-use self::window::FinalWindow;
+pub(crate) use self::window::Origin;
+use self::window::Window;
 pub use self::window::{DEFAULT_FINAL_WINDOW, MIN_FINAL_WINDOW};
 use crate::verdict::Placement;
 
@@ -91,6 +92,7 @@ pub struct ChainSettings {
     pub coins_cache_bytes: usize,
     /// Final blocks whose headers stay in memory, at least [`MIN_FINAL_WINDOW`]. The coins and the
     /// engine's state are written at this interval, so a start replays about as many blocks at most.
+    /// Without finality, 16 times as many blocks below the tip.
     pub final_window: u32,
     /// Threads that check scripts, at least 1.
     pub threads: usize,
@@ -102,7 +104,7 @@ pub struct ChainSettings {
 pub struct Chain {
     rules: Rules,
     tree: BlockTree,
-    window: FinalWindow,
+    window: Window,
     consensus: Consensus,
     coins: TipCoins,
     storage: BufferedStorage,

@@ -1,4 +1,4 @@
-//! Synchronous header lookups on the calling thread, for the block tree and for final blocks that have left memory.
+//! Synchronous header lookups on the calling thread, for the block tree and for old blocks that have left memory.
 //!
 //! The connection is not pooled, so clients that occupy the pool cannot delay or fail validation.
 
@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rusqlite::{Connection, Row};
-use synod_primitives::BlockHash;
+use synod_primitives::{BlockHash, Work};
 use synod_storage::HeaderRecord;
 
 use crate::coin_reader::connect;
@@ -22,6 +22,9 @@ pub(crate) const HEADER_COLUMNS: usize = 12;
 
 const BY_HASH: &str = "SELECT * FROM headers WHERE hash = ?";
 const FROM_ID: &str = "SELECT * FROM headers WHERE id >= ? ORDER BY id";
+/// The subquery reads only the index and the active chain, which are far smaller than the headers.
+const STALE: &str = "SELECT * FROM headers WHERE chainwork >= ? AND id IN (SELECT h.id FROM headers h \
+    LEFT JOIN active_chain a ON a.height = h.height WHERE a.header_id IS NOT h.id)";
 pub(crate) const BY_HEIGHTS: &str = "SELECT h.*, a.checksum FROM active_chain a \
     JOIN headers h ON h.id = a.header_id WHERE a.height >= ? AND a.height < ? ORDER BY a.height";
 
@@ -86,6 +89,14 @@ impl HeaderReader {
             return Err(damaged(next, "the last rows are missing"));
         }
         Ok(records)
+    }
+
+    /// Reads the headers outside the active chain that have at least this chainwork.
+    pub(crate) fn stale(&self, least: Work) -> Result<Vec<HeaderRecord>, StoreError> {
+        let mut statement = self.connection.prepare_cached(STALE)?;
+        let rows = statement.query([least.to_be_bytes().as_slice()])?;
+        rows.and_then(|row| decode(row).map(|(_, record)| record))
+            .collect()
     }
 
     /// Reads the active headers at these heights, all of which must exist.

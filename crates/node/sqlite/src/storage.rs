@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use bytes::Bytes;
-use synod_primitives::{BlockHash, Height, OutPoint};
+use synod_primitives::{BlockHash, Height, OutPoint, Work};
 use synod_storage::{
     Batch, Coin, CoinsFlush, Durability, HeaderRecord, Storage, StorageError, StoredChain,
 };
@@ -205,6 +205,11 @@ impl Storage for SqliteStorage {
     fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
         self.retry()?;
         Ok(self.header_reader()?.since(root)?)
+    }
+
+    fn load_stale(&mut self, least: Work) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.retry()?;
+        Ok(self.header_reader()?.stale(least)?)
     }
 
     fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use bytes::Bytes;
-use synod_primitives::{BlockHash, Height, OutPoint};
+use synod_primitives::{BlockHash, Height, OutPoint, Work};
 
 use crate::Coin;
 use crate::batch::{Batch, HeaderRecord, StoredChain};
@@ -68,6 +68,14 @@ impl Storage for MemoryStorage {
         let mut headers: Vec<HeaderRecord> = above.chain([root]).cloned().collect();
         headers.sort_by_key(|record| (record.height, record.arrival));
         Ok(headers)
+    }
+
+    fn load_stale(&mut self, least: Work) -> Result<Vec<HeaderRecord>, StorageError> {
+        let stale = self.headers.values().filter(|record| {
+            record.chainwork >= least
+                && self.active.get(record.height.0 as usize) != Some(&record.hash)
+        });
+        Ok(stale.cloned().collect())
     }
 
     fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use synod_primitives::{BlockHash, Height, OutPoint};
+use synod_primitives::{BlockHash, Height, OutPoint, Work};
 
 use crate::Coin;
 use crate::batch::{Batch, HeaderRecord, StoredChain};
@@ -37,6 +37,12 @@ pub trait Storage: Send {
     /// # Errors
     /// Storage failed or is damaged.
     fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError>;
+
+    /// Reads the headers outside the active chain that have at least this chainwork, in any order.
+    ///
+    /// # Errors
+    /// Storage failed or is damaged.
+    fn load_stale(&mut self, least: Work) -> Result<Vec<HeaderRecord>, StorageError>;
 
     /// Reads a header of any branch. Batches since the last [`Storage::retry`] need not be visible.
     ///

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis};
-use synod_node_core::{Durability, Node, Placement};
+use synod_node_core::{Node, Placement, PreparedBlock};
 use synod_primitives::Header;
 use synod_sqlite::{
     Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Salvage, install_rebuilt, keep_replaced,
@@ -275,9 +275,13 @@ impl Rebuild {
         self.report.read += raws.len() as u64;
         // An interrupted rebuild may have left some of them.
         raws.retain(|raw| !self.knows(raw));
-        let verdicts = self
-            .node
-            .submit_blocks(&raws, clock::now(), Durability::Deferred)?;
+        // Unlike submitted blocks, imported ones may fork at any depth.
+        let (mut import, now) = (self.node.bulk_import(), clock::now());
+        let mut verdicts = Vec::new();
+        for raw in &raws {
+            verdicts.extend(import.push(PreparedBlock::decode(raw), now)?);
+        }
+        verdicts.extend(import.finish(now)?);
         drop(self.node.take_events());
         for verdict in verdicts {
             match verdict {

@@ -6,6 +6,7 @@ mod config;
 mod consensus;
 mod create_network;
 mod dashboard;
+mod deep_forks;
 mod disk;
 mod import;
 mod limits;

@@ -8,9 +8,9 @@ use synod_primitives::{Block, BlockHash};
 use synod_storage::{BlockStatus, Durability, StorageError};
 
 use super::pending_verdict::{Outcome, PendingVerdict};
-use super::{Chain, EntryId, TipChange};
+use super::{Chain, EntryId, Origin, TipChange};
 use crate::prepared::{Candidate, PreparedBlock};
-use crate::verdict::{Accepted, Blame, Placement, Refusal};
+use crate::verdict::{Accepted, Blame, NodeError, Placement, Refusal};
 
 /// What came of submitted blocks.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ impl Chain {
     ) -> Result<Submission, StorageError> {
         let mut pending = Vec::new();
         for block in blocks {
-            pending.push(self.accept(block, now, cache)?);
+            pending.push(self.accept(block, Origin::Unrequested, now, cache)?);
         }
         self.activate_best(cache)?;
         let change = self.commit(durability)?;
@@ -57,11 +57,12 @@ impl Chain {
     pub(crate) fn accept(
         &mut self,
         block: PreparedBlock,
+        origin: Origin,
         now: u64,
         cache: &dyn SignatureCache,
     ) -> Result<PendingVerdict, StorageError> {
         self.consensus.set_clock(Millis::from_seconds(now));
-        match self.try_accept(block, now, cache) {
+        match self.try_accept(block, origin, now, cache) {
             Ok(outcome) => Ok(PendingVerdict(outcome)),
             Err(error) => {
                 // No reader may see a tip whose scripts are not verified.
@@ -78,7 +79,7 @@ impl Chain {
         now: u64,
         cache: &dyn SignatureCache,
     ) -> Result<Result<Accepted, Refusal>, StorageError> {
-        let pending = self.accept(PreparedBlock::made(block), now, cache)?;
+        let pending = self.accept(PreparedBlock::made(block), Origin::Requested, now, cache)?;
         self.activate_best(cache)?;
         Ok(self.verdict_of(pending))
     }
@@ -86,6 +87,7 @@ impl Chain {
     fn try_accept(
         &mut self,
         block: PreparedBlock,
+        origin: Origin,
         now: u64,
         cache: &dyn SignatureCache,
     ) -> Result<Result<Outcome, Refusal>, StorageError> {
@@ -108,6 +110,11 @@ impl Chain {
         if let Some(result) = self.check_below_root(&block)? {
             return Ok(result.map(Outcome::Decided));
         }
+        match self.load_parent(block.header().previous_block_hash, origin) {
+            Ok(()) => {}
+            Err(NodeError::Refused(refusal)) => return Ok(Err(refusal)),
+            Err(NodeError::Storage(error)) => return Err(error),
+        }
         let id = match self.store_block(candidate, now) {
             Ok(Some(id)) => id,
             Ok(None) => return Ok(Ok(Outcome::Decided(self.hold_orphan(&block)))),
@@ -124,8 +131,8 @@ impl Chain {
         }))
     }
 
-    /// Returns the result for a block whose parent was evicted from the tree, and for the genesis
-    /// block; `None` for any other.
+    /// Returns the result for a known block whose parent is not in the tree, and for a fork below
+    /// evicted final blocks; `None` for any other.
     fn check_below_root(
         &self,
         block: &Block,
@@ -140,6 +147,7 @@ impl Chain {
                 placement: Placement::Duplicate,
                 height: Some(record.height),
             })),
+            _ if self.can_fork_below_root() => None,
             _ => self.header(parent)?.map(|_| Err(self.fork_below_final())),
         })
     }

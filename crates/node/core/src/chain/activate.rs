@@ -91,6 +91,7 @@ impl Chain {
         cache: &dyn SignatureCache,
     ) -> Result<(), StorageError> {
         let fork = self.tree.fork_point(target);
+        self.load_lookback(fork)?;
         if self.tree.tip() != fork && !self.finish_scripts()? {
             // The tip is another now, and so may be the best branch.
             return Ok(());

@@ -105,14 +105,12 @@ pub struct BranchView<'a> {
 
 impl Ancestry for BranchView<'_> {
     fn header_at(&self, height: Height) -> Option<Header> {
-        let end = self.tree.entry(self.end);
-        (self.tree.root_height()..=end.record.height)
-            .contains(&height)
-            .then(|| {
-                self.tree
-                    .entry(self.tree.ancestor(self.end, height))
-                    .record
-                    .header
-            })
+        let tree = self.tree;
+        let record = if height < tree.root_height() {
+            tree.anchor.as_ref()?
+        } else {
+            &tree.entry(tree.ancestor(self.end, height)).record
+        };
+        (record.height == height).then_some(record.header)
     }
 }

@@ -33,7 +33,8 @@ impl Chain {
     /// Storage failed; the chain must then be opened again, unless it was full: then
     /// [`Chain::update_tip`] goes on from here.
     pub(crate) fn commit(&mut self, durability: Durability) -> Result<TipChange, StorageError> {
-        if self.coins.is_over_limit() {
+        let are_coins_old = self.tree.find(self.storage.coins_tip()).is_none();
+        if are_coins_old || self.coins.is_over_limit() {
             // Correctness: coins are only written as they are at a block that is verified.
             self.finish_scripts()?;
         }
@@ -50,7 +51,7 @@ impl Chain {
                 connected: change.connected.clone(),
             });
         }
-        if self.tree.find(self.storage.coins_tip()).is_none() {
+        if are_coins_old {
             // The coins table has fallen out of the window, and a start replays all blocks above it.
             batch.coins = Some(self.take_coins());
             self.coins.shrink();
@@ -61,7 +62,7 @@ impl Chain {
         let tip = self.verified_tip();
         self.storage.set_tip(tip);
         self.signals.update(&self.tree, tip);
-        self.advance_window()?;
+        self.advance_window(&change)?;
         Ok(change)
     }
 
@@ -140,6 +141,7 @@ impl Chain {
     /// # Errors
     /// Storage failed or is damaged.
     pub fn rewind_coins_to(&mut self, height: Height) -> Result<CoinsFlush, StorageError> {
+        self.extend_window(height)?;
         while self.tree.entry(self.tree.tip()).record.height > height {
             self.disconnect_tip()?;
         }

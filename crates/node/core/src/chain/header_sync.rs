@@ -14,11 +14,13 @@
 
 use std::collections::VecDeque;
 use std::hash::BuildHasher;
+use std::iter::successors;
 
 use bytes::Bytes;
 use synod_engine::BranchEnd;
-use synod_ledger::HashKey;
+use synod_ledger::{HashKey, MEDIAN_TIME_SPAN, median_time_past};
 use synod_primitives::{BlockHash, Header, Height, Work};
+use synod_storage::HeaderRecord;
 
 use super::presync::{Bits, Presync, Redownload};
 use super::{BlockTree, Chain, NEEDS_TRUST};
@@ -149,12 +151,15 @@ impl Chain {
             .iter()
             .position(|(header, _)| known(&self.tree, header).is_none());
         let first = &page[news.unwrap_or(0)].0;
-        let parent = self.tree.find(first.previous_block_hash).ok_or_else(|| {
-            let detail = "the first header's parent is not known";
-            Refusal::new("prev-blk-not-found", detail, Blame::Nobody)
-        })?;
+        let parent = self
+            .extendable_header(first.previous_block_hash)
+            .ok_or_else(|| {
+                let detail = "the first header's parent is not known";
+                Refusal::new("prev-blk-not-found", detail, Blame::Nobody)
+            })?;
         let unknown = news.map_or(&page[..0], |at| &page[at..]);
-        let end = self.extended(self.tree.entry(parent).branch_end(), unknown);
+        let start = self.branch_end_of(&parent);
+        let end = self.extended(start, unknown);
         if unknown.is_empty() || self.is_worth_storing(&end) {
             // Known headers go through it too: they may be of a branch that failed.
             self.insert_headers(page, now)?;
@@ -163,8 +168,14 @@ impl Chain {
         if !has_more {
             return Ok((Stage::Connected, HeadersProgress::default()));
         }
-        let start = self.tree.entry(parent).branch_end();
-        let median_time = u64::from(self.tree.median_time_past(parent));
+        let ancestors = successors(Some(parent), |child| {
+            self.extendable_header(child.header.previous_block_hash)
+        });
+        let times: Vec<u32> = ancestors
+            .take(MEDIAN_TIME_SPAN)
+            .map(|record| record.header.time)
+            .collect();
+        let median_time = u64::from(median_time_past(&times));
         let seconds = now.saturating_add(MAX_FUTURE_S).saturating_sub(median_time);
         let reading = Presync {
             start,
@@ -175,6 +186,25 @@ impl Chain {
             bits: Bits::default(),
         };
         self.presync(reading, unknown, has_more)
+    }
+
+    /// Returns a header on which a branch may build, without loading it into the tree.
+    fn extendable_header(&self, hash: BlockHash) -> Option<HeaderRecord> {
+        if self.can_fork_below_root() || self.tree.find(hash).is_some() {
+            self.header(hash).ok()?
+        } else {
+            None
+        }
+    }
+
+    pub(super) fn branch_end_of(&self, record: &HeaderRecord) -> BranchEnd {
+        BranchEnd {
+            hash: record.hash,
+            height: record.height,
+            chainwork: record.chainwork,
+            block_work: self.engine().work(&record.header),
+            arrival: record.arrival,
+        }
     }
 
     /// Skips the known headers whose parents were evicted from the tree. If storage fails, the page
@@ -272,7 +302,7 @@ impl Chain {
         Ok((stage, step))
     }
 
-    fn is_worth_storing(&self, end: &BranchEnd) -> bool {
+    pub(super) fn is_worth_storing(&self, end: &BranchEnd) -> bool {
         let tip = self.tree.entry(self.tree.tip()).branch_end();
         self.engine().is_worth_storing(end, &tip)
     }

@@ -4,12 +4,12 @@ use bytes::Bytes;
 use synod_engine::BranchEnd;
 use synod_primitives::{BlockHash, Header, Height};
 
-use super::{Chain, EntryId};
-use crate::verdict::{Blame, Refusal};
+use super::{Chain, EntryId, Origin};
+use crate::verdict::{Blame, NodeError, Refusal};
 
 /// The most headers without their blocks that are kept under an engine whose headers cost no
 /// work, about 30 MB; children of the tip are always accepted. Further ones wait until blocks of
-/// those before have come.
+/// those before have come. Under proof of work, it limits how far a better branch is ahead of the tip.
 ///
 /// Security: the slot leaders of a branch are unknown until it is connected, so an untrusted peer
 /// can create headers for it with its own key, at one signature each.
@@ -34,6 +34,13 @@ impl Chain {
                 last = Some(id);
                 continue;
             }
+            self.load_parent(header.previous_block_hash, Origin::Requested)
+                .map_err(|error| match error {
+                    NodeError::Refused(refusal) => refusal,
+                    NodeError::Storage(error) => {
+                        Refusal::new("prev-blk-not-found", error.to_string(), Blame::Nobody)
+                    }
+                })?;
             if let Some(refusal) = self.known_refusal(hash) {
                 return Err(refusal);
             }
@@ -57,7 +64,15 @@ impl Chain {
         let is_cheap = self.engine().has_proofs() && parent != self.tree.tip();
         // No block is connected until the headers reach the trusted one, so all of those must fit.
         let limit = MAX_HEADERS_WITHOUT_BLOCK + self.blocks_to_checkpoint() as usize;
-        if is_cheap && self.tree.without_block() >= limit {
+        let (end, tip) = (
+            &self.tree.entry(parent).record,
+            &self.tree.entry(self.tree.tip()).record,
+        );
+        // Correctness: blocks are fetched only for a branch with more work, so no other may be cut short.
+        let is_far_ahead = !self.engine().has_finality()
+            && end.chainwork > tip.chainwork
+            && end.height.0.saturating_sub(tip.height.0) as usize >= MAX_HEADERS_WITHOUT_BLOCK;
+        if is_far_ahead || is_cheap && self.tree.without_block() >= limit {
             let detail = "too many headers are waiting for their blocks";
             return Err(Refusal::new("headers-too-many", detail, Blame::Nobody));
         }

@@ -13,7 +13,7 @@ use super::tree::{BlockTree, EntryId};
 use super::trust::Trust;
 use super::unknown_rules::VersionSignals;
 use super::unverified::UnverifiedBlocks;
-use super::window::{FinalWindow, load_tree};
+use super::window::{Window, load_tree};
 use super::{BlockCaches, Chain, ChainSettings, ScriptThreads};
 use crate::verdict::NodeError;
 
@@ -38,20 +38,15 @@ impl Chain {
             stored = storage.load()?;
         }
         let (height, tip) = stored.tip.unwrap_or((Height::GENESIS, genesis.hash()));
-        let window = FinalWindow::new(settings.final_window);
-        let root = if engine.has_finality() {
-            window.start(height)
-        } else {
-            Height::GENESIS
-        };
-        let tree = load_tree(&mut *storage, root, tip, &*engine)?;
+        let window = Window::new(settings.final_window, spec, &*engine);
+        let tree = load_tree(&mut *storage, window.start(height), tip, &*engine)?;
         let (k0, k1) = settings.hash_key;
         let coins_tip = stored.coins_tip.unwrap_or(genesis.hash());
         let storage = BufferedStorage::new(storage, tree.tip(), coins_tip, stored.pruned_below);
         let mut chain = Self {
             rules: Rules::from(spec),
             tree,
-            consensus: Consensus::new(engine, window.blocks),
+            consensus: Consensus::new(engine, window.interval),
             window,
             coins: TipCoins::new(HashKey::new(k0, k1), settings.coins_cache_bytes),
             storage,
@@ -64,6 +59,8 @@ impl Chain {
         };
         chain.start_engine(stored.engine_records.as_ref(), stored.engine_state.as_ref())?;
         chain.extend_window(chain.lowest_needed_height(coins_tip)?)?;
+        chain.load_anchor()?;
+        chain.load_rivals(chain.tree.tip())?;
         chain.replay_coins_from(coins_tip)?;
         chain.replay_to_engine()?;
         Ok(chain)
@@ -71,9 +68,7 @@ impl Chain {
 
     /// Returns the height above which blocks must be replayed, or may still be disconnected.
     fn lowest_needed_height(&self, coins_tip: BlockHash) -> Result<Height, StorageError> {
-        let height = self
-            .fork_height(coins_tip)?
-            .min(self.active_final_height()?);
+        let height = self.fork_height(coins_tip)?.min(self.window_end()?);
         let connected = self.engine().last_connected();
         Ok(connected.map_or(height, |block| block.height.min(height)))
     }

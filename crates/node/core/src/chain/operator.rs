@@ -18,7 +18,7 @@ impl Chain {
     /// # Errors
     /// The block is not known or is the genesis block; storage failed.
     pub fn invalidate(&mut self, hash: BlockHash) -> Result<TipChange, NodeError> {
-        let id = self.known_block(hash)?;
+        self.check_known(hash)?;
         if let Some(height) = self.active_height(hash)? {
             if self.is_final_height(height) {
                 let detail = "the block is final";
@@ -29,9 +29,18 @@ impl Chain {
                 return Err(Refusal::new("block-pruned", detail, Blame::Nobody).into());
             }
         }
-        let Some(id) = id else {
+        self.load_branch(hash)?;
+        let Some(id) = self.tree.find(hash) else {
             return Ok(TipChange::default());
         };
+        if let Some(parent) = self
+            .tree
+            .entry(id)
+            .parent
+            .filter(|_| self.tree.is_active(id))
+        {
+            self.load_rivals(parent)?;
+        }
         let refusal = Refusal::invalid("invalidated", "an operator marked the block as invalid");
         while self.tree.is_active(id) {
             self.disconnect_tip()?;
@@ -67,7 +76,9 @@ impl Chain {
     /// # Errors
     /// The block is not known or is the genesis block; storage failed.
     pub fn reconsider(&mut self, hash: BlockHash) -> Result<TipChange, NodeError> {
-        let Some(id) = self.known_block(hash)? else {
+        self.check_known(hash)?;
+        self.load_branch(hash)?;
+        let Some(id) = self.tree.find(hash) else {
             return Ok(TipChange::default());
         };
         self.caches.refused.clear();
@@ -114,8 +125,8 @@ impl Chain {
         Ok(())
     }
 
-    /// Returns the entry of a block; `None` if it was evicted, so that its status cannot matter.
-    fn known_block(&self, hash: BlockHash) -> Result<Option<EntryId>, NodeError> {
+    /// Refuses an unknown block, and the genesis block.
+    fn check_known(&self, hash: BlockHash) -> Result<(), NodeError> {
         let record = self.header(hash)?.ok_or_else(|| {
             Refusal::new("block-not-found", "the block is not known", Blame::Nobody)
         })?;
@@ -123,6 +134,6 @@ impl Chain {
             let detail = "the genesis block cannot be invalidated or reconsidered";
             return Err(Refusal::new("block-is-genesis", detail, Blame::Nobody).into());
         }
-        Ok(self.tree.find(hash))
+        Ok(())
     }
 }

@@ -71,14 +71,15 @@ impl Chain {
         if !self.forks_below_pruned(parent) {
             return Ok(());
         }
+        Err(self.fork_below_pruned())
+    }
+
+    /// Returns the refusal of a block on a branch that forks below the pruned height.
+    pub(super) fn fork_below_pruned(&self) -> Refusal {
         let detail = format!(
             "the branch leaves the active chain below height {}, where blocks were pruned",
             self.pruned_below()
         );
-        Err(Refusal::new(
-            "bad-fork-prior-to-pruned",
-            detail,
-            Blame::Nobody,
-        ))
+        Refusal::new("bad-fork-prior-to-pruned", detail, Blame::Nobody)
     }
 }

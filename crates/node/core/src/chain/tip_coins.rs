@@ -148,15 +148,15 @@ impl TipCoins {
     ) -> Result<(BlockUndo, PendingScripts), NodeError> {
         let ConnectContext { tree, rules } = context;
         let connect = |coins: &mut CoinsCache, storage: &BufferedStorage| {
-            // Scripts are deferred only without finality, where no header is read from storage.
             let times = ActiveChain { tree, storage };
             let connected = connect_block_before_scripts(block, &times, coins, rules, pool, cache);
-            connected.map(|(connected, scripts)| (connected.undo, scripts))
+            let connected = connected.map(|(connected, scripts)| (connected.undo, scripts));
+            storage.check_reads().map(|()| connected)
         };
         // As long as blocks find all their coins in memory, the next one is tried without looking
         // for missing coins: an attempt that fails on a missing coin changes nothing.
         if self.had_all_coins {
-            match connect(&mut self.cache, storage) {
+            match connect(&mut self.cache, storage)? {
                 Err(ConnectError::NotFetched(_)) => {}
                 connected => return connected.map_err(refused),
             }
@@ -164,7 +164,7 @@ impl TipCoins {
         let missing = self.cache.missing_outpoints(block.block(), rules);
         self.had_all_coins = missing.is_empty();
         self.fetch_missing(missing, storage)?;
-        connect(&mut self.cache, storage).map_err(refused)
+        connect(&mut self.cache, storage)?.map_err(refused)
     }
 
     /// Disconnects the block at the tip from the coins.

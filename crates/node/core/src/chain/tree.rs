@@ -1,8 +1,10 @@
 //! The tree of the headers in memory: a root on the active chain, and all its known descendants.
-//! The root is the genesis block until final blocks are evicted.
+//! The root is the genesis block until old blocks are evicted.
 //!
 //! Invariant: a block that is [`BlockStatus::Stored`] or [`BlockStatus::Valid`] has a parent that is,
 //! and every descendant of a failed block is failed.
+
+mod extend;
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
@@ -10,7 +12,10 @@ use synod_engine::{BranchEnd, Engine};
 use synod_primitives::{BlockHash, Header, Height, Work};
 use synod_storage::{BlockStatus, HeaderRecord};
 
-/// The place of an entry in the tree; never reused.
+/// The id of a new tree's root. Lower ids are for its ancestors.
+const FIRST_ROOT: EntryId = EntryId(1 << 31);
+
+/// The place of an entry in the tree, valid until the entry is evicted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct EntryId(u32);
 
@@ -61,6 +66,8 @@ pub struct BlockTree {
     next_arrival: u64,
     /// Headers whose blocks have not come.
     without_block: usize,
+    /// An active header that retargeting needs, however far below the root it is.
+    pub(super) anchor: Option<HeaderRecord>,
 }
 
 impl BlockTree {
@@ -81,9 +88,13 @@ impl BlockTree {
 
     /// Starts a tree at a block of the active chain.
     pub(super) fn with_root(record: HeaderRecord, engine: &dyn Engine) -> Self {
+        Self::with_root_id(FIRST_ROOT, record, engine)
+    }
+
+    fn with_root_id(root: EntryId, record: HeaderRecord, engine: &dyn Engine) -> Self {
         let mut tree = Self {
             entries: VecDeque::new(),
-            root: EntryId(0),
+            root,
             root_height: record.height,
             by_hash: HashMap::new(),
             active: VecDeque::new(),
@@ -92,6 +103,7 @@ impl BlockTree {
             failed: BTreeSet::new(),
             next_arrival: record.arrival + 1,
             without_block: 0,
+            anchor: None,
         };
         let work = engine.work(&record.header);
         let id = tree.push(record, work, None);
@@ -118,7 +130,7 @@ impl BlockTree {
 
     fn push(&mut self, record: HeaderRecord, block_work: Work, parent: Option<EntryId>) -> EntryId {
         let id = self.root.0 as usize + self.entries.len();
-        let id = EntryId(u32::try_from(id).expect("fewer than 2^32 headers"));
+        let id = EntryId(u32::try_from(id).expect("fewer than 2^31 headers"));
         let skip_to = skip_height(record.height);
         let skip = parent
             .filter(|_| skip_to >= self.root_height)
@@ -257,7 +269,7 @@ impl BlockTree {
         self.without_block
     }
 
-    /// Returns the height of the root. Lower blocks are final, and only storage has them.
+    /// Returns the height of the root. Only storage has lower blocks.
     #[must_use]
     pub fn root_height(&self) -> Height {
         self.root_height

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_primitives::Height;
+use synod_primitives::{BlockHash, Height};
 
 use super::tree::{BlockTree, EntryId};
 
@@ -97,12 +97,12 @@ impl Period {
 
 /// Looks for unknown rules, and remembers each period that was counted.
 ///
-/// Holds one period for each that ends on a branch that was active: 30 bytes for 144 headers.
+/// Holds one period for each that ends on a branch that was active: 66 bytes for 144 headers.
 /// After a start, counting begins at the root of the tree.
 #[derive(Debug, Default)]
 pub(super) struct VersionSignals {
     /// By the last block before the period.
-    periods: BTreeMap<EntryId, Period>,
+    periods: BTreeMap<(Height, BlockHash), Period>,
     /// As of the last commit.
     unknown: UnknownRules,
 }
@@ -140,25 +140,26 @@ impl VersionSignals {
 
     /// The period after `last`, which ends one.
     fn period_after(&mut self, tree: &BlockTree, last: EntryId) -> Period {
+        let key = |id| (tree.entry(id).record.height, tree.entry(id).record.hash);
         let mut ends = Vec::new();
         let mut at = Some(last);
-        while let Some(end) = at.filter(|end| !self.periods.contains_key(end)) {
+        while let Some(end) = at.filter(|end| !self.periods.contains_key(&key(*end))) {
             ends.push(end);
             let height = tree.entry(end).record.height.0;
             at = last_before_period(u64::from(height))
                 .filter(|last| *last >= tree.root_height())
                 .map(|last| tree.ancestor(end, last));
         }
-        let known = at.and_then(|end| self.periods.get(&end));
+        let known = at.and_then(|end| self.periods.get(&key(end)));
         let mut period = known.copied().unwrap_or_default();
         while let Some(oldest) = self.periods.first_entry()
-            && tree.get(*oldest.key()).is_none()
+            && oldest.key().0 < tree.root_height()
         {
             oldest.remove();
         }
         for end in ends.into_iter().rev() {
             period = period.after(&signals_up_to(tree, end));
-            self.periods.insert(end, period);
+            self.periods.insert(key(end), period);
         }
         period
     }

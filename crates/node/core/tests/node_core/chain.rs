@@ -21,3 +21,4 @@ mod storage;
 mod trust;
 mod unknown_rules;
 mod window;
+mod work_window;

@@ -21,7 +21,7 @@ const MAX_TIPS: usize = 100;
     summary = "List the tips of all branches",
     description = "The tips of all branches, latest arrival first, at most 100. The active tip is \
                    always included. Branches that fork more than `final_window` blocks below the \
-                   last final block are left out.",
+                   last final block are left out; under `pow`, abandoned ones that fork 16 times as far below the tip.",
     params(PageQuery),
     responses(
         (status = 200, description = "The tips", headers(("ETag" = String, description = "Changes with the response")), body = ChainTips, example = json!({"tips": [{

@@ -9,7 +9,7 @@ use synod_node_core::{
     Batch, Durability, HeaderRecord, MAX_UNCOMMITTED_BYTES, MemoryStorage, Node, Storage,
     StorageError, StoredChain,
 };
-use synod_primitives::{Amount, Block, BlockHash, OutPoint, Script, Transaction, TxOut};
+use synod_primitives::{Amount, Block, BlockHash, OutPoint, Script, Transaction, TxOut, Work};
 use synod_script::is_unspendable;
 
 use crate::chain::kit::*;
@@ -59,6 +59,10 @@ impl Storage for Fragile {
 
     fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
         self.lock().load_subtree(root)
+    }
+
+    fn load_stale(&mut self, least: Work) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().load_stale(least)
     }
 
     fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {

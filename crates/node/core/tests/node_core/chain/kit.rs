@@ -12,7 +12,7 @@ use synod_node_core::{
     Batch, BlockTemplate, ChainSettings, Durability, FoundWork, HeaderRecord, MIN_FINAL_WINDOW,
     MemoryStorage, Node, Settings, Storage, StorageError, StoredChain,
 };
-use synod_primitives::{Block, BlockHash, Header, Height, OutPoint, Transaction};
+use synod_primitives::{Block, BlockHash, Header, Height, OutPoint, Transaction, Work};
 
 pub(crate) use synod_fixtures::plain_coinbase;
 pub(crate) use synod_testkit::anyone_can_spend as free;
@@ -51,6 +51,10 @@ impl Storage for Disk {
 
     fn load_subtree(&mut self, root: BlockHash) -> Result<Vec<HeaderRecord>, StorageError> {
         self.lock().load_subtree(root)
+    }
+
+    fn load_stale(&mut self, least: Work) -> Result<Vec<HeaderRecord>, StorageError> {
+        self.lock().load_stale(least)
     }
 
     fn load_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StorageError> {
