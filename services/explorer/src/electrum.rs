@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use synod_service::SessionPermit;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -102,14 +103,16 @@ async fn accept(
                 continue;
             }
         };
-        if sessions.len() >= config.max_sessions {
-            let error = RpcError::limit("sessions", config.max_sessions);
-            connection::refuse(stream, &error);
+        let open = sessions.len();
+        let Some(permit) = SessionPermit::try_acquire(1).filter(|_| open < config.max_sessions)
+        else {
+            connection::refuse(stream, &RpcError::limit("sessions", open));
             continue;
-        }
+        };
         let session = Session::new(explorer.clone(), Arc::clone(&config));
         let stopping = explorer.shutdown.stopping_owned();
         sessions.spawn(async move {
+            let _permit = permit;
             tokio::select! {
                 () = stopping => {}
                 result = connection::run(stream, session) => {

@@ -8,6 +8,7 @@ mod contracts;
 mod control;
 mod conventions;
 mod declared;
+mod descriptors;
 mod detached;
 mod doctor;
 mod documents;

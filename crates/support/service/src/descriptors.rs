@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The soft limit that the process asks for.
 const WANTED: u64 = 65_536;
@@ -15,6 +15,28 @@ const MIN_CONNECTIONS: usize = 8;
 /// One permit for each connection, shared by all listeners.
 pub(crate) static CONNECTIONS: LazyLock<Semaphore> =
     LazyLock::new(|| Semaphore::new(connection_budget()));
+
+/// The part of the budget that protocols other than HTTP may use. Their connections last for hours, so they get half.
+static SESSIONS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(connection_budget() / 2));
+
+/// The share of the [`connection_budget`] that a connection of another protocol than HTTP holds until it is dropped.
+#[derive(Debug)]
+pub struct SessionPermit {
+    _permits: [SemaphorePermit<'static>; 2],
+}
+
+impl SessionPermit {
+    /// Takes the share for a number of sockets; `None` if the connection must be refused.
+    #[must_use]
+    pub fn try_acquire(sockets: u32) -> Option<Self> {
+        Some(Self {
+            _permits: [
+                SESSIONS.try_acquire_many(sockets).ok()?,
+                CONNECTIONS.try_acquire_many(sockets).ok()?,
+            ],
+        })
+    }
+}
 
 /// Returns how many connections the listeners of this process serve together. The first call raises the soft limit of
 /// open files.

@@ -59,7 +59,7 @@ pub use app::App;
 pub use auth::Token;
 pub use compression::compress_text;
 pub use data_dir::{DataDir, DataDirError};
-pub use descriptors::connection_budget;
+pub use descriptors::{SessionPermit, connection_budget};
 pub use disconnect::cancel_on_disconnect;
 pub use erased::{ErasedHandler, erase};
 pub use error::ApiError;

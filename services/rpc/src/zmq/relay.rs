@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use synod_service::SessionPermit;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
@@ -18,6 +19,8 @@ use super::frames::{GREETING_BYTES, LONG_FRAME, StreamPosition, pong};
 
 /// The most subscribers of one address; further ones are closed at once.
 pub(super) const MAX_SUBSCRIBERS: usize = 32;
+/// A subscriber's socket, and both ends of its connection to the PUB socket.
+const SOCKETS_PER_SUBSCRIBER: u32 = 3;
 /// The most bytes that wait for one subscriber: four full blocks with their transactions.
 const MAX_BACKLOG_BYTES: usize = 32 << 20;
 /// The most bytes that a subscriber may send, for its handshake and all its subscriptions.
@@ -37,7 +40,8 @@ pub(super) async fn serve(listener: TcpListener, socket: SocketAddr, slots: Arc<
             continue;
         };
         while relays.try_join_next().is_some() {}
-        let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else {
+        let slot = Arc::clone(&slots).try_acquire_owned().ok();
+        let Some(slot) = slot.zip(SessionPermit::try_acquire(SOCKETS_PER_SUBSCRIBER)) else {
             tracing::debug!(%address, "too many ZMQ subscribers");
             continue;
         };
