@@ -17,7 +17,6 @@ use synod_explorer_index::index::Indexer;
 use synod_explorer_index::lightning::Lightning;
 use synod_explorer_index::node::Node;
 use synod_explorer_index::snapshot::Snapshots;
-use synod_explorer_index::store::{IndexLocation, Store};
 use synod_service::{
     AccessPolicy, App, DataDir, Health, Metrics, ServiceFuture, Shutdown, ignore_trailing_slash,
     serve,
@@ -34,10 +33,8 @@ use crate::error::ExplorerError;
 use crate::fees::{self, FeeCache};
 use crate::http::state::Explorer;
 use crate::http::{esplora, native, v1};
-use crate::{consensus_health, electrum, proxy, readiness, shared_database, webhooks};
+use crate::{consensus_health, electrum, index_file, proxy, readiness, shared_database, webhooks};
 
-/// The file of the index in the data directory.
-const INDEX: &str = "explorer.sqlite";
 /// Routes that any page may post to: they need no token and spend nothing without a signature.
 const PUBLIC_WRITES: [&str; 12] = [
     "/tx",
@@ -83,12 +80,7 @@ async fn follow_and_serve(
     shutdown: Shutdown,
 ) -> Result<(), ExplorerError> {
     let data = DataDir::open(&config.data)?;
-    let file = data.join(INDEX);
-    let place = config
-        .database
-        .as_deref()
-        .map_or(IndexLocation::File(&file), IndexLocation::Server);
-    let (store, writer) = Store::open(place).await?;
+    let (store, writer) = index_file::open(&config, &data).await?;
     let live = config.handle.live.clone();
     let snapshots = Snapshots::new(store.clone());
     let mut indexer = Indexer::new(writer, snapshots.clone()).await?;

@@ -42,6 +42,8 @@ pub struct ExplorerConfig {
     pub is_editable: Option<bool>,
     /// True to empty the index and begin again.
     pub reindex: bool,
+    /// Whether a new index file gets small pages, with which an empty block writes less.
+    pub has_small_pages: bool,
     /// Who pays requests for coins; `None` for an explorer without a faucet.
     pub faucet: Option<Arc<dyn Faucet>>,
     /// The difficulty adjustment schedule; `None` to read it from the node.
@@ -84,6 +86,7 @@ impl ExplorerConfig {
             lightning: Arc::default(),
             is_editable: None,
             reindex: false,
+            has_small_pages: false,
             faucet: None,
             retarget: None,
             names: Arc::default(),

@@ -22,6 +22,7 @@ mod faucet;
 mod fees;
 mod handle;
 mod http;
+mod index_file;
 mod monitor;
 mod pages;
 mod proxy;

@@ -82,7 +82,7 @@ pub struct Arguments {
     /// BIP329 label file with names for addresses, transactions and keys.
     #[arg(long, value_name = "FILE")]
     labels: Option<String>,
-    /// Clear the index and rebuild it from the node.
+    /// Rebuild the index from the node, and keep a copy of the old one.
     #[arg(long)]
     reindex: bool,
     /// Log level, or a filter such as `info,synod_explorer=debug` [default: info].

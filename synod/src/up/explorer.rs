@@ -45,6 +45,7 @@ pub(super) fn start(
     // A wallet that is refused while the index catches up would wait a quarter of a second before it retries.
     config.esplora_waits_for_index = true;
     config.caches_fees = false;
+    config.has_small_pages = true;
     config.handle = network.memory.explorer.clone();
     config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));

@@ -66,8 +66,8 @@ pub use records::NamedRef;
 pub use webhook_payments::{PaymentState, TrackedPayment};
 pub use webhooks::{Cursor, ScanResult, Subscription, Webhook, WebhookFormat};
 pub(crate) use write::SpentOutput;
-pub use writer::Role;
-pub(crate) use writer::{BlockEnd, WriteTx, Writer};
+pub(crate) use writer::{BlockEnd, WriteTx};
+pub use writer::{Role, Writer};
 
 use synod_primitives::Block;
 use synod_primitives::encode::write_count;

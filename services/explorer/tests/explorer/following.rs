@@ -4,7 +4,9 @@ use serde_json::json;
 use synod_explorer::{ExplorerConfig, ExplorerError, IdentityError};
 use synod_primitives::{hex, sha256};
 
-use crate::support::{Chain, FakeNode, p2wpkh, pay, start, start_in, start_with};
+use crate::support::{
+    Chain, FakeNode, database_for, execute, p2wpkh, pay, start, start_in, start_with,
+};
 
 fn scripthash(tag: u8) -> String {
     hex::encode(sha256(p2wpkh(tag).as_bytes()))
@@ -398,5 +400,36 @@ async fn a_chain_is_indexed_from_short_ranges_and_from_a_node_without_ranges() {
         explorer.wait_tip(&chain.tip().hash().to_string()).await;
         let path = format!("/api/scripthash/{}", scripthash(1));
         assert_eq!(explorer.json(&path).await["chain_stats"]["tx_count"], 10);
+    }
+}
+
+#[tokio::test]
+async fn reindexing_keeps_the_blocks_that_the_node_no_longer_has() {
+    let data = tempfile::tempdir().expect("a folder");
+    let mut nodes = Vec::new();
+    for height in [3_u8, 2, 1] {
+        let mut chain = Chain::genesis();
+        chain.mine_many(height.into(), &p2wpkh(height));
+        let node = FakeNode::serve(chain).await;
+        let mut config = ExplorerConfig::new(node.url(), data.path());
+        config.reindex = true;
+        let explorer = start_with(config).await;
+        explorer.wait_ready().await;
+        explorer.stop().await.expect("a clean stop");
+        nodes.push(node);
+    }
+    for ((copy, height), node) in [(1, "3"), (2, "2")].into_iter().zip(nodes) {
+        if database_for(data.path()).await.is_some() {
+            let check = format!(
+                "DO $$ BEGIN ASSERT (SELECT max(height) FROM replaced_{copy}_blocks) = {height}; END $$"
+            );
+            execute(data.path(), ["", &check]).await;
+            continue;
+        }
+        node.set_away(true);
+        let kept = data.path().join(format!("replaced/{copy}"));
+        let explorer = start_with(ExplorerConfig::new(node.url(), kept)).await;
+        assert_eq!(explorer.text("/api/blocks/tip/height").await, height);
+        explorer.stop().await.expect("a clean stop");
     }
 }

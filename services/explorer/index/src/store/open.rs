@@ -65,6 +65,10 @@ static SCHEMA: Schema = Schema::new(
     ],
 );
 
+/// The page size of a new file: large pages index full blocks faster.
+const PAGE_BYTES: u32 = 16 << 10;
+/// The page size where most blocks are empty: each of them rewrites about nine pages.
+const SMALL_PAGE_BYTES: u32 = 4 << 10;
 /// Read-only connections, and so requests that read at the same time.
 pub(super) const READERS: u32 = 8;
 /// How long a request waits for a connection before it is refused: nearly as long as it may take.
@@ -75,7 +79,7 @@ pub(super) const STATEMENTS: usize = 384;
 const ROW_BUFFER: usize = 512;
 /// Memory for pages of each connection; the system keeps what all of them read.
 const READER_CACHE: &str = "-4096";
-/// The writer caches 40 MiB, which holds the newest part, and checkpoints at 64 MiB of log. The index can be rebuilt
+/// The writer caches 40 MiB, which holds the newest part, and checkpoints at 4,096 pages of log. The index can be rebuilt
 /// from the node, so a power cut may lose its last blocks, though never its consistency.
 const WRITER_SETTINGS: &str =
     "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -40960; PRAGMA wal_autocheckpoint = 4096";
@@ -113,7 +117,7 @@ pub enum IndexLocation<'p> {
 fn options(path: &Path) -> SqliteConnectOptions {
     SqliteConnectOptions::new()
         .filename(path)
-        .page_size(16 * 1024)
+        .page_size(PAGE_BYTES)
         .journal_mode(SqliteJournalMode::Wal)
         .busy_timeout(Duration::from_secs(10))
         .statement_cache_capacity(STATEMENTS)
@@ -140,6 +144,24 @@ impl Store {
         place: IndexLocation<'_>,
         part_transactions: u32,
     ) -> Result<(Self, Writer), StoreError> {
+        Self::open_with(place, part_transactions, PAGE_BYTES).await
+    }
+
+    /// Opens it; a new file gets small pages.
+    ///
+    /// # Errors
+    /// As [`Store::open`].
+    pub async fn open_with_small_pages(
+        place: IndexLocation<'_>,
+    ) -> Result<(Self, Writer), StoreError> {
+        Self::open_with(place, PART_TRANSACTIONS, SMALL_PAGE_BYTES).await
+    }
+
+    async fn open_with(
+        place: IndexLocation<'_>,
+        part_transactions: u32,
+        page_bytes: u32,
+    ) -> Result<(Self, Writer), StoreError> {
         let path = match place {
             IndexLocation::File(path) => path,
             IndexLocation::Server(url) => {
@@ -154,7 +176,7 @@ impl Store {
             // Security: it holds the secrets of webhooks. SQLite gives its log the same mode.
             private::open_or_create(path).map_err(sqlx::Error::Io)?;
         }
-        let mut connection = options(path).connect().await?;
+        let mut connection = options(path).page_size(page_bytes).connect().await?;
         SCHEMA.update(&mut connection).await?;
         connection.execute(WRITER_SETTINGS).await?;
         let writer = Writer::new(Database::Sqlite(connection), part_transactions);

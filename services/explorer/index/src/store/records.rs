@@ -18,6 +18,7 @@ pub struct NamedRef {
 /// # Errors
 /// Each of them fails when the database does.
 impl Writer {
+    /// Reads all stored names.
     pub fn names(&mut self) -> Result<Vec<NamedRef>, StoreError> {
         let sql = "SELECT kind, ref, name FROM names ORDER BY kind, ref";
         self.begin()?.tx.rows(sql, &[], |row| {

@@ -12,6 +12,18 @@ use super::transaction::Transaction;
 use super::value::{bytes_column, number_column};
 use super::{StoreError, Tip, postgres};
 
+/// Copies what the node may not have, to PostgreSQL tables named `replaced_N_TABLE`.
+const KEEP_REPLACED: &str = "DO $$ DECLARE number int := 1; kept text; BEGIN
+    WHILE EXISTS (SELECT FROM pg_tables WHERE schemaname = current_schema()
+                  AND tablename ~ format('^replaced_%s_', number)) LOOP
+        number := number + 1;
+    END LOOP;
+    FOREACH kept IN ARRAY '{meta, blocks, transactions, stale_blocks, reorgs, dropped_transactions,
+                            left_transactions, left_inputs, audits, mempool_history}'::text[] LOOP
+        EXECUTE format('CREATE TABLE replaced_%s_%s AS TABLE %s', number, kept, kept);
+    END LOOP;
+END $$";
+
 /// The only connection that writes.
 #[derive(Debug)]
 pub struct Writer {
@@ -136,13 +148,20 @@ impl Writer {
         Ok(value.to_owned())
     }
 
-    /// Deletes the chain from the index in one transaction. Names and webhooks are kept.
+    /// Deletes the chain from the index in one transaction. Names and webhooks are kept. In PostgreSQL the rows that
+    /// are not derived are copied first; a file is for the caller to copy.
     ///
     /// # Errors
     /// The database failed.
     pub fn clear(&mut self) -> Result<(), StoreError> {
         let mut tx = self.begin()?;
         tx.changes.is_reorganized = true;
+        if tx.is_shared() && !tx.parts.is_empty() {
+            tx.tx.run_script(KEEP_REPLACED)?;
+            tracing::warn!(
+                "the old index is kept in the tables replaced_*; drop them when they are no longer needed"
+            );
+        }
         tx.drop_legacy_tables()?;
         tx.tx.run_script(
             "DELETE FROM meta; DELETE FROM parts; DELETE FROM blocks; DELETE FROM transactions;
