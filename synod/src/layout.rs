@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use synod_primitives::CompactTarget;
 pub(crate) use synod_wallet::network::{DEFAULT_DATA, ENDPOINTS_FILE, SEED_FILE};
 
 /// The file of the chain spec in the data directory.
@@ -16,6 +17,8 @@ pub(crate) const EPHEMERAL_FOLDER: &str = "ephemeral-network";
 pub(crate) const FAUCET_WALLET: &str = "faucet";
 /// The blocks that pay the faucet.
 pub(crate) const FAUCET_BLOCKS: u32 = 1_500;
+/// The cap of the default network's difficulty: 4,096 hashes a block, so that blocks on request take no time.
+pub(crate) const HARDEST_BITS: CompactTarget = CompactTarget(0x1f0f_ffff);
 
 /// Returns the folder that holds the files of a data directory's network.
 pub(crate) fn files_of(data: &Path) -> PathBuf {

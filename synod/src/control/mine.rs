@@ -19,7 +19,7 @@ use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
 use super::{NetworkArgs, obstacle, produce, quorum, step};
 use crate::failure::{Exit, Failure};
-use crate::layout::FAUCET_BLOCKS;
+use crate::layout::{FAUCET_BLOCKS, HARDEST_BITS};
 use crate::output::CommandOutput;
 
 /// The target duration of one mining request; the batch size adapts to it.
@@ -106,7 +106,7 @@ async fn mine(
         gather_payments(network, node).await?;
     }
     let mut mined: Vec<HashHex> = Vec::new();
-    let is_free = matches!(source, Source::Node(..)) && has_free_blocks(&network.services);
+    let is_free = matches!(source, Source::Node(..)) && has_free_blocks(&network.services).await;
     let mut batch = if is_free { FREE_BATCH } else { 1 };
     while let Some(left) = args.blocks.checked_sub(count(&mined)).filter(|it| *it > 0) {
         let started = Instant::now();
@@ -157,9 +157,16 @@ async fn work(node: &NodeClient) -> Option<[u8; 32]> {
     Some(node.chain().await.ok()?.chainwork.to_bytes())
 }
 
-/// Returns whether the network's blocks cost no work.
-fn has_free_blocks(network: &Services) -> bool {
-    network.endpoints.network == "regtest"
+/// Returns whether the network's blocks cost next to no work, however many are mined.
+async fn has_free_blocks(network: &Services) -> bool {
+    if network.endpoints.network == "regtest" {
+        return true;
+    }
+    let Ok(node) = network.first_node() else {
+        return false;
+    };
+    let parameters = node.chain_parameters().await.unwrap_or_default();
+    parameters.hardest_bits == Some(HARDEST_BITS.0.into())
 }
 
 /// Returns whether the first node can mine in the miner's place: the blocks are many and cost no work, the miner is not
@@ -167,7 +174,7 @@ fn has_free_blocks(network: &Services) -> bool {
 async fn is_bulk(network: &Services, miner: &MinerClient, blocks: u32) -> bool {
     let (Ok(node), true) = (
         network.first_node(),
-        blocks >= BULK_BLOCKS && has_free_blocks(network),
+        blocks >= BULK_BLOCKS && has_free_blocks(network).await,
     ) else {
         return false;
     };

@@ -6,9 +6,8 @@ use synod_primitives::CompactTarget;
 
 use super::args::UpArgs;
 use super::miners::THREADS;
+use crate::layout::HARDEST_BITS;
 
-/// The cap of the difficulty: 4,096 hashes a block, so that blocks on request take no time.
-const HARDEST_BITS: CompactTarget = CompactTarget(0x1f0f_ffff);
 /// The least work of a block in hashes.
 const MIN_HASHES: u64 = 16;
 
