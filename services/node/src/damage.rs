@@ -9,7 +9,7 @@ use synod_node_core::{BlockCopy, HeaderRecord};
 use synod_primitives::BlockHash;
 use synod_service::ApiError;
 use synod_service::atomic_file::{self, Mode};
-use synod_sqlite::{Damage, Reader, StoreError};
+use synod_sqlite::{Reader, StoreError};
 
 use crate::http::error;
 use crate::state::AppState;
@@ -18,14 +18,18 @@ use crate::state::AppState;
 const LIST_FILE: &str = "damaged-blocks";
 
 /// Returns the warning for the operator, if any damage is known.
-pub(crate) fn warning(damage: &Damage) -> Option<String> {
+pub(crate) fn warning(state: &AppState) -> Option<String> {
+    let damage = state.reader.damage();
     let blocks = damage.blocks();
     // Blocks come first, since a rebuild needs them.
     let Some(first) = blocks.first() else {
         let fault = damage.derived()?;
-        return Some(format!(
-            "A read failed because {fault}; restart the node with --reindex"
-        ));
+        let remedy = if state.chain.prune_height().is_some() {
+            "a pruned node cannot be rebuilt, so restore a backup or sync into a new data directory"
+        } else {
+            "restart the node with --reindex"
+        };
+        return Some(format!("A read failed because {fault}; {remedy}"));
     };
     Some(format!(
         "The stored block {first} is damaged ({} in all); add a peer that has it, submit it to POST /v1/blocks, \

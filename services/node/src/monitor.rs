@@ -165,7 +165,7 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         ),
         (Kind::MissingRecovery, missing_recovery(&peers)),
         (Kind::OutdatedPeer, monitor.outdated_peer(now)),
-        (Kind::Damaged, crate::damage::warning(state.reader.damage())),
+        (Kind::Damaged, crate::damage::warning(state)),
         (Kind::Isolated, monitor.isolation(&peers, now)),
         (Kind::SyncStalled, sync::stall(state, &view)),
         (Kind::FarBehind, sync::far_behind(state, &view)),

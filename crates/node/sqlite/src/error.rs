@@ -37,7 +37,7 @@ pub enum StoreError {
     #[error("the change conflicts with stored data: {0}")]
     Inconsistent(String),
     /// A copy would have to overwrite this file.
-    #[error("{} exists already", .0.display())]
+    #[error("{} exists already or is being written; choose another directory", .0.display())]
     Exists(PathBuf),
     /// Anything else that SQLite reports.
     #[error("the database failed: {0}")]

@@ -1,6 +1,6 @@
 //! Checkpoints, backups and size statistics, concurrent with the writer.
 
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -193,6 +193,11 @@ pub(crate) async fn copy(
     directory: &Path,
 ) -> Result<(), StoreError> {
     private::create_directory(directory)?;
+    // Correctness: a failed copy deletes the file, which must not be that of another backup.
+    let lock = File::open(directory)?;
+    if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) {
+        return Err(StoreError::Exists(directory.join(DATABASE_FILE)));
+    }
     let path = directory.join(DATABASE_FILE);
     if length(&path)? > 0 {
         return Err(StoreError::Exists(path));

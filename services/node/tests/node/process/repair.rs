@@ -9,7 +9,7 @@ use synod_primitives::Block;
 
 use crate::process::operate::damage;
 use crate::process::recovery::{Deployment, grow};
-use crate::process::support::{Data, Process, assert_fails, assert_succeeds, run, tool};
+use crate::process::support::{Data, Process, assert_fails, assert_succeeds, run, stderr, tool};
 
 const DAMAGED: &str = "/v1/blocks/at/20";
 
@@ -193,4 +193,40 @@ async fn damaged_coins_are_reported_with_their_remedy() {
     let node = Process::start(&data.path());
     assert!(node.get("/v1/state").await.status.is_server_error());
     node.until_logged("restart the node with --reindex").await;
+}
+
+#[tokio::test]
+async fn a_pruned_node_with_damaged_coins_is_not_advised_to_reindex() {
+    let data = Data::new();
+    let node = Process::start(&data.path());
+    let block = Block::decode(&node.raw(node.mine(400).await[2]).await).expect("a block");
+    node.stop();
+    let pruning = ["--prune", "0", "--prune-keep", "0"];
+    let node = Process::start_with(&data.path(), &pruning);
+    node.wait_for("/v1/chain", |it| it["prune_height"].as_u64() > Some(0))
+        .await;
+    node.stop();
+    damage(&data.path(), &block.transactions()[0].outpoint(0).encode());
+    let _ = std::fs::remove_file(data.path().join("coins.digest"));
+    let node = Process::start_with(&data.path(), &pruning);
+    assert!(node.get("/v1/state").await.status.is_server_error());
+    node.until_logged("restore a backup or sync into a new data directory")
+        .await;
+}
+
+#[test]
+fn of_concurrent_backups_into_one_directory_exactly_one_succeeds() {
+    let data = Data::new();
+    Process::start(&data.path()).stop();
+    let copy = data.beside("copy");
+    let outputs = std::thread::scope(|scope| {
+        [(); 4]
+            .map(|()| scope.spawn(|| tool(&data.path(), &["backup", text(&copy)])))
+            .map(|thread| thread.join().expect("no panic"))
+    });
+    let refused = outputs
+        .iter()
+        .filter(|output| stderr(output).contains("choose another directory"));
+    assert_eq!(refused.count(), 3, "{outputs:?}");
+    assert_succeeds(&copy, &["verify"]);
 }
