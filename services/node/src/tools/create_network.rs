@@ -38,8 +38,12 @@ pub struct NewNetwork {
     /// The consensus engine.
     #[arg(long, value_parser = PossibleValuesParser::new(synod_registry::ALL.iter().map(|kind| kind.name)))]
     engine: String,
-    /// The network's name.
-    #[arg(long, default_value = "consortium")]
+    /// The network's name; under pow the default is "minenet".
+    #[arg(
+        long,
+        default_value = "consortium",
+        default_value_if("engine", "pow", "minenet")
+    )]
     name: String,
     /// The time after which an idle network makes an empty block, such as 10s or 5m; under pos and dpos, the slot length;
     /// under pow, the mean time between blocks [default: 10s; 1m under pow]

@@ -15,6 +15,7 @@ async fn a_founded_network_has_minute_blocks_and_emits_half_of_its_coins_in_four
         &["create-network", "--engine=pow", "--hash-rate=10", file],
     );
     let text = std::fs::read_to_string(file).expect("a file");
+    assert!(text.contains("name = \"minenet\""), "{text}");
     let rules = Rules::from(&synod_registry::parse_spec(&text).expect("a spec"));
     assert_eq!(rules.halving_interval, 1461 * 24 * 60);
     assert_eq!(
