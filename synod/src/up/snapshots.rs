@@ -2,7 +2,9 @@
 //!
 //! A revert first copies the snapshot beside the present files, then marks that copy as complete, and then links it
 //! into their place. The next start completes a revert that was interrupted after the mark. The files that it
-//! replaces are kept until the next revert, since wallets among them may have the only copy of a key.
+//! replaces are kept until the next revert, and the keys among them until the network is deleted.
+
+mod keys;
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -104,7 +106,9 @@ pub(crate) fn list(data: &Path) -> Result<NetworkSnapshots> {
 /// They cannot be listed.
 pub(super) fn folders(data: &Path) -> Result<Vec<PathBuf>> {
     entries(data, SNAPSHOTS, |name| {
-        name == REPLACED || name.ends_with(PARTIAL) || find(data, name).is_ok()
+        [REPLACED, keys::FOLDER].contains(&name)
+            || name.ends_with(PARTIAL)
+            || find(data, name).is_ok()
     })
 }
 
@@ -196,6 +200,9 @@ pub(super) fn finish_revert(data: &Path) -> Result<()> {
         }
     }
     if copy.join(REPLACED).exists() {
+        let kept_keys = data.join(SNAPSHOTS).join(keys::FOLDER);
+        keys::keep(&copy.join(REPLACED), &copy, &kept_keys)
+            .context("keeping the keys that the snapshot lacks")?;
         let kept = data.join(SNAPSHOTS).join(REPLACED);
         remove(&kept)?;
         // The snapshots may be behind a link to another file system.
@@ -375,6 +382,27 @@ mod tests {
         let kept = data.join(SNAPSHOTS).join(REPLACED);
         assert_eq!(read(&kept, newer).as_deref(), Some("keys"));
         assert_eq!(list(data).expect("read").snapshots.len(), 1);
+    }
+
+    #[test]
+    fn keys_outlast_later_reverts_and_each_is_kept_once() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let data = folder.path();
+        write(data, "wallet/wallets/a.wallet", "in the snapshot");
+        save(data, &snapshot("one")).expect("saved");
+        for key in ["first", "second", "second"] {
+            write(data, "wallet/wallets/newer.wallet", key);
+            write(data, "wallet/wallets/newer.sqlite", "history");
+            revert(data, "one", true).expect("reverted");
+        }
+        let kept = entries(data, "snapshots/.replaced-keys/wallet/wallets", |_| true);
+        let mut keys: Vec<_> = kept
+            .expect("listed")
+            .iter()
+            .map(|path| fs::read_to_string(data.join(path)).expect("read"))
+            .collect();
+        keys.sort();
+        assert_eq!(keys, ["first", "second"]);
     }
 
     #[test]
