@@ -80,6 +80,12 @@ impl Server {
                 Err(error) => reason = error,
             }
         }
+        if reason.contains("certificate") {
+            // rustls puts this before each message of the verifier.
+            let reason = reason.trim_start_matches("unexpected error: ");
+            let message = format!("the TLS connection to {given} failed: {reason}");
+            return Err(Failure::new(Exit::Unreachable, "no-esplora", message));
+        }
         let message = format!("there is no Esplora API at {given} or {given}/api: {reason}");
         Err(Failure::new(Exit::Unreachable, "no-esplora", message)
             .hint("`synod status` shows where the services of a network listen"))

@@ -23,12 +23,13 @@ pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory):
-    """Two authorities, a certificate of the first for 127.0.0.1, a self-signed one, and an empty file and directory of roots."""
+    """Two authorities, a certificate of the first for 127.0.0.1, self-signed ones, and an empty file and directory of roots."""
     folder = tmp_path_factory.mktemp("certificates")
     authority = "-addext basicConstraints=critical,CA:TRUE -addext keyUsage=keyCertSign"
     server = "-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1"
     own = "-addext basicConstraints=critical,CA:TRUE -addext subjectAltName=IP:127.0.0.1,DNS:explorer.localhost"
-    for name, options in [("ca", authority), ("other", authority), ("server", server), ("own", own)]:
+    purposes = [("client", f"{own} -addext extendedKeyUsage=clientAuth"), ("both", f"{own} -addext extendedKeyUsage=clientAuth,serverAuth")]
+    for name, options in [("ca", authority), ("other", authority), ("server", server), ("own", own), *purposes]:
         command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
         command += f" -subj /CN={name} -keyout {name}.key -out {name}.pem {options}"
         subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
@@ -127,6 +128,19 @@ def test_a_self_signed_certificate_is_trusted_only_if_given_and_for_its_names(ne
         assert health(url, certificates, SYNOD_CA_FILE="own.pem") is None
         assert "self-signed; to trust this server, set SYNOD_CA_FILE" in health(url, certificates, SYNOD_CA_FILE="ca.pem")
         assert "not valid for name" in health(url.replace("127.0.0.1", "localhost"), certificates, SYNOD_CA_FILE="own.pem")
+
+
+@pytest.mark.parametrize(("name", "remedy"), [("ca", "subjectAltName=IP:127.0.0.1"), ("client", "Usage=serverAuth"), ("both", None)])
+def test_a_trusted_certificate_needs_the_name_and_the_purpose_of_a_server(network, certificates, name, remedy):
+    with serve_tls(certificates, forward_to(network.pages), name=name) as url:
+        error = health(url, certificates, SYNOD_CA_FILE=f"{name}.pem")
+    assert remedy in error if remedy else error is None
+
+
+def test_doctor_reports_an_untrusted_certificate_as_such(explorer, certificates):
+    command, environment = [program("synod"), "doctor", explorer], {"SYNOD_CA_FILE": str(certificates / "other.pem")}
+    error = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=PATIENCE_S, check=False).stderr
+    assert f"TLS connection to {explorer} failed: invalid peer certificate" in error and "SYNOD_CA_FILE" in error
 
 
 @contextlib.contextmanager

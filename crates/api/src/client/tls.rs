@@ -11,9 +11,13 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 use rustls_platform_verifier::Verifier;
+use yasna::{ASN1Result, Tag, parse_der};
 
 /// The variable that names a PEM file with additional certificate authorities.
 const CA_FILE_VARIABLE: &str = "SYNOD_CA_FILE";
+/// The DER of the object identifiers `id-ce-extKeyUsage` and `id-kp-serverAuth` (RFC 5280, section 4.2.1.12).
+const EXTENDED_KEY_USAGE: &[u8] = &[6, 3, 85, 29, 37];
+const SERVER_AUTH: &[u8] = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 1];
 
 static CONFIG: LazyLock<ClientConfig> = LazyLock::new(|| {
     #[expect(
@@ -94,6 +98,75 @@ fn is_authority_as_server(error: &Error) -> bool {
     matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == "CaUsedAsEndEntity")
 }
 
+/// Makes the checks that webpki has not reached when it refuses an authority as a server.
+fn verify_self_signed(
+    certificate: &CertificateDer<'_>,
+    name: &ServerName<'_>,
+) -> Result<ServerCertVerified, Error> {
+    verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
+    match allows_server_auth(certificate) {
+        Ok(true) => Ok(ServerCertVerified::assertion()),
+        Ok(false) => Err(CertificateError::InvalidPurpose.into()),
+        Err(_) => Err(CertificateError::BadEncoding.into()),
+    }
+}
+
+/// Returns whether a certificate with extensions has no extended key usage, or one that includes TLS servers.
+#[allow(
+    clippy::redundant_closure_for_method_calls,
+    reason = "the methods are not general over the reader's lifetime"
+)]
+fn allows_server_auth(certificate: &[u8]) -> ASN1Result<bool> {
+    let elements = |der: &[u8]| parse_der(der, |list| list.collect_sequence_of(|it| it.read_der()));
+    let signed = elements(certificate)?
+        .into_iter()
+        .next()
+        .unwrap_or_default();
+    let last_field = elements(&signed)?.pop().unwrap_or_default();
+    let extensions = parse_der(&last_field, |field| {
+        field.read_tagged(Tag::context(3), |it| it.read_der())
+    })?;
+    for extension in elements(&extensions)? {
+        if let [id, .., value] = &elements(&extension)?[..]
+            && id == EXTENDED_KEY_USAGE
+        {
+            let purposes = elements(&parse_der(value, |it| it.read_bytes())?)?;
+            return Ok(purposes.iter().any(|purpose| purpose == SERVER_AUTH));
+        }
+    }
+    Ok(true)
+}
+
+/// Adds the remedy to the errors that a certificate made with `openssl` commonly causes.
+fn with_remedy(error: Error, name: &ServerName<'_>) -> Error {
+    let Error::InvalidCertificate(cause) = &error else {
+        return error;
+    };
+    let kind = if matches!(name, ServerName::IpAddress(_)) {
+        "IP"
+    } else {
+        "DNS"
+    };
+    let alternative_name = format!("subjectAltName={kind}:{}", name.to_str());
+    let extension = match cause {
+        CertificateError::UnknownIssuer => return untrusted(&error.to_string()),
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            alternative_name.as_str()
+        }
+        // A certificate without any extension has version 1.
+        CertificateError::Other(cause) if cause.to_string() == "UnsupportedCertVersion" => {
+            alternative_name.as_str()
+        }
+        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
+            "extendedKeyUsage=serverAuth"
+        }
+        _ => return error,
+    };
+    Error::General(format!(
+        "{error}; check the URL, or issue the server's certificate with `openssl req -addext {extension}`"
+    ))
+}
+
 fn untrusted(cause: &str) -> Error {
     Error::General(format!(
         "{cause}; to trust this server, set {CA_FILE_VARIABLE} to a PEM file with its authority or its self-signed certificate"
@@ -118,14 +191,11 @@ impl ServerCertVerifier for LazyVerifier {
                 if !extra_roots.contains(certificate) {
                     return Err(untrusted("the certificate is self-signed"));
                 }
-                verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
-                Ok(ServerCertVerified::assertion())
-            }
-            Err(error @ Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
-                Err(untrusted(&error.to_string()))
+                verify_self_signed(certificate, name)
             }
             result => result,
         }
+        .map_err(|error| with_remedy(error, name))
     }
 
     fn verify_tls12_signature(

@@ -1,6 +1,5 @@
 //! OpenTelemetry tracing: one span per request, exported if the standard variables name a collector.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, Method, StatusCode};
@@ -80,14 +79,12 @@ impl Telemetry {
     }
 }
 
-/// Returns a client that ignores proxy variables if the collector is on this machine.
+/// Returns a client with the proxy that the environment names for the collector.
 fn collector_client(endpoint: &str) -> Option<reqwest::blocking::Client> {
     let url = reqwest::Url::parse(endpoint).ok()?;
-    let host = url.host_str()?.trim_matches(['[', ']']);
-    let mut builder = synod_api::client::http_builder();
-    if host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()) {
-        builder = builder.no_proxy();
-    }
+    let builder = synod_api::client::http_builder_for(&url)
+        .inspect_err(|error| tracing::error!(%error, "invalid proxy for the trace collector"))
+        .ok()?;
     let timeout = [
         "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT",
         "OTEL_EXPORTER_OTLP_TIMEOUT",
