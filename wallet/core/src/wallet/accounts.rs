@@ -1,11 +1,16 @@
-//! Which outputs are deposits, and which transactions are withdrawals.
+//! Which outputs are deposits, and which transactions are withdrawals; cancelling an abandoned one.
 
 use bdk_wallet::{
     KeychainKind,
-    bitcoin::{Amount, OutPoint, Transaction, TxOut, Txid},
+    bitcoin::{Amount, FeeRate, OutPoint, Psbt, Transaction, TxOut, Txid},
 };
 
-use super::{Wallet, is_stake_transaction, records::is_record};
+use super::{
+    BuildError, Funding, Location, Obstacle, Wallet,
+    assemble::{Fee, Parts},
+    is_stake_transaction,
+    records::is_record,
+};
 
 impl Wallet {
     /// Returns each known transaction with the number of its inputs and outputs that are the wallet's. A scan can raise it.
@@ -44,6 +49,48 @@ impl Wallet {
             && self.has_recipient(transaction)
             && !is_record(transaction)
             && !is_stake_transaction(transaction)
+    }
+
+    /// Returns the unconfirmed transactions, parents first.
+    pub fn unconfirmed_txids(&self) -> impl Iterator<Item = Txid> {
+        self.view()
+            .unconfirmed()
+            .into_iter()
+            .map(|known| known.txid)
+    }
+
+    /// Returns whether the chain excludes a transaction, or the mempool has one that conflicts with it.
+    pub fn is_displaced(&self, transaction: &Transaction) -> bool {
+        matches!(
+            self.obstacle(transaction),
+            Some(Obstacle::Conflict(_) | Obstacle::StaleCoinbase)
+        ) || self
+            .conflicts(transaction)
+            .into_iter()
+            .any(|other| self.location(other) == Some(Location::Mempool))
+    }
+
+    /// Builds a transaction that spends the coins of an abandoned one to change, so that only one of the two can confirm.
+    ///
+    /// # Errors
+    /// When none of those coins is available.
+    pub fn build_conflict(
+        &self,
+        abandoned: &Transaction,
+        fee_rate: FeeRate,
+    ) -> Result<Psbt, BuildError> {
+        let inputs = Vec::from_iter(abandoned.input.iter().map(|input| input.previous_output));
+        let mut coins = inputs.clone();
+        coins.retain(|coin| self.named_coins(&[*coin]).is_ok());
+        let parts = Parts {
+            // Without any, the error names a coin and its state.
+            required: self.named_coins(if coins.is_empty() { &inputs } else { &coins })?,
+            optional: Vec::new(),
+            outputs: Vec::new(),
+            change: self.change_address()?.1,
+            fee: Fee::Rate(fee_rate),
+        };
+        self.assemble(parts, &Funding::default())
     }
 
     /// Returns whether a transaction pays anything but change.

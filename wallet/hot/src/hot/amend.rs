@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, future::pending};
 
 use serde_json::{Value, json};
 use synod_wallet_core::{
-    bitcoin::{FeeRate, Psbt, Txid},
+    bitcoin::{FeeRate, Psbt, Transaction, Txid},
     psbt::{Overrides, Review, Signer},
     wallet::{BuildError, MAX_PACKAGE_TRANSACTIONS, Package, Replacement, Wallet},
 };
@@ -12,7 +12,7 @@ use synod_wallet_core::{
 use super::{HotError, HotWallet, Order, Paid, Preview, rebuild::Rebuild};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    store::PaymentRow,
+    store::{PaymentRow, PaymentState},
 };
 
 /// Most transactions that are looked at to find what an unconfirmed one builds on; most of them are confirmed.
@@ -110,6 +110,14 @@ impl HotWallet {
     ) -> Result<Order, HotError> {
         let (request, basis) = (*request, self.basis(explorer, request).await?);
         let text = canonical(&request, basis.fee_from_amount);
+        if request.amendment == Amendment::Cancel
+            && let Some(abandoned) = self.find_abandoned(request.txid).await?
+        {
+            let fee_rate = basis.fee_rate;
+            return Ok(Order::new(text, request.overrides, move |wallet, _| {
+                wallet.build_conflict(&abandoned, fee_rate)
+            }));
+        }
         let mut order = Order::new(text, request.overrides, move |wallet, _| {
             build(wallet, &request, &basis)
         });
@@ -119,6 +127,30 @@ impl HotWallet {
         // A child replaces nothing.
         order.instead_of = (request.amendment != Amendment::Cpfp).then_some(request.txid);
         Ok(order)
+    }
+
+    /// Returns the transaction of an abandoned payment or a released PSBT, unless the network has it or a conflict.
+    async fn find_abandoned(&self, txid: Txid) -> Result<Option<Transaction>, HotError> {
+        if self
+            .newest_row(txid)
+            .await?
+            .is_some_and(|row| row.state != PaymentState::Released)
+        {
+            return Ok(None);
+        }
+        let draft = self
+            .store
+            .find_listed(txid)
+            .await?
+            .and_then(|listed| listed.draft);
+        self.read(|wallet| {
+            wallet.transaction(txid).or(draft).filter(|it| {
+                wallet.spends_own_coins(it)
+                    && !wallet.is_canonical(txid)
+                    && !wallet.is_displaced(it)
+            })
+        })
+        .await
     }
 
     /// Returns the text that is compared when the request id of an amendment is reused.

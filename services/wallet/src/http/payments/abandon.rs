@@ -10,7 +10,8 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 /// Abandon an unsent payment
 ///
 /// For a payment that is `unsent`: it got status 202, or was evicted and the node refuses it. One that has reached the network
-/// meanwhile is refused (`payment-sent`); it can be cancelled instead.
+/// meanwhile is refused (`payment-sent`); it can be cancelled instead. Another node may still have an abandoned
+/// payment, so its withdrawal is `suspended`; `POST /v1/wallets/{name}/payments/{txid}/cancel` ends that.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/payments/{txid}",
