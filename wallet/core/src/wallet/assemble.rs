@@ -11,9 +11,7 @@ use bdk_wallet::{
         transaction::Version,
     },
     chain::ChainPosition,
-    coin_selection::{
-        CoinSelectionAlgorithm as _, CoinSelectionResult, Excess, LargestFirstCoinSelection,
-    },
+    coin_selection::{CoinSelectionAlgorithm as _, CoinSelectionResult, Excess},
     miniscript::psbt::PsbtExt as _,
 };
 
@@ -114,7 +112,7 @@ impl Wallet {
         let (ancestry, change) = (self.ancestry(), &parts.change);
         if funding.is_repeatable {
             ancestry
-                .selection(LargestFirstCoinSelection)
+                .selection(self.confirmed_first())
                 .with_base(weight)
                 .coin_select(required, optional, rate, target, change, &mut OsRng)
         } else {
@@ -181,7 +179,7 @@ pub(super) fn weighted(coin: &Coin, satisfaction_weight: Weight) -> WeightedUtxo
 
 #[cfg(test)]
 mod tests {
-    use bdk_wallet::TxOrdering;
+    use bdk_wallet::{TxOrdering, coin_selection::LargestFirstCoinSelection};
 
     use super::*;
     use crate::wallet::{

@@ -103,8 +103,11 @@ impl Wallet {
             count: 1,
             size_vb: payload.len() as u64,
         });
+        let adds_parent = |coin: &Coin| {
+            coin.height.is_none() && marker.iter().all(|it| it.txid != coin.outpoint.txid)
+        };
         spendable.sort_by_key(|coin| crowded.contains_key(&coin.outpoint));
-        // The largest coin that nodes accept pays first, and the fields of a PSBT are in the order given.
+        // The largest coin usually pays alone, and the fields of a PSBT are in the order given.
         let funding = Funding {
             is_repeatable: true,
             ..Funding::default()
@@ -122,7 +125,10 @@ impl Wallet {
             };
             self.assemble(parts, &funding)
         };
-        let built = build(1).or_else(|_| build(OFFERED));
+        let built = match spendable.first() {
+            Some(largest) if !adds_parent(largest) => build(1).or_else(|_| build(OFFERED)),
+            _ => build(OFFERED),
+        };
         built.map_err(|error| self.with_incoming(error))
     }
 }
