@@ -1,5 +1,5 @@
-//! `Idempotency-Key` on the routes that create something other than a signed payment or a payout. A successful response is
-//! stored in the wallet's database before it is sent, and is replayed to any caller that may use the route.
+//! `Idempotency-Key` on the routes that create something other than a signed payment or a payout. The handler stores
+//! its response in one commit with what it creates. That response is replayed to any caller that may use the route.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use axum::{
 use serde_json::{Value, json};
 use synod_service::{ApiError, extract::read_body};
 use synod_wallet_core::bitcoin::hashes::{Hash as _, sha256};
-use synod_wallet_hot::{hot::now_unix, store::StoredResponse};
+use synod_wallet_hot::store::{RequestKey, StoredResponse};
 use utoipa::openapi::{
     Object, Required, Type,
     path::{Parameter, ParameterIn},
@@ -25,6 +25,9 @@ use crate::{AppState, Wallets, auth::wallet_name, bodies::idempotency_key, webho
 
 const DESCRIPTION: &str = "A unique text of up to 128 printable characters. A repeated request gets the first \
     successful response. The wallet keeps it for at least 30 days.";
+
+/// The key of a request to a [`replayable`] route.
+pub(crate) type Key = Option<Extension<RequestKey>>;
 
 /// Makes a POST route of a wallet accept `Idempotency-Key`, and documents that.
 pub(crate) fn replayable(
@@ -57,15 +60,20 @@ async fn run_once(
     let (Some(key), Some(name)) = (key, wallet_name(&mut request).await) else {
         return Ok(next.run(request).await);
     };
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
     let body = read_body(Request::from_parts(parts.clone(), body)).await?;
-    let (route, fingerprint) = (route.as_str(), fingerprint(parts.uri.path(), &body));
+    let key = RequestKey {
+        route: route.as_str().to_owned(),
+        id: key,
+        fingerprint: fingerprint(parts.uri.path(), &body),
+    };
     let wallet = wallets.find(&name).await?;
-    let _running = wallet.request_locks.lock(&key).await;
+    let _running = wallet.request_locks.lock(&key.id).await;
     let store = wallet.hot().responses();
-    if let Some(stored) = store.find(route, &key).await.map_err(store_error)? {
-        return replay(stored, &fingerprint);
+    if let Some(stored) = store.find(&key).await.map_err(store_error)? {
+        return replay(stored, &key.fingerprint);
     }
+    parts.extensions.insert(key.clone());
     let response = next.run(Request::from_parts(parts, body.into())).await;
     if !response.status().is_success() {
         return Ok(response);
@@ -75,22 +83,23 @@ async fn run_once(
         .await
         .map_err(ApiError::internal)?;
     let stored = StoredResponse {
-        fingerprint,
+        key,
         status: parts.status.as_u16(),
         body: body.to_vec(),
     };
-    store
-        .insert(route, &key, &stored, now_unix())
-        .await
-        .map_err(store_error)?;
+    store.save(&stored).await.map_err(store_error)?;
     Ok(Response::from_parts(parts, body.into()))
 }
 
+/// Returns the refusal of a key that belongs to another request.
+pub(crate) fn key_taken() -> ApiError {
+    let detail = "This Idempotency-Key was used for a different request.";
+    ApiError::conflict("request-id-taken", detail).with_hint("Use a new key for each new request.")
+}
+
 fn replay(stored: StoredResponse, fingerprint: &str) -> Result<Response, ApiError> {
-    if stored.fingerprint != fingerprint {
-        let detail = "This Idempotency-Key was used for a different request.";
-        return Err(ApiError::conflict("request-id-taken", detail)
-            .with_hint("Use a new key for each new request."));
+    if stored.key.fingerprint != fingerprint {
+        return Err(key_taken());
     }
     let status = StatusCode::from_u16(stored.status).map_err(ApiError::internal)?;
     let headers = [

@@ -17,6 +17,7 @@ use crate::{
     AppState, OpenWallet,
     bodies::{broadcast_deadline, draft_body},
     error::of_hot,
+    idempotency::Key,
 };
 
 /// Which payouts are paid.
@@ -28,11 +29,15 @@ pub(crate) enum Selection {
 }
 
 /// Returns a wallet's queue, with what keeps the service from paying it.
-pub(crate) async fn describe_queue(wallet: &OpenWallet) -> Result<PayoutQueue, ApiError> {
-    let mut queue = wallet.hot().payout_queue().await.map_err(of_hot)?;
-    if queue.error.is_none() {
-        queue.error = wallet.hot().batch_refusal().await.map_err(of_hot)?;
-    }
+pub(crate) async fn describe_queue(
+    state: &AppState,
+    wallet: &OpenWallet,
+) -> Result<PayoutQueue, ApiError> {
+    let mut queue = wallet
+        .hot()
+        .describe_payout_queue(Some(state.wallets.explorer()))
+        .await
+        .map_err(of_hot)?;
     queue.locked = Some(!wallet.is_watch_only() && wallet.keys().is_err());
     Ok(queue)
 }
@@ -42,6 +47,7 @@ pub(crate) fn pay_batch<'a>(
     state: &'a AppState,
     wallet: &'a OpenWallet,
     selection: Selection,
+    key: Key,
 ) -> BoxFuture<'a, Result<PayoutBatch, ApiError>> {
     Box::pin(async move {
         let (hot, explorer) = (wallet.hot(), state.wallets.explorer());
@@ -57,13 +63,14 @@ pub(crate) fn pay_batch<'a>(
             }
         });
         let mut body = PayoutBatch::default();
-        let Some(batch) = selected
+        let Some(mut batch) = selected
             .await
             .unwrap_or(Err(HotError::Busy))
             .map_err(of_hot)?
         else {
             return Ok(body);
         };
+        batch.order.response_key = key.map(|key| key.0);
         if wallet.is_watch_only() {
             let (preview, _) = hot.draft_order(&batch.order).await.map_err(of_hot)?;
             let (_, draft) = draft_body(&preview.review)?;

@@ -30,6 +30,7 @@ mod payouts;
 mod raw;
 mod rebuild;
 mod records;
+mod replay;
 mod reserves;
 mod stake;
 mod sync;

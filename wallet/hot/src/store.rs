@@ -15,6 +15,7 @@ mod payment_list;
 mod payments;
 mod payout_queue;
 mod payouts;
+mod reconciliation;
 mod responses;
 mod row;
 mod snapshot;
@@ -52,7 +53,7 @@ pub use self::{
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
     payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
-    responses::{ResponseStore, StoredResponse},
+    responses::{RequestKey, ResponseStore, StoredResponse},
     webhooks::{Reported, Webhook, WebhookStore},
     work::{Summary, Work},
 };
@@ -155,6 +156,11 @@ static SCHEMA: Schema = Schema::new(
             16,
             "checkpoint",
             include_str!("../../../migrations/wallet/0016_checkpoint.sql"),
+        ),
+        (
+            17,
+            "reconciliation",
+            include_str!("../../../migrations/wallet/0017_reconciliation.sql"),
         ),
     ],
 );

@@ -1,5 +1,7 @@
 //! Payouts: requests that a wallet queues, and pays in batches.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
@@ -19,6 +21,9 @@ pub struct CreatePayout {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 255)]
     pub label: Option<String>,
+    /// Texts of your own that the payout and its events carry, up to 4096 bytes of JSON.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<String, String>,
 }
 
 impl CreatePayout {
@@ -29,6 +34,7 @@ impl CreatePayout {
             address,
             amount_sat,
             label: None,
+            metadata: BTreeMap::new(),
         }
     }
 }
@@ -47,6 +53,9 @@ pub struct Payout {
     pub amount_sat: AmountSat,
     /// Its label.
     pub label: Option<String>,
+    /// The metadata that it was created with; absent if there is none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<String, String>,
     /// When it was queued, in Unix seconds.
     pub created_at: u64,
     /// Its state.
@@ -191,7 +200,10 @@ pub struct PayoutQueue {
     /// Whether the service needs the wallet's passphrase before it can pay; absent on the command line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub locked: Option<bool>,
-    /// Why the queued payouts are delayed.
+    /// Whether it was restored, and pays nothing until it is reconciled; absent if false.
+    #[serde(default, skip_serializing_if = "super::is_false")]
+    pub restored: bool,
+    /// Why the queued payouts or a batch are delayed.
     pub error: Option<String>,
     /// Its settings.
     pub settings: PayoutSettings,

@@ -16,7 +16,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
     AppState,
-    idempotency::replayable,
+    idempotency::{Key, replayable},
     problems::{WalletProblem, WebhookProblem},
     webhooks::store_error,
 };
@@ -143,23 +143,22 @@ impl AddWalletWebhook {
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    key: Key,
     Path(name): Path<String>,
     Json(body): Json<AddWalletWebhook>,
 ) -> Result<(StatusCode, Json<WalletWebhook>), ApiError> {
     let is_generated = body.secret.is_none();
     let webhook = body.validate()?;
     let wallet = state.wallets.find(&name).await?;
+    let body = WalletWebhook {
+        secret: is_generated.then(|| webhook.secret.clone()),
+        ..webhook.clone().into()
+    };
+    let response = key.map(|key| key.created(&body));
     wallet
-        .add_webhook(&webhook, state.wallets.explorer())
+        .add_webhook(&webhook, response.as_ref(), state.wallets.explorer())
         .await?;
-    let secret = is_generated.then(|| webhook.secret.clone());
-    Ok((
-        StatusCode::CREATED,
-        Json(WalletWebhook {
-            secret,
-            ..webhook.into()
-        }),
-    ))
+    Ok((StatusCode::CREATED, Json(body)))
 }
 
 /// List a wallet's webhooks

@@ -127,7 +127,7 @@ async fn pay_if_due(state: &AppState, wallet: &OpenWallet) -> Result<Option<Dura
     let delay = Duration::from_secs(due_at.saturating_sub(now_unix()));
     if delay.is_zero() {
         wallet.keys()?;
-        pay_batch(state, wallet, Selection::Queued).await?;
+        pay_batch(state, wallet, Selection::Queued, None).await?;
     }
     Ok(Some(delay))
 }

@@ -37,7 +37,7 @@ const MEASURES: [Measure; 4] = [
     ),
     (
         "synod_wallet_payout_queues_stalled",
-        "Queues whose due batch could not be paid",
+        "Queues whose due batch could not be paid, or whose sent batch is refused or below the estimate at the fee cap",
         |queue| queue.error.is_some().into(),
     ),
     (
@@ -94,7 +94,7 @@ impl Supervisor {
         let mut round = state.wallets.round(Work::Payouts).await;
         while let Some(wallet) = round.next().await {
             let name = wallet.hot().name();
-            let queue = describe_queue(&wallet).await.ok();
+            let queue = describe_queue(state, &wallet).await.ok();
             if queue.as_ref().is_none_or(|queue| queue.due_at.is_some()) {
                 state.payouts.wake(name.to_owned()).await;
             }
@@ -186,7 +186,7 @@ async fn apply(
         Remedy::Rebuild(txid) => hot.give_up(txid, Some(explorer)).await.map_err(of_hot)?,
         Remedy::Retry => {}
     }
-    pay_batch(state, wallet, Selection::Retry(payout))
+    pay_batch(state, wallet, Selection::Retry(payout), None)
         .await
         .map(drop)
 }

@@ -11,7 +11,7 @@ use synod_wallet_core::wallet::{Location, Observation, Wallet};
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::now_unix,
-    store::{Reported, Webhook},
+    store::{Reported, StoredResponse, Webhook},
 };
 use synod_webhooks::{Batch, MAX_PENDING, NewMessage, not_found};
 
@@ -43,6 +43,7 @@ impl OpenWallet {
     pub(crate) async fn add_webhook(
         &self,
         webhook: &Webhook,
+        response: Option<&StoredResponse>,
         explorer: &Explorer,
     ) -> Result<(), ApiError> {
         self.refresh(explorer).await?;
@@ -66,7 +67,10 @@ impl OpenWallet {
         self.has_webhooks.store(true, Ordering::Relaxed);
         self.webhooks
             .register(self.hot.name(), std::slice::from_ref(webhook));
-        store.insert(webhook, &known).await.map_err(store_error)?;
+        store
+            .insert(webhook, &known, response)
+            .await
+            .map_err(store_error)?;
         drop(reporter);
         self.announce_changes(Some(explorer)).await;
         Ok(())

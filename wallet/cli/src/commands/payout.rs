@@ -4,7 +4,8 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
 use synod_wallet_core::{
-    bitcoin::Txid, dates::utc, labels::clean, payment_text::PaymentText, wallet::Funding,
+    bitcoin::Txid, dates::utc, labels::clean, payment_text::PaymentText, text::displayable,
+    wallet::Funding,
 };
 use synod_wallet_hot::{
     failure::failure,
@@ -61,6 +62,9 @@ pub(crate) struct AddArgs {
     /// Label of the payout [default: that of the payment URI]
     #[arg(long, value_name = "TEXT")]
     label: Option<String>,
+    /// Text of your own that the payout and its events carry; can be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_metadata)]
+    metadata: Vec<(String, String)>,
     /// Idempotency key: a request that is repeated with the same id is queued once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
@@ -98,13 +102,28 @@ pub(crate) struct QueueArgs {
     /// Use the explorer's fee estimate instead of a fixed rate
     #[arg(long, conflicts_with = "fee_rate")]
     estimate_fee: bool,
+    /// Let the service raise the fee of waiting batches to the estimate, up to this rate in sat/vB
+    #[arg(long, value_name = "SAT_PER_VB")]
+    max_fee_rate: Option<f64>,
+    /// Do not raise fees or cap the estimate
+    #[arg(long, conflicts_with = "max_fee_rate")]
+    no_max_fee_rate: bool,
+    /// Let the service retry each failed batch as soon as that is safe
+    #[arg(long)]
+    retry_failed: bool,
+    /// Retry failed batches only on request
+    #[arg(long, conflicts_with = "retry_failed")]
+    no_retry_failed: bool,
     /// Pay batches only on request
     #[arg(long)]
     pause: bool,
     /// Let the service pay batches when they are due
     #[arg(long, conflicts_with = "pause")]
     resume: bool,
-    /// Confirm that no queued payout of a restored backup has been paid, so that batches are paid again
+    /// Stop the queue as a restore does, so that repeated requests find the payouts that were paid since the backup
+    #[arg(long)]
+    restored: bool,
+    /// Confirm that the payouts and cancellations since the backup were repeated; the queue then pays what is unpaid
     #[arg(long)]
     reconciled: bool,
 }
@@ -124,7 +143,7 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
         PayoutCommand::Show { id } => wallet.payout(id, explorer).await.map(show).map_err(failure),
         PayoutCommand::Cancel { id } => {
             if let Some(explorer) = explorer
-                && wallet.is_payout_batched(id).await.map_err(failure)?
+                && wallet.may_payout_be_paid(id).await.map_err(failure)?
             {
                 wallet.refresh(explorer).await.map_err(failure)?;
                 hot.show_notices(&wallet).await;
@@ -147,7 +166,7 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
                 .map_err(failure)?;
             pay(hot, &wallet, batch, &submit).await
         }
-        PayoutCommand::Queue(args) => queue(&wallet, &args).await,
+        PayoutCommand::Queue(args) => queue(hot, &wallet, &args).await,
     }
 }
 
@@ -166,6 +185,7 @@ async fn add(wallet: &HotWallet, args: AddArgs) -> Result<Output, Failure> {
         address: payee.address,
         amount,
         label: (!label.is_empty()).then_some(label),
+        metadata: args.metadata.into_iter().collect(),
     };
     let payout = wallet.add_payout(request).await.map_err(failure)?;
     Ok(Output::new(&payout, payout.id.to_string()).of_payment())
@@ -213,20 +233,42 @@ async fn pay(
         .with("payouts", json!(batch.payouts)))
 }
 
-async fn queue(wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> {
-    let mut queue = wallet.payout_queue().await.map_err(failure)?;
+async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> {
     if *args != QueueArgs::default() {
         let mut settings = ConfigurePayouts::default();
         (settings.batch_size, settings.max_age_s) = (args.batch_size, args.max_age);
         settings.fee_rate_sat_vb =
             (args.estimate_fee || args.fee_rate.is_some()).then_some(args.fee_rate);
         settings.paused = (args.pause || args.resume).then_some(args.pause);
-        queue = wallet
-            .configure_payouts(settings, args.reconciled)
-            .await
-            .map_err(failure)?;
+        settings.max_fee_rate_sat_vb =
+            (args.no_max_fee_rate || args.max_fee_rate.is_some()).then_some(args.max_fee_rate);
+        settings.retry_failed =
+            (args.retry_failed || args.no_retry_failed).then_some(args.retry_failed);
+        wallet.configure_payouts(settings).await.map_err(failure)?;
     }
+    if args.restored {
+        wallet.begin_reconciliation().await.map_err(failure)?;
+    }
+    if let Some(explorer) = hot.network()
+        && (args.restored || args.reconciled)
+        && wallet.payout_queue().await.map_err(failure)?.restored
+    {
+        wallet.refresh(explorer).await.map_err(failure)?;
+        hot.show_notices(wallet).await;
+    }
+    if args.reconciled {
+        wallet.finish_reconciliation().await.map_err(failure)?;
+    }
+    let queue = wallet
+        .describe_payout_queue(hot.network())
+        .await
+        .map_err(failure)?;
     Ok(Output::new(&queue, format_queue(&queue)).warn_all(queue.error))
+}
+
+fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    Ok((key.to_owned(), value.to_owned()))
 }
 
 fn format_payout(payout: &Payout) -> String {
@@ -244,6 +286,12 @@ fn format_payout(payout: &Payout) -> String {
             .map(|(txid, vout)| format!("{txid}:{vout}")),
     );
     fields.extend(payout.label.clone());
+    fields.extend(
+        payout
+            .metadata
+            .iter()
+            .map(|(key, value)| displayable(&format!("{key}={value}"))),
+    );
     fields.extend(payout.error.clone());
     fields.join("  ")
 }
@@ -254,7 +302,7 @@ fn format_queue(queue: &PayoutQueue) -> String {
     let fee_rate = settings
         .fee_rate_sat_vb
         .map(|rate| format!("{rate} sat/vB"));
-    [
+    let mut lines = vec![
         format!(
             "queued      {} ({} sat)",
             queue.queued,
@@ -267,6 +315,17 @@ fn format_queue(queue: &PayoutQueue) -> String {
         format!("batch size  {}", settings.batch_size),
         format!("max age     {} s", settings.max_age_s),
         format!("fee rate    {}", fee_rate.as_deref().unwrap_or("estimated")),
-    ]
-    .join("\n")
+    ];
+    lines.extend(
+        settings
+            .max_fee_rate_sat_vb
+            .map(|rate| format!("max rate    {rate} sat/vB")),
+    );
+    lines.extend(
+        settings
+            .retry_failed
+            .then(|| "retries     automatic".to_owned()),
+    );
+    lines.extend((queue.set_aside > 0).then(|| format!("set aside   {}", queue.set_aside)));
+    lines.join("\n")
 }

@@ -202,6 +202,11 @@ async fn an_evicted_payment_that_the_node_refuses_is_unsent_and_stays_abandoned(
     // Another node may still have it.
     assert_eq!(reader.events().await, "withdrawal.suspended");
     assert!(!reader.running.mock.chain().has(typed(id)));
+    assert_eq!(reader.amend(id, "cancel", 2).await, 201);
+    reader.mine(5);
+    assert_eq!(reader.events().await, "");
+    reader.mine(1);
+    assert_eq!(reader.events().await, "withdrawal.cancelled");
     reader.running.stop().await;
 }
 
@@ -364,6 +369,39 @@ async fn a_suspended_withdrawal_needs_no_request_of_its_own() {
             .filter(|path| path.ends_with("/stake"))
             .count(),
         1
+    );
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_equal_payment_does_not_take_over_the_id_of_a_rejected_withdrawal() {
+    let mut reader = Reader::start().await;
+    let client = reader.running.client();
+    // Without change, a seeded wallet builds the same transaction each time.
+    let mut everything = payment(2_000_000);
+    everything.fee_from_amount = true;
+    reader.running.mock.chain().rejects = Some("min relay fee not met");
+    assert_eq!(
+        code(client.pay("faucet", &everything, Some("alice")).await).0,
+        422
+    );
+    assert_eq!(reader.events().await, "withdrawal.cancelled");
+    reader.running.mock.chain().rejects = None;
+    client
+        .pay("faucet", &everything, Some("bob"))
+        .await
+        .expect("paid");
+    let listed = client
+        .withdrawals("faucet", &[])
+        .await
+        .expect("a page")
+        .items;
+    assert_eq!(
+        Vec::from_iter(listed.iter().map(|it| (it.request_id.as_deref(), it.state))),
+        [
+            (Some("bob"), State::Pending),
+            (Some("alice"), State::Cancelled)
+        ]
     );
     reader.running.stop().await;
 }

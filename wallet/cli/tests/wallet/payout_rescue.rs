@@ -8,7 +8,7 @@ use synod_api::{
 };
 use synod_harness::until_some;
 
-use crate::{running::Running, support::ELSEWHERE};
+use crate::{hot_program::HotProgram, running::Running, support::ELSEWHERE};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_that_is_refused_or_evicted_at_its_rate_is_replaced_at_the_estimate() {
@@ -63,4 +63,27 @@ async fn a_batch_that_is_refused_or_evicted_at_its_rate_is_replaced_at_the_estim
         );
         running.stop().await;
     }
+}
+
+#[test]
+fn the_command_line_sets_the_cap_and_reports_a_batch_that_is_stuck_at_it() {
+    let program = HotProgram::funded(&[900_000]);
+    let queue = program.ok(&["payout", "queue", "--max-fee-rate", "1", "--retry-failed"]);
+    assert_eq!(queue["settings"]["retry_failed"], true);
+    let to = format!("{ELSEWHERE}:50000");
+    program.ok(&["payout", "add", "--to", &to, "--metadata", "customer=a=b"]);
+    program.ok(&["payout", "flush"]);
+    program.mock.lose_mempool();
+    program.mock.mine();
+    assert_eq!(
+        program.ok(&["payout", "show", "1"])["metadata"]["customer"],
+        "a=b"
+    );
+    assert!(
+        program.ok(&["payout", "queue"])["error"]
+            .to_string()
+            .contains("maximum fee rate")
+    );
+    let queue = program.ok(&["payout", "queue", "--no-max-fee-rate", "--no-retry-failed"]);
+    assert!(queue["error"].is_null() && queue["settings"]["retry_failed"].is_null());
 }

@@ -37,6 +37,7 @@ fn new_payout(request_id: u32) -> NewPayout {
         address: address(ELSEWHERE),
         amount: Amount::from_sat(10_000),
         label: None,
+        metadata: Default::default(),
     }
 }
 
@@ -408,7 +409,9 @@ async fn a_starting_service_resumes_the_queue_and_a_restored_backup_does_not() {
         (&json!(1), &json!(null))
     );
     assert_eq!(program.fails(&["payout", "flush"], 5), "payouts-restored");
+    add(&program, 60_000);
     assert!(program.ok(&["payout", "queue", "--reconciled"])["due_at"].is_u64());
+    assert_eq!(program.ok(&["payout", "show", "1"])["state"], "pending");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     explorer::ExplorerError,
-    store::{PaymentRow, PaymentState, accounts::AccountStore},
+    store::{PaymentRow, PaymentState, RequestKey, accounts::AccountStore},
 };
 
 /// What a caller requests, in the form that is compared when its request id is reused.
@@ -27,6 +27,8 @@ pub struct Intent {
     pub request: String,
     /// How it is funded and labelled. The retry of a rejected payment may change this.
     pub options: String,
+    /// The key under which the response to a batch is stored with it.
+    pub response_key: Option<RequestKey>,
 }
 
 impl Intent {
@@ -35,7 +37,7 @@ impl Intent {
         Self {
             id,
             request,
-            options: String::new(),
+            ..Self::default()
         }
     }
 

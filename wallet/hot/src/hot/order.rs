@@ -13,10 +13,11 @@ use super::{
     attempts::{RequestOutcome, exposed},
     now_unix,
     payment_id::continued_by,
+    replay::{batch_response, draft_response},
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
-    store::{NewPayment, PaymentRow},
+    store::{NewPayment, PaymentRow, RequestKey},
 };
 
 /// How long a PSBT that is out to be signed holds its coins, in seconds (one day).
@@ -29,6 +30,8 @@ type Builder = dyn Fn(&Wallet, Option<&Transaction>) -> Result<Psbt, BuildError>
 pub struct Order {
     /// The caller's id: an order that is repeated with it is paid once.
     pub request_id: Option<String>,
+    /// The key under which the response to a PSBT or a batch is stored with it.
+    pub response_key: Option<RequestKey>,
     /// Sentences for the review.
     pub notes: Vec<String>,
     /// The payees in the order in which the review lists them, with their labels.
@@ -60,6 +63,7 @@ impl Order {
     ) -> Self {
         Self {
             request_id: None,
+            response_key: None,
             notes: Vec::new(),
             payees: Vec::new(),
             label: None,
@@ -111,6 +115,7 @@ impl Order {
             id: self.request_id.clone(),
             request: self.request.clone(),
             options: self.options.clone(),
+            response_key: self.response_key.clone(),
         }
     }
 }
@@ -286,6 +291,7 @@ impl HotWallet {
         let coins = coins.filter(|coin| wallet.has_coin(*coin)).collect();
         let now = now_unix();
         let draft = NewPayment {
+            response: draft_response(order, review),
             request_id: order.request_id.clone(),
             request: order.request.clone(),
             options: order.options.clone(),
@@ -365,6 +371,8 @@ impl HotWallet {
     ) -> Result<Preview, HotError> {
         let (wallet, instead_of) = (&locked.state.wallet, order.instead_of);
         let mut psbt = self.build_attempt(locked, order, earlier).await?;
+        self.make_distinct(wallet, order, &mut psbt.unsigned_tx)
+            .await?;
         self.descriptors.add_global_xpubs(&mut psbt);
         let unsigned = &psbt.unsigned_tx;
         wallet.check_size(unsigned)?;
@@ -414,6 +422,7 @@ impl HotWallet {
         self.unsettle(&locked, &transaction).await?;
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
         let signed = NewPayment {
+            response: batch_response(&intent, wallet, &transaction),
             request_id: intent.id,
             request: intent.request,
             options: intent.options,

@@ -98,6 +98,7 @@ impl Intent {
             id,
             request: json!(Vec::from_iter(paid)).to_string(),
             options: options.to_string(),
+            response_key: None,
         }
     }
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use synod_wallet_core::{
-    bitcoin::{ScriptBuf, Transaction, Txid},
+    bitcoin::{ScriptBuf, Transaction, Txid, absolute::LockTime},
     wallet::{Direction, Wallet},
 };
 
-use super::{HotError, HotWallet, amend::bumped_by};
+use super::{HotError, HotWallet, Order, amend::bumped_by};
 use crate::store::{BatchRequest, PaymentRow};
 
 impl HotWallet {
@@ -26,6 +26,50 @@ impl HotWallet {
             txid = earlier.unwrap_or(txid);
         }
         Ok(txid)
+    }
+
+    /// Changes a new transaction until it differs from the rejected and abandoned ones of other requests, whose ids it would
+    /// take over. Two batches may be equal, since payouts have their own ids.
+    pub(super) async fn make_distinct(
+        &self,
+        wallet: &Wallet,
+        order: &Order,
+        unsigned: &mut Transaction,
+    ) -> Result<(), HotError> {
+        if order.instead_of.is_some() || !wallet.is_withdrawal(unsigned) {
+            return Ok(());
+        }
+        let is_foreign = |row: PaymentRow| {
+            (row.request_id.is_none() || row.request_id != order.request_id)
+                && BatchRequest::parse(&row.request)
+                    .and(BatchRequest::parse(&order.request))
+                    .is_none()
+        };
+        loop {
+            let txid = unsigned.compute_txid();
+            let signed = wallet
+                .conflicts(unsigned)
+                .into_iter()
+                .find(|other| wallet.transaction(*other).map(unsigned_txid) == Some(txid));
+            if !self
+                .newest_row(signed.unwrap_or(txid))
+                .await?
+                .is_some_and(is_foreign)
+            {
+                return Ok(());
+            }
+            // Some payments have a backdated lock time anyway, so this one does not stand out.
+            match (
+                unsigned.lock_time.to_consensus_u32().checked_sub(1),
+                unsigned.input.first_mut(),
+            ) {
+                (Some(height), _) => unsigned.lock_time = LockTime::from_consensus(height),
+                (None, Some(input)) if !input.sequence.is_relative_lock_time() => {
+                    input.sequence.0 -= 1
+                }
+                _ => return Ok(()),
+            }
+        }
     }
 
     /// Finds an earlier attempt of a transaction that this wallet has built.

@@ -3,6 +3,7 @@
 
 mod batch;
 mod intake;
+mod reconcile;
 mod rescue;
 mod retry;
 mod selection;
@@ -24,9 +25,12 @@ pub use self::{
 };
 use super::{HotError, HotWallet};
 use crate::{
-    explorer::Explorer,
+    explorer::{Explorer, ExplorerError},
     store::{MAX_QUEUED_PAYOUTS, PayoutRow},
 };
+
+/// The largest metadata of a payout, in bytes of JSON.
+const MAX_METADATA_BYTES: usize = 4096;
 
 /// Why a request about payouts failed.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +41,9 @@ pub enum PayoutError {
     /// The amount is below this number of satoshis.
     #[error("the amount is below the dust limit of {0} sat for this address")]
     Dust(u64),
+    /// The metadata is too large.
+    #[error("the metadata of a payout has at most {MAX_METADATA_BYTES} bytes of JSON")]
+    Metadata,
     /// The queue has [`MAX_QUEUED_PAYOUTS`].
     #[error("the payout queue is full ({MAX_QUEUED_PAYOUTS} payouts); retry after its next batch")]
     QueueFull,
@@ -69,7 +76,7 @@ pub enum PayoutError {
     PartlyPaid(Txid),
     /// The queue comes from a backup.
     #[error(
-        "the wallet was restored from a backup, and its payouts may have been paid or cancelled since; cancel those, then run \
+        "the wallet was restored from a backup, and lacks later payouts and cancellations; repeat those requests, then run \
          `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
     )]
     Restored,
@@ -87,6 +94,7 @@ impl PayoutError {
         match self {
             Self::Address => (Exit::InvalidData, "payout-address"),
             Self::Dust(_) => (Exit::InvalidData, "dust"),
+            Self::Metadata => (Exit::InvalidData, "metadata-too-large"),
             Self::QueueFull => (Exit::Refused, "payout-queue-full"),
             Self::ChainFull => (Exit::Refused, "payout-chain-full"),
             Self::Undecided => (Exit::Unsent, "payout-undecided"),
@@ -116,14 +124,29 @@ impl HotWallet {
     /// Returns the length and the settings of the payout queue.
     pub async fn payout_queue(&self) -> Result<PayoutQueue, HotError> {
         let mut queue = self.store.payout_queue().await?;
-        if self.store.is_payout_queue_restored().await? {
+        if queue.restored {
             (queue.due_at, queue.error) = (None, Some(PayoutError::Restored.to_string()));
         }
         Ok(queue)
     }
 
+    /// As [`Self::payout_queue`]; its error also covers the batches that are signed.
+    pub async fn describe_payout_queue(
+        &self,
+        explorer: Option<&Explorer>,
+    ) -> Result<PayoutQueue, HotError> {
+        let mut queue = self.payout_queue().await?;
+        if queue.error.is_none() {
+            queue.error = self.batch_refusal().await?;
+        }
+        if let (None, Some(explorer)) = (&queue.error, explorer) {
+            queue.error = self.batch_at_cap(explorer, queue.settings).await?;
+        }
+        Ok(queue)
+    }
+
     /// Returns why nodes refuse a signed batch, if they refuse any.
-    pub async fn batch_refusal(&self) -> Result<Option<String>, HotError> {
+    async fn batch_refusal(&self) -> Result<Option<String>, HotError> {
         let locked = self.lock().await?;
         let wallet = &locked.state.wallet;
         for transaction in wallet.undelivered() {
@@ -140,13 +163,8 @@ impl HotWallet {
         Ok(None)
     }
 
-    /// Changes the given settings of the payout queue. A restored queue starts only with `is_reconciled`, because applications
-    /// may set their settings at each start.
-    pub async fn configure_payouts(
-        &self,
-        settings: ConfigurePayouts,
-        is_reconciled: bool,
-    ) -> Result<PayoutQueue, HotError> {
+    /// Changes the given settings of the payout queue.
+    pub async fn configure_payouts(&self, settings: ConfigurePayouts) -> Result<(), HotError> {
         if let Some(size) = settings.batch_size
             && !(1..=MAX_RECIPIENTS).contains(&(size as usize))
         {
@@ -154,11 +172,7 @@ impl HotWallet {
         }
         configured_fee_rate(settings.fee_rate_sat_vb.flatten())?;
         configured_fee_rate(settings.max_fee_rate_sat_vb.flatten())?;
-        self.store.update_payout_settings(settings).await?;
-        if is_reconciled {
-            self.store.mark_payouts_reconciled().await?;
-        }
-        self.payout_queue().await
+        Ok(self.store.update_payout_settings(settings).await?)
     }
 
     /// Records why a due batch was not paid. The next batch clears it.
@@ -166,9 +180,10 @@ impl HotWallet {
         Ok(self.store.set_payout_error(Some(reason)).await?)
     }
 
-    /// Returns whether a payout is in a batch; then the wallet needs a sync before it is cancelled.
-    pub async fn is_payout_batched(&self, id: i64) -> Result<bool, HotError> {
-        Ok(self.payout_row(id).await?.attempt.is_some())
+    /// Returns whether a payout is in a batch or a restored queue; then the wallet needs a sync before it is cancelled.
+    pub async fn may_payout_be_paid(&self, id: i64) -> Result<bool, HotError> {
+        Ok(self.payout_row(id).await?.attempt.is_some()
+            || self.store.is_payout_queue_restored().await?)
     }
 
     /// Cancels a payout that is queued, or whose batch can no longer confirm. Cancelling it again succeeds too.
@@ -178,7 +193,10 @@ impl HotWallet {
         explorer: Option<&Explorer>,
     ) -> Result<Payout, HotError> {
         let _batching = self.payouts.batching.lock().await;
-        let row = self.payout_row(id).await?;
+        if explorer.is_none() && self.store.is_payout_queue_restored().await? {
+            return Err(ExplorerError::Offline.into());
+        }
+        let row = self.recovered_row(id).await?;
         let attempt = row.attempt;
         if let Some(attempt) = attempt {
             let status = self.batch_status(attempt).await?;

@@ -221,7 +221,7 @@ impl AccountStore<'_> {
     /// Returns one payout of each batch that is signed and not confirmed, oldest first.
     pub(crate) async fn unfinished_batches(self) -> Result<Vec<i64>, StoreError> {
         let query = "SELECT min(payouts.id) FROM account_entries AS entry JOIN payouts ON payouts.id = CAST(entry.id AS INTEGER) \
-             WHERE kind = 'payout' AND state IN ('unsent', 'pending', 'failed') GROUP BY batch ORDER BY batch";
+             WHERE kind = 'payout' AND state IN ('unsent', 'pending', 'failed') GROUP BY attempt ORDER BY batch";
         Ok(sqlx::query_scalar(query)
             .fetch_all(&mut *self.0.connection().await?)
             .await?)
@@ -310,7 +310,7 @@ async fn revise(
         .bind(position)
         .execute(&mut *connection)
         .await?;
-    // `close_reconciled` may have closed the entry since it was read.
+    // `close_withdrawal` may have closed the entry since it was read.
     if let Some(event) = &revision.event
         && updated.rows_affected() == 1
     {
@@ -334,16 +334,19 @@ pub(super) async fn is_request_cancelled(
     Ok(query.fetch_optional(connection).await?.is_some())
 }
 
-/// Ends the events of a payout that was just cancelled in a restored queue.
-///
-/// Correctness: it may have been paid since the backup, so no event may report it as safe to refund.
-pub(super) async fn close_reconciled(
+/// Ends the events of a withdrawal that was found to be a batch, and lets them expire.
+pub(super) async fn close_withdrawal(
     connection: &mut SqliteConnection,
-    payout: i64,
+    txid: Txid,
 ) -> Result<(), StoreError> {
-    let upsert = "INSERT INTO account_entries (kind, id, state, is_open) SELECT 'payout', ?, 'cancelled', 0 \
-         FROM payout_queue WHERE is_restored ON CONFLICT DO UPDATE SET state = 'cancelled', txid = NULL, is_open = 0";
-    sqlx::query(upsert).bind(payout).execute(connection).await?;
+    let statements = "UPDATE account_events SET superseded_at = unixepoch() WHERE superseded_at IS NULL \
+         AND entry IN (SELECT position FROM account_entries WHERE kind = 'withdrawal' AND txid = ?); \
+         UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE kind = 'withdrawal' AND txid = ?";
+    sqlx::query(statements)
+        .bind(txid.to_string())
+        .bind(txid.to_string())
+        .execute(connection)
+        .await?;
     Ok(())
 }
 

@@ -60,6 +60,32 @@ pub(super) async fn label_payment(
     Ok(())
 }
 
+/// Labels a new address, in the transaction that stores it.
+pub(super) async fn label_address(
+    connection: &mut SqliteConnection,
+    address: &str,
+    label: &str,
+) -> Result<(), StoreError> {
+    let upsert = "INSERT INTO labels (kind, reference, label) VALUES ('addr', ?, ?) \
+         ON CONFLICT (kind, reference) DO UPDATE SET label = excluded.label";
+    sqlx::query(upsert)
+        .bind(address)
+        .bind(label)
+        .execute(&mut *connection)
+        .await?;
+    check_count(connection).await
+}
+
+async fn check_count(connection: &mut SqliteConnection) -> Result<(), StoreError> {
+    let count: i64 = sqlx::query_scalar("SELECT count(*) FROM labels")
+        .fetch_one(connection)
+        .await?;
+    if count > MAX_LABELS {
+        return Err(StoreError::TooManyLabels);
+    }
+    Ok(())
+}
+
 impl Store {
     /// Sets the label of an address, transaction or coin; an empty text removes it.
     ///
@@ -115,12 +141,7 @@ impl Store {
                     .execute(&mut *connection)
                     .await?;
             }
-            let count = sqlx::query("SELECT count(*) AS count FROM labels");
-            let count: i64 = count.fetch_one(&mut *connection).await?.try_get("count")?;
-            if count > MAX_LABELS {
-                return Err(StoreError::TooManyLabels);
-            }
-            Ok(())
+            check_count(connection).await
         })
         .await
     }

@@ -11,7 +11,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    Store, StoreError, payment_list,
+    Store, StoreError, StoredResponse, payment_list,
     row::{hash, signed, unsigned},
     save_changes,
 };
@@ -71,6 +71,8 @@ impl FromStr for PaymentState {
 /// A payment to be stored with the coins that it holds.
 #[derive(Debug, Clone)]
 pub struct NewPayment {
+    /// The response to replay for the request that has created it.
+    pub response: Option<StoredResponse>,
     /// The caller's id; a second payment under it is refused.
     pub request_id: Option<String>,
     /// The request as text, which is compared when the id is reused.
@@ -162,6 +164,7 @@ impl Store {
                 }
                 id = insert(connection, draft).await?;
                 super::payouts::assign(connection, id, draft).await?;
+                super::responses::save(connection, draft.response.as_ref()).await?;
                 if let Some(psbt) = &draft.unsigned {
                     super::responses::insert_psbt(connection, id, &encode_base64(psbt)).await?;
                 }

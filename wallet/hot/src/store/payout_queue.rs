@@ -36,6 +36,7 @@ impl Store {
         let mut queue = PayoutQueue::default();
         queue.settings =
             serde_json::from_str(row.try_get("settings")?).map_err(|_| broken("settings"))?;
+        queue.restored = row.try_get("is_restored")?;
         queue.queued = row.try_get("queued")?;
         if queue.queued == 0 {
             return Ok(queue);
@@ -100,6 +101,14 @@ impl Store {
             .try_get(0)?)
     }
 
+    pub(crate) async fn mark_payouts_restored(&self) -> Result<(), StoreError> {
+        let update = "UPDATE payout_queue SET is_restored = 1, backup_position = coalesce(backup_position, 0)";
+        sqlx::query(update)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
     pub(crate) async fn mark_payouts_reconciled(&self) -> Result<(), StoreError> {
         sqlx::query("UPDATE payout_queue SET is_restored = 0")
             .execute(&mut *self.connection().await?)
@@ -112,8 +121,9 @@ impl Store {
 pub(super) async fn mark_restored(path: &Path) -> Result<(), sqlx::Error> {
     let mut connection =
         SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
-    sqlx::query("UPDATE payout_queue SET is_restored = EXISTS (SELECT 1 FROM payouts)")
-        .execute(&mut connection)
-        .await?;
+    let update = "UPDATE payout_queue SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
+         is_restored = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
+         WHERE NOT is_restored";
+    sqlx::query(update).execute(&mut connection).await?;
     connection.close().await
 }

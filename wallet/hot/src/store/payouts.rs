@@ -1,6 +1,6 @@
 //! Payouts, and their assignment to batches.
 
-use std::ops::RangeInclusive;
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use serde::{Deserialize, Serialize};
 use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
@@ -15,14 +15,12 @@ use super::{
 /// The most payouts that wait for a batch; further ones are refused.
 pub const MAX_QUEUED_PAYOUTS: u32 = 10_000;
 
-const RECONCILED: &str =
-    "it was cancelled after a restore and may have been paid; check the history before a refund";
 const TABLE: &str = "payouts";
 
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT *, (SELECT count(*) FROM payouts AS other WHERE other.batch = payouts.batch \
+            "SELECT *, (SELECT count(*) FROM payouts AS other WHERE other.batch = payouts.batch AND other.attempt = payouts.attempt \
              AND other.address = payouts.address AND other.amount_sat = payouts.amount_sat \
              AND other.id < payouts.id) AS duplicates FROM payouts ",
             $rest
@@ -41,6 +39,8 @@ pub struct NewPayout {
     pub amount: Amount,
     /// Its label.
     pub label: Option<String>,
+    /// The caller's metadata.
+    pub metadata: BTreeMap<String, String>,
 }
 
 /// Which payouts are listed.
@@ -63,7 +63,7 @@ pub(crate) struct PayoutRow {
     pub(crate) request: NewPayout,
     pub(crate) created_at: u64,
     pub(crate) is_cancelled: bool,
-    /// Why it was set aside while it was queued, or why its cancellation allows no refund.
+    /// Why it was set aside while it was queued.
     pub(crate) error: Option<String>,
     /// The number of the newest payment of its batch.
     pub(crate) attempt: Option<i64>,
@@ -76,6 +76,8 @@ pub(crate) struct PayoutRow {
 pub(crate) enum Admission {
     /// It was stored, now or by an earlier copy of the request.
     Stored(Box<PayoutRow>),
+    /// As `Stored`, in a restored queue: the payout with this id may have been paid.
+    Unreconciled(i64),
     RequestIdTaken,
     QueueFull,
 }
@@ -86,6 +88,9 @@ pub(crate) struct BatchRequest {
     pub(crate) payouts: Vec<i64>,
     /// The numbers and txids of the earlier attempts, oldest first.
     pub(crate) earlier: Vec<(i64, Txid)>,
+    /// Set if the transaction was found after a restore. `payouts` is then empty, since they are assigned one by one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_recovered: bool,
 }
 
 impl BatchRequest {
@@ -103,21 +108,22 @@ impl Store {
         now: u64,
     ) -> Result<Vec<Admission>, StoreError> {
         self.write_unversioned(async |connection| {
-            let count = sqlx::query("SELECT count(*) FROM payouts WHERE stage = 'queued'");
-            let mut queued: u32 = count.fetch_one(&mut *connection).await?.try_get(0)?;
+let status = "SELECT (SELECT count(*) FROM payouts WHERE stage = 'queued'), is_restored FROM payout_queue";
+let (mut queued, is_restored): (u32, bool) = sqlx::query_as(status).fetch_one(&mut *connection).await?;
+let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) } else { Admission::Stored(Box::new(row)) };
             let mut admissions = Vec::new();
             for payout in payouts {
                 let is_full = queued >= MAX_QUEUED_PAYOUTS;
                 if !is_full && let Some(row) = insert(connection, payout, now).await? {
                     queued += 1;
-                    admissions.push(Admission::Stored(Box::new(row)));
+                    admissions.push(stored(row));
                     continue;
                 }
                 let earlier =
                     sqlx::query(select!("WHERE request_id = ?")).bind(payout.request_id.as_deref());
                 let earlier = earlier.fetch_optional(&mut *connection).await?;
                 admissions.push(match earlier.as_ref().map(read).transpose()? {
-                    Some(row) if row.request == *payout => Admission::Stored(Box::new(row)),
+                    Some(row) if row.request == *payout => stored(row),
                     None if is_full => Admission::QueueFull,
                     _ => Admission::RequestIdTaken,
                 });
@@ -167,7 +173,7 @@ impl Store {
     /// Returns all payouts of the batch that one is in, oldest first.
     pub(crate) async fn batch_payouts(&self, payout: i64) -> Result<Vec<PayoutRow>, StoreError> {
         let query = sqlx::query(select!(
-            "WHERE batch = (SELECT batch FROM payouts WHERE id = ?) ORDER BY id"
+            "WHERE (batch, attempt) = (SELECT batch, attempt FROM payouts WHERE id = ?) ORDER BY id"
         ))
         .bind(payout);
         query
@@ -215,7 +221,7 @@ impl Store {
     /// Returns the stored attempts of the batch with this first attempt.
     pub(crate) async fn batch_attempts(&self, first: Txid) -> Result<Vec<Txid>, StoreError> {
         let query = "SELECT txid, request FROM payments WHERE id = \
-             (SELECT attempt FROM payouts WHERE batch IN (SELECT id FROM payments WHERE txid = ?))";
+             (SELECT max(attempt) FROM payouts WHERE batch IN (SELECT id FROM payments WHERE txid = ?))";
         let query = sqlx::query(query).bind(first.to_byte_array().to_vec());
         let Some(newest) = query.fetch_optional(&mut *self.connection().await?).await? else {
             return Ok(Vec::new());
@@ -232,17 +238,14 @@ impl Store {
         id: i64,
         attempt: Option<i64>,
     ) -> Result<(), StoreError> {
-        let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL, \
-             error = (SELECT ? FROM payout_queue WHERE is_restored) \
+        let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL, error = NULL \
              WHERE id = ? AND attempt IS ? AND stage != 'cancelled'";
-        self.write_unversioned(async |connection| {
-            let cancel = sqlx::query(update).bind(RECONCILED).bind(id).bind(attempt);
-            if cancel.execute(&mut *connection).await?.rows_affected() == 1 {
-                super::accounts::close_reconciled(connection, id).await?;
-            }
-            Ok(())
-        })
-        .await
+        sqlx::query(update)
+            .bind(id)
+            .bind(attempt)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
     }
 }
 
@@ -286,12 +289,17 @@ pub(super) async fn assign(
 }
 
 /// Inserts a payout, unless its request id is in use.
+///
+/// Correctness: a restored wallet does not know the ids that were issued after its backup, so it counts on from the time in
+/// microseconds. That stays below 2^53, which JavaScript represents exactly.
 async fn insert(
     connection: &mut SqliteConnection,
     payout: &NewPayout,
     now: u64,
 ) -> Result<Option<PayoutRow>, StoreError> {
-    let insert = "INSERT INTO payouts (request_id, address, amount_sat, label, created_at) SELECT ?1, ?2, ?3, ?4, ?5 \
+    let insert = "INSERT INTO payouts (request_id, address, amount_sat, label, created_at, metadata, id) SELECT ?1, ?2, ?3, ?4, ?5, ?6, \
+         (SELECT max(CAST(unixepoch('subsec') * 1e6 AS INTEGER), coalesce((SELECT max(id) FROM payouts), 0) + 1) \
+         FROM payout_queue WHERE backup_position IS NOT NULL) \
          WHERE NOT EXISTS (SELECT 1 FROM payouts WHERE request_id = ?1) \
          AND NOT EXISTS (SELECT 1 FROM payments WHERE request_id = ?1) \
          AND NOT EXISTS (SELECT 1 FROM contract_spends WHERE request_id = ?1)";
@@ -301,6 +309,7 @@ async fn insert(
         .bind(signed(TABLE, "amount_sat", payout.amount.to_sat())?)
         .bind(payout.label.as_deref())
         .bind(signed(TABLE, "created_at", now)?)
+        .bind(serde_json::json!(payout.metadata).to_string())
         .execute(connection)
         .await?;
     Ok((inserted.rows_affected() == 1).then(|| PayoutRow {
@@ -329,6 +338,12 @@ fn read(row: &SqliteRow) -> Result<PayoutRow, StoreError> {
             address: address.assume_checked(),
             amount: Amount::from_sat(unsigned(TABLE, "amount_sat", row.try_get("amount_sat")?)?),
             label: row.try_get("label")?,
+            metadata: serde_json::from_str(row.try_get("metadata")?).map_err(|_| {
+                StoreError::Broken {
+                    table: TABLE,
+                    what: "metadata",
+                }
+            })?,
         },
         created_at: unsigned(TABLE, "created_at", row.try_get("created_at")?)?,
         is_cancelled: row.try_get::<&str, _>("stage")? == "cancelled",

@@ -1,21 +1,63 @@
 //! What a caller that has lost a response can fetch again: responses by idempotency key, and the PSBTs of drafts.
 
-use sqlx::SqliteConnection;
+use std::fmt;
 
-use super::{Store, StoreError, row::signed};
+use serde::Serialize;
+use sqlx::SqliteConnection;
+use synod_wallet_core::wallet::ChangeSet;
+
+use super::{Store, StoreError, labels::label_address, save_changes};
 
 /// How long a response is kept, in seconds (30 days).
 const RETENTION: i64 = 30 * 24 * 3600;
 
+/// A request with an idempotency key.
+#[derive(Debug, Clone)]
+pub struct RequestKey {
+    /// The route's path pattern.
+    pub route: String,
+    /// The caller's key.
+    pub id: String,
+    /// A hash of the request.
+    pub fingerprint: String,
+}
+
+impl RequestKey {
+    /// Returns its response with status 200.
+    pub fn ok(&self, body: &impl Serialize) -> StoredResponse {
+        StoredResponse {
+            key: self.clone(),
+            status: 200,
+            body: serde_json::to_vec(body).expect("the API's types serialize to JSON"),
+        }
+    }
+
+    /// Returns its response with status 201.
+    pub fn created(&self, body: &impl Serialize) -> StoredResponse {
+        StoredResponse {
+            status: 201,
+            ..self.ok(body)
+        }
+    }
+}
+
 /// The response to a successful request.
 #[derive(Clone)]
 pub struct StoredResponse {
-    /// Identifies the request.
-    pub fingerprint: String,
+    /// The request.
+    pub key: RequestKey,
     /// The HTTP status.
     pub status: u16,
     /// The body, which may contain a secret.
     pub body: Vec<u8>,
+}
+
+impl fmt::Debug for StoredResponse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoredResponse")
+            .field("key", &self.key)
+            .finish_non_exhaustive()
+    }
 }
 
 /// The stored responses of a wallet. Writes do not change the wallet's revision.
@@ -26,43 +68,27 @@ pub struct ResponseStore<'a>(pub(crate) &'a Store);
 /// When SQLite fails.
 impl ResponseStore<'_> {
     /// Finds the response to an idempotency key.
-    pub async fn find(self, route: &str, key: &str) -> Result<Option<StoredResponse>, StoreError> {
+    pub async fn find(self, key: &RequestKey) -> Result<Option<StoredResponse>, StoreError> {
         let query =
             "SELECT fingerprint, status, body FROM responses WHERE route = ? AND request_id = ?";
         let row: Option<(String, u16, Vec<u8>)> = sqlx::query_as(query)
-            .bind(route)
-            .bind(key)
+            .bind(&key.route)
+            .bind(&key.id)
             .fetch_optional(&mut *self.0.connection().await?)
             .await?;
         Ok(row.map(|(fingerprint, status, body)| StoredResponse {
-            fingerprint,
+            key: RequestKey {
+                fingerprint,
+                ..key.clone()
+            },
             status,
             body,
         }))
     }
 
-    /// Stores a response, and deletes the expired ones.
-    pub async fn insert(
-        self,
-        route: &str,
-        key: &str,
-        response: &StoredResponse,
-        now: u64,
-    ) -> Result<(), StoreError> {
-        let now = signed("responses", "created_at", now)?;
-        let statements = "DELETE FROM responses WHERE created_at < ?; \
-             INSERT INTO responses (route, request_id, fingerprint, status, body, created_at) VALUES (?, ?, ?, ?, ?, ?)";
-        sqlx::query(statements)
-            .bind(now - RETENTION)
-            .bind(route)
-            .bind(key)
-            .bind(&response.fingerprint)
-            .bind(response.status)
-            .bind(&response.body)
-            .bind(now)
-            .execute(&mut *self.0.connection().await?)
-            .await?;
-        Ok(())
+    /// Stores the response of a request that has created nothing, or updates the one that was stored with its effect.
+    pub async fn save(self, response: &StoredResponse) -> Result<(), StoreError> {
+        save(&mut *self.0.connection().await?, Some(response)).await
     }
 
     /// Returns the PSBT of the payment with this number, while that is a draft.
@@ -73,6 +99,49 @@ impl ResponseStore<'_> {
             .fetch_optional(&mut *self.0.connection().await?)
             .await?)
     }
+}
+
+impl Store {
+    /// Stores a new address with its label and its response. Returns the new revision.
+    pub(crate) async fn save_address(
+        &self,
+        changes: Option<&ChangeSet>,
+        address: &str,
+        label: Option<&str>,
+        response: Option<&StoredResponse>,
+    ) -> Result<i64, StoreError> {
+        self.write(async |connection| {
+            save_changes(connection, changes).await?;
+            if let Some(label) = label {
+                label_address(connection, address, label).await?;
+            }
+            save(connection, response).await
+        })
+        .await
+    }
+}
+
+/// Stores a response unless it is stored already, and deletes the expired ones.
+pub(super) async fn save(
+    connection: &mut SqliteConnection,
+    response: Option<&StoredResponse>,
+) -> Result<(), StoreError> {
+    let Some(StoredResponse { key, status, body }) = response else {
+        return Ok(());
+    };
+    let statements = "DELETE FROM responses WHERE created_at < unixepoch() - ?; \
+         INSERT INTO responses (route, request_id, fingerprint, status, body, created_at) VALUES (?, ?, ?, ?, ?, unixepoch()) \
+         ON CONFLICT DO UPDATE SET body = excluded.body WHERE body != excluded.body";
+    sqlx::query(statements)
+        .bind(RETENTION)
+        .bind(&key.route)
+        .bind(&key.id)
+        .bind(&key.fingerprint)
+        .bind(*status)
+        .bind(body)
+        .execute(connection)
+        .await?;
+    Ok(())
 }
 
 /// Stores the PSBT of a new draft, and deletes those of drafts that have ended.

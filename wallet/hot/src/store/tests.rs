@@ -172,6 +172,7 @@ async fn setting_a_label_does_not_change_the_store_revision() {
 
 fn draft(n: u8, coins: &[u32], request_id: Option<&str>) -> NewPayment {
     NewPayment {
+        response: None,
         request_id: request_id.map(str::to_owned),
         request: "[]".to_owned(),
         options: String::new(),

@@ -9,7 +9,7 @@ use synod_wallet_core::{
 };
 use synod_webhooks::{Attempt, LOG_LENGTH, NewMessage, Outcome, WebhookMessage};
 
-use super::{Store, StoreError, change_set::insert_all, row::hash};
+use super::{Store, StoreError, StoredResponse, change_set::insert_all, row::hash};
 
 /// A subscription and its progress. It has no `Debug`, since the URL is a secret too.
 #[derive(Clone)]
@@ -91,6 +91,7 @@ impl WebhookStore<'_> {
         self,
         webhook: &Webhook,
         known: &[(Txid, Reported)],
+        response: Option<&StoredResponse>,
     ) -> Result<(), StoreError> {
         self.0
             .write_unversioned(async |connection| {
@@ -104,6 +105,7 @@ impl WebhookStore<'_> {
                 .bind(webhook.confirmations).bind(webhook.topics.join(" "))
                 .execute(&mut *connection)
                 .await?;
+                super::responses::save(connection, response).await?;
                 save_reported(connection, webhook.id, known).await
             })
             .await

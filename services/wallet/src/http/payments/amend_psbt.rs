@@ -12,6 +12,7 @@ use crate::{
     bodies::draft_body,
     coins::amend_request,
     error::of_hot,
+    idempotency::Key,
     problems::{AmendProblem, WalletProblem},
 };
 
@@ -38,12 +39,19 @@ use crate::{
 )]
 pub(crate) async fn amend_psbt(
     State(state): State<AppState>,
+    key: Key,
     Path(payment): Path<(String, HashHex, FeeBumpKind)>,
     Json(body): Json<MendPayment>,
 ) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let explorer = Some(state.wallets.explorer());
-    let drafted = wallet.hot().draft_amendment(explorer, &request).await;
-    draft_body(&drafted.map_err(of_hot)?.0)
+    let mut order = wallet
+        .hot()
+        .amendment(explorer, &request)
+        .await
+        .map_err(of_hot)?;
+    order.response_key = key.map(|key| key.0);
+    let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    draft_body(&preview.review)
 }

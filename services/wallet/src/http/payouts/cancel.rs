@@ -9,6 +9,7 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 /// Cancel a payout
 ///
 /// One that is in a signed transaction or a PSBT is refused (409 `payout-batched`) until that batch can no longer confirm.
+/// So is one of a restored queue that was paid after the backup.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/payouts/{payout}",
@@ -30,7 +31,7 @@ pub(crate) async fn cancel(
 ) -> Result<Json<Payout>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let explorer = state.wallets.explorer();
-    if wallet.hot().is_payout_batched(id).await.map_err(of_hot)? {
+    if wallet.hot().may_payout_be_paid(id).await.map_err(of_hot)? {
         wallet.refresh(explorer).await?;
     }
     wallet

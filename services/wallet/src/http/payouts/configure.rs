@@ -12,7 +12,9 @@ use crate::{AppState, error::of_hot, payouts::describe_queue, problems::WalletPr
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ConfigureQuery {
-    /// Confirms that no queued payout of a restored backup has been paid, so that batches are paid again.
+    /// Stops the queue as a restore does, so that repeated requests find the payouts that were paid since the backup.
+    restored: Option<bool>,
+    /// Confirms that the payouts and cancellations since the backup were repeated. The queue then pays what is unpaid.
     reconciled: Option<bool>,
 }
 
@@ -42,12 +44,17 @@ pub(crate) async fn configure(
     Json(settings): Json<ConfigurePayouts>,
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    wallet
-        .hot()
-        .configure_payouts(settings, query.reconciled.unwrap_or_default())
-        .await
-        .map_err(of_hot)?;
-    let queue = describe_queue(&wallet).await?;
+    let hot = wallet.hot();
+    hot.configure_payouts(settings).await.map_err(of_hot)?;
+    if query.restored == Some(true) {
+        hot.begin_reconciliation().await.map_err(of_hot)?;
+        wallet.refresh(state.wallets.explorer()).await?;
+    }
+    if query.reconciled == Some(true) && hot.payout_queue().await.map_err(of_hot)?.restored {
+        wallet.refresh(state.wallets.explorer()).await?;
+        hot.finish_reconciliation().await.map_err(of_hot)?;
+    }
+    let queue = describe_queue(&state, &wallet).await?;
     state.payouts.wake(name).await;
     Ok(Json(queue))
 }

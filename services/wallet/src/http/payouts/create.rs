@@ -52,6 +52,7 @@ pub(crate) async fn create(
             .map_err(|error| of_failure(&error).with("field", "address"))?,
         amount: Amount::from_sat(body.amount_sat.to_sat()),
         label: label(body.label)?,
+        metadata: body.metadata,
     };
     let payout = wallet.hot().add_payout(request).await.map_err(of_hot)?;
     state.payouts.wake(name).await;

@@ -6,6 +6,7 @@ use synod_service::{ApiError, Json, Path};
 
 use crate::{
     AppState,
+    idempotency::Key,
     payouts::{Selection, pay_batch},
     problems::WalletProblem,
 };
@@ -30,10 +31,11 @@ use crate::{
 )]
 pub(crate) async fn flush(
     State(state): State<AppState>,
+    key: Key,
     Path(name): Path<String>,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    pay_batch(&state, &wallet, Selection::Queued)
+    pay_batch(&state, &wallet, Selection::Queued, key)
         .await
         .map(Json)
 }

@@ -28,5 +28,5 @@ pub(crate) async fn queue(
     Path(name): Path<String>,
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    describe_queue(&wallet).await.map(Json)
+    describe_queue(&state, &wallet).await.map(Json)
 }

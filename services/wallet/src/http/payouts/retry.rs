@@ -6,6 +6,7 @@ use synod_service::{ApiError, Json, Path};
 
 use crate::{
     AppState,
+    idempotency::Key,
     payouts::{Selection, pay_batch},
     problems::WalletProblem,
 };
@@ -31,10 +32,11 @@ use crate::{
 )]
 pub(crate) async fn retry(
     State(state): State<AppState>,
+    key: Key,
     Path((name, id)): Path<(String, i64)>,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    pay_batch(&state, &wallet, Selection::Retry(id))
+    pay_batch(&state, &wallet, Selection::Retry(id), key)
         .await
         .map(Json)
 }

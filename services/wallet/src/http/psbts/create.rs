@@ -9,6 +9,7 @@ use crate::{
     bodies::{draft_body, pay_request, recipients},
     coins::funding,
     error::of_hot,
+    idempotency::Key,
     problems::{PaymentProblem, WalletProblem},
 };
 
@@ -31,6 +32,7 @@ use crate::{
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    key: Key,
     Path(name): Path<String>,
     Json(body): Json<CreatePsbt>,
 ) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
@@ -44,6 +46,8 @@ pub(crate) async fn create(
         .fetch_funding_ancestors(Some(explorer), &request.funding)
         .await
         .map_err(of_hot)?;
-    let (review, _) = wallet.hot().draft(&request).await.map_err(of_hot)?;
-    draft_body(&review)
+    let mut order = request.order();
+    order.response_key = key.map(|key| key.0);
+    let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    draft_body(&preview.review)
 }

@@ -55,6 +55,7 @@ impl<'a> Accounts<'a> {
             withdrawal.state = match current {
                 Some(attempt) => attempt.state,
                 None if self.may_be_paid(&attempts).await? => State::Suspended,
+                None if self.may_have_lost_retry(&attempts).await? => State::Suspended,
                 None if self.prevent_retries(&attempts).await? => State::Cancelled,
                 None => State::Suspended,
             };
@@ -140,6 +141,37 @@ impl<'a> Accounts<'a> {
             Some(id) => Ok(self.store().cancel_request(id, newest).await?),
             None => Ok(true),
         }
+    }
+
+    /// Returns whether a request from a restored backup may have been repeated since, and paid with other coins.
+    async fn may_have_lost_retry(self, attempts: &[Attempt]) -> Result<bool, HotError> {
+        let Some(first) = attempts.first() else {
+            return Ok(false);
+        };
+        let Some(id) = first.row.as_ref().and_then(|row| row.request_id.as_deref()) else {
+            return Ok(false);
+        };
+        if !self.hot.store.is_from_backup(first.txid).await?
+            || self.store().is_request_cancelled(id).await?
+        {
+            return Ok(false);
+        }
+        let paid = self
+            .hot
+            .read(|wallet| wallet.recipients(&first.transaction, None).1)
+            .await?;
+        for (_, output) in paid {
+            if self
+                .hot
+                .lost_spends(output)
+                .await?
+                .iter()
+                .any(|spend| spend.batch.is_none())
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns whether an attempt can still confirm, or another program's replacement pays one of the recipients.

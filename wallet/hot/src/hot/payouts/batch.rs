@@ -149,6 +149,7 @@ impl<'w> Batch<'w> {
         let request = BatchRequest {
             payouts: payouts.iter().map(|payout| payout.id).collect(),
             earlier,
+            is_recovered: false,
         };
         let (payment, shared) = (
             with_recipients(terms, payouts),

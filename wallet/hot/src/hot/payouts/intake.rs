@@ -4,7 +4,7 @@ use synod_api::wallet::Payout;
 use synod_wallet_core::bitcoin::AddressType::{P2pkh, P2sh, P2tr, P2wpkh, P2wsh};
 use tokio::sync::{Mutex, oneshot};
 
-use super::PayoutError;
+use super::{MAX_METADATA_BYTES, PayoutError};
 use crate::{
     hot::{HotError, HotWallet, now_unix},
     store::{Admission, NewPayout},
@@ -38,6 +38,11 @@ impl HotWallet {
         };
         match admission.map_err(|_| PayoutError::Undecided)? {
             Admission::Stored(row) => self.describe_payout(*row, None).await,
+            Admission::Unreconciled(id) => {
+                let _batching = self.payouts.batching.lock().await;
+                self.describe_payout(self.recovered_row(id).await?, None)
+                    .await
+            }
             Admission::RequestIdTaken => Err(HotError::RequestMismatch),
             Admission::QueueFull => Err(PayoutError::QueueFull.into()),
         }
@@ -55,13 +60,16 @@ impl HotWallet {
     }
 }
 
-/// Refuses a payout that would make the network reject its batch.
+/// Refuses a payout that is too large, or would make the network reject its batch.
 fn check_payout(payout: &NewPayout) -> Result<(), PayoutError> {
     if !matches!(
         payout.address.address_type(),
         Some(P2pkh | P2sh | P2wpkh | P2wsh | P2tr)
     ) {
         return Err(PayoutError::Address);
+    }
+    if serde_json::json!(payout.metadata).to_string().len() > MAX_METADATA_BYTES {
+        return Err(PayoutError::Metadata);
     }
     let minimum = payout.address.script_pubkey().minimal_non_dust();
     if payout.amount < minimum {

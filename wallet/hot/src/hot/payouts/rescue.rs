@@ -125,6 +125,37 @@ impl<'w> Rescue<'w> {
     }
 }
 
+impl HotWallet {
+    /// Describes a batch that has missed a block, and that the cap keeps below the estimate.
+    pub(super) async fn batch_at_cap(
+        &self,
+        explorer: &Explorer,
+        settings: PayoutSettings,
+    ) -> Result<Option<String>, HotError> {
+        let Some(cap) = configured_fee_rate(settings.max_fee_rate_sat_vb)? else {
+            return Ok(None);
+        };
+        // The queue can be read while the explorer is unreachable.
+        let Some(estimate) = explorer.fee_rate().await.ok().filter(|rate| *rate > cap) else {
+            return Ok(None);
+        };
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        let unconfirmed = Vec::from_iter(wallet.unconfirmed_txids());
+        for txid in unconfirmed {
+            if self.is_batch(self.payment_id(wallet, txid).await?).await?
+                && stuck_chain(wallet, txid, estimate).is_some()
+            {
+                return Ok(Some(format!(
+                    "batch {txid} is unconfirmed, and the fee estimate of {} sat/vB exceeds the queue's maximum fee rate; raise that, or wait for lower fees",
+                    estimate.to_sat_per_vb_ceil()
+                )));
+            }
+        }
+        Ok(None)
+    }
+}
+
 /// Returns a batch and the wallet's transactions that depend on it, parents first, if none of them brings it to a fee rate.
 fn stuck_chain(wallet: &Wallet, batch: Txid, rate: FeeRate) -> Option<Vec<Txid>> {
     // The lock time is the height at which it was built, apart from the few that are backdated.

@@ -96,7 +96,7 @@ impl HotWallet {
     }
 
     /// Returns the status of a payout's batch, which is derived once for all its payouts.
-    async fn cached_status<'c>(
+    pub(super) async fn cached_status<'c>(
         &self,
         payout: &PayoutRow,
         cache: &'c mut HashMap<i64, BatchStatus>,
@@ -238,6 +238,7 @@ fn payout_body(
     payout.address = row.request.address.to_string();
     payout.amount_sat = amount(row.request.amount.to_sat()).map_err(|_| broken("amount_sat"))?;
     payout.label = row.request.label;
+    payout.metadata = row.request.metadata;
     payout.created_at = row.created_at;
     Ok(payout)
 }
