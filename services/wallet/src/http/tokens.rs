@@ -1,6 +1,9 @@
 //! `/v1/wallets/{name}/tokens`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
 use synod_api::wallet::{CreateWalletToken, WalletToken, WalletTokenList};
 use synod_service::{
     ApiError, Json, Path, Query,
@@ -9,7 +12,7 @@ use synod_service::{
 
 use crate::{
     AppState,
-    bodies::label,
+    bodies::{idempotency_key, label},
     problems::{LabelProblem, TokenProblem, WalletProblem},
 };
 
@@ -17,13 +20,17 @@ use crate::{
 ///
 /// The token permits the routes of its scope on this wallet until it is revoked. Only this response has the secret; the
 /// service stores its hash. Tokens follow a rename, are deleted with the wallet, and are not part of its backup.
+/// With the header `Idempotency-Key` a repeated request gets the same token with one more secret.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/tokens",
     operation_id = "createWalletToken",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name.")),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+    ),
     request_body = CreateWalletToken,
     responses(
         (status = 201, description = "The token, with its secret.", body = WalletToken),
@@ -35,10 +42,15 @@ use crate::{
 pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    headers: HeaderMap,
     Json(body): Json<CreateWalletToken>,
 ) -> Result<(StatusCode, Json<WalletToken>), ApiError> {
     let label = label(body.label)?;
-    let token = state.wallets.create_token(&name, body.scope, label).await?;
+    let key = idempotency_key(&headers)?;
+    let token = state
+        .wallets
+        .create_token(&name, body.scope, label, key)
+        .await?;
     Ok((StatusCode::CREATED, Json(token)))
 }
 

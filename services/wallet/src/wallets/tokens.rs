@@ -4,6 +4,8 @@
 //! and so that restoring a backup revives no revoked token. Every access holds the registry's lock, which orders it with
 //! renames, deletions and revocations.
 
+mod creation;
+
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -17,12 +19,14 @@ use synod_wallet_hot::hot::now_unix;
 use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
 
 use super::{Wallets, WalletsError, registry::Registry};
-use crate::problems::TokenProblem;
+use crate::{idempotency::key_taken, problems::TokenProblem};
 
 /// Distinguishes wallet tokens from the operator's, also for secret scanners.
 pub(crate) const PREFIX: &str = "synod_wallet_";
 /// The most tokens of one wallet.
 const MAX_TOKENS: usize = 100;
+/// The most secrets that repeated requests add to a token; then the oldest of those ends.
+const MAX_REISSUED: usize = 10;
 const MAX_FILE_BYTES: u64 = 1 << 20;
 /// How many hex digits of a token's hash are its id.
 const ID_DIGITS: usize = 16;
@@ -32,6 +36,9 @@ struct TokenFile {
     /// The checksum of the wallet's descriptors. A file left behind by a manual deletion grants nothing on another wallet.
     wallet: String,
     tokens: Vec<StoredToken>,
+    /// A hash of the idempotency key and the request that created the wallet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    creation: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -40,6 +47,35 @@ struct StoredToken {
     scope: TokenScope,
     label: Option<String>,
     created_at: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    request_id: Option<String>,
+    /// The hashes of the secrets that repeated requests got. The caller may have received any of the responses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    reissued: Vec<String>,
+}
+
+impl TokenFile {
+    /// Adds a token, or its secret to the token that its request has created before.
+    fn add(&mut self, new: StoredToken) -> Result<WalletToken, ApiError> {
+        let is_repeated = |token: &&mut StoredToken| {
+            new.request_id.is_some() && token.request_id == new.request_id
+        };
+        if let Some(token) = self.tokens.iter_mut().find(is_repeated) {
+            if token.scope != new.scope || token.label != new.label {
+                return Err(key_taken());
+            }
+            token.reissued.insert(0, new.sha256);
+            token.reissued.truncate(MAX_REISSUED);
+            return Ok(token.body());
+        }
+        if self.tokens.len() >= MAX_TOKENS {
+            let detail = format!("A wallet has at most {MAX_TOKENS} tokens; revoke one first.");
+            return Err(TokenProblem::TooMany.error(detail));
+        }
+        let body = new.body();
+        self.tokens.push(new);
+        Ok(body)
+    }
 }
 
 impl StoredToken {
@@ -66,24 +102,21 @@ impl Wallets {
         name: &str,
         scope: TokenScope,
         label: Option<String>,
+        request_id: Option<String>,
     ) -> Result<WalletToken, ApiError> {
         let registry = self.registry.lock().await;
         let mut file = self.current_tokens(&registry, name)?;
-        if file.tokens.len() >= MAX_TOKENS {
-            let detail = format!("A wallet has at most {MAX_TOKENS} tokens; revoke one first.");
-            return Err(TokenProblem::TooMany.error(detail));
-        }
         let random = Token::generate().map_err(ApiError::internal)?;
         let secret = format!("{PREFIX}{}", random.reveal());
-        let stored = StoredToken {
+        let mut body = file.add(StoredToken {
             sha256: hash(secret.as_bytes()),
             scope,
             label,
             created_at: now_unix(),
-        };
-        let mut body = stored.body();
+            request_id,
+            reissued: Vec::new(),
+        })?;
         body.token = Some(secret);
-        file.tokens.push(stored);
         self.write_tokens(name, &file)?;
         Ok(body)
     }
@@ -127,7 +160,11 @@ impl Wallets {
         let mut registry = self.registry.lock().await;
         let file = self.read_tokens(name)?;
         // Security: timing could reveal only a hash, and a token has 256 random bits.
-        let Some(token) = file.tokens.iter().find(|token| token.sha256 == sent) else {
+        let Some(token) = file
+            .tokens
+            .iter()
+            .find(|token| token.sha256 == sent || token.reissued.contains(&sent))
+        else {
             return Ok(None);
         };
         match self.checksum(&registry, name) {
@@ -158,7 +195,11 @@ impl Wallets {
         } else {
             Vec::new()
         };
-        Ok(TokenFile { wallet, tokens })
+        Ok(TokenFile {
+            wallet,
+            tokens,
+            creation: file.creation,
+        })
     }
 
     fn read_tokens(&self, name: &str) -> Result<TokenFile, ApiError> {

@@ -1,6 +1,9 @@
 //! `POST /v1/wallets`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
 use synod_api::wallet::{AccountBody, CreateWallet, NewWalletBody};
 use synod_service::{ApiError, Json};
 use synod_wallet_core::{
@@ -16,8 +19,9 @@ use zeroize::Zeroizing;
 
 use crate::{
     AppState, NewKeys, WalletsError,
-    bodies::wallet_body,
+    bodies::{idempotency_key, wallet_body},
     error::of_failure,
+    idempotency::key_taken,
     problems::{CreateProblem, WalletProblem},
 };
 
@@ -26,13 +30,15 @@ use crate::{
 /// A passphrase creates a wallet with keys, encrypted with it and unlocked until the service stops. New seed words appear in
 /// this response only: write them down. `seed_words` recovers a wallet; unless `type` or `account` is given, the explorer is
 /// searched for used accounts. Both descriptors, or another wallet's `definition`, create a watch-only wallet. `multisig`
-/// with the signers' `keys` creates a multisig wallet.
+/// with the signers' `keys` creates a multisig wallet. With the header `Idempotency-Key` a repeated request gets the same
+/// wallet, and the same seed words if its passphrase still opens the wallet.
 #[utoipa::path(
     post,
     path = "/v1/wallets",
     operation_id = "createWallet",
     tag = "wallets",
     security(("bearer" = [])),
+    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters.")),
     request_body = CreateWallet,
     responses(
         (status = 201, description = "The new wallet.", body = NewWalletBody),
@@ -42,25 +48,55 @@ use crate::{
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    headers: HeaderMap,
     Json(body): Json<CreateWallet>,
 ) -> Result<(StatusCode, Json<NewWalletBody>), ApiError> {
+    let creation = match idempotency_key(&headers)? {
+        Some(key) => Some(state.wallets.begin_creation(&body, &key).await?),
+        None => None,
+    };
+    let is_repeat = creation.as_ref().is_some_and(|it| it.is_repeat);
+    let made = Box::pin(make(&state, &body, is_repeat)).await;
+    if let Err(error) = &made
+        && creation.is_some()
+        && !is_repeat
+    {
+        state.wallets.abort_creation(&body.name, error).await;
+    }
+    Ok((StatusCode::CREATED, Json(made?)))
+}
+
+async fn make(
+    state: &AppState,
+    body: &CreateWallet,
+    is_repeat: bool,
+) -> Result<NewWalletBody, ApiError> {
     let birthday = body.birthday.unwrap_or(0);
     let (external, internal) = (&body.external_descriptor, &body.internal_descriptor);
     let made = match (&body.passphrase, external, internal) {
-        (None, None, None) if body.multisig.is_some() => shared(&state, &body, birthday).await?,
+        (None, None, None) if body.multisig.is_some() => {
+            shared(state, body, birthday, is_repeat).await?
+        }
         _ if body.multisig.is_some() || !body.keys.is_empty() => return Err(unclear()),
-        (None, None, None) if body.definition.is_some() => watched(&state, &body).await?,
+        (None, None, None) if body.definition.is_some() => watched(state, body, is_repeat).await?,
         _ if body.definition.is_some() => return Err(unclear()),
         (Some(passphrase), None, None) => {
             let passphrase = Zeroizing::new(passphrase.clone());
-            let keys = new_keys(&body, birthday)?;
+            let keys = new_keys(body, birthday)?;
             let mut warnings = Vec::new();
             if let Some(words) = &keys.words {
                 warnings.extend(words.electrum_note());
                 warnings.push(NOT_IN_SEED.to_owned());
             }
-            let made = state.wallets.create_from(&body.name, passphrase, keys);
-            let made = made.await?;
+            let made = if is_repeat {
+                let repeated = state.wallets.repeat_creation(&body.name, passphrase, keys);
+                repeated.await?.ok_or_else(key_taken)?
+            } else {
+                state
+                    .wallets
+                    .create_from(&body.name, passphrase, keys)
+                    .await?
+            };
             warnings.extend(made.found.iter().filter_map(stake_note));
             NewWalletBody {
                 wallet: wallet_body(&made.wallet).await?,
@@ -69,18 +105,18 @@ pub(crate) async fn create(
                 warnings,
             }
         }
-        (None, Some(external), Some(internal)) if !has_key_fields(&body) => {
+        (None, Some(external), Some(internal)) if !has_key_fields(body) => {
             let descriptors = Descriptors::parse(external, internal).map_err(WalletsError::from)?;
             let mut warnings = Vec::from_iter(main_network_note(external));
             if descriptors.multisig().is_some() {
                 warnings.extend(origin_notes(&descriptors));
             }
-            let made = without_keys(&state, &body.name, (descriptors, birthday)).await?;
+            let made = without_keys(state, &body.name, (descriptors, birthday), is_repeat).await?;
             NewWalletBody { warnings, ..made }
         }
         _ => return Err(unclear()),
     };
-    Ok((StatusCode::CREATED, Json(made)))
+    Ok(made)
 }
 
 fn unclear() -> ApiError {
@@ -93,6 +129,7 @@ async fn shared(
     state: &AppState,
     body: &CreateWallet,
     birthday: u32,
+    is_repeat: bool,
 ) -> Result<NewWalletBody, ApiError> {
     if body.seed_words.is_some() || body.bip39_passphrase.is_some() || body.account.is_some() {
         return Err(unclear());
@@ -101,7 +138,13 @@ async fn shared(
     let keys = body.keys.iter().map(|key| Ok(key.as_bytes().to_vec()));
     let definition = shared_definition(script_kind(body)?, required.unwrap_or_default(), keys);
     let definition = definition.map_err(|e| of_failure(&e))?;
-    let made = without_keys(state, &body.name, (definition.descriptors, birthday)).await?;
+    let made = without_keys(
+        state,
+        &body.name,
+        (definition.descriptors, birthday),
+        is_repeat,
+    )
+    .await?;
     Ok(NewWalletBody {
         warnings: definition.notes,
         ..made
@@ -109,7 +152,11 @@ async fn shared(
 }
 
 /// Makes a watch-only wallet of what another program wrote.
-async fn watched(state: &AppState, body: &CreateWallet) -> Result<NewWalletBody, ApiError> {
+async fn watched(
+    state: &AppState,
+    body: &CreateWallet,
+    is_repeat: bool,
+) -> Result<NewWalletBody, ApiError> {
     if body.seed_words.is_some() || body.bip39_passphrase.is_some() {
         return Err(unclear());
     }
@@ -120,7 +167,13 @@ async fn watched(state: &AppState, body: &CreateWallet) -> Result<NewWalletBody,
     let text = body.definition.as_deref().unwrap_or_default();
     let definition = Definition::read(text.as_bytes(), wanted).map_err(of_definition)?;
     let birthday = body.birthday.unwrap_or(definition.birthday);
-    let made = without_keys(state, &body.name, (definition.descriptors, birthday)).await?;
+    let made = without_keys(
+        state,
+        &body.name,
+        (definition.descriptors, birthday),
+        is_repeat,
+    )
+    .await?;
     Ok(NewWalletBody {
         warnings: definition.notes,
         ..made
@@ -146,11 +199,18 @@ async fn without_keys(
     state: &AppState,
     name: &str,
     (descriptors, birthday): (Descriptors, u32),
+    is_repeat: bool,
 ) -> Result<NewWalletBody, ApiError> {
     let wallets = &state.wallets;
-    let wallet = wallets.create_watch_only(name, descriptors, birthday);
+    let wallet = if is_repeat {
+        wallets.find(name).await?
+    } else {
+        wallets
+            .create_watch_only(name, descriptors, birthday)
+            .await?
+    };
     Ok(NewWalletBody {
-        wallet: wallet_body(&*wallet.await?).await?,
+        wallet: wallet_body(&wallet).await?,
         seed_words: None,
         accounts: Vec::new(),
         warnings: Vec::new(),
