@@ -122,12 +122,12 @@ class Wallet extends WebhookService {
    * Queues a payout, which is paid in a batch.
    * @param {string} address
    * @param {number} amountSat
-   * @param {{ label?: string, idempotencyKey?: string }} [options]
+   * @param {{ label?: string, metadata?: Record<string, string>, idempotencyKey?: string }} [options]
    * @returns {Promise<schemas.Payout>}
    */
   async createPayout(address, amountSat, options = {}) {
-    const { label, idempotencyKey } = checkOptions(options, 'label', 'idempotencyKey');
-    return this.call('POST', '/payouts', { address, amount_sat: amountSat, label }, idempotencyKey);
+    const { label, metadata, idempotencyKey } = checkOptions(options, 'label', 'metadata', 'idempotencyKey');
+    return this.call('POST', '/payouts', { address, amount_sat: amountSat, label, metadata }, idempotencyKey);
   }
 
   /**
@@ -183,17 +183,67 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Changes the given settings of its payout queue. A `feeRate` of null selects the network's estimate.
-   * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number | null, paused?: boolean }} [options]
+   * Changes the given settings of its payout queue. A `feeRate` of null selects the network's estimate, and a `maxFeeRate` of null
+   * stops raising fees.
+   * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number | null, paused?: boolean, maxFeeRate?: number | null,
+   *   retryFailed?: boolean }} [options]
    * @returns {Promise<schemas.PayoutQueue>}
    */
   async configurePayouts(options = {}) {
-    const { batchSize, maxAgeS, feeRate, paused } = checkOptions(options, 'batchSize', 'maxAgeS', 'feeRate', 'paused');
+    const names = ['batchSize', 'maxAgeS', 'feeRate', 'paused', 'maxFeeRate', 'retryFailed'];
+    const { batchSize, maxAgeS, feeRate, paused, maxFeeRate, retryFailed } = checkOptions(options, ...names);
     // JSON would turn these into null, which is a valid setting.
-    if ([batchSize, maxAgeS, feeRate].some((value) => typeof value === 'number' && !Number.isFinite(value))) {
+    if ([batchSize, maxAgeS, feeRate, maxFeeRate].some((value) => typeof value === 'number' && !Number.isFinite(value))) {
       throw new TypeError('payout settings must be finite numbers');
     }
-    return this.call('PUT', '/payout-queue', { batch_size: batchSize, max_age_s: maxAgeS, fee_rate_sat_vb: feeRate, paused });
+    const body = { batch_size: batchSize, max_age_s: maxAgeS, fee_rate_sat_vb: feeRate, paused };
+    return this.call('PUT', '/payout-queue', { ...body, max_fee_rate_sat_vb: maxFeeRate, retry_failed: retryFailed });
+  }
+
+  /**
+   * All its deposits, or those that pass the filters, newest first.
+   * @param {string} [address]
+   * @param {{ state?: string }} [filter]
+   * @returns {Promise<schemas.Deposit[]>}
+   */
+  async deposits(address, filter = {}) {
+    return this.items('/deposits', listQuery(checkOptions(filter, 'state'), address));
+  }
+
+  /**
+   * The withdrawal that a transaction is an attempt of.
+   * @param {string} txid
+   * @returns {Promise<schemas.Withdrawal>}
+   */
+  withdrawal(txid) {
+    return this.call('GET', `/withdrawals/${encodeURIComponent(txid)}`);
+  }
+
+  /**
+   * All its withdrawals, or those that pass a filter, newest first.
+   * @param {{ state?: string, requestId?: string }} [filter]
+   * @returns {Promise<schemas.Withdrawal[]>}
+   */
+  async withdrawals(filter = {}) {
+    return this.items('/withdrawals', listQuery(checkOptions(filter, 'state', 'requestId')));
+  }
+
+  /**
+   * The events of deposits, withdrawals and payouts after the one with this id, oldest first.
+   * @param {string} [after]
+   * @returns {Promise<schemas.AccountEvent[]>}
+   */
+  accountEvents(after) {
+    return this.items('/account-events', after ? { cursor: after } : {});
+  }
+
+  /**
+   * Scans its addresses again, until `gapLimit` in a row are unused.
+   * @param {{ gapLimit?: number }} [options]
+   * @returns {Promise<void>}
+   */
+  async rescan(options = {}) {
+    await this.call('POST', '/rescan', { gap_limit: checkOptions(options, 'gapLimit').gapLimit });
   }
 
   /**
@@ -336,11 +386,11 @@ class Wallet extends WebhookService {
   /**
    * Has its payments posted to a URL. Only this response contains the secret.
    * @param {string} url
-   * @param {{ confirmations?: number }} [options]
+   * @param {{ confirmations?: number, topics?: string[] }} [options]
    * @returns {Promise<schemas.WalletWebhook>}
    */
   async addWebhook(url, options = {}) {
-    return this.call('POST', '/webhooks', { url, ...checkOptions(options, 'confirmations') });
+    return this.call('POST', '/webhooks', { url, ...checkOptions(options, 'confirmations', 'topics') });
   }
 
   /**

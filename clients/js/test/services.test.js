@@ -109,3 +109,17 @@ test('payouts are paid in a batch, which a wallet webhook reports', async (t) =>
   await inbox.close();
   assert.deepEqual(await shop.webhooks(), []);
 });
+
+test('a transfer between two customers is a withdrawal and a deposit', async (t) => {
+  const shop = (await testNetwork(t, '--nodes', '1', '--wallet', 'shop=1btc')).wallet('shop');
+  const { settings } = await shop.configurePayouts({ paused: true, maxFeeRate: 30, retryFailed: true });
+  assert.deepEqual([settings.max_fee_rate_sat_vb, settings.retry_failed], [30, true]);
+  const address = await shop.newAddress('bob');
+  const txid = await shop.pay(address, 20_000, { idempotencyKey: 'order' });
+  await shop.rescan({ gapLimit: 25 });
+  assert.deepEqual(await shop.withdrawals({ requestId: 'order' }), [await shop.withdrawal(txid)]);
+  assert.deepEqual((await shop.deposits(address, { state: 'pending' })).map(({ label }) => label), ['bob']);
+  const cursor = (await shop.accountEvents()).at(-1).id;
+  await shop.createPayout(address, 30_000, { metadata: { customer: 'alice' } });
+  assert.deepEqual((await shop.accountEvents(cursor)).map(({ payout }) => payout.metadata), [{ customer: 'alice' }]);
+});

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from .types import (
         CoinBody,
         ContractFileBody,
+        Deposit,
         FullBalance,
         FullWalletEvent,
         FullWalletPayment,
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
         SpentContract,
         WalletStakeReport,
         WalletWebhook,
+        Withdrawal,
     )
 
 #: The passphrase of the wallets that `Network.create_wallet` creates; their coins are worth nothing.
@@ -86,9 +88,19 @@ class Wallet(WebhookService):
         """Replaces an unconfirmed payment by one to itself."""
         return self._spend(f"/payments/{segment(txid)}/cancel", {}, fee_rate, idempotency_key)
 
-    def create_payout(self, address: str, amount_sat: int, *, label: str | None = None, idempotency_key: str | None = None) -> Payout:
+    def create_payout(
+        self,
+        address: str,
+        amount_sat: int,
+        *,
+        label: str | None = None,
+        metadata: Mapping[str, str] | None = None,
+        idempotency_key: str | None = None,
+    ) -> Payout:
         """Queues a payout, which is paid in a batch."""
-        body = {"address": address, "amount_sat": amount_sat, "label": label}
+        body: dict[str, object] = {"address": address, "amount_sat": amount_sat, "label": label}
+        if metadata:
+            body["metadata"] = dict(metadata)
         return cast("Payout", self.call("POST", "/payouts", body, idempotency_key))
 
     def payout(self, payout_id: int) -> Payout:
@@ -122,13 +134,31 @@ class Wallet(WebhookService):
         max_age_s: int | None = None,
         fee_rate: float | Literal["estimate"] | None = None,
         paused: bool | None = None,
+        max_fee_rate: float | Literal["off"] | None = None,
+        retry_failed: bool | None = None,
     ) -> PayoutQueue:
         """Changes the given settings of its payout queue."""
         settings = {"batch_size": batch_size, "max_age_s": max_age_s, "fee_rate_sat_vb": fee_rate, "paused": paused}
         body: dict[str, object] = {name: value for name, value in settings.items() if value is not None}
+        if max_fee_rate is not None:
+            body["max_fee_rate_sat_vb"] = None if max_fee_rate == "off" else max_fee_rate
+        if retry_failed is not None:
+            body["retry_failed"] = retry_failed
         if fee_rate == "estimate":
             body["fee_rate_sat_vb"] = None
         return cast("PayoutQueue", self.call("PUT", "/payout-queue", body))
+
+    def deposits(self, address: str | None = None, *, state: str | None = None) -> list[Deposit]:
+        """All its deposits, or those that pass the filters, newest first."""
+        return list(self.items("/deposits?" + _query(address=address, state=state)))
+
+    def withdrawal(self, txid: str) -> Withdrawal:
+        """The withdrawal that a transaction is an attempt of."""
+        return cast("Withdrawal", self.call("GET", f"/withdrawals/{segment(txid)}"))
+
+    def withdrawals(self, *, state: str | None = None, request_id: str | None = None) -> list[Withdrawal]:
+        """All its withdrawals, or those that pass the filters, newest first."""
+        return list(self.items("/withdrawals?" + _query(state=state, request_id=request_id)))
 
     def account_events(self, after: str | None = None) -> list[dict[str, Any]]:
         """The events of deposits, withdrawals and payouts after the one with this id, oldest first."""
