@@ -5,6 +5,7 @@ from typing import Any
 
 from synod_client import ControlError, Wallet
 
+SETTINGS = {"max_fee_rate_sat_vb": 50, "retry_failed": True}
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS addresses (address TEXT PRIMARY KEY, customer TEXT);
 CREATE TABLE IF NOT EXISTS deposits (id TEXT PRIMARY KEY, address TEXT, amount_sat INTEGER, state TEXT);
@@ -23,7 +24,7 @@ class Exchange:
     def __init__(self, wallet: Wallet, database: sqlite3.Connection):
         self.wallet, self.database = wallet, database
         database.executescript(SCHEMA)
-        wallet.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 50, "retry_failed": True})
+        wallet.call("PUT", "/payout-queue", SETTINGS)
 
     def deposit_address(self, customer: str) -> str:
         with self.database:
@@ -68,8 +69,22 @@ class Exchange:
     def _new_events(self) -> list[dict[str, Any]]:
         [cursor] = self.database.execute("SELECT cursor FROM progress").fetchone()
         try:
-            return self.wallet.account_events(cursor)
+            if not self.wallet.payout_queue().get("restored"):
+                return self.wallet.account_events(cursor)
         except ControlError as error:
             if error.code != "cursor-gone":
                 raise
-            return self.wallet.account_events()
+        self._reconcile()
+        self.database.execute("DELETE FROM deposits")
+        return self.wallet.account_events()
+
+    def _reconcile(self) -> None:
+        """Repeats the requests that a restored wallet may have lost. It finds those that were paid."""
+        self.wallet.call("PUT", "/payout-queue?restored=true", SETTINGS)
+        for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state != 'cancelled' ORDER BY rowid"):
+            self._queue(*row)
+        refunded = {row[0] for row in self.database.execute("SELECT id FROM withdrawals WHERE state = 'cancelled'")}
+        for payout in self.wallet.payouts():
+            if payout.get("request_id") in refunded:
+                self.wallet.cancel_payout(payout["id"])
+        self.wallet.call("PUT", "/payout-queue?reconciled=true")

@@ -36,17 +36,19 @@ def settle(deployment, customers):
     customers.exchange.sync()
 
 
-def restore_an_older_backup(deployment, customers):
-    """The backup lacks a customer, a deposit, a withdrawal and the application's cursor."""
-    hot, passphrase = customers.hot, {"passphrase": deployment.password_file.read_text()}
-    backup = hot.call("POST", "/backup", passphrase)["backup"]
+def restore_an_older_backup(customers):
+    """The backup lacks a customer, a deposit, a cancellation, a batch, a paid and an unpaid withdrawal, and the application's cursor."""
+    customers.hot.configure_payouts(paused=True)
+    refunded, _paid = customers.withdraw(), customers.withdraw()
+    customers.back_up()
     customers.names.append("dave")
     customers.outside.pay(customers.exchange.deposit_address("dave"), 2_000_000)
+    customers.cancellations.add(customers.hot.cancel_payout(refunded["id"])["amount_sat"])
     customers.flush()
-    hot.call("DELETE", "?confirmed=true")
-    hot.call("POST", "/restore", {"backup": backup, **passphrase})
-    hot.call("POST", "/unlock", passphrase)
-    hot.call("PUT", "/payout-queue?reconciled=true")
+    customers.withdraw()
+    customers.restore()
+    customers.hot.configure_payouts(paused=False)
+    customers.back_up()
 
 
 def test_every_account_matches_the_chain(tmp_path):
@@ -59,12 +61,15 @@ def test_every_account_matches_the_chain(tmp_path):
         for name in customers.names:
             customers.outside.pay(customers.exchange.deposit_address(name), 100_000_000)
         settle(deployment, customers)
-        restore_an_older_backup(deployment, customers)
+        restore_an_older_backup(customers)
         deployment.mine()
-        faults = MarketFaults(SEED, deployment, journal)
-        # Even a short run has each operation.
+        faults = MarketFaults(SEED, deployment, journal, customers)
+        # Even a short run has each operation, a fee spike and a fork that reverses.
         for operation in OPERATIONS:
             customers.perform(operation)
+        deployment.control("PUT", "fees", {"sat_per_vb": 30})
+        if ENGINE == "pow":
+            faults.reversing_fork()
         running = pool.submit(customers.run, calm)
         try:
             faults.run(SECONDS)

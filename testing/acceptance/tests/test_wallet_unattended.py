@@ -100,9 +100,106 @@ def test_a_restored_wallet_refuses_a_later_cursor_and_reports_no_refund_of_a_pai
     with pytest.raises(ControlError) as refusal:
         wallet.account_events(cursor)
     assert refusal.value.code == "cursor-gone"
-    assert "may have been paid" in wallet.cancel_payout(payout["id"])["error"]
+    with pytest.raises(ControlError) as refusal:
+        wallet.cancel_payout(payout["id"])
+    assert (refusal.value.code, wallet.payout(payout["id"])["state"]) == ("payout-batched", "pending")
     assert "payout.cancelled" not in [event["type"] for event in wallet.account_events()]
     wallet.call("DELETE", "?confirmed=true")
+
+
+def test_each_output_of_a_lost_batch_pays_one_repeated_payout(network):
+    wallet = network.create_wallet("twins", 1_000_000)
+    wallet.configure_payouts(paused=True, batch_size=2)
+    wallet.pay(SOMEBODY, 50_000)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    ids = [wallet.create_payout(SOMEBODY, 50_000, idempotency_key=key)["id"] for key in "abc"]
+    batch = wallet.bump(wallet.flush_payouts()["payment"]["txid"])
+    for _ in range(2):
+        restore(wallet, backup)
+        assert len(wallet.withdrawals()) == 2
+        wallet.call("PUT", "/payout-queue?restored=true")
+        payouts = [wallet.create_payout(SOMEBODY, 50_000, idempotency_key=key) for key in "abc"]
+        assert [payout["txid"] for payout in payouts] == [batch, batch, None]
+        assert payouts[0]["vout"] != payouts[1]["vout"] and len(wallet.withdrawals()) == 1
+        ids += [payout["id"] for payout in payouts]
+    assert ids == sorted(set(ids)) and ids[-1] < 2**53
+    assert wallet.call("PUT", "/payout-queue?reconciled=true")["queued"] == 1
+    wallet.call("POST", "/unlock", PASSPHRASE)
+    bumped = wallet.bump(batch)
+    network.mine()
+    assert [payout["txid"] for payout in wallet.payouts(state="confirmed")] == [bumped] * 2
+    wallet.call("DELETE", "?confirmed=true")
+
+
+def test_a_batch_that_was_retried_after_the_backup_is_not_failed_again(network):
+    wallet = network.create_wallet("retried", 1_000_000)
+    wallet.configure_payouts(paused=True)
+    payout = wallet.create_payout(SOMEBODY, 50_000)["id"]
+    wallet.cancel(wallet.flush_payouts()["payment"]["txid"])
+    network.mine(6)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    wallet.retry_payout(payout)
+    paid = wallet.payout(payout)
+    restore(wallet, backup)
+    wallet.call("PUT", "/payout-queue?reconciled=true", {"retry_failed": True})
+    assert wallet.payouts(payment_id=paid["payment_id"]) == [paid]
+    wallet.call("DELETE", "?confirmed=true")
+
+
+def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network):
+    wallet = network.create_wallet("repeated", 1_000_000)
+    with pytest.raises(ControlError) as refusal:
+        wallet.pay(SOMEBODY, 50_000, fee_rate=0.01, idempotency_key="order")
+    assert refusal.value.code == "tx-rejected"
+    wallet.pay(SOMEBODY, 60_000)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    wallet.pay(SOMEBODY, 50_000, idempotency_key="order")
+    restore(wallet, backup)
+    assert [it["state"] for it in wallet.withdrawals(request_id="order")] == ["suspended"]
+
+
+def test_the_withdrawal_of_a_released_psbt_can_be_cancelled(network):
+    wallet = network.create_wallet("released", 1_000_000)
+    txid = wallet.call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}]})["txid"]
+    wallet.call("DELETE", f"/psbts/{wallet.payment(txid)['payment']}")
+    wallet.cancel(txid)
+    network.mine(6)
+    assert [it["state"] for it in wallet.withdrawals()] == ["cancelled"]
+
+
+def test_a_repeated_request_gets_the_same_wallet_and_token(network):
+    endpoint = network.endpoints["wallet"]
+    service, request = Service(endpoint["url"], endpoint["token"]), {"name": "once", **PASSPHRASE}
+    words = service.call("POST", "/v1/wallets", request, "key")["seed_words"]
+    wallet = network.wallet("once")
+    tokens = [wallet.call("POST", "/tokens", {"scope": "read"}, "key") for _ in range(2)]
+    assert service.call("POST", "/v1/wallets", request, "key")["seed_words"] == words
+    for change, key in ({}, "other"), ({}, None), ({"birthday": 1}, "key"), ({"passphrase": "another passphrase"}, "key"):
+        with pytest.raises(ControlError):
+            service.call("POST", "/v1/wallets", request | change, key)
+    with pytest.raises(ControlError):
+        wallet.call("POST", "/tokens", {"scope": "spend"}, "key")
+    [listed] = wallet.items("/tokens")
+    assert [get(wallet.url, headers=bearer(it["token"])).status for it in tokens] == [200, 200]
+    wallet.call("DELETE", f"/tokens/{listed['id']}")
+    assert [get(wallet.url, headers=bearer(it["token"])).status for it in tokens] == [401, 401]
+
+
+@pytest.mark.parametrize("spend", ["payment", "record"])
+def test_a_test_wallet_prefers_a_confirmed_coin_to_larger_change(network, spend):
+    endpoint = network.endpoints["wallet"]
+    Service(endpoint["url"], endpoint["token"]).call("POST", "/v1/test-wallets", {"alias": spend})
+    wallet = network.wallet(spend)
+    for amount_sat in 5_000_000, 1_000_000:
+        network.faucet(wallet.new_address(), amount_sat)
+    network.mine()
+    wallet.pay(SOMEBODY, 2_000_000)
+    change = max(wallet.coins(), key=lambda coin: coin["amount_sat"])
+    if spend == "payment":
+        wallet.pay(SOMEBODY, 50_000)
+    else:
+        wallet.create_store("selection", wait="pending")
+    assert change in wallet.coins()
 
 
 def test_responses_and_the_psbt_of_a_batch_are_stored_with_the_wallet(network):

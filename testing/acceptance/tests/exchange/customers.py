@@ -6,6 +6,7 @@ import itertools
 import random
 import runpy
 import sqlite3
+import threading
 
 from embit.script import address_to_scriptpubkey
 from network import ROOT
@@ -29,6 +30,18 @@ class Customers:
         self.names = ["alice", "bob", "carol"]
         # Each withdrawal has its own amount, which is also its request id.
         self.amounts, self.withdrawals, self.cancellations = itertools.count(300_000), {}, set()
+        self.passphrase, self.backup = {"passphrase": deployment.password_file.read_text()}, None
+        # The application is stopped while its wallet is restored.
+        self.running = threading.Lock()
+
+    def back_up(self):
+        self.backup = self.hot.call("POST", "/backup", self.passphrase)["backup"]
+
+    def restore(self):
+        with self.running:
+            self.hot.call("DELETE", "?confirmed=true")
+            self.hot.call("POST", "/restore", {"backup": self.backup, **self.passphrase})
+            self.hot.call("POST", "/unlock", self.passphrase)
 
     def run(self, calm):
         while not calm.is_set():
@@ -40,8 +53,9 @@ class Customers:
     def perform(self, operation):
         self.journal.count("operations", operation)
         try:
-            getattr(self, operation)()
-            self.exchange.sync()
+            with self.running:
+                getattr(self, operation)()
+                self.exchange.sync()
         except ControlError as error:
             self.journal.count("outcomes", f"{operation} ({error.code})")
             if error.status == 500:

@@ -87,9 +87,13 @@ class Faults:
 
 
 class MarketFaults(Faults):
-    """Adds fee spikes, and forks that reverse."""
+    """Adds fee spikes, forks that reverse, and restores of an older backup."""
 
-    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork")
+    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork", "back_up", "restore")
+
+    def __init__(self, seed, deployment, journal, customers):
+        super().__init__(seed, deployment, journal)
+        self.back_up, self.restore = customers.back_up, customers.restore
 
     def fee_spike(self):
         return self.deployment.control("PUT", "fees", {"sat_per_vb": self.random.choice([1, 10, 30, 80])})
