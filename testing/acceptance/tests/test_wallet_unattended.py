@@ -179,6 +179,7 @@ def test_a_repeated_request_gets_the_same_wallet_and_token(network):
             service.call("POST", "/v1/wallets", request | change, key)
     with pytest.raises(ControlError):
         wallet.call("POST", "/tokens", {"scope": "spend"}, "key")
+    assert tokens[0] == tokens[1]
     [listed] = wallet.items("/tokens")
     assert [get(wallet.url, headers=bearer(it["token"])).status for it in tokens] == [200, 200]
     wallet.call("DELETE", f"/tokens/{listed['id']}")

@@ -2,7 +2,7 @@
 
 use axum::{
     extract::State,
-    http::{HeaderMap, StatusCode},
+    http::{HeaderMap, HeaderValue, StatusCode},
 };
 use synod_api::wallet::{CreateWalletToken, WalletToken, WalletTokenList};
 use synod_service::{
@@ -20,7 +20,7 @@ use crate::{
 ///
 /// The token permits the routes of its scope on this wallet until it is revoked. Only this response has the secret; the
 /// service stores its hash. Tokens follow a rename, are deleted with the wallet, and are not part of its backup.
-/// With the header `Idempotency-Key` a repeated request gets the same token with one more secret.
+/// With the header `Idempotency-Key` a repeated request gets the same token.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/tokens",
@@ -47,9 +47,13 @@ pub(crate) async fn create(
 ) -> Result<(StatusCode, Json<WalletToken>), ApiError> {
     let label = label(body.label)?;
     let key = idempotency_key(&headers)?;
+    let credentials = headers
+        .get("authorization")
+        .map(HeaderValue::as_bytes)
+        .unwrap_or_default();
     let token = state
         .wallets
-        .create_token(&name, body.scope, label, key)
+        .create_token(&name, body.scope, label, key, credentials)
         .await?;
     Ok((StatusCode::CREATED, Json(token)))
 }

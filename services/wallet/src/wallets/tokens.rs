@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use synod_api::wallet::{TokenScope, WalletToken};
 use synod_service::{ApiError, Shutdown, Token};
 use synod_wallet_core::{
-    bitcoin::hashes::{Hash as _, sha256},
+    bitcoin::hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
     keystore::{PrivateFileError, read_private_file, replace_private_file},
 };
 use synod_wallet_hot::hot::now_unix;
@@ -49,7 +49,10 @@ struct StoredToken {
     created_at: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     request_id: Option<String>,
-    /// The hashes of the secrets that repeated requests got. The caller may have received any of the responses.
+    /// The random input of the secret, if the request has an idempotency key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    salt: Option<String>,
+    /// The hashes of the secrets that repeats with another operator's token got.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     reissued: Vec<String>,
 }
@@ -64,8 +67,10 @@ impl TokenFile {
             if token.scope != new.scope || token.label != new.label {
                 return Err(key_taken());
             }
-            token.reissued.insert(0, new.sha256);
-            token.reissued.truncate(MAX_REISSUED);
+            if !token.has_hash(&new.sha256) {
+                token.reissued.insert(0, new.sha256);
+                token.reissued.truncate(MAX_REISSUED);
+            }
             return Ok(token.body());
         }
         if self.tokens.len() >= MAX_TOKENS {
@@ -79,6 +84,10 @@ impl TokenFile {
 }
 
 impl StoredToken {
+    fn has_hash(&self, hash: &str) -> bool {
+        self.sha256 == hash || self.reissued.iter().any(|it| it == hash)
+    }
+
     fn id(&self) -> String {
         self.sha256.chars().take(ID_DIGITS).collect()
     }
@@ -97,22 +106,35 @@ pub(crate) struct Grant {
 
 impl Wallets {
     /// Creates a token; the result is the only place that has its secret.
+    ///
+    /// Security: the secret is derived from the operator's `credentials`, so a repeat gets it again although the file lacks it.
     pub(crate) async fn create_token(
         &self,
         name: &str,
         scope: TokenScope,
         label: Option<String>,
         request_id: Option<String>,
+        credentials: &[u8],
     ) -> Result<WalletToken, ApiError> {
         let registry = self.registry.lock().await;
         let mut file = self.current_tokens(&registry, name)?;
         let random = Token::generate().map_err(ApiError::internal)?;
-        let secret = format!("{PREFIX}{}", random.reveal());
+        let earlier = file
+            .tokens
+            .iter()
+            .find(|token| token.request_id == request_id);
+        let salt: String = earlier
+            .and_then(|token| token.salt.clone())
+            .unwrap_or_else(|| random.reveal().to_owned());
+        let mut engine = HmacEngine::<sha256::Hash>::new(credentials);
+        engine.input(salt.as_bytes());
+        let secret = format!("{PREFIX}{}", Hmac::<sha256::Hash>::from_engine(engine));
         let mut body = file.add(StoredToken {
             sha256: hash(secret.as_bytes()),
             scope,
             label,
             created_at: now_unix(),
+            salt: request_id.is_some().then_some(salt),
             request_id,
             reissued: Vec::new(),
         })?;
@@ -160,11 +182,7 @@ impl Wallets {
         let mut registry = self.registry.lock().await;
         let file = self.read_tokens(name)?;
         // Security: timing could reveal only a hash, and a token has 256 random bits.
-        let Some(token) = file
-            .tokens
-            .iter()
-            .find(|token| token.sha256 == sent || token.reissued.contains(&sent))
-        else {
+        let Some(token) = file.tokens.iter().find(|token| token.has_hash(&sent)) else {
             return Ok(None);
         };
         match self.checksum(&registry, name) {
