@@ -411,6 +411,8 @@ mod tests {
     #[test]
     fn an_unknown_word_in_the_place_of_a_unit_is_refused() {
         for text in [
+            "@,4500,zorkmid",
+            "address,,amount\n@,zorkmid,4500",
             "@,4500,zorkmid\n@,900,zorkmid",
             "address,,amount\n@,zorkmid,4500\n@,zorkmid,900",
             "Payroll in zorkmid\n@,4500",

@@ -75,10 +75,9 @@ pub(super) fn in_note(note: &Row, encoding: Encoding) -> Option<String> {
     unknown.or(sign).map(str::to_owned)
 }
 
-/// Returns the word that a column has in each of several rows, as a unit would, unless that is sat.
+/// Returns the word that a column has in every row, as a unit would, unless that is sat.
 pub(super) fn repeated(rows: &[Row], column: usize) -> Option<String> {
-    let [first, _, ..] = rows else { return None };
-    let cell = first.cell(column);
+    let cell = rows.first()?.cell(column);
     let is_word = tokens(cell).count() == 1 && !cell.contains(char::is_numeric);
     let is_repeated = rows.iter().all(|row| row.cell(column) == cell);
     (is_word && is_repeated && Unit::parse(cell) != Some(Unit::Sat)).then(|| cell.to_owned())
