@@ -17,6 +17,7 @@ mod explorer;
 mod faults;
 mod file;
 pub(crate) mod group;
+mod instance;
 mod interfaces;
 mod lightning;
 mod listeners;
@@ -64,7 +65,6 @@ pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use ownership::has_network;
 pub(crate) use remembered::is_manual;
-pub(crate) use seeded_wallets::{is_seeded, usage_example};
 
 use clock::restore_clock;
 use endpoints::last_endpoints;

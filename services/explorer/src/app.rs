@@ -112,6 +112,7 @@ async fn follow_and_serve(
         fees: FeeCache::new(config.caches_fees),
         polled_health: tokio::sync::watch::Sender::default(),
         configured_retarget: config.retarget,
+        instance: config.instance.clone().map(Arc::new),
         names: config.names.clone(),
         editors: Editors::new(&config, &listeners.main),
         role: Role::Viewer,

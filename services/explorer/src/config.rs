@@ -48,6 +48,8 @@ pub struct ExplorerConfig {
     pub faucet: Option<Arc<dyn Faucet>>,
     /// The difficulty adjustment schedule; `None` to read it from the node.
     pub retarget: Option<Retarget>,
+    /// The data directory of `synod up` that the explorer belongs to.
+    pub instance: Option<crate::NetworkInstance>,
     /// Names that pages show beside addresses, transactions and keys.
     pub names: Arc<Names>,
     /// Which hosts and origins are accepted.
@@ -89,6 +91,7 @@ impl ExplorerConfig {
             has_small_pages: false,
             faucet: None,
             retarget: None,
+            instance: None,
             names: Arc::default(),
             access: AccessPolicy::default(),
             limits: Limits {

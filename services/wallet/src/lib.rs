@@ -66,6 +66,8 @@ pub struct Config {
     pub unlock: Vec<(String, PathBuf)>,
     /// The number of open wallets beyond which idle ones are closed.
     pub keep_open: usize,
+    /// Whether wallets use the database of the explorer's network; not for a directory that belongs to one network.
+    pub follows_network: bool,
     /// The accepted hosts and origins.
     pub access: AccessPolicy,
     /// Limits of the listener.
@@ -85,6 +87,7 @@ impl Config {
             sync_interval: Duration::from_secs(5),
             unlock: Vec::new(),
             keep_open: KEEP_OPEN,
+            follows_network: false,
             access: AccessPolicy {
                 is_publicly_readable: false,
                 ..AccessPolicy::default()
@@ -166,11 +169,9 @@ pub fn open_wallets(config: &Config) -> ServiceFuture<'_, Result<Arc<Wallets>, S
 
 async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> {
     let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?;
-    let wallets = Arc::new(Wallets::new(
-        config.wallet_dir.clone(),
-        explorer,
-        config.keep_open,
-    ));
+    let mut wallets = Wallets::new(config.wallet_dir.clone(), explorer, config.keep_open);
+    wallets.follows_network = config.follows_network;
+    let wallets = Arc::new(wallets);
     wallets.finish_moves();
     wallets.open_test_wallets().await?;
     for (name, file) in &config.unlock {

@@ -37,7 +37,7 @@ use synod_wallet_core::{
 use synod_wallet_hot::{
     explorer::Explorer,
     holdings::Holdings,
-    hot::{HotError, HotWallet},
+    hot::{HotError, HotWallet, NetworkSource},
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -74,6 +74,8 @@ pub struct Wallets {
     home: Home,
     explorer: Explorer,
     keep_open: usize,
+    /// See [`crate::Config::follows_network`].
+    pub(crate) follows_network: bool,
     /// Held while a wallet is opened, inspected, renamed or deleted. Locked before `loading` and `registry`.
     name_locks: NameLocks,
     loading: Semaphore,
@@ -95,6 +97,7 @@ impl Wallets {
             home: Home::new(wallet_dir),
             explorer,
             keep_open,
+            follows_network: false,
             name_locks: NameLocks::default(),
             loading: Semaphore::new(MAX_LOADING.into()),
             registry: Mutex::default(),
@@ -254,6 +257,23 @@ impl Wallets {
         Ok(keystore)
     }
 
+    async fn open_database(
+        &self,
+        name: &str,
+        access: &WalletAccess,
+    ) -> Result<HotWallet, HotError> {
+        let (directory, descriptors) = (self.home.dir(), &access.descriptors);
+        if !self.follows_network || access.is_seeded() {
+            return HotWallet::open(directory, name, descriptors, access.birthday).await;
+        }
+        let source = NetworkSource {
+            explorer: &self.explorer,
+            is_offline: false,
+            local: None,
+        };
+        HotWallet::open_on(directory, name, descriptors, access.birthday, source).await
+    }
+
     /// Opens a wallet, or gives an open one new keys. The caller has locked its name.
     async fn insert(
         &self,
@@ -271,13 +291,7 @@ impl Wallets {
             return Ok(Arc::clone(wallet));
         }
         let _loading = self.loading.acquire().await;
-        let hot = HotWallet::open(
-            self.home.dir(),
-            name,
-            &opening.descriptors,
-            opening.birthday,
-        )
-        .await?;
+        let hot = self.open_database(name, &opening).await?;
         let webhooks = hot.webhooks().list().await.map_err(HotError::from)?;
         let mut registry = self.registry.lock().await;
         if !registry.open.contains_key(name)

@@ -56,16 +56,6 @@ impl NetworkArgs {
         }
     }
 
-    /// Names the network as a command without `--data` does.
-    pub(crate) fn from_environment() -> Self {
-        Self {
-            data: std::env::var_os("SYNOD_DATA").map(PathBuf::from),
-            json: false,
-            is_typed: true,
-            local: LocalNetwork::default(),
-        }
-    }
-
     /// Returns the data directory of the selected network.
     ///
     /// # Errors

@@ -49,6 +49,7 @@ pub(super) fn start(
     config.handle = network.memory.explorer.clone();
     config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
+    config.instance = Some(super::instance::load(data.path())?);
     config.retarget = retarget(network);
     config
         .access

@@ -14,6 +14,7 @@ use clap::ValueEnum as _;
 use synod_service::atomic_file::{self, Mode};
 
 use super::clock::CLOCK_FILE;
+use super::instance::INSTANCE_FILE;
 use super::network::NODES;
 use super::remembered::OPTIONS_FILE;
 use super::service_files::{directories, entries, reserved_entries};
@@ -28,7 +29,7 @@ use crate::process::SOCKET_FILE;
 /// The paths that the user provided before the network was created, each ended by a NUL.
 pub(super) const USERS_FILES: &str = "preexisting";
 /// The files that a network overwrites.
-pub(super) const WRITTEN: [&str; 3] = [OPTIONS_FILE, ENDPOINTS_FILE, CLOCK_FILE];
+pub(super) const WRITTEN: [&str; 4] = [OPTIONS_FILE, ENDPOINTS_FILE, CLOCK_FILE, INSTANCE_FILE];
 /// The files that a network creates only if the user has not provided them.
 pub(super) const INPUTS: [&str; 2] = [SPEC_FILE, CONTROL_TOKEN_FILE];
 /// The logs of a detached network.

@@ -92,11 +92,7 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: b
     let _ = writeln!(out, "  data, tokens   {data}/{ENDPOINTS_FILE}");
     let _ = writeln!(out, "  coins          synod faucet ADDRESS 0.5btc{flag}");
     if let Some((name, _)) = args.wallet.first() {
-        let _ = writeln!(
-            out,
-            "  wallets        {}",
-            super::usage_example(name, &flag)
-        );
+        let _ = writeln!(out, "  wallets        synod wallet -w {name} balance{flag}");
     }
     if let Some(node) = endpoints.lightning.first() {
         let _ = writeln!(

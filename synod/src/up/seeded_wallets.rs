@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
@@ -13,7 +12,7 @@ use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::DataDir;
 use synod_service::atomic_file::private;
-use synod_wallet_core::keys::ScriptKind;
+use synod_wallet::network::{SEEDED_FOLDER, seeded};
 use synod_wallet_service::Wallets;
 use tokio::time::{sleep, timeout};
 
@@ -25,23 +24,11 @@ use crate::layout::FAUCET_WALLET;
 
 /// The folder with a file for each such wallet, so that later starts open it automatically. It holds the
 /// wallet's first coins in satoshis, once they are paid.
-const NAMES: &str = "wallet/seeded";
+const NAMES: &str = SEEDED_FOLDER;
 /// The timeout for the initial coins to confirm.
 const LIMIT: Duration = Duration::from_secs(120);
 /// How often the wallets are polled for those coins.
 const POLL: Duration = Duration::from_millis(20);
-
-/// Returns whether the network of a data directory has such a wallet.
-pub(crate) fn is_seeded(data: &Path, name: &str) -> bool {
-    data.join(NAMES).join(name).is_file()
-}
-
-/// Returns a command line that reads such a wallet. `options` select the network.
-pub(crate) fn usage_example(name: &str, options: &str) -> String {
-    format!(
-        "eval \"$(synod env{options})\"; curl -H \"Authorization: Bearer $SYNOD_TOKEN\" $SYNOD_URL_WALLET/v1/wallets/{name}/balance"
-    )
-}
 
 /// Opens the requested wallets, and those of earlier starts.
 ///
@@ -68,8 +55,10 @@ pub(super) async fn open(
             name != FAUCET_WALLET,
             "the wallet {name} is the network's own"
         );
-        let own = tagged_hash("synod/up/wallet", &[seed, name.as_bytes()]);
-        let opened = wallets.open_from_seed(&name, &own, ScriptKind::Wpkh).await;
+        let own = seeded::wallet_seed(seed, &name);
+        let opened = wallets
+            .open_from_seed(&name, &*own, seeded::SCRIPT_KIND)
+            .await;
         opened.with_context(|| format!("the wallet {name}"))?;
         private::create_directory(&folder)
             .with_context(|| format!("creating {}", folder.display()))?;

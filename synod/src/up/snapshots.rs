@@ -170,6 +170,7 @@ pub(super) fn revert(data: &Path, name: &str, rewinds_keys: bool) -> Result<()> 
     {
         copy_entries((data, &replaced), folder, link_file)?;
     }
+    super::instance::count_revert(data)?;
     fs::rename(copy, data.join(COMPLETE))?;
     finish_revert(data)
 }

@@ -238,6 +238,6 @@ def test_stop_works_while_a_child_process_holds_the_input(kit):
 
 
 @pytest.mark.usefixtures("kit")
-def test_the_command_line_points_to_down_and_to_the_wallet_service(tmp_path):
+def test_the_command_line_points_to_down_and_reads_a_wallet_of_the_network(tmp_path):
     assert "'down'" in synod(tmp_path, "stop").stderr
-    assert "/v1/wallets/shop/balance" in synod(tmp_path, "wallet", "-w", "shop", "balance").stderr
+    assert "spendable" in synod(tmp_path, "wallet", "-w", "shop", "balance").stdout

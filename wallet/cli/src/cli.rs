@@ -109,7 +109,7 @@ enum Command {
     /// Queue payments, and send them in batches
     #[command(subcommand)]
     Payout(payout::PayoutCommand),
-    /// Broadcast and track transactions
+    /// Show, broadcast and track transactions
     #[command(subcommand)]
     Tx(tx::TxCommand),
     /// List hardware signers and export their descriptors (requires HWI)
@@ -196,27 +196,46 @@ pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
     exit
 }
 
-async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
-    if let Command::Serve(args) = &mut cli.command {
-        args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
-    }
+/// Selects the network and the wallet directory; returns the explorer's URL too.
+fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, String), Failure> {
     let mut session = cli.common.session()?;
     session.opened = Some(label::take_sealed);
+    let network = Network::select(cli.network.explorer.as_deref(), cli.network.data.as_deref())?;
+    let is_about_directory = matches!(
+        cli.command,
+        Command::Create(_)
+            | Command::List
+            | Command::Rename(_)
+            | Command::Delete(_)
+            | Command::Restore(_)
+            | Command::Serve(_)
+    );
+    if let Command::Info(args) = &cli.command {
+        session.wallet = args.name.clone().or(session.wallet);
+    }
+    if !is_about_directory {
+        network.find_seeded(&mut session, cli.network.offline)?;
+    }
+    session.network = Some(network.name);
     let timeout = Duration::from_secs(cli.network.explorer_timeout);
-    let Network {
-        explorer: url,
-        name,
-    } = Network::select(cli.network.explorer.as_deref(), cli.network.data.as_deref())?;
-    session.network = Some(name);
-    let explorer = Explorer::new(&url, timeout)
+    let explorer = Explorer::new(&network.explorer, timeout)
         .map_err(|e| synod_wallet_hot::failure::explorer_failure(&e))?;
     let hot = HotSession {
         session,
         explorer,
+        local_network: network.identity,
         offline: cli.network.offline,
         as_json: cli.common.json,
         invocation: invocation.clone(),
     };
+    Ok((hot, network.explorer))
+}
+
+async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
+    if let Command::Serve(args) = &mut cli.command {
+        args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
+    }
+    let (hot, url) = session(&cli, invocation)?;
     match cli.command {
         Command::Create(args) => create::run(&hot, &args).await,
         Command::Address(command) => address::run(&hot, &command).await,
@@ -242,7 +261,7 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
         Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Payout(command) => payout::run(&hot, command).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
-        Command::Serve(args) => serve::run(&hot, &args, url, timeout).await,
+        Command::Serve(args) => serve::run(&hot, &args, url, hot.explorer.timeout()).await,
         Command::Sync(args) => money::sync(&hot, &args).await,
         Command::List => wallets::list(&hot.session),
         Command::Info(args) => wallets::show(&hot.session, &args),

@@ -25,18 +25,21 @@ pub(crate) mod submit;
 pub(crate) mod sweep;
 pub(crate) mod tx;
 
+use synod_wallet_core::descriptors::Descriptors;
 use synod_wallet_hot::{
-    explorer::Explorer,
+    explorer::{Explorer, identity::NetworkIdentity},
     failure::{explorer_failure, failure},
-    hot::HotWallet,
+    hot::{HotWallet, NetworkSource},
 };
-use synod_wallet_offline::{commands::Session, exit::Failure, hints::Invocation};
+use synod_wallet_offline::{commands::Session, exit::Failure, hints::Invocation, home::WalletName};
 
 /// What a hot command runs in.
 #[derive(Debug, Clone)]
 pub(crate) struct HotSession {
     pub(crate) session: Session,
     pub(crate) explorer: Explorer,
+    /// The network according to its data directory.
+    pub(crate) local_network: Option<NetworkIdentity>,
     pub(crate) offline: bool,
     pub(crate) as_json: bool,
     pub(crate) invocation: Invocation,
@@ -46,13 +49,28 @@ impl HotSession {
     /// Opens the selected wallet.
     pub(crate) async fn wallet(&self) -> Result<HotWallet, Failure> {
         let public = self.session.public_wallet()?;
-        let opened = HotWallet::open(
-            self.session.home.dir(),
-            public.name.as_str(),
-            &public.descriptors,
-            public.birthday,
-        )
-        .await;
+        self.open(&public.name, &public.descriptors, public.birthday)
+            .await
+    }
+
+    /// Opens a wallet on the selected network.
+    pub(crate) async fn open(
+        &self,
+        name: &WalletName,
+        descriptors: &Descriptors,
+        birthday: u32,
+    ) -> Result<HotWallet, Failure> {
+        let (directory, name) = (self.session.home.dir(), name.as_str());
+        let source = NetworkSource {
+            explorer: &self.explorer,
+            is_offline: self.offline,
+            local: self.local_network.as_ref(),
+        };
+        // The database of a seeded wallet is reverted and deleted with its network.
+        let opened = match self.session.seeded {
+            Some(_) => HotWallet::open(directory, name, descriptors, birthday).await,
+            None => HotWallet::open_on(directory, name, descriptors, birthday, source).await,
+        };
         opened.map_err(failure)
     }
 

@@ -9,11 +9,15 @@ use std::{
 
 use synod_api::endpoints::EndpointsFile;
 use synod_wallet_core::text::displayable;
-use synod_wallet_hot::explorer::{DEFAULT_URL, discover};
+use synod_wallet_hot::explorer::{DEFAULT_URL, discover, identity::NetworkIdentity};
 use synod_wallet_offline::{
+    commands::Session,
     exit::{Exit, Failure},
+    home::{Home, WalletName},
     io::read_text,
 };
+
+pub use synod_wallet_offline::commands::seeded;
 
 /// Where a network's files are stored by default.
 pub const DEFAULT_DATA: &str = ".synod";
@@ -23,6 +27,12 @@ pub const ENDPOINTS_FILE: &str = "endpoints.json";
 pub const SEED_FILE: &str = "faucet.seed";
 /// The socket on which a running network accepts connections.
 pub const SOCKET_FILE: &str = "control.sock";
+/// The file with the data directory's random id and its number of reverts.
+pub const INSTANCE_FILE: &str = "network.instance";
+/// The folder with a file for each wallet of `synod up --wallet`.
+pub const SEEDED_FOLDER: &str = "wallet/seeded";
+/// The wallet directory of a network's wallet service.
+const SERVICE_WALLETS: &str = "wallet/wallets";
 const MAX_ENDPOINTS_BYTES: usize = 1 << 20;
 
 /// Finds the nearest data directory: inside a directory, the directory itself, or in a parent.
@@ -52,6 +62,10 @@ pub(crate) struct Network {
     pub(crate) explorer: String,
     /// How reviews name it.
     pub(crate) name: String,
+    /// Its identity according to its data directory.
+    pub(crate) identity: Option<NetworkIdentity>,
+    /// The folder with its files.
+    files: Option<PathBuf>,
 }
 
 impl Network {
@@ -81,6 +95,29 @@ impl Network {
         })
     }
 
+    /// Points a session at the network's wallet of the selected name, unless the user has one of that name.
+    pub(crate) fn find_seeded(
+        &self,
+        session: &mut Session,
+        is_offline: bool,
+    ) -> Result<(), Failure> {
+        if let (Some(files), Some(name)) = (&self.files, &session.wallet)
+            && WalletName::parse(name)
+                .is_ok_and(|name| matches!(session.home.kind(&name), Ok(None)))
+            && files.join(SEEDED_FOLDER).join(name).is_file()
+        {
+            // Correctness: its database must not sync with another network that has taken the port.
+            if !is_offline && !is_running(&files.join(ENDPOINTS_FILE)) {
+                let message = format!("the network of wallet '{name}' is not running");
+                return Err(Failure::new(Exit::Unreachable, "no-network", message)
+                    .hint("start it with `synod up`, or add --offline"));
+            }
+            session.home = Home::new(files.join(SERVICE_WALLETS));
+            session.seeded = Some((files.join(SEED_FILE), name.clone()));
+        }
+        Ok(())
+    }
+
     fn of_directory(data: &Path) -> Result<Self, Failure> {
         let missing = |cause: &dyn std::fmt::Display| {
             let message = format!("there is no network in {}: {cause}", data.display());
@@ -92,6 +129,19 @@ impl Network {
             read_text(&file.to_string_lossy(), MAX_ENDPOINTS_BYTES).map_err(|e| missing(&e))?;
         let endpoints = EndpointsFile::parse(ENDPOINTS_FILE, &text).map_err(|e| missing(&e))?;
         let mut network = Self::of_explorer(&endpoints.explorer.api);
+        // The endpoints file of an ephemeral network is a link into the folder with its files.
+        network.files = file
+            .canonicalize()
+            .ok()
+            .and_then(|file| Some(file.parent()?.to_owned()));
+        network.identity = network.files.as_ref().and_then(|files| {
+            let instance =
+                serde_json::from_slice(&fs::read(files.join(INSTANCE_FILE)).ok()?).ok()?;
+            Some(NetworkIdentity::of_instance(
+                endpoints.chain_id.to_string(),
+                instance,
+            ))
+        });
         // The port of a stopped network may be another's by now.
         if is_running(&file) {
             network.name = displayable(&format!(
@@ -110,6 +160,8 @@ impl Network {
         Self {
             explorer: url.to_owned(),
             name: displayable(&format!("explorer at {host}")),
+            identity: None,
+            files: None,
         }
     }
 }

@@ -8,6 +8,7 @@ mod contract;
 pub mod discover;
 mod feed;
 mod http;
+pub mod identity;
 mod records;
 mod scan;
 mod scripts;

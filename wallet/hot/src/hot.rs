@@ -4,6 +4,7 @@
 //! store the transaction (`order`), and broadcast it (`delivery`). Every future may be dropped at any await.
 
 mod accounts;
+mod addresses;
 mod amend;
 mod ancestors;
 mod attempts;
@@ -19,6 +20,7 @@ mod history;
 mod labels;
 mod loading;
 mod locks;
+mod networks;
 mod order;
 mod outcomes;
 mod pages;
@@ -32,6 +34,7 @@ mod rebuild;
 mod records;
 mod replay;
 mod reserves;
+mod revert;
 mod stake;
 mod sync;
 mod tracking;
@@ -60,6 +63,7 @@ pub use self::{
     coins::{HeldCoin, Holds},
     consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
     labels::Labels,
+    networks::NetworkSource,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
     pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
@@ -178,7 +182,7 @@ pub struct HotWallet {
 }
 
 impl HotWallet {
-    /// Opens the wallet's database in a directory; makes it where there is none.
+    /// Opens the wallet's main database in a directory; makes it where there is none.
     ///
     /// This needs no password: it holds public descriptors only. A caller that pays brings keys
     /// with each payment (see [`HotWallet::pay`]).
@@ -195,6 +199,16 @@ impl HotWallet {
         let lock_path = directory.join(format!(".{name}.sqlite.lock"));
         let _lock = lock_file(&lock_path).await?;
         let store = Store::open(&path, descriptors, birthday).await?;
+        Self::with_store(name, descriptors, store, lock_path).await
+    }
+
+    /// Loads the wallet. The caller has locked the file at `lock_path`.
+    async fn with_store(
+        name: &str,
+        descriptors: &Descriptors,
+        store: Store,
+        lock_path: PathBuf,
+    ) -> Result<Self, HotError> {
         let wallet = load(&store, descriptors, Extent::Recent).await?;
         let revision = store.revision().await?;
         let state = Mutex::new(State::new(wallet, revision));
@@ -227,17 +241,6 @@ impl HotWallet {
     /// When the database fails.
     pub async fn synced_at(&self) -> Result<Option<u64>, HotError> {
         Ok(self.store.synced_at().await?)
-    }
-
-    /// Reveals a new receiving address; it is durable before it is returned.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
-        let mut locked = self.lock_recent().await?;
-        let address = locked.edit().new_address();
-        self.save(&mut locked).await?;
-        Ok(address)
     }
 
     /// Returns the first unused receiving address; it is durable before it is returned.
@@ -347,7 +350,7 @@ impl HotWallet {
 
     /// Closes the database so that its files can be moved; later operations fail.
     pub async fn close(&self) {
-        self.store.close().await;
+        self.store.close_with_main().await;
     }
 
     async fn save(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {

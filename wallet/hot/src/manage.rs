@@ -61,6 +61,13 @@ pub async fn data_lost_with(
             counted(unsent, "payment")
         ));
     }
+    let others = home.databases(&WalletName::parse(wallet.name())?)?.len() - 1;
+    if others > 0 {
+        lost.push(format!(
+            "its coins and history on {}",
+            counted(others, "other network")
+        ));
+    }
     Ok(lost)
 }
 
@@ -69,10 +76,11 @@ pub async fn hold(home: &Home, name: &WalletName) -> Result<WalletLock, Failure>
     let (files, held) = (home.clone(), name.clone());
     let held = tokio::task::spawn_blocking(move || files.hold(&held)).await;
     let held = held.map_err(|error| Failure::new(Exit::Internal, "wallet-lock", error))??;
-    let database = home.database(name);
-    match Store::merge_wal(&database).await {
-        Ok(false) => Err(in_use(name)),
+    for database in home.databases(name)? {
         // A file that is no database can be moved as it is.
-        _ => Ok(held),
+        if matches!(Store::merge_wal(&database).await, Ok(false)) {
+            return Err(in_use(name));
+        }
     }
+    Ok(held)
 }

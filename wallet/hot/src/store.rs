@@ -11,12 +11,14 @@ mod delivery;
 mod frozen;
 mod history;
 mod labels;
+pub(crate) mod networks;
 mod payment_list;
 mod payments;
 mod payout_queue;
 mod payouts;
 mod reconciliation;
 mod responses;
+mod revert;
 mod row;
 mod snapshot;
 mod status;
@@ -162,6 +164,11 @@ static SCHEMA: Schema = Schema::new(
             "reconciliation",
             include_str!("../../../migrations/wallet/0017_reconciliation.sql"),
         ),
+        (
+            18,
+            "networks",
+            include_str!("../../../migrations/wallet/0018_networks.sql"),
+        ),
     ],
 );
 
@@ -240,6 +247,8 @@ pub struct Store {
     connection: Arc<Mutex<Option<SqliteConnection>>>,
     /// The time of the last sync that found nothing, which may not be stored.
     checked_at: Arc<AtomicU64>,
+    /// `None` in the main database.
+    link: Option<Arc<networks::Link>>,
 }
 
 impl Store {
@@ -273,6 +282,7 @@ impl Store {
         let store = Self {
             connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),
+            link: None,
         };
         store.claim(descriptors, birthday).await?;
         Ok(store)
@@ -436,13 +446,18 @@ impl Store {
     where
         F: AsyncFnOnce(&mut SqliteConnection) -> Result<(), StoreError>,
     {
-        self.write_unversioned(async |connection| {
+        let written = self.write_unversioned(async |connection| {
             work(connection).await?;
             let raise = "UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision";
             let row = sqlx::query(raise).fetch_one(connection).await?;
             Ok(row.try_get("revision")?)
-        })
-        .await
+        });
+        let revision = written.await?;
+        // The commit is durable, so this must not fail the operation. The next write tries again.
+        if let Err(error) = self.update_main().await {
+            tracing::warn!(%error, "the wallet's main database was not updated");
+        }
+        Ok(revision)
     }
 
     /// As `write`, for data that no process caches: the revision stays, so the wallet is not reloaded.

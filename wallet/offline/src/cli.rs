@@ -48,6 +48,7 @@ impl CommonArgs {
             yes: self.yes,
             opened: None,
             network: None,
+            seeded: None,
         })
     }
 }

@@ -12,12 +12,16 @@ pub mod message;
 pub mod passwd;
 pub mod psbt;
 pub mod seed;
+pub mod seeded;
 pub mod shared;
 pub mod signer;
 pub mod wallets;
 
+use std::path::PathBuf;
+
 use synod_wallet_core::{
     descriptors::{DescriptorError, Descriptors},
+    keys::AccountKeys,
     keystore::{Keystore, KeystoreError},
     signers::WalletKeys,
     watch_only::{MAX_WATCH_ONLY_BYTES, WatchOnly},
@@ -46,6 +50,8 @@ pub struct Session {
     pub opened: Option<Opened>,
     /// How reviews name the network; the cold wallet knows none.
     pub network: Option<String>,
+    /// The network's seed file, and the name of a wallet whose keys derive from it.
+    pub seeded: Option<(PathBuf, String)>,
 }
 
 /// See [`Session::opened`].
@@ -70,6 +76,14 @@ impl Session {
     /// # Errors
     /// When there is no such wallet or its file is damaged.
     pub fn public_wallet(&self) -> Result<PublicWallet, Failure> {
+        if let Some((file, name)) = self.seeded() {
+            return Ok(PublicWallet {
+                name: WalletName::parse(name)?,
+                wallet_kind: WalletKind::Keys,
+                descriptors: seeded::keys(file, name)?.descriptors(),
+                birthday: 0,
+            });
+        }
         let (name, wallet_kind) = self.home.find(self.wallet.as_deref())?;
         read_public_wallet(&self.home, name, wallet_kind)
     }
@@ -81,7 +95,7 @@ impl Session {
     pub fn wallet_keys(&self) -> Result<WalletKeys, Failure> {
         let public = self.public_wallet()?;
         let Some(required) = public.descriptors.fewest_signatures() else {
-            return Ok(WalletKeys::Account(self.keystore()?.keys()?));
+            return Ok(WalletKeys::Account(self.account_keys()?));
         };
         let shared = SharedWallet::of(self, public)?;
         shared.check_enough()?;
@@ -105,11 +119,23 @@ impl Session {
         SharedWallet::of(self, self.public_wallet()?)?.check_enough()
     }
 
+    /// Opens the keys of the selected single-signature wallet.
+    ///
+    /// # Errors
+    /// As [`Self::keystore`].
+    pub fn account_keys(&self) -> Result<AccountKeys, Failure> {
+        match self.seeded() {
+            Some((file, name)) => seeded::keys(file, name),
+            None => Ok(self.keystore()?.keys()?),
+        }
+    }
+
     /// Opens the keystore of the selected wallet.
     ///
     /// # Errors
     /// When it has none, or the password is missing or wrong.
     pub fn keystore(&self) -> Result<Keystore, Failure> {
+        self.check_not_seeded()?;
         let (name, wallet_kind) = self.home.find(self.wallet.as_deref())?;
         if wallet_kind == WalletKind::WatchOnly {
             let public = read_public_wallet(&self.home, name.clone(), wallet_kind)?;

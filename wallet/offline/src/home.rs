@@ -29,6 +29,13 @@ pub const CONTRACTS_ENDING: &str = ".contracts";
 pub const TOKENS_ENDING: &str = ".tokens.json";
 /// Ending of the hot wallet's database.
 pub const DATABASE_ENDING: &str = ".sqlite";
+/// The length of the key in `NAME.KEY.sqlite`, the database of a further network.
+pub const NETWORK_KEY_CHARS: usize = 16;
+
+/// Returns whether a text can be such a key.
+pub fn is_network_key(text: &str) -> bool {
+    text.len() == NETWORK_KEY_CHARS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
 
 /// Options that select the wallet.
 #[derive(Debug, Clone, Default, Args)]

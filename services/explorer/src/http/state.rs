@@ -40,6 +40,8 @@ pub(crate) struct Explorer {
     pub(crate) polled_health: watch::Sender<ConsensusHealth>,
     /// Overrides the difficulty adjustment schedule of the node.
     pub(crate) configured_retarget: Option<Retarget>,
+    /// Set under `synod up`.
+    pub(crate) instance: Option<Arc<crate::NetworkInstance>>,
     /// Names of addresses, transactions and keys.
     pub(crate) names: Arc<Names>,
     /// Writes what visitors ask for.

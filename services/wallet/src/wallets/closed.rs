@@ -84,7 +84,12 @@ impl Wallets {
         kind: WalletKind,
     ) -> Result<ClosedWallet, ApiError> {
         let version = self.file_version(name);
-        let summary = Store::summary(&Store::path(self.home.dir(), name))
+        let path = if self.follows_network {
+            Store::last_path(self.home.dir(), name, &self.explorer).await
+        } else {
+            Store::path(self.home.dir(), name)
+        };
+        let summary = Store::summary(&path)
             .await
             .map_err(|error| of_hot(error.into()))?;
         Ok(ClosedWallet {

@@ -55,6 +55,7 @@ impl Wallets {
             yes: false,
             opened: None,
             network: None,
+            seeded: None,
         };
         let owner = match shared::find(&session, &psbt)? {
             Some(shared) => self.find(shared.public.name.as_str()).await?,

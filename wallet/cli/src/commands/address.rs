@@ -4,7 +4,7 @@ use clap::Subcommand;
 use serde_json::json;
 use synod_wallet_core::wallet::IndexedAddress;
 use synod_wallet_hot::{
-    hot::HotWallet,
+    hot::{HotWallet, SyncScope},
     recovery::gap_warning,
     responses::{address_body, with_fields},
 };
@@ -59,6 +59,19 @@ async fn given(wallet: &HotWallet, at: &IndexedAddress) -> Result<Output, Failur
 
 async fn new(hot: &HotSession, label: Option<&str>) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
+    // Another copy of the keys may have received on further addresses. This sends no stored payment.
+    let synced = match hot.network() {
+        Some(explorer) => wallet
+            .sync_scripts(explorer, SyncScope::Incremental)
+            .await
+            .map(drop),
+        None => Ok(()),
+    };
+    if let Err(error) = synced {
+        tracing::debug!(%error, "the address is chosen from the stored data");
+    }
+    hot.show_notices(&wallet).await;
+    wallet.skip_labelled_addresses().await.map_err(failure)?;
     let new = wallet.new_address().await.map_err(failure)?;
     if let Some(label) = label {
         wallet

@@ -1,6 +1,6 @@
 //! `backup` and `restore`, with the wallet's database.
 
-use synod_wallet_hot::{hot::HotWallet, recovery::scan_restored};
+use synod_wallet_hot::recovery::scan_restored;
 use synod_wallet_offline::{
     commands::backup::{self as offline, BackupArgs, RestoreArgs},
     exit::Failure,
@@ -10,6 +10,7 @@ use synod_wallet_offline::{
 use super::{HotSession, failure};
 
 pub(crate) async fn run(hot: &HotSession, args: &BackupArgs) -> Result<Output, Failure> {
+    hot.session.check_not_seeded()?;
     // Opening the keystore may move its labels into the database, so the copy is made after that.
     let password = offline::password(&hot.session)?;
     let database = hot.wallet().await?.copy_database().await.map_err(failure)?;
@@ -18,11 +19,11 @@ pub(crate) async fn run(hot: &HotSession, args: &BackupArgs) -> Result<Output, F
 
 pub(crate) async fn restore(hot: &HotSession, args: &RestoreArgs) -> Result<Output, Failure> {
     let restored = offline::restore(&hot.session, args)?;
-    let (public, directory) = (&restored.public, hot.session.home.dir());
+    let public = &restored.public;
     let name = public.name.as_str();
-    let wallet = HotWallet::open(directory, name, &public.descriptors, public.birthday)
-        .await
-        .map_err(failure)?;
+    let wallet = hot
+        .open(&public.name, &public.descriptors, public.birthday)
+        .await?;
     let unsent = wallet.unsent().await.map_err(failure)?;
     let warnings = unsent.iter().map(|txid| {
         format!(

@@ -129,13 +129,15 @@ async fn take_over(hot: &HotSession) -> Result<Output, Failure> {
     Ok(Output::new(json!({"sealed": true, "labels": count}), text))
 }
 
-/// Takes over the labels that earlier versions kept sealed, whenever a command has opened the keystore.
+/// Takes over the labels that earlier versions kept sealed, and the addresses that the cold wallet has handed out,
+/// whenever a command has opened the keystore.
 pub(crate) fn take_sealed(session: &Session, name: &WalletName, keystore: &mut Keystore) {
-    if keystore.payload().labels().is_empty() {
+    if keystore.payload().labels().is_empty() && keystore.payload().revealed().external == 0 {
         return;
     }
     let taken = block_in_place(|| Handle::current().block_on(take(session, name, keystore)));
     match taken {
+        Ok(0) => {}
         Ok(count) => eprintln!(
             "note: {} migrated from the keystore to the wallet database, where no password is needed",
             counted(count, "label")
@@ -158,6 +160,9 @@ async fn take(
     };
     let directory = session.home.dir();
     let wallet = HotWallet::open(directory, name.as_str(), &descriptors, birthday).await?;
+    wallet
+        .skip_addresses(keystore.payload().revealed().external)
+        .await?;
     let count = wallet.take_sealed_labels(keystore).await?;
     for notice in wallet.take_notices().await {
         eprintln!("warning: {notice}");

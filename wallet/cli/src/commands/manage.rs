@@ -1,9 +1,6 @@
 //! `rename OLD NEW` and `delete NAME`, with the wallet's database.
 
-use synod_wallet_hot::{
-    hot::HotWallet,
-    manage::{data_lost_with, hold},
-};
+use synod_wallet_hot::manage::{data_lost_with, hold};
 use synod_wallet_offline::{
     commands::{
         manage::{self as offline, DeleteArgs, RenameArgs},
@@ -31,7 +28,7 @@ pub(crate) async fn delete(hot: &HotSession, args: &DeleteArgs) -> Result<Output
         && let Ok(public) = read_public_wallet(home, name.clone(), wallet_kind)
     {
         let (descriptors, birthday) = (&public.descriptors, public.birthday);
-        let opened = HotWallet::open(home.dir(), name.as_str(), descriptors, birthday).await;
+        let opened = hot.open(&name, descriptors, birthday).await;
         // A wallet whose database is damaged can be deleted too.
         if let Ok(wallet) = opened {
             lost.extend(data_lost_with(home, &wallet, wallet_kind, hot.network()).await?);

@@ -51,7 +51,7 @@ pub(crate) struct SyncArgs {
     /// Rescan all addresses
     #[arg(long)]
     full: bool,
-    /// Switch to a recreated network: discards the old chain data, keeps keys and labels
+    /// Discard the chain data, for a recreated network that its explorer does not identify; keeps keys and labels
     #[arg(long)]
     new_network: bool,
     /// Number of consecutive unused addresses after which a full scan stops

@@ -94,7 +94,7 @@ pub(crate) async fn run(hot: &HotSession, command: &ReservesCommand) -> Result<O
 
 async fn sign(hot: &HotSession, args: &SignArgs) -> Result<Output, Failure> {
     let text = args.text.read()?;
-    let keys = hot.session.keystore()?.keys()?;
+    let keys = hot.session.account_keys()?;
     let wallet = hot.fresh_wallet().await?;
     let made = prove(&wallet, &text, Arc::new(keys)).await?;
     let sum = format_btc(made.sum_sat.to_sat());
@@ -109,7 +109,7 @@ async fn sign_private(hot: &HotSession, args: &SignArgs, min: &str) -> Result<Ou
         anonymity_set: args.anonymity_set,
     };
     let explorer = online(hot)?;
-    let keys = Arc::new(hot.session.keystore()?.keys()?);
+    let keys = Arc::new(hot.session.account_keys()?);
     let made = prove_private(&hot.wallet().await?, explorer, request, keys).await?;
     let summary = private::describe(&made.claim, made.height);
     let output = deliver(args, json!(made), &made.proof, &summary)?;

@@ -96,6 +96,7 @@ pub(crate) async fn run(
     let mut config = Config {
         explorer,
         explorer_timeout,
+        follows_network: true,
         keep_open: settings.keep_open.unwrap_or(service::KEEP_OPEN),
         unlock: settings.unlock.into_iter().collect(),
         ..Config::new(wallet_dir, data_dir)

@@ -1,21 +1,26 @@
 //! Database snapshots for backups.
 
 use synod_wallet_core::bitcoin::Txid;
+use synod_wallet_offline::home::DATABASE_ENDING;
 
 use super::{HotError, HotWallet};
 use crate::store::PaymentState;
 
 impl HotWallet {
-    /// Returns a consistent copy of the database as the bytes of one file.
+    /// Returns a consistent copy of the databases of all networks as the bytes of one file.
     ///
     /// # Errors
     /// When the database or the disk fails.
     pub async fn copy_database(&self) -> Result<Vec<u8>, HotError> {
         // The lock keeps other backups off the temporary file.
         let _locked = self.lock().await?;
+        let main = self
+            .lock_path
+            .with_file_name(format!("{}{DATABASE_ENDING}", self.name));
+        let temporary = self.lock_path.with_extension("copy");
         Ok(self
             .store
-            .copy(&self.lock_path.with_extension("copy"))
+            .copy_networks(&main, &temporary, &self.descriptors)
             .await?)
     }
 

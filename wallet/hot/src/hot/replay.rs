@@ -25,14 +25,12 @@ impl HotWallet {
         label: Option<&str>,
         key: Option<&RequestKey>,
     ) -> Result<AddressBody, HotError> {
-        let mut locked = self.lock().await?;
-        let issued = locked.edit().new_address();
+        let mut locked = self.lock_recent().await?;
+        let issued = self.reveal_address(&mut locked).await?;
         let address = issued.address.to_string();
-        // One that another program had given out may have come with an import.
-        let imported = self.label(&address).await?;
         let body = AddressBody {
             warning: gap_warning(&locked.state.wallet),
-            ..address_body(&issued, label.or(imported.as_deref()))
+            ..address_body(&issued, label)
         };
         let response = key.map(|key| key.created(&body));
         let changes = self.take_changes(&mut locked).await?;
@@ -41,6 +39,7 @@ impl HotWallet {
             .save_address(changes.as_ref(), &address, label, response.as_ref())
             .await?;
         locked.committed(Some(revision));
+        self.store.update_main().await?;
         Ok(body)
     }
 }

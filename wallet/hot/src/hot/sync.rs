@@ -45,11 +45,8 @@ impl HotWallet {
         })
     }
 
-    /// As [`Self::sync`] without [`Self::finish_sync`]. Returns the state after which the change feed continues.
-    ///
-    /// # Errors
-    /// When a request to the explorer fails.
-    pub fn sync_scripts<'a>(
+    /// The queries of [`Self::sync_scripts`].
+    pub(super) fn query_scripts<'a>(
         &'a self,
         explorer: &'a Explorer,
         scope: SyncScope,

@@ -95,11 +95,13 @@ impl Store {
         let kind = LabelKind::of(reference.trim());
         let reference = normal_reference(kind, reference);
         if label.is_empty() {
-            sqlx::query("DELETE FROM labels WHERE kind = ? AND reference = ?")
-                .bind(kind.as_str())
-                .bind(reference)
-                .execute(&mut *self.connection().await?)
-                .await?;
+            for store in self.label_owner(kind).into_iter().chain([self]) {
+                sqlx::query("DELETE FROM labels WHERE kind = ? AND reference = ?")
+                    .bind(kind.as_str())
+                    .bind(&reference)
+                    .execute(&mut *store.connection().await?)
+                    .await?;
+            }
             return Ok(());
         }
         let label = Label {
@@ -116,7 +118,7 @@ impl Store {
     ///
     /// # Errors
     /// As [`Store::set_label`].
-    pub(crate) async fn put_labels(
+    pub(super) async fn put_own_labels(
         &self,
         labels: &[Label],
         known: OnExisting,

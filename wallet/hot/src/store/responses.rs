@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 use sqlx::SqliteConnection;
-use synod_wallet_core::wallet::ChangeSet;
+use synod_wallet_core::{labels::LabelKind, wallet::ChangeSet};
 
 use super::{Store, StoreError, labels::label_address, save_changes};
 
@@ -110,6 +110,9 @@ impl Store {
         label: Option<&str>,
         response: Option<&StoredResponse>,
     ) -> Result<i64, StoreError> {
+        if let (Some(main), Some(label)) = (self.label_owner(LabelKind::Addr), label) {
+            main.set_label(address, label).await?;
+        }
         self.write(async |connection| {
             save_changes(connection, changes).await?;
             if let Some(label) = label {

@@ -121,7 +121,7 @@ fn sign(session: &Session, args: &SignArgs) -> Result<Output, Failure> {
             .hint("-w NAME selects another wallet; --limit N searches further")
     })?;
     let text = args.text.read()?;
-    let keys = session.keystore()?.keys()?;
+    let keys = session.account_keys()?;
     let signature = message::sign(text.as_bytes(), place, &keys)?;
     let data = json!({"address": address.to_string(), "message": text, "signature": signature});
     Ok(Output::new(data, signature))

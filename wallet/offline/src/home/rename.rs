@@ -16,7 +16,7 @@ use synod_wallet_core::keystore::create_private_file;
 
 use super::{
     CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, TOKENS_ENDING, WATCH_ONLY_ENDING,
-    WalletName,
+    WalletName, is_network_key,
 };
 use crate::exit::{Exit, Failure};
 
@@ -101,9 +101,39 @@ impl Home {
             .any(|note| self.hidden(name, note).exists())
     }
 
+    /// Lists a wallet's main database, and those of its further networks.
+    ///
+    /// # Errors
+    /// When the directory cannot be read.
+    pub fn databases(&self, name: &WalletName) -> Result<Vec<PathBuf>, Failure> {
+        let mut endings = self.endings(name)?;
+        endings.retain(|ending| ending.ends_with(DATABASE_ENDING));
+        Ok(endings
+            .iter()
+            .map(|ending| self.file(name, ending))
+            .collect())
+    }
+
+    /// Returns [`ENDINGS`], and the endings of the files of a wallet's further networks.
+    fn endings(&self, name: &WalletName) -> Result<Vec<String>, Failure> {
+        let mut endings = Vec::from(ENDINGS.map(str::to_owned));
+        for entry in fs::read_dir(&self.dir).map_err(|error| self.broken(&error))? {
+            let file = entry.map_err(|error| self.broken(&error))?.file_name();
+            if let [wallet, key, extension] = Vec::from_iter(file.to_string_lossy().split('.'))[..]
+                && wallet == name.as_str()
+                && is_network_key(key)
+                && ["sqlite", "sqlite-wal", "sqlite-shm", "sqlite-journal"].contains(&extension)
+            {
+                endings.push(format!(".{key}.{extension}"));
+            }
+        }
+        Ok(endings)
+    }
+
     fn check_unused(&self, name: &WalletName) -> Result<(), Failure> {
         self.free_name(name.as_str())?;
-        for path in ENDINGS.map(|ending| self.file(name, ending)) {
+        for ending in self.endings(name)? {
+            let path = self.file(name, &ending);
             if path.exists() {
                 let message = format!("{} is left over from an earlier wallet", path.display());
                 return Err(Failure::new(Exit::Refused, "wallet-exists", message)
@@ -150,7 +180,7 @@ impl Home {
     }
 
     fn finish_rename(&self, old: &WalletName, new: &WalletName) -> Result<(), Failure> {
-        let moved = ENDINGS.iter().try_for_each(|ending| {
+        let moved = self.endings(old)?.iter().try_for_each(|ending| {
             let (from, to) = (self.file(old, ending), self.file(new, ending));
             // A link fails where the name is taken; a rename would replace what is there.
             match fs::hard_link(&from, &to) {
@@ -169,8 +199,10 @@ impl Home {
     }
 
     fn finish_delete(&self, name: &WalletName) -> Result<(), Failure> {
-        let files = ENDINGS.map(|ending| self.file(name, ending));
-        let removed = files.iter().try_for_each(remove);
+        let endings = self.endings(name)?;
+        let removed = endings
+            .iter()
+            .try_for_each(|ending| remove(&self.file(name, ending)));
         removed.map_err(|error| self.broken(&error))?;
         self.clean_up(name, DELETE)
     }

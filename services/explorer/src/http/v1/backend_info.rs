@@ -5,6 +5,7 @@ use serde::Serialize;
 use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
+use crate::NetworkInstance;
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
@@ -24,6 +25,12 @@ pub(crate) struct BackendBody {
     engine: Option<String>,
     /// The hash of block 0.
     genesis_hash: Option<String>,
+    /// The hash of block 1, which distinguishes networks that have the same rules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_block_hash: Option<String>,
+    /// The data directory, under `synod up`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    instance: Option<NetworkInstance>,
     /// The height of the last block.
     height: u32,
     /// True when the index has reached the node's tip.
@@ -32,7 +39,7 @@ pub(crate) struct BackendBody {
 
 /// Get information about the backend and its chain
 ///
-/// A wallet that finds no common block can compare `chain_id` to distinguish a reset chain from a different network.
+/// Wallets recognize a network by `chain_id`, `first_block_hash` and `instance`.
 #[utoipa::path(
     get,
     path = "/backend-info",
@@ -55,6 +62,7 @@ pub(super) async fn describe(
 ) -> Result<BackendBody, Refusal> {
     let network = explorer.follower.network();
     let genesis = snapshot.reader.block_at(0).await?;
+    let first = snapshot.reader.block_at(1).await?;
     Ok(BackendBody {
         backend: "synod-explorer",
         version: env!("CARGO_PKG_VERSION"),
@@ -62,6 +70,8 @@ pub(super) async fn describe(
         chain_id: network.as_ref().map(|it| it.chain_id.clone()),
         engine: network.as_ref().map(|it| it.engine.clone()),
         genesis_hash: genesis.map(|record| record.hash.to_string()),
+        first_block_hash: first.map(|record| record.hash.to_string()),
+        instance: explorer.instance.as_deref().cloned(),
         height: snapshot.tip.height,
         synced: explorer.follower.has_caught_up(),
     })

@@ -152,7 +152,7 @@ async fn send(
         args.is_stdin_taken(),
     )?;
     let fee_sat = review.fee_sat;
-    let keys = hot.session.keystore()?.keys()?;
+    let keys = hot.session.account_keys()?;
     let permitted = review.permit(args.submit.allow.overrides())?;
     let transaction = contract::sign(permitted, &keys)?;
     let (wallet, has_secrets) = (hot.wallet().await?, !args.secrets.is_empty());

@@ -78,7 +78,11 @@ impl<'w> Rescue<'w> {
         };
         let status = self.hot.batch_status(attempt).await?;
         match (status.state, self.fee_rate) {
-            (PayoutState::Failed, _) if self.retries => Ok(vec![Remedy::Retry]),
+            (PayoutState::Failed, _)
+                if self.retries && !self.hot.is_undone(status.txid).await? =>
+            {
+                Ok(vec![Remedy::Retry])
+            }
             (PayoutState::Pending | PayoutState::Unsent, Some(rate)) => {
                 self.raise(status.txid, rate).await
             }

@@ -1,0 +1,103 @@
+//! Which network an explorer serves (ADR 29).
+
+use serde::Deserialize;
+use synod_wallet_core::bitcoin::{
+    BlockHash,
+    hashes::{Hash as _, sha256},
+};
+
+use super::{Explorer, ExplorerError};
+
+/// What distinguishes networks. All have the same genesis block, and those with the same rules have the same chain id.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct NetworkIdentity {
+    /// `None` before the explorer has reached a node.
+    pub(crate) chain_id: Option<String>,
+    #[serde(rename = "first_block_hash")]
+    pub(crate) first_block: Option<String>,
+    pub(crate) instance: Option<Instance>,
+}
+
+/// A data directory of `synod up`. Two of them can have identical blocks.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct Instance {
+    pub(crate) id: String,
+    pub(crate) reverts: u32,
+}
+
+#[derive(Deserialize)]
+struct Backend {
+    backend: String,
+    #[serde(flatten)]
+    identity: NetworkIdentity,
+}
+
+impl NetworkIdentity {
+    /// Identifies a network by the files of its data directory.
+    pub fn of_instance(chain_id: String, instance: Instance) -> Self {
+        Self {
+            chain_id: Some(chain_id),
+            first_block: None,
+            instance: Some(instance),
+        }
+    }
+
+    /// Returns how many of the optional parts both identities have; `None` if they are of different networks.
+    pub(crate) fn agreement(&self, other: &Self) -> Option<usize> {
+        let pairs = [
+            self.first_block
+                .as_deref()
+                .zip(other.first_block.as_deref()),
+            self.instance_id().zip(other.instance_id()),
+        ];
+        let known = Vec::from_iter(pairs.into_iter().flatten());
+        let is_same = known.iter().all(|(ours, theirs)| ours == theirs)
+            && (!known.is_empty() || self.chain_id == other.chain_id);
+        is_same.then_some(known.len())
+    }
+
+    pub(crate) fn instance_id(&self) -> Option<&str> {
+        Some(&self.instance.as_ref()?.id)
+    }
+
+    /// Returns the part of a file name that stands for the network.
+    pub(crate) fn key(&self) -> String {
+        let parts = serde_json::json!([self.chain_id, self.first_block, self.instance_id()]);
+        short_hash(&parts.to_string())
+    }
+}
+
+impl Explorer {
+    /// Returns the identity of the network; `None` from a plain Esplora server.
+    pub(crate) async fn identity(&self) -> Result<Option<NetworkIdentity>, ExplorerError> {
+        let response = self.http.send("/v1/backend-info", None).await?;
+        if matches!(response.status, 404 | 405) {
+            return Ok(None);
+        }
+        let body = serde_json::from_slice::<Backend>(response.success()?).ok();
+        Ok(body
+            .filter(|it| it.backend == "synod-explorer")
+            .map(|it| it.identity))
+    }
+
+    /// Returns whether a block is on the active chain.
+    pub(crate) async fn has_block(
+        &self,
+        height: u32,
+        hash: BlockHash,
+    ) -> Result<bool, ExplorerError> {
+        let response = self.http.get(&format!("/block-height/{height}")).await?;
+        Ok(response.status != 404 && response.parse::<BlockHash>()? == hash)
+    }
+
+    /// Returns a hash of the URL, which is not stored because it may hold a password.
+    pub(crate) fn url_hash(&self) -> String {
+        short_hash(&self.http.url)
+    }
+}
+
+fn short_hash(text: &str) -> String {
+    let mut hash = sha256::Hash::hash(text.as_bytes()).to_string();
+    hash.truncate(synod_wallet_offline::home::NETWORK_KEY_CHARS);
+    hash
+}

@@ -1,0 +1,75 @@
+//! Hands out receiving addresses, skipping those that may have been handed out before.
+
+use synod_wallet_core::{
+    bdk_wallet::KeychainKind,
+    labels::LabelKind,
+    wallet::{IndexedAddress, Wallet},
+};
+
+use super::{HotError, HotWallet, LockedWallet};
+
+/// How many addresses past the revealed ones are searched for labels; an import accepts as many.
+const LABEL_SEARCH: u32 = 1000;
+
+impl HotWallet {
+    /// Reveals a receiving address that has no label and is new on every network; it is durable before it is returned.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
+        let mut locked = self.lock_recent().await?;
+        let new = self.reveal_address(&mut locked).await?;
+        self.save(&mut locked).await?;
+        Ok(new)
+    }
+
+    /// Reveals such an address without saving it.
+    pub(super) async fn reveal_address(
+        &self,
+        locked: &mut LockedWallet<'_>,
+    ) -> Result<IndexedAddress, HotError> {
+        let elsewhere = self.store.revealed_elsewhere().await?;
+        let mut new = locked.edit().new_address();
+        while Some(new.index) <= elsewhere || self.label(&new.address.to_string()).await?.is_some()
+        {
+            new = locked.edit().new_address();
+        }
+        Ok(new)
+    }
+
+    /// Marks the first `count` receiving addresses as handed out.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn skip_addresses(&self, count: u32) -> Result<(), HotError> {
+        let mut locked = self.lock_recent().await?;
+        for _ in locked.state.wallet.revealed().external..count {
+            locked.edit().new_address();
+        }
+        self.save(&mut locked).await
+    }
+
+    /// Marks the addresses up to the last labelled one as handed out: wallets hand them out in order.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn skip_labelled_addresses(&self) -> Result<(), HotError> {
+        let mut labels = self.labels().await?;
+        labels.retain(|reference, _| LabelKind::of(reference) == LabelKind::Addr);
+        for revealed in self.addresses().await? {
+            labels.remove(&revealed.address.to_string());
+        }
+        let next = self.read_recent(Wallet::revealed).await?.external;
+        let mut count = next;
+        for index in next..next.saturating_add(LABEL_SEARCH) {
+            if labels.is_empty() {
+                break;
+            }
+            let address = self.descriptors.address_at(KeychainKind::External, index);
+            if address.is_ok_and(|it| labels.remove(&it.to_string()).is_some()) {
+                count = index + 1;
+            }
+        }
+        self.skip_addresses(count).await
+    }
+}
