@@ -1,6 +1,7 @@
 //! Selects transactions by date, for listings and exports.
 
 pub mod csv;
+pub mod statement;
 
 use std::ops::RangeInclusive;
 

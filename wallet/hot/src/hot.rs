@@ -31,6 +31,7 @@ mod payments;
 mod payouts;
 mod raw;
 mod rebuild;
+mod recipients;
 mod records;
 mod replay;
 mod reserves;

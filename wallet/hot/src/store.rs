@@ -17,6 +17,7 @@ mod payments;
 mod payout_queue;
 mod payouts;
 mod reconciliation;
+pub(crate) mod recipient_labels;
 mod responses;
 mod revert;
 mod row;

@@ -1,17 +1,26 @@
 //! `history`: the wallet's transactions as text, JSON or CSV.
 
-use std::{ops::RangeInclusive, path::PathBuf};
+pub(super) mod table;
+
+use std::{
+    collections::HashMap,
+    io::IsTerminal as _,
+    ops::RangeInclusive,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 use serde_json::json;
+use synod_api::wallet::FullWalletPayment;
 use synod_wallet_core::{
     amount::format_btc,
+    bitcoin::Txid,
     dates::utc,
     text::counted,
-    wallet::{HistoryEntry, TransactionState},
+    wallet::{HistoryEntry, TransactionState, Wallet},
 };
 use synod_wallet_hot::{
-    history::{Order, Selection, csv, parse_date},
+    history::{Order, Selection, csv, parse_date, statement},
     hot::{HotError, HotWallet, Labels},
     responses::{history_entry, with_fields},
 };
@@ -19,7 +28,7 @@ use synod_wallet_offline::{
     commands::label::shown, exit::Failure, io::write_output, output::Output,
 };
 
-use super::{HotSession, failure};
+use super::{HotSession, attempts::to_txid, failure};
 
 /// The default number of transactions to list.
 const LISTED: u32 = 50;
@@ -44,6 +53,9 @@ pub(crate) struct HistoryArgs {
     /// Export as CSV, with amounts in satoshis
     #[arg(long)]
     csv: bool,
+    /// One row per recipient or receiving address [default on a terminal, except with --csv]
+    #[arg(long)]
+    by_recipient: bool,
     /// Write the CSV to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE", requires = "csv")]
     output: Option<PathBuf>,
@@ -69,32 +81,33 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         .await
         .map_err(failure)?;
     let final_height = wallet.final_height(explorer).await.map_err(failure)?;
-    let is_final = |entry: &HistoryEntry| entry.height.is_some() && entry.height <= final_height;
-    let mut rows = Vec::new();
-    for entry in &entries {
-        let body = history_entry(entry, &labels, final_height)?;
-        rows.push(with_fields(body, json!({"net_sat": entry.net_sat})));
+    let by_recipient = args.by_recipient || (!args.csv && std::io::stdout().is_terminal());
+    let mut payments = HashMap::new();
+    if by_recipient || hot.as_json {
+        let txids = Vec::from_iter(entries.iter().map(|entry| entry.txid));
+        let described = wallet
+            .describe_with_recipients(&txids, None)
+            .await
+            .map_err(failure)?;
+        payments.extend(described.into_iter().map(|it| (to_txid(it.txid), it)));
     }
-    let output = if args.csv {
-        let table = csv::text(&entries, &labels);
-        match &args.output {
-            Some(path) => {
-                write_output(path, &csv::file(&table), args.force)?;
-                let text = format!(
-                    "{} written to {}",
-                    counted(rows.len(), "transaction"),
-                    path.display()
-                );
-                Output::new(json!({"file": path, "transactions": rows.len()}), text)
-            }
-            None => Output::new(rows, table),
-        }
+    let listing = Listing {
+        entries: &entries,
+        payments,
+        labels,
+        final_height,
+    };
+    let text = if by_recipient {
+        wallet
+            .read(|wallet| listing.by_recipient(wallet, args.csv))
+            .await
+            .map_err(failure)?
     } else {
-        let lines: Vec<String> = entries
-            .iter()
-            .map(|entry| line(entry, &labels, is_final(entry)))
-            .collect();
-        Output::new(rows, lines.join("\n"))
+        listing.by_transaction(args.csv)
+    };
+    let output = match &args.output {
+        Some(path) => write(path, &text, entries.len(), args.force)?,
+        None => Output::new(listing.json()?, text),
     };
     if entries.len() == all {
         return Ok(output);
@@ -103,6 +116,72 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
     Ok(output.warn(format!(
         "{shown} of {all} transactions; --limit {all} shows all"
     )))
+}
+
+/// The selected transactions.
+struct Listing<'a> {
+    entries: &'a [HistoryEntry],
+    /// Empty if the format shows no recipients.
+    payments: HashMap<Txid, FullWalletPayment>,
+    labels: Labels,
+    final_height: Option<u32>,
+}
+
+impl Listing<'_> {
+    fn by_recipient(&self, wallet: &Wallet, as_csv: bool) -> String {
+        let rows = self.entries.iter().filter_map(|entry| {
+            Some(statement::rows(
+                wallet,
+                entry,
+                self.payments.get(&entry.txid)?,
+            ))
+        });
+        let rows = Vec::from_iter(rows.flatten());
+        if as_csv {
+            return csv::by_recipient(&rows, &self.labels);
+        }
+        table::text(&rows, &self.labels, self.final_height)
+    }
+
+    fn by_transaction(&self, as_csv: bool) -> String {
+        if as_csv {
+            return csv::text(self.entries, &self.labels);
+        }
+        let lines = self
+            .entries
+            .iter()
+            .map(|entry| line(entry, &self.labels, entry.height <= self.final_height));
+        Vec::from_iter(lines).join("\n")
+    }
+
+    fn json(&self) -> Result<Vec<serde_json::Value>, Failure> {
+        let rows = self.entries.iter().map(|entry| {
+            let payment = self.payments.get(&entry.txid);
+            let fields = json!({
+                "net_sat": entry.net_sat,
+                "direction": payment.map(|it| it.direction),
+                "recipients": payment.map(|it| &it.recipients),
+            });
+            Ok(with_fields(
+                history_entry(entry, &self.labels, self.final_height)?,
+                fields,
+            ))
+        });
+        rows.collect()
+    }
+}
+
+fn write(path: &Path, table: &str, transactions: usize, force: bool) -> Result<Output, Failure> {
+    write_output(path, &csv::file(table), force)?;
+    let text = format!(
+        "{} written to {}",
+        counted(transactions, "transaction"),
+        path.display()
+    );
+    Ok(Output::new(
+        json!({"file": path, "transactions": transactions}),
+        text,
+    ))
 }
 
 /// Stores what `history --offline` needs to list the newest transactions with their fees and finality.

@@ -63,6 +63,7 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
     let repeated = args.payment.repeated_file(&wallet, &order).await?;
     let (mut preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
     preview.review.findings.extend(repeated);
+    wallet.label_recipients(payment.txid, &order.payees).await;
     let output = draft_output(hot, &preview.review, &payment, &args.output);
     release_on_failure(hot, payment.id, output).await
 }

@@ -99,6 +99,9 @@ impl Submission<'_> {
     /// As `pay`, with a warning of the command added to the review.
     pub(crate) async fn pay_with(&self, warning: Option<&Finding>) -> Result<Output, Failure> {
         let (paid, _) = self.pay_after(warning, |_| Ok(())).await?;
+        self.wallet
+            .label_recipients(paid.payment_id, &self.order.payees)
+            .await;
         Ok(payment_output(&paid)?.warn_all(warning.map(ToString::to_string)))
     }
 

@@ -1,5 +1,6 @@
-//! `tx broadcast|status|wait`, which need no wallet, and `tx list|drop`.
+//! `tx broadcast|status|wait`, which need no wallet, and `tx show|list|drop`.
 
+mod show;
 mod track;
 
 use std::{collections::BTreeSet, future::pending};
@@ -34,6 +35,8 @@ pub(crate) enum TxCommand {
     Status(StatusArgs),
     /// Wait until a transaction, or its fee bump, has a number of confirmations
     Wait(WaitArgs),
+    /// Explain a payment: its recipients, fee, state and fee bumps
+    Show(show::ShowArgs),
     /// List this wallet's payments and their states, including rejected and lost ones
     List(ListArgs),
     /// Abandon a signed payment that has not reached the network
@@ -94,7 +97,7 @@ pub(super) fn parse_state<T: serde::de::DeserializeOwned>(
 /// Options of `tx drop`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct DropArgs {
-    /// The payment's transaction id, as `history` shows it
+    /// The payment's transaction id, as `tx list` shows it
     txid: Txid,
 }
 
@@ -103,6 +106,7 @@ pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output,
         TxCommand::Broadcast(args) => broadcast(hot, args).await,
         TxCommand::Status(args) => track::status(hot, args).await,
         TxCommand::Wait(args) => track::wait(hot, args).await,
+        TxCommand::Show(args) => show::run(hot, args).await,
         TxCommand::List(args) => list(hot, args).await,
         TxCommand::Drop(args) => give_up(hot, args.txid).await,
     }

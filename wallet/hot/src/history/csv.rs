@@ -7,9 +7,11 @@
 use serde_json::json;
 use synod_wallet_core::{dates::utc, wallet::HistoryEntry};
 
+use super::statement::StatementRow;
 use crate::hot::Labels;
 
 const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label\r\n";
+const RECIPIENT_HEADER: &str = "date,txid,vout,state,height,confirmations,address,amount_sat,fee_sat,label,transaction_label\r\n";
 /// The characters that start a formula; the last four are the full-width forms of the first four.
 const FORMULA: [char; 11] = [
     '=', '+', '-', '@', '\t', '\r', '\n', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}',
@@ -31,6 +33,28 @@ pub fn text(entries: &[HistoryEntry], labels: &Labels) -> String {
         cells.map(Option::unwrap_or_default).join(",") + "\r\n"
     });
     HEADER.to_owned() + &rows.collect::<String>()
+}
+
+/// Formats one row per recipient as CSV.
+pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels) -> String {
+    let rows = rows.iter().map(|row| {
+        let entry = row.entry;
+        let cells = [
+            entry.time.map(utc),
+            Some(entry.txid.to_string()),
+            row.vout.map(|vout| vout.to_string()),
+            json!(entry.state).as_str().map(str::to_owned),
+            entry.height.map(|height| height.to_string()),
+            Some(entry.confirmations.to_string()),
+            row.address.map(str::to_owned),
+            Some(row.amount_sat.to_string()),
+            row.fee_sat.map(|fee| fee.to_string()),
+            row.label.map(cell),
+            labels.of_txid(entry.txid).map(cell),
+        ];
+        cells.map(Option::unwrap_or_default).join(",") + "\r\n"
+    });
+    RECIPIENT_HEADER.to_owned() + &rows.collect::<String>()
 }
 
 /// Returns the contents of a CSV file. Spreadsheets read UTF-8 only after a byte-order mark.

@@ -1,0 +1,154 @@
+//! `tx show`: a payment with its recipients and attempts.
+
+use clap::Args;
+use serde::Serialize;
+use serde_json::json;
+use synod_api::wallet::{FullWalletPayment, WalletPaymentState as State};
+use synod_wallet_core::{amount::format_btc, bitcoin::Txid, dates::utc, text::counted};
+use synod_wallet_hot::{hot::HotWallet, responses::with_fields};
+use synod_wallet_offline::{
+    commands::label::shown,
+    exit::{Exit, Failure},
+    output::{Output, table},
+};
+
+use crate::commands::{
+    HotSession,
+    attempts::{self, to_txid},
+    failure,
+    history::table::SHORT_TXID_CHARS,
+};
+
+/// Options of `tx show`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ShowArgs {
+    /// The id of any of the payment's transactions, or the first digits that `history` shows
+    #[arg(value_parser = parse_prefix)]
+    txid: String,
+}
+
+fn parse_prefix(text: &str) -> Result<String, String> {
+    let is_valid = (SHORT_TXID_CHARS..=64).contains(&text.len())
+        && text.bytes().all(|it| it.is_ascii_hexdigit());
+    is_valid
+        .then(|| text.to_ascii_lowercase())
+        .ok_or_else(|| format!("expected {SHORT_TXID_CHARS} to 64 hex digits"))
+}
+
+pub(super) async fn run(hot: &HotSession, args: &ShowArgs) -> Result<Output, Failure> {
+    let wallet = hot.fresh_wallet().await?;
+    let txid = complete(&wallet, &args.txid).await?;
+    let mut attempts = attempts::of(&wallet, txid).await.map_err(failure)?;
+    let current = [State::Confirmed, State::Pending, State::Unsent]
+        .iter()
+        .find_map(|state| attempts.iter().find(|it| it.state == *state))
+        .or(attempts.first())
+        .map_or(txid, |it| to_txid(it.txid));
+    let described = wallet
+        .describe_with_recipients(&[current], hot.network())
+        .await;
+    let payment = described
+        .map_err(failure)?
+        .pop()
+        .ok_or_else(|| not_found(&args.txid))?;
+    attempts.reverse();
+    let text = text(&payment, &attempts);
+    Ok(Output::new(
+        with_fields(payment, json!({"attempts": attempts})),
+        text,
+    ))
+}
+
+async fn complete(wallet: &HotWallet, prefix: &str) -> Result<Txid, Failure> {
+    if let Ok(txid) = prefix.parse() {
+        return Ok(txid);
+    }
+    let mut entries = wallet.history().await.map_err(failure)?;
+    entries.retain(|entry| entry.txid.to_string().starts_with(prefix));
+    match &entries[..] {
+        [] => Err(not_found(prefix)),
+        [only] => Ok(only.txid),
+        [first, second, ..] => {
+            let message = format!(
+                "both {} and {} begin with {prefix}; give the whole txid",
+                first.txid, second.txid
+            );
+            Err(Failure::new(Exit::Usage, "txid-ambiguous", message))
+        }
+    }
+}
+
+fn not_found(txid: &str) -> Failure {
+    let message = format!("transaction {txid} not found in this wallet on this network");
+    Failure::new(Exit::NotFound, "tx-unknown", message)
+        .hint("`synod-wallet history` lists the transactions")
+}
+
+fn text(payment: &FullWalletPayment, attempts: &[FullWalletPayment]) -> String {
+    let facts = [
+        ("txid", Some(payment.txid.to_string())),
+        ("date", payment.created_at.map(utc)),
+        ("direction", Some(name(payment.direction))),
+        ("state", Some(state(payment))),
+        ("reason", payment.error.clone()),
+        ("replaced by", payment.replaced_by.map(|it| it.to_string())),
+        ("label", payment.label.as_deref().map(shown)),
+        ("request id", payment.request_id.as_deref().map(shown)),
+        ("amount", Some(format_btc(payment.amount_sat.to_sat()))),
+        ("fee", fee(payment)),
+    ];
+    let facts = table(
+        facts
+            .into_iter()
+            .filter_map(|(name, value)| Some([name.to_owned(), value?])),
+    );
+    let recipients = table(payment.recipients.iter().map(|it| {
+        [
+            it.address
+                .clone()
+                .unwrap_or_else(|| format!("output {}", it.vout)),
+            format_btc(it.amount_sat.to_sat()),
+            it.label.as_deref().map(shown).unwrap_or_default(),
+        ]
+    }));
+    let text = format!("{facts}\n\nPaid to:\n{recipients}");
+    if attempts.len() < 2 {
+        return text;
+    }
+    let attempts = attempts.iter().map(|it| {
+        [
+            it.txid.to_string(),
+            name(it.state),
+            fee(it).unwrap_or_default(),
+        ]
+    });
+    format!(
+        "{text}\n\nAttempts, of which at most one confirms:\n{}",
+        table(attempts)
+    )
+}
+
+fn state(payment: &FullWalletPayment) -> String {
+    match payment.height {
+        Some(height) if payment.is_final => format!("final at height {height}"),
+        Some(height) => format!(
+            "confirmed at height {height}, {}",
+            counted(payment.confirmations as usize, "confirmation")
+        ),
+        None => name(payment.state),
+    }
+}
+
+fn fee(payment: &FullWalletPayment) -> Option<String> {
+    let size = payment.vsize.map(|size| format!(" for {size} vB"));
+    Some(format!(
+        "{} sat{}",
+        payment.fee_sat?.to_sat(),
+        size.unwrap_or_default()
+    ))
+}
+
+/// Returns the name of a variant in the REST API.
+fn name(variant: impl Serialize) -> String {
+    json!(variant).as_str().unwrap_or_default().to_owned()
+}
