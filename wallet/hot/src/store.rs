@@ -16,11 +16,12 @@ mod payment_list;
 mod payments;
 mod payout_queue;
 mod payouts;
-mod reconciliation;
 pub(crate) mod recipient_labels;
+mod reconciliation;
 mod responses;
 mod revert;
 mod row;
+mod schema;
 mod snapshot;
 mod status;
 #[cfg(test)]
@@ -41,7 +42,6 @@ use sqlx::{
     Connection, Row, SqliteConnection,
     sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode},
 };
-use synod_schema::Schema;
 use synod_service::atomic_file::private;
 use synod_wallet_core::{
     bitcoin::Txid,
@@ -76,102 +76,6 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The capacity of the channels to and from the connection's thread. It pauses whenever that of the rows is full.
 const CHANNEL_CAPACITY: usize = 4096;
-
-static SCHEMA: Schema = Schema::new(
-    "wallet database",
-    &[
-        (
-            1,
-            "wallet",
-            include_str!("../../../migrations/wallet/0001_wallet.sql"),
-        ),
-        (
-            2,
-            "sync",
-            include_str!("../../../migrations/wallet/0002_sync.sql"),
-        ),
-        (
-            3,
-            "labels",
-            include_str!("../../../migrations/wallet/0003_labels.sql"),
-        ),
-        (
-            4,
-            "maturity",
-            include_str!("../../../migrations/wallet/0004_maturity.sql"),
-        ),
-        (
-            5,
-            "contracts",
-            include_str!("../../../migrations/wallet/0005_contracts.sql"),
-        ),
-        (
-            6,
-            "replacements",
-            include_str!("../../../migrations/wallet/0006_replacements.sql"),
-        ),
-        (
-            7,
-            "history",
-            include_str!("../../../migrations/wallet/0007_history.sql"),
-        ),
-        (
-            8,
-            "payment list",
-            include_str!("../../../migrations/wallet/0008_payment_list.sql"),
-        ),
-        (
-            9,
-            "attempts",
-            include_str!("../../../migrations/wallet/0009_attempts.sql"),
-        ),
-        (
-            10,
-            "payouts",
-            include_str!("../../../migrations/wallet/0010_payouts.sql"),
-        ),
-        (
-            11,
-            "webhooks",
-            include_str!("../../../migrations/wallet/0011_webhooks.sql"),
-        ),
-        (
-            12,
-            "rescan",
-            include_str!("../../../migrations/wallet/0012_rescan.sql"),
-        ),
-        (
-            13,
-            "responses",
-            include_str!("../../../migrations/wallet/0013_responses.sql"),
-        ),
-        (
-            14,
-            "accounts",
-            include_str!("../../../migrations/wallet/0014_accounts.sql"),
-        ),
-        (
-            15,
-            "set aside",
-            include_str!("../../../migrations/wallet/0015_set_aside.sql"),
-        ),
-        (
-            16,
-            "checkpoint",
-            include_str!("../../../migrations/wallet/0016_checkpoint.sql"),
-        ),
-        (
-            17,
-            "reconciliation",
-            include_str!("../../../migrations/wallet/0017_reconciliation.sql"),
-        ),
-        (
-            18,
-            "networks",
-            include_str!("../../../migrations/wallet/0018_networks.sql"),
-        ),
-    ],
-);
 
 /// Why a database operation failed.
 #[derive(Debug, thiserror::Error)]
@@ -279,7 +183,7 @@ impl Store {
             .busy_timeout(BUSY_TIMEOUT);
         make_private(path)?;
         let mut connection = SqliteConnection::connect_with(&options).await?;
-        SCHEMA.update(&mut connection).await?;
+        schema::SCHEMA.update(&mut connection).await?;
         let store = Self {
             connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),

@@ -39,7 +39,6 @@ impl HotWallet {
             .save_address(changes.as_ref(), &address, label, response.as_ref())
             .await?;
         locked.committed(Some(revision));
-        self.store.update_main().await?;
         Ok(body)
     }
 }
