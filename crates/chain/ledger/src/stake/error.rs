@@ -42,7 +42,7 @@ pub enum StakeError {
     NotLiable,
     /// Stake that stays bonded loses value or is split too often.
     #[error(
-        "unless all of it is unbonded, stake must keep its whole amount, in outputs of at least the minimum; pay the fee from other coins, and add at most one stake output"
+        "unless all of it is unbonded, stake must keep its whole amount, in outputs of at least the minimum; pay the fee from other coins, add at most one stake output, and under pos fill each bonded output from one input"
     )]
     Move,
     /// A delegation is unconfirmed, or still liable for its former key.

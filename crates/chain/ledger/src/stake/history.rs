@@ -61,7 +61,7 @@ pub fn check_stake_history(
             is_liable.then_some(()).ok_or(StakeError::NotLiable)
         }
         (_, StakeTag::Redelegate) => {
-            // Security: this bounds the backings of an output.
+            // Security: since bonded outputs cannot be merged, this limits each to two backings.
             let is_settled = backings.iter().all(|backing| {
                 backing.left.is_none() || backing.has_expired(height, rules.unbonding_blocks)
             });

@@ -92,6 +92,10 @@ impl<'a> Moves<'a> {
             if (stays && kept < given) || flow.outputs.len() > flow.inputs.len() + 1 {
                 return Err(StakeError::Move);
             }
+            // Security: a merged output would have the former keys of all its inputs, and every split would copy them.
+            if !self.rules.has_liquid_votes && flow.has_merged_bond(self.rules) {
+                return Err(StakeError::Move);
+            }
             lost_sat += (given - kept).max(0);
         }
         if lost_sat > i128::from(self.rules.fee_cap.sat()) {
@@ -110,6 +114,12 @@ impl<'a> Moves<'a> {
 }
 
 impl Flow<'_> {
+    fn has_merged_bond(&self, rules: &StakeRules) -> bool {
+        self.fill(rules)
+            .iter()
+            .any(|step| step.program.kind == StakeKind::Bonded && step.sources.len() > 1)
+    }
+
     fn fill(&self, rules: &StakeRules) -> Vec<StakeMove> {
         let mut inputs = self
             .inputs

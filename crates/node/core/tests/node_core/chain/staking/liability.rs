@@ -145,6 +145,25 @@ fn redelegated_stake_is_liable_for_its_former_key_and_cannot_move_on() {
 }
 
 #[test]
+fn a_bonded_output_cannot_collect_former_keys() {
+    let mut chain = Chain::amended_at("pos", 0);
+    let inputs = [chain.delegation(7, 2), chain.delegation(7, 3)];
+    let merged = chain.moving(7, &inputs, &[staked(7, 1, 20)], StakeTag::Redelegate);
+    assert_eq!(merged.expect_err("a merge"), "bad-stake-move");
+
+    let inputs = inputs.map(|stake| {
+        let moved = chain.moving(7, &[stake], &[staked(7, 1, 10)], StakeTag::Redelegate);
+        nth(&moved.expect("valid"), 0)
+    });
+    let outputs = [staked(7, 1, 11), unbonding(7, 1, 9)];
+    let merged = chain.moving(7, &inputs, &outputs, StakeTag::Unbond);
+    assert_eq!(merged.expect_err("a merge"), "bad-stake-move");
+    chain
+        .moving(7, &inputs, &[unbonding(7, 1, 20)], StakeTag::Unbond)
+        .expect("unbonding outputs do not move again");
+}
+
+#[test]
 fn renewals_clear_no_liability_before_or_after_the_activation() {
     for (engine, height) in [("pos", 0), ("dpos", 0), ("dpos", 22)] {
         let mut chain = Chain::amended_at(engine, height);
