@@ -108,14 +108,7 @@ impl ChainState {
             proposer: None,
             included: Vec::new(),
         };
-        // A renewed bond, and what stays of a partly unbonded one, keep their age.
-        let kept: BTreeMap<OutPoint, Option<Epoch>> = connected
-            .stake
-            .history
-            .iter()
-            .flat_map(|history| &history.moves)
-            .filter_map(|step| Some((step.outpoint, *self.bonded_in.get(&step.continues?)?)))
-            .collect();
+        let kept = self.kept_ages(connected);
         for outpoint in &connected.stake.spent {
             if let Some(bonded) = self.bonded_in.remove(outpoint) {
                 undo.bonded_in.push((*outpoint, bonded));
@@ -133,6 +126,22 @@ impl ChainState {
         self.tip = block;
         self.slot = slot;
         Ok(undo)
+    }
+
+    /// Returns the epochs of the bonds that keep their age: renewed ones, and what stays of partly unbonded ones.
+    fn kept_ages(&self, connected: &Connected) -> BTreeMap<OutPoint, Option<Epoch>> {
+        let mut kept: BTreeMap<OutPoint, Option<Epoch>> = BTreeMap::new();
+        for step in connected.stake.history.iter().flat_map(|it| &it.moves) {
+            // A bond can move several times in one block.
+            let epoch = step.continues.and_then(|input| {
+                self.bonded_in
+                    .get(&input)
+                    .or_else(|| kept.get(&input))
+                    .copied()
+            });
+            kept.extend(epoch.map(|epoch| (step.outpoint, epoch)));
+        }
+        kept
     }
 
     fn apply_proposer(&mut self, proposer: &Proposer<'_>, undo: &mut BlockUndo) {

@@ -177,6 +177,20 @@ fn a_renewal_under_pos_changes_no_proposer() {
 }
 
 #[test]
+fn two_renewals_in_one_block_keep_the_age() {
+    let [once, twice] = [1, 2].map(|count| {
+        let mut chain = Chain::amended_at("pos", 0);
+        chain.run(40);
+        let outputs = registration(2, 2, 0);
+        let first = Owner::new(2).spend(&[chain.initial_bond(2)], &outputs, StakeTag::Renew);
+        let second = Owner::new(2).spend(&[nth(&first, 1)], &outputs, StakeTag::Renew);
+        chain.force(&[&first, &second][..count]).expect("valid");
+        chain.run(40).iter().map(proposer).collect::<Vec<_>>()
+    });
+    assert_eq!(once, twice);
+}
+
+#[test]
 fn a_share_below_one_lot_is_paid_on_average() {
     // 10,000 shares of 500 sat; the standard deviation of their sum is 50,000.
     for (height, expected) in [(0, 4_800_000..=5_200_000), (1_000_000, 0..=0)] {
