@@ -109,6 +109,8 @@ impl EvidencePool {
         let reports = self.newest_first().into_iter().rev().filter_map(|piece| {
             let mut stake = self.liable_stake(node, &piece.key, &piece.evidence);
             stake.retain(|(outpoint, ..)| taken.insert(*outpoint));
+            // Security: a report has few inputs, so many small outputs must not delay a large one until it is free.
+            stake.sort_by_key(|(.., amount)| std::cmp::Reverse(*amount));
             report_transaction(&stake, &piece.evidence, reward.clone(), rules?)
         });
         reports.take(MAX_REPORTS_PER_BLOCK).collect()
