@@ -42,6 +42,23 @@ pub(crate) fn far_behind(state: &AppState, view: &ChainView) -> Option<String> {
     ))
 }
 
+/// Returns why miners get no templates, if the node is far behind a configured peer.
+///
+/// Security: anyone can become a discovered peer. By withholding the blocks of its headers, it could otherwise stop all
+/// miners permanently, since they would never overtake those headers.
+pub(crate) fn template_refusal(state: &AppState, view: &ChainView) -> Option<String> {
+    let peers = peers_ahead(state, view);
+    let peer = peers.iter().find(|peer| {
+        peer.state.is_configured() && peer.claim.is_far_ahead(&view.tip(), peer.now_ms)
+    })?;
+    let url = peer.state.url.as_ref()?;
+    Some(format!(
+        "This node is far behind the peer {url}, at height {} of {}; wait until it has synced, \
+         or remove that peer if it does not deliver its blocks",
+        view.height, peer.height
+    ))
+}
+
 /// Returns a warning if peers are ahead and none brings the node closer, unless the cause has a warning of its own.
 pub(super) fn stall(state: &AppState, view: &ChainView) -> Option<String> {
     let mut peers = peers_ahead(state, view);

@@ -20,7 +20,7 @@ use crate::http::problems::{PayoutProblem, SyncProblem};
 use crate::http::render::response;
 use crate::mining::IssuedTemplate;
 use crate::mining::payout_script;
-use crate::monitor::sync::far_behind;
+use crate::monitor::sync::template_refusal;
 use crate::state::AppState;
 
 /// Returns a block template.
@@ -50,7 +50,7 @@ pub(crate) async fn get_template(
     if let Some(known) = &query.longpoll {
         wait_for_change(&state, known, query.longpoll_mempool.unwrap_or(false)).await;
     }
-    if let Some(warning) = far_behind(&state, &state.chain.view()) {
+    if let Some(warning) = template_refusal(&state, &state.chain.view()) {
         return Err(SyncProblem::FarBehind.error(warning));
     }
     let longpoll_id = longpoll_id(&state);

@@ -249,3 +249,30 @@ async fn a_node_that_is_far_behind_is_unready_and_gives_no_template_until_it_is_
     until(async || status("/health/ready").await == 200).await;
     node.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unconfigured_peer_that_withholds_its_blocks_does_not_stop_mining() {
+    let headers = encode_headers(&headers_on(synod_chainspec::genesis_block().hash(), 145));
+    let router = axum::Router::new()
+        .route("/p2p/v1/handshake", post(claim_work))
+        .route(
+            "/p2p/v1/headers",
+            post(move || std::future::ready(headers.clone())),
+        )
+        .route("/p2p/v1/blocks", post(std::future::pending::<()>));
+    let (node, peer) = (TestNode::start().await, serve(router).await);
+    let dialed = node
+        .http
+        .post(format!("{}/v1/peers/connections", node.url))
+        .bearer_auth(node.token())
+        .json(&json!({"url": peer, "dial": "once"}))
+        .send()
+        .await;
+    assert_eq!(dialed.expect("a response").status(), 204);
+    let chain = async || node.client.chain().await.expect("the chain");
+    until(async || chain().await.warnings.concat().contains("far behind")).await;
+    let template = "/v1/mining/template?payout=bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+    let response = node.get(template).send().await.expect("a response");
+    assert_eq!(response.status(), 200);
+    node.stop().await;
+}
