@@ -112,6 +112,8 @@ pub struct Wallet {
     graph: Graph,
     /// Present if the graph lacks the settled transactions.
     checkpoint: Option<Checkpoint>,
+    /// The highest change index that those transactions pay.
+    last_settled_change: Option<u32>,
     blocks: KnownBlocks,
     /// The heights of all blocks that ever confirmed a transaction; a reorganization can return to any of them.
     anchor_heights: BTreeSet<u32>,
@@ -197,6 +199,7 @@ impl Wallet {
             anchor_heights,
             graph,
             checkpoint: None,
+            last_settled_change: None,
             blocks,
             position: SyncPosition::default(),
             unsent: Vec::new(),

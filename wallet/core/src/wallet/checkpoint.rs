@@ -77,6 +77,9 @@ impl Wallet {
         for script in &checkpoint.scripts {
             if let Some(&(keychain, index)) = self.graph.index.index_of_spk(script.clone()) {
                 self.graph.index.mark_used(keychain, index);
+                if keychain == KeychainKind::Internal {
+                    self.last_settled_change = self.last_settled_change.max(Some(index));
+                }
             }
         }
         checkpoint

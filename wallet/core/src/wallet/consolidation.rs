@@ -22,6 +22,8 @@ const MAX_EXPORTED_BYTES: usize = MAX_PSBT_BYTES / 10 * 7;
 const MAX_INTERNAL_BYTES: usize = 32 << 20;
 /// An upper bound on the bytes that each signer adds to an input of a PSBT: key, path, script and signature.
 const SIGNER_BYTES: usize = 500;
+/// The most change addresses that unsent PSBTs use: half of the usual gap limit, so that later change is within it too.
+const MAX_CHANGE_GAP: u32 = 10;
 
 /// Which coins are merged, and how.
 #[derive(Debug, Clone, Copy)]
@@ -89,7 +91,8 @@ impl Wallet {
             .iter()
             .filter_map(|outpoint| self.view().coins.get(outpoint));
         let coins = Vec::from_iter(coins.filter(|coin| self.is_mergeable(coin)));
-        let mut outputs = [output(Amount::ZERO, self.change_address()?.1)];
+        let (_, change) = self.change_address_within(MAX_CHANGE_GAP)?;
+        let mut outputs = [output(Amount::ZERO, change)];
         let merge = self
             .merge(&coins, fee_rate, &outputs)?
             .ok_or(BuildError::NothingToSpend)?;
