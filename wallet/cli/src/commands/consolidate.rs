@@ -33,6 +33,8 @@ use crate::interrupt;
 /// The most PSBTs and bytes of one file. With their signatures, they fit into what `psbt sign` and `tx broadcast` read.
 const MAX_PSBTS: usize = 1000;
 const MAX_FILE_BYTES: usize = 256 << 20;
+/// The file name of standard output.
+const STDOUT: &str = "-";
 
 /// Options of `consolidate`.
 #[derive(Debug, Clone, Args)]
@@ -49,7 +51,7 @@ pub(crate) struct ConsolidateArgs {
     /// Show the totals without signing or sending anything
     #[arg(long)]
     dry_run: bool,
-    /// Write PSBTs to this new file, one per line, instead of sending
+    /// Write PSBTs to this new file (- for standard output), one per line, instead of sending
     #[arg(long, short = 'o', value_name = "FILE")]
     output: Option<PathBuf>,
     /// Allow a fee above the limits
@@ -87,6 +89,9 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
     };
     let report = run.into_report();
     let text = match &args.output {
+        Some(path) if path.as_os_str() == STDOUT => {
+            Vec::from_iter(report.psbts.iter().filter_map(|it| it.psbt.as_deref())).join("\n")
+        }
         Some(path) => format!(
             "{} written to {}",
             counted(report.psbts.len(), "PSBT"),
@@ -101,6 +106,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
         )
     });
     match result {
+        Ok(()) if args.output.is_some() => Ok(Output::new(report, text).warn_all(rest)),
         Ok(()) => Ok(Output::new(report, text).of_payment().warn_all(rest)),
         Err(error) if report.transactions.is_empty() && report.psbts.is_empty() => Err(error),
         Err(error) => {
@@ -152,7 +158,9 @@ async fn draft(run: &mut ConsolidationRun<'_>, path: &Path) -> Result<(), Failur
             continue;
         };
         let line = format!("{}\n", draft.psbt.as_deref().unwrap_or_default());
-        if let Err(error) = append(path, &line, bytes) {
+        if path.as_os_str() != STDOUT
+            && let Err(error) = append(path, &line, bytes)
+        {
             run.release_last().await.map_err(failure)?;
             return Err(error.hint("choose another file"));
         }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fs};
 
 use serde_json::{Value, json};
-use synod_wallet_core::psbt::MAX_PSBT_BYTES;
+use synod_wallet_core::{bitcoin::Psbt, psbt::MAX_PSBT_BYTES};
 
 use crate::{
     hot_program::{HotProgram, text},
@@ -163,6 +163,21 @@ fn psbts_are_split_by_size_and_reserve_their_coins() {
         program.mock.chain().posted[0].to_string(),
         text(&written["psbts"][1]["txid"])
     );
+}
+
+#[test]
+fn psbts_on_standard_output_pay_within_the_gap_limit() {
+    let program = HotProgram::funded(&[50_000; 60]);
+    let mut command = program.command(&["consolidate", "--max-inputs=2", "-o", "-"]);
+    let printed = String::from_utf8(command.output().unwrap().stdout).unwrap();
+    assert!(!program.path("-").exists());
+    assert_eq!(printed.lines().count(), 30);
+    for line in printed.lines() {
+        let psbt: Psbt = line.parse().unwrap();
+        let (_, path) = psbt.outputs[0].bip32_derivation.values().next().unwrap();
+        // BIP44's limit: a recovery must find any one of them, even if no other is sent.
+        assert!(u32::from(path[4]) < 20, "{path}");
+    }
 }
 
 #[test]
