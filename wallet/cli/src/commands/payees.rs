@@ -9,6 +9,7 @@ mod vocabulary;
 
 use synod_wallet_core::{
     payment_text::{PaymentText, parse_address},
+    text::displayable,
     wallet::MAX_RECIPIENTS,
 };
 use synod_wallet_offline::{
@@ -47,13 +48,21 @@ pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
         let message = format!("{file} is a workbook; save the sheet as CSV");
         return Err(Failure::new(Exit::InvalidData, "payees-invalid", message));
     }
-    parse(&bytes).map_err(|(line, reason)| {
+    let (payees, doubtful_word) = parse_file(&bytes).map_err(|(line, reason)| {
         let message = format!("{file}, line {line}: {reason}");
         Failure::new(Exit::InvalidData, "payees-invalid", message)
-    })
+    })?;
+    if let Some(word) = doubtful_word {
+        eprintln!(
+            "warning: {file}: the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
+            displayable(&word)
+        );
+    }
+    Ok(payees)
 }
 
-fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
+/// Returns the payees, and a word that might have been meant as their unit.
+fn parse_file(bytes: &[u8]) -> Result<(Vec<PaymentText>, Option<String>), LineError> {
     let (text, encoding) = Encoding::decode(bytes);
     // The delimiter is the first under which most rows have an address in a cell of its own.
     let tables = DELIMITERS.into_iter().rev().map(|it| (it, rows(&text, it)));
@@ -84,10 +93,11 @@ fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
     let notation = Notation::detect(data.iter().map(|row| row.cell(columns.amount)), delimiter);
     let payee = |row: &Row| {
         columns
-            .payee(row, notation, encoding)
+            .payee(row, notation)
             .map_err(|reason| (row.line, reason))
     };
-    data.iter().map(payee).collect()
+    let payees = data.iter().map(payee).collect::<Result<Vec<_>, _>>()?;
+    Ok((payees, columns.doubtful_word))
 }
 
 /// Finds the columns and the rows with payees.
@@ -257,6 +267,10 @@ mod tests {
 
     const A: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 
+    pub(super) fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
+        parse_file(bytes).map(|(payees, _)| payees)
+    }
+
     fn amounts(text: &str) -> Result<Vec<u64>, LineError> {
         let payees = parse(text.replace('@', A).as_bytes())?.into_iter();
         Ok(payees.filter_map(|it| Some(it.amount?.to_sat())).collect())
@@ -285,6 +299,11 @@ mod tests {
             "# address,amount,label\n@,50000,Salary\n@,1250000,Salary",
             "address,amount,status\n@,50000,checked\n@,1250000,checked",
             "@,50000,Bob\n@,1250000,IBM",
+            "# address amount label\n@,50000,Li Yuan\n@,1250000,Bob",
+            "Amounts due\nPrizes won\nPaie à verser\n@,50000,李\n@,1250000,Ann",
+            "name,address,amount,checked\nYen,@,50000,✓\nNaira,@,1250000,✓",
+            "address,amount,Valuta\n@,50000,2026-05-01\n@,1250000,2026-05-01",
+            "address,amount_sat,Währung\n@,50000,EUR\n@,1250000,EUR",
             "@,50000sat,USD\n@,0.0125btc,EUR",
         ] {
             assert_eq!(amounts(text), Ok(vec![50_000, 1_250_000]), "{text}");
@@ -333,6 +352,9 @@ mod tests {
             ("address,usd,sat,label\n@,1,500,90000", 2, "two cells"),
             ("@,4500,USD", 1, "'USD' may be the unit"),
             ("address,amount,Währung\n@,4500,Taler", 2, "neither"),
+            ("@,4500,Rand\n@,900,Kenyan shillings", 1, "'Rand'"),
+            ("Löhne in Franken\n@,4500", 2, "'Franken'"),
+            ("@,4500,USD?", 1, "may be the unit"),
             ("@,4500,mBTC", 1, "may be the unit"),
             ("@,4500,Ann\n@,4500,Bo,€", 2, "may be the unit"),
             ("Amounts in SEK\naddress,amount\n@,4500", 3, "'SEK'"),
@@ -411,17 +433,30 @@ mod tests {
     #[test]
     fn an_unknown_word_in_the_place_of_a_unit_is_refused() {
         for text in [
-            "@,4500,zorkmid",
+            "Ann,@,4500,zorkmid",
             "address,,amount\n@,zorkmid,4500",
-            "@,4500,zorkmid\n@,900,zorkmid",
+            "Ann,@,4500,zorkmid\nBo,@,900,zorkmid",
             "address,,amount\n@,zorkmid,4500\n@,zorkmid,900",
-            "Payroll in zorkmid\n@,4500",
+            "Figures in zorkmid\n@,4500",
             "All amounts are in zorkmid, net\naddress,amount\n@,4500",
             "Currency:,zorkmid\naddress,amount\n@,4500",
             "# address,amount_zorkmid\n@,4500",
         ] {
             let (_, message) = amounts(text).expect_err(text);
             assert!(message.contains("'zorkmid' may be the unit"), "{message}");
+        }
+    }
+
+    #[test]
+    fn a_label_or_place_that_could_be_a_unit_is_paid_with_a_warning() {
+        for (text, word) in [
+            ("@,4500,Rent", Some("Rent")),
+            ("@,4500,salary\n@,900,salary", Some("salary")),
+            ("Payroll in Berlin\n@,4500", Some("Berlin")),
+            ("@,4500sat,Rent", None),
+        ] {
+            let (_, found) = parse_file(text.replace('@', A).as_bytes()).expect(text);
+            assert_eq!(found.as_deref(), word, "{text}");
         }
     }
 

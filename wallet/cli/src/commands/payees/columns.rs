@@ -15,6 +15,11 @@ use super::{
 
 const LABEL_TITLES: [&str; 5] = ["label", "memo", "note", "description", "name"];
 
+/// Returns whether a cell in a column of units leaves a number in satoshis.
+fn is_neutral(cell: &str) -> bool {
+    vocabulary::tokens(cell).all(|word| Unit::parse(word) == Some(Unit::Sat))
+}
+
 /// Which column holds what.
 pub(super) struct Columns {
     address: usize,
@@ -32,6 +37,10 @@ pub(super) struct Columns {
     titles: Option<Vec<String>>,
     /// What the file as a whole suggests as a unit other than sat.
     other_unit: Option<String>,
+    /// The columns that have nothing but possible units.
+    possible_units: Vec<usize>,
+    /// A label or a word of a title that is where a unit could be.
+    pub(super) doubtful_word: Option<String>,
 }
 
 impl Columns {
@@ -67,6 +76,8 @@ impl Columns {
             width: header.width,
             titles: Some(header.cells.clone()),
             other_unit: None,
+            possible_units: Vec::new(),
+            doubtful_word: None,
         })
     }
 
@@ -87,10 +98,12 @@ impl Columns {
             width: row.width,
             titles: None,
             other_unit: None,
+            possible_units: Vec::new(),
+            doubtful_word: None,
         }
     }
 
-    /// Looks for a unit in the titles and comments, and in untitled columns beside the amounts.
+    /// Looks for a unit in the titles and comments, and in the other columns.
     pub(super) fn find_other_unit(&mut self, notes: &[&Row], data: &[Row], encoding: Encoding) {
         let mut cells = notes.iter().flat_map(|row| &row.cells);
         let mut texts = notes.iter().filter(|row| Self::of_header(row).is_err());
@@ -100,9 +113,39 @@ impl Columns {
             .or_else(|| texts.find_map(|row| units::in_note(row, encoding)))
             .or_else(|| {
                 beside
-                    .filter(|at| self.title(*at).is_empty())
+                    .filter(|at| self.title(*at).is_empty() && Some(*at) != self.label)
                     .find_map(|at| units::repeated(data, at))
             });
+        let width = data.iter().map(|row| row.cells.len()).max().unwrap_or(0);
+        self.possible_units = Vec::from_iter((0..width).filter(|at| {
+            let signs = (!self.is_text(*at)).then_some(encoding);
+            let mut column = data.iter().map(|row| row.cell(*at));
+            !self.title(*at).eq_ignore_ascii_case("name")
+                && column.all(|cell| is_neutral(cell) || units::may_be_unit(cell, signs))
+        }));
+        // "Valuta" is also a value date, and beside amounts with a unit the column is about something else.
+        if self.currency.is_none() && self.has_bare_number(data) {
+            self.currency = (0..width).find(|at| {
+                vocabulary::is_translated_unit_title(&words(self.title(*at)))
+                    && !data
+                        .iter()
+                        .any(|row| row.cell(*at).contains(char::is_numeric))
+            });
+        }
+        let label = self
+            .label
+            .filter(|at| self.titles.is_none() && *at == self.amount + 1);
+        self.doubtful_word = label
+            .and_then(|at| units::repeated(data, at))
+            .or_else(|| notes.iter().copied().find_map(units::after_in))
+            .filter(|_| self.currency.is_none() && self.has_bare_number(data));
+    }
+
+    fn has_bare_number(&self, data: &[Row]) -> bool {
+        self.unit.is_none()
+            && data
+                .iter()
+                .any(|row| !amount::has_unit(row.cell(self.amount)))
     }
 
     fn title(&self, column: usize) -> &str {
@@ -117,12 +160,7 @@ impl Columns {
             .any(|word| LABEL_TITLES.contains(&word.as_str()))
     }
 
-    pub(super) fn payee(
-        &self,
-        row: &Row,
-        notation: Notation,
-        encoding: Encoding,
-    ) -> Result<PaymentText, String> {
+    pub(super) fn payee(&self, row: &Row, notation: Notation) -> Result<PaymentText, String> {
         row.check_syntax()?;
         if row.cell(self.address).is_empty() {
             return Err(
@@ -138,7 +176,7 @@ impl Columns {
         let has_unit = unit.is_some() || amount::has_unit(row.cell(self.amount));
         self.check_other_amounts(row, has_unit)?;
         if !has_unit {
-            self.check_default_unit(row, encoding)?;
+            self.check_default_unit(row)?;
         }
         let dust = address.script_pubkey().minimal_non_dust();
         if amount < dust {
@@ -172,16 +210,16 @@ impl Columns {
     }
 
     /// Refuses to read a number without a unit as satoshis if the file suggests another unit.
-    fn check_default_unit(&self, row: &Row, encoding: Encoding) -> Result<(), String> {
+    fn check_default_unit(&self, row: &Row) -> Result<(), String> {
         let number = row.cell(self.amount);
         if self.currency.is_some() {
             return Err(format!(
                 "the unit of '{number}' is missing; fill in sat or BTC"
             ));
         }
-        let is_sign = |cell: &str| matches!(Vec::from_iter(vocabulary::tokens(cell))[..], [word] if encoding.may_be_sign(word));
         let in_row = row.cells.iter().enumerate().find(|(at, cell)| {
-            vocabulary::is_unit_cell(cell) || (!self.is_text(*at) && is_sign(cell))
+            vocabulary::is_unit_cell(cell)
+                || (self.possible_units.binary_search(at).is_ok() && !is_neutral(cell))
         });
         match in_row.map(|(_, cell)| cell).or(self.other_unit.as_ref()) {
             Some(unit) => Err(format!(

@@ -4,7 +4,7 @@ use synod_wallet_core::bitcoin::secp256k1::rand::{
     Rng, SeedableRng, rngs::StdRng, seq::SliceRandom,
 };
 
-use super::parse;
+use super::tests::parse;
 
 const ADDRESS: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 

@@ -4,7 +4,7 @@
 use super::{
     Row,
     amount::Unit,
-    vocabulary::{has_any, is_in, tokens, words},
+    vocabulary::{has_any, is_currency_name, is_in, is_unit_cell, tokens, words},
 };
 
 /// Words that a unit follows, as in "Currency: X".
@@ -40,7 +40,10 @@ impl Encoding {
 
     /// Returns whether a word may be a currency sign, or what a code page has left of one.
     pub(super) fn may_be_sign(self, word: &str) -> bool {
-        let foreign = word.chars().filter(|c| !c.is_ascii());
+        // Arrows, check marks and emoji.
+        let is_picture =
+            |c: char| matches!(c, '\u{2190}'..='\u{2bff}' | '\u{fe0f}' | '\u{1f000}'..);
+        let foreign = word.chars().filter(|c| !c.is_ascii() && !is_picture(*c));
         let length = word.chars().count();
         let is_symbol = length <= MAX_SIGN_CHARS
             && foreign
@@ -54,25 +57,61 @@ impl Encoding {
     }
 }
 
-/// Returns what a title or comment has in the place of a unit, unless that is sat.
+/// Returns what a title or comment declares as the unit, unless that is sat.
 pub(super) fn in_note(note: &Row, encoding: Encoding) -> Option<String> {
     let text = note.cells.join(" ");
-    let all = Vec::from_iter(tokens(&text));
+    let all = Vec::from_iter(tokens(&text).filter(|word| *word != "#"));
+    if all.iter().any(|word| Unit::parse(word) == Some(Unit::Sat)) {
+        return None;
+    }
     let is_about_amounts = has_any(&words(&text), INTRODUCTIONS);
     let introduced = (1..all.len()).filter(|at| {
         let is_last = at + 1 == all.len();
+        // "Unit: X" and "amount_X", but not "Amounts due" or "Business unit: X".
+        let is_field = (*at == 1 && text.contains([':', '(', '='])) || text.contains('_');
         match all[at - 1].to_lowercase().as_str() {
-            "in" | "en" => is_last || is_about_amounts,
-            before => is_last && is_in(INTRODUCTIONS, before),
+            "in" | "en" => is_about_amounts,
+            "currency" => is_last,
+            before => is_last && is_field && is_in(INTRODUCTIONS, before),
         }
     });
-    let unknown = introduced.map(|at| all[at]).find(|word| {
-        Unit::parse(word) != Some(Unit::Sat)
-            && !is_in(MONTHS, &word.to_lowercase())
-            && !matches!(word.parse::<u16>(), Ok(2000..2100))
+    let unknown = introduced.map(|at| all[at]).find(|word| is_unknown(word));
+    let may_name_unit =
+        is_about_amounts || text.contains('(') || has_any(&words(&text), "in en yen yuan");
+    let sign = all.iter().copied().find(|word| {
+        let is_preposition = word.chars().count() == 1
+            && word.chars().all(char::is_lowercase)
+            && all.last() != Some(word);
+        (encoding.may_be_sign(word) && !is_preposition) || (may_name_unit && is_currency_name(word))
     });
-    let sign = all.iter().copied().find(|word| encoding.may_be_sign(word));
     unknown.or(sign).map(str::to_owned)
+}
+
+/// Returns the X of a title or comment that ends with "in X", which may be a place as well as a unit.
+pub(super) fn after_in(note: &Row) -> Option<String> {
+    let text = note.cells.join(" ");
+    let all = Vec::from_iter(tokens(&text));
+    match all[..] {
+        [.., "in" | "In" | "IN" | "en", word] if is_unknown(word) => Some(word.to_owned()),
+        _ => None,
+    }
+}
+
+fn is_unknown(word: &str) -> bool {
+    Unit::parse(word) != Some(Unit::Sat)
+        && !is_in(MONTHS, &word.to_lowercase())
+        && !matches!(word.parse::<u16>(), Ok(2000..2100))
+}
+
+/// Returns whether a cell fits a column of units. Signs count only with the encoding to read them in.
+pub(super) fn may_be_unit(cell: &str, signs: Option<Encoding>) -> bool {
+    let all = Vec::from_iter(tokens(cell));
+    is_unit_cell(cell)
+        || match all[..] {
+            [word] => is_currency_name(word) || signs.is_some_and(|it| it.may_be_sign(word)),
+            [_, word] => is_currency_name(word) && !cell.contains(char::is_numeric),
+            _ => false,
+        }
 }
 
 /// Returns the word that a column has in every row, as a unit would, unless that is sat.

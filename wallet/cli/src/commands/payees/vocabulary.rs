@@ -14,15 +14,23 @@ const TOTALS: &str = "total net gross due owed pay payable send amt";
 const IDENTIFIERS: &str = "# № id no nr number ref reference date";
 /// Words in the titles of numbers that often accompany an amount.
 const DETAILS: &str = "fee fees price rate balance";
-const UNIT_TITLES: &str = "unit currency ccy denomination währung devise moneda moeda valuta waluta валюта 通貨 货币 币种";
+const UNIT_TITLES: &str = "unit currency ccy denomination";
+const TRANSLATED_UNIT_TITLES: &str =
+    "währung devise moneda moeda valuta waluta валюта 通貨 货币 币种";
 /// Titles of a column that says what is paid, but not in which unit.
 pub(super) const ASSET_TITLES: [&str; 5] = ["asset", "coin", "token", "ticker", "symbol"];
 /// Units in any letter case.
 const OTHER_UNITS: &str = "mbtc ubtc µbtc μbtc bits msat msats ksat ksats usd eur gbp jpy cny rmb chf cad aud inr brl mxn \
     dollar dollars euro euros pounds cents usdt usdc eth ltc bch xmr doge xrp \
     sek nok dkk pln czk huf nzd hkd sgd zar krw kr zł rupees francs pesos 元 円 \
-    yen yuan renminbi won baht rupee rupiah ringgit peso reais lira naira shekels dirhams rubles roubles hryvnia zloty \
+    renminbi baht rupee rupiah ringgit peso reais shekels dirhams rubles roubles hryvnia zloty \
     forint kronor kroner kč руб грн 원 千円 万円 日元 美元 人民币";
+/// Currencies that may also be names or words, so that their position decides.
+const CURRENCY_NAMES: &str = "yen yuan won lira lire naira afghani ariary balboa birr bolivar boliviano cedi cent colon \
+    cordoba dalasi denar dinar dirham dólares dong dram escudo ether florin franc franken ft gourde guarani guilder kina kip \
+    koruna krona krone kronen kwacha kwanza kyat lari lei lek lempira leone leu lev leva manat metical pataca pence pfund \
+    pound pula quetzal rand real rial riel riyal rm rouble rp rs ruble shekel shilling sol soles som somoni sterling taka \
+    tenge tl tugrik złoty рублей евро";
 /// Further currency codes (ISO 4217), in capitals only: many are also names or words.
 const CURRENCY_CODES: &str = "AED AFN ALL AMD ANG AOA ARS AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF \
     CLP COP CRC CUP CVE CZK DJF DKK DOP DZD EGP ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS IQD IRR \
@@ -46,6 +54,10 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
             || "–—（）：".contains(c)
     })
     .filter(|token| !token.is_empty())
+    .map(|token| match token.trim_matches(['?', '\\']) {
+        "" => token,
+        word => word,
+    })
 }
 
 /// Returns the words of a title in lowercase.
@@ -61,6 +73,15 @@ pub(super) fn is_other_unit(text: &str) -> bool {
     // A sign may follow a country, as in US$.
     let is_symbol = text.ends_with(is_sign) && text.chars().count() <= 3;
     is_symbol || is_in(CURRENCY_CODES, text) || is_in(OTHER_UNITS, &text.to_lowercase())
+}
+
+pub(super) fn is_currency_name(word: &str) -> bool {
+    let word = word.to_lowercase();
+    is_in(CURRENCY_NAMES, &word) || is_in(CURRENCY_NAMES, word.trim_end_matches('s'))
+}
+
+pub(super) fn is_translated_unit_title(title: &[String]) -> bool {
+    matches!(title, [word] if is_in(TRANSLATED_UNIT_TITLES, word))
 }
 
 /// Returns whether a cell beside a number may give it a unit other than sat.
