@@ -12,6 +12,9 @@ CREATE TABLE networks (
     last_use    INTEGER NOT NULL
 ) STRICT;
 
+-- Whether the database of a further network has copied its records from the main one.
+ALTER TABLE wallet ADD COLUMN has_inherited INTEGER NOT NULL DEFAULT 0;
+
 -- The databases of the other networks, in a backup and until their first use after its restore.
 CREATE TABLE packed_databases (
     key      TEXT PRIMARY KEY,

@@ -123,12 +123,44 @@ def test_a_database_that_names_no_network_waits_for_the_one_with_its_history(use
     user.wallet("create", "alice")
     user.fund()
     user.pay("order-1", 10_000)
-    with contextlib.closing(sqlite3.connect(user.wallets / "alice.sqlite")) as database, database:
-        database.execute("DELETE FROM networks")
+    forget_networks(user)
     user.up("second")
     assert user.txids() == set()
     user.project = "first"
     assert user.pay("order-1", 10_000)["is_repeat"]
+
+
+def forget_networks(user):
+    """Leaves the main database as earlier versions did, which recorded no network."""
+    with contextlib.closing(sqlite3.connect(user.wallets / "alice.sqlite")) as database, database:
+        database.execute("DELETE FROM networks")
+
+
+def test_a_database_that_names_no_network_follows_an_earlier_revert(user):
+    user.up("project")
+    user.wallet("create", "alice")
+    user.fund()
+    user.run("snapshot", "save", "start")
+    user.pay("order-1", 10_000)
+    forget_networks(user)
+    user.run("snapshot", "revert", "start")
+    assert user.wallet("balance")["total_sat"] == COIN
+    assert user.paid() == 0
+
+
+def test_a_network_takes_its_records_from_a_database_that_served_several(user):
+    user.up("first")
+    user.wallet("create", "alice")
+    user.fund()
+    plain = user.pay("plain", 10_000)["txid"]
+    user.wallet("label", "set", plain, "Rent")
+    bumped = user.wallet("bump", user.pay("bumped", 20_000)["txid"], "--fee-rate", 9)["txid"]
+    # Another network was the first to be used after the upgrade.
+    with contextlib.closing(sqlite3.connect(user.wallets / "alice.sqlite")) as database, database:
+        database.execute("UPDATE networks SET instance = 'another'")
+    assert [user.pay("plain", 10_000)["txid"], user.pay("bumped", 20_000)["txid"]] == [plain, bumped]
+    assert user.paid() == 30_000
+    assert user.wallet("tx", "show", plain)["label"] == "Rent"
 
 
 def test_what_a_revert_undid_stays_undone(user):

@@ -10,6 +10,7 @@ mod contracts;
 mod delivery;
 mod frozen;
 mod history;
+mod inheritance;
 mod labels;
 pub(crate) mod networks;
 mod payment_list;

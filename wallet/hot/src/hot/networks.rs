@@ -66,6 +66,17 @@ impl HotWallet {
             Self::with_store(name, descriptors, store, lock_path).await
         })
     }
+
+    /// Copies this network's records from the main database, in which earlier versions kept those of all networks.
+    pub(super) async fn inherit_records(&self) -> Result<(), HotError> {
+        let Some(mut records) = self.store.records_to_inherit().await? else {
+            return Ok(());
+        };
+        let locked = self.lock().await?;
+        records.retain_known(&locked.state.wallet);
+        // The new revision makes the next operation reload the wallet.
+        Ok(self.store.inherit(&records).await?)
+    }
 }
 
 impl NetworkSource<'_> {
@@ -115,6 +126,15 @@ impl NetworkSource<'_> {
             .take()
             .or_else(|| identity.first_block.clone());
         stored.instance = stored.instance.take().or_else(|| identity.instance.clone());
+        // Correctness: a database with payments from before it knew the instance has followed none of its reverts.
+        let is_first_contact = known.is_none_or(|it| it.identity.instance.is_none());
+        if is_first_contact
+            && (known.is_some()
+                || (selected.key.is_empty() && !main.newest_txids(1).await?.is_empty()))
+            && let Some(instance) = &mut stored.instance
+        {
+            instance.reverts = 0;
+        }
         if networks.last() != Some(&selected) {
             main.put_network(&selected).await?;
         }

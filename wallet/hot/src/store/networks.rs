@@ -152,7 +152,7 @@ impl Store {
         Ok(packed.and_then(|bytes| removed.map(|()| bytes))?)
     }
 
-    fn main(&self) -> &Self {
+    pub(super) fn main(&self) -> &Self {
         self.link.as_ref().map_or(self, |link| &link.main)
     }
 
