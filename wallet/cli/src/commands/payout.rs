@@ -257,6 +257,13 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
         hot.show_notices(wallet).await;
     }
     if args.reconciled {
+        if hot.network().is_none() && wallet.payout_queue().await.map_err(failure)?.restored {
+            return Err(Failure::new(
+                Exit::Refused,
+                "payouts-restored",
+                "the payouts that were paid after the backup cannot be found offline; repeat this without --offline",
+            ));
+        }
         wallet.finish_reconciliation().await.map_err(failure)?;
     }
     let queue = wallet

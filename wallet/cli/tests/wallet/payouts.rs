@@ -410,6 +410,8 @@ async fn a_starting_service_resumes_the_queue_and_a_restored_backup_does_not() {
     );
     assert_eq!(program.fails(&["payout", "flush"], 5), "payouts-restored");
     add(&program, 60_000);
+    let offline = ["payout", "queue", "--reconciled", "--offline"];
+    assert_eq!(program.fails(&offline, 5), "payouts-restored");
     assert!(program.ok(&["payout", "queue", "--reconciled"])["due_at"].is_u64());
     assert_eq!(program.ok(&["payout", "show", "1"])["state"], "pending");
 }
