@@ -56,7 +56,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .merge(payouts::routes())
         .routes(routes!(contracts::compile))
         .routes(routes!(contracts::status))
-        .routes(routes!(contracts::key))
+        .routes(replayable(routes!(contracts::key)))
         .routes(routes!(contracts::spend))
         .routes(routes!(messages::sign))
         .routes(routes!(messages::verify))
