@@ -131,6 +131,24 @@ def test_each_output_of_a_lost_batch_pays_one_repeated_payout(network):
     wallet.call("DELETE", "?confirmed=true")
 
 
+def test_the_backup_of_a_wallet_that_was_recovered_from_its_seed_finds_paid_payouts(network):
+    endpoint = network.endpoints["wallet"]
+    service, request = Service(endpoint["url"], endpoint["token"]), {"name": "moved", "account": 0, **PASSPHRASE}
+    words = service.call("POST", "/v1/wallets", request)["seed_words"]
+    wallet = network.wallet("moved")
+    network.faucet(wallet.new_address(), 1_000_000)
+    network.mine()
+    wallet.configure_payouts(paused=True)
+    wallet.create_payout(SOMEBODY, 50_000, idempotency_key="order")
+    batch = wallet.flush_payouts()["payment"]["txid"]
+    wallet.call("DELETE", "?confirmed=true")
+    service.call("POST", "/v1/wallets", request | {"seed_words": words})
+    restore(wallet, wallet.call("POST", "/backup", PASSPHRASE)["backup"])
+    wallet.call("PUT", "/payout-queue?restored=true")
+    assert wallet.create_payout(SOMEBODY, 50_000, idempotency_key="order")["txid"] == batch
+    wallet.call("DELETE", "?confirmed=true")
+
+
 def test_a_batch_that_was_retried_after_the_backup_is_not_failed_again(network):
     wallet = network.create_wallet("retried", 1_000_000)
     wallet.configure_payouts(paused=True)
@@ -156,6 +174,11 @@ def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network
     wallet.pay(SOMEBODY, 50_000, idempotency_key="order")
     restore(wallet, backup)
     assert [it["state"] for it in wallet.withdrawals(request_id="order")] == ["suspended"]
+    wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    wallet.call("POST", "/unlock", PASSPHRASE)
+    with pytest.raises(ControlError):
+        wallet.pay(SOMEBODY, 50_000, fee_rate=0.01, idempotency_key="later")
+    assert [wallet.withdrawals(request_id=key)[0]["state"] for key in ("order", "later")] == ["suspended", "cancelled"]
 
 
 def test_the_withdrawal_of_a_released_psbt_can_be_cancelled(network):
@@ -207,7 +230,7 @@ def test_responses_and_the_psbt_of_a_batch_are_stored_with_the_wallet(network):
     cold = watch(network, network.create_wallet("keys", 1_000_000), "cold")
     cold.create_payout(SOMEBODY, 50_000)
     receiver = {"url": f"{network.endpoints['wallet']['url']}/receiver"}
-    requests = [("/payout-queue/flush", None), ("/addresses", {"label": "alice"}), ("/webhooks", receiver)]
+    requests = [("/payout-queue/flush", None), ("/addresses", {"label": "alice"}), ("/webhooks", receiver), ("/contracts/keys", None)]
     first = [cold.call("POST", *request, "key") for request in requests]
     cold = reopen(network, cold)
     assert [cold.call("POST", *request, "key") for request in requests] == first

@@ -101,8 +101,10 @@ impl Store {
             .try_get(0)?)
     }
 
+    /// Correctness: a backup without payouts may be of a recovered wallet, and then has batches among its own transactions.
     pub(crate) async fn mark_payouts_restored(&self) -> Result<(), StoreError> {
-        let update = "UPDATE payout_queue SET is_restored = 1, backup_position = coalesce(backup_position, 0)";
+        let update = "UPDATE payout_queue SET is_restored = 1, \
+             backup_position = iif(EXISTS (SELECT 1 FROM payouts), coalesce(backup_position, 0), 0)";
         sqlx::query(update)
             .execute(&mut *self.connection().await?)
             .await?;

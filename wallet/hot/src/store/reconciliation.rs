@@ -19,11 +19,16 @@ impl Store {
             .collect()
     }
 
-    /// Returns whether the wallet was restored from a backup that had a transaction.
-    pub(crate) async fn is_from_backup(&self, txid: Txid) -> Result<bool, StoreError> {
-        let query = "SELECT 1 FROM payment_list, payout_queue WHERE txid = ? AND position <= backup_position";
+    /// Returns whether the wallet has learned of one transaction before another.
+    pub(crate) async fn is_listed_before(
+        &self,
+        first: Txid,
+        second: Txid,
+    ) -> Result<bool, StoreError> {
+        let query = "SELECT 1 FROM payment_list WHERE txid = ? AND position < (SELECT position FROM payment_list WHERE txid = ?)";
         let row = sqlx::query(query)
-            .bind(txid.to_byte_array().to_vec())
+            .bind(first.to_byte_array().to_vec())
+            .bind(second.to_byte_array().to_vec())
             .fetch_optional(&mut *self.connection().await?)
             .await?;
         Ok(row.is_some())

@@ -151,24 +151,20 @@ impl<'a> Accounts<'a> {
         let Some(id) = first.row.as_ref().and_then(|row| row.request_id.as_deref()) else {
             return Ok(false);
         };
-        if !self.hot.store.is_from_backup(first.txid).await?
-            || self.store().is_request_cancelled(id).await?
-        {
+        if self.store().is_request_cancelled(id).await? {
             return Ok(false);
         }
         let paid = self
             .hot
             .read(|wallet| wallet.recipients(&first.transaction, None).1)
             .await?;
+        let store = &self.hot.store;
         for (_, output) in paid {
-            if self
-                .hot
-                .lost_spends(output)
-                .await?
-                .iter()
-                .any(|spend| spend.batch.is_none())
-            {
-                return Ok(true);
+            let spends = self.hot.lost_spends(output).await?;
+            for spend in spends {
+                if spend.batch.is_none() && store.is_listed_before(first.txid, spend.txid).await? {
+                    return Ok(true);
+                }
             }
         }
         Ok(false)

@@ -20,7 +20,7 @@ const PAGE: u32 = 1000;
 
 /// A spend of the wallet's coins whose request was lost in a restore.
 pub(in crate::hot) struct LostSpend {
-    txid: Txid,
+    pub(in crate::hot) txid: Txid,
     /// How often it has the output that was searched for.
     outputs: usize,
     /// Its number, once another payout has made it a batch.
