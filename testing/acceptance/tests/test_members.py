@@ -348,3 +348,32 @@ def test_a_member_joins_and_another_leaves(tmp_path):
     network.grow(3)
     for node in network.nodes:
         assert node.stop() == 0
+
+
+def test_a_repeated_recovery_discards_the_approvals_of_the_former_members(tmp_path):
+    network = Consortium(tmp_path, "raft")
+    network.grow(1)
+    survivor, *lost = network.nodes
+    first, second = map(network.own_key, lost)
+    for node in lost:
+        node.kill()
+
+    def remove(key):
+        assert survivor.stop() == 0
+        options = ["--data", survivor.folder / "data", "--network", network.spec, "--remove", key]
+        node_program("recover", *options, tmp_path / "recovered.toml")
+        (tmp_path / "recovered.toml").replace(network.spec)
+        survivor.start()
+
+    try:
+        # One of two members is no quorum, so this change stays pending.
+        remove(first)
+        change = {"leaves": second, "joins": node_program("member", "--data", tmp_path / "new")}
+        approved = post(f"{survivor.url}/v1/members/changes?force=true", change, headers=bearer(survivor.token))
+        assert approved.json["proposed"], approved.text
+        height = survivor.chain()["height"]
+        remove(second)
+        assert network.members(survivor)["proposed"] == []
+        wait_for("a block", lambda: survivor.chain()["height"] > height)
+    finally:
+        survivor.kill()

@@ -60,6 +60,15 @@ impl Link {
         true
     }
 
+    /// Discards the write counts and approvals of the former members; returns the records to persist.
+    ///
+    /// Correctness: a recovery that replaces another has the same change number, so pruning would keep the approvals.
+    pub(crate) fn reset_for_recovery(&mut self) -> [Record; 2] {
+        self.writes.reset();
+        self.approvals = Approvals::default();
+        [self.writes.record(), self.approvals.record()]
+    }
+
     /// Returns when the next empty block is due, if ever.
     pub(crate) fn idle_until(&self, chain: &MemberChain) -> Option<Millis> {
         (!self.skips_idle_blocks).then(|| chain.idle_until())

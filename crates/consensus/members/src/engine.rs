@@ -148,8 +148,7 @@ impl<P: Protocol> PermissionedEngine<P> {
         }
         match self.chain.settings().reset_votes(records) {
             Some(mut records) => {
-                self.link.writes.reset();
-                records.push(self.link.writes.record());
+                records.extend(self.link.reset_for_recovery());
                 self.link.outputs.push(Output::Persist {
                     records,
                     barrier: true,
