@@ -210,6 +210,11 @@ impl BufferedStorage {
         if let Some(lowest) = unverified {
             self.blocks = split_off(&mut blocks, lowest);
             self.undo = split_off(&mut undo, lowest);
+            // Correctness: a disconnected block may have arrived later, and its undo data needs its header.
+            let later: BTreeSet<_> = self.blocks.iter().map(|(hash, _)| *hash).collect();
+            let mut kept = Vec::from_iter(undo.extract_if(.., |it| later.contains(&it.0)));
+            kept.append(&mut self.undo);
+            self.undo = kept;
             let waiting = self.blocks.iter().chain(&self.undo);
             let waiting: BTreeSet<_> = waiting.map(|(hash, _)| *hash).collect();
             let stays = |id: &EntryId| waiting.contains(&tree.entry(*id).record.hash);
@@ -285,8 +290,8 @@ fn remove(waiting: &mut Vec<(BlockHash, Bytes)>, waiting_bytes: &mut usize, hash
     });
 }
 
-/// Splits off the entry with this hash and all later ones.
+/// Splits off the entry with this hash and all later ones. If it is written already, as in a reorganization, all are later.
 fn split_off(waiting: &mut Vec<(BlockHash, Bytes)>, hash: BlockHash) -> Vec<(BlockHash, Bytes)> {
     let position = waiting.iter().position(|(at, _)| *at == hash);
-    position.map_or_else(Vec::new, |position| waiting.split_off(position))
+    waiting.split_off(position.unwrap_or(0))
 }

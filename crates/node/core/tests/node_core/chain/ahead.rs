@@ -376,3 +376,33 @@ fn stored_tip(disk: &Disk) -> BlockHash {
     let stored = disk.lock().load().expect("memory");
     stored.tip.expect("the genesis block").1
 }
+
+#[test]
+fn a_commit_during_a_reorganization_writes_nothing_without_its_header() {
+    let old = mine_many(&mut open(&Disk::default()), 1, 2);
+    let new = mine_many(&mut open(&Disk::default()), 2, 3);
+    let arrivals = [&old[0], &new[0], &old[1], &new[1], &new[2]].map(Block::clone);
+    for written in 1..arrivals.len() {
+        let disk = Disk::default();
+        let mut node = open(&disk);
+        submit_all(&mut node, &arrivals[..written]);
+        let mut import = node.bulk_import();
+        for block in &arrivals[written..] {
+            let prepared = synod_node_core::PreparedBlock::check(block.raw());
+            import.push(prepared, NOW).expect("storage works");
+        }
+        import.sync(NOW).expect("storage works");
+        for hash in arrivals.iter().map(Block::hash) {
+            let mut storage = disk.lock();
+            if storage.load_header(hash) == Ok(None) {
+                assert_eq!(storage.load_block(hash), Ok(None), "{written}");
+                assert_eq!(storage.load_undo(hash), Ok(None), "{written}");
+            }
+        }
+        import.finish(NOW).expect("storage works");
+        assert_eq!(stored_tip(&disk), new[2].hash());
+        for hash in arrivals.iter().map(Block::hash) {
+            assert!(disk.lock().load_undo(hash).expect("memory").is_some());
+        }
+    }
+}
