@@ -76,6 +76,25 @@ def test_a_delegator_earns_its_share_and_withdraws_it(tmp_path):
         assert network.stop() == 0
 
 
+def test_the_smallest_rewards_are_collected_unless_the_fee_takes_most_of_them(tmp_path):
+    options = ["--engine", "dpos", "--nodes", "1", "--validators", "1", "--mine", "manual"]
+    network = network_with(tmp_path, {"unbonding_blocks": 100}, *options, wallets=["alice=501btc"])
+    service = network.endpoints["wallet"]
+
+    def stake(verb, **body):
+        return post(f"{service['url']}/v1/wallets/alice/stake/{verb}", body, headers=bearer(service["token"]))
+
+    try:
+        [validator] = get(f"{network.node()}/v1/validators").json["validators"]
+        assert stake("delegate", delegate=validator["delegate"], amount_sat=500 * COIN).status == 201
+        network.control.mine(145)
+        assert stake("withdraw", fee_rate_sat_vb=10).json["code"] == "fee-share-too-high"
+        collected = stake("withdraw", fee_rate_sat_vb=6)
+        assert collected.status == 201, collected.text
+    finally:
+        assert network.stop() == 0
+
+
 def test_a_development_network_has_a_plausible_yield(tmp_path):
     network = Network(tmp_path, "--engine", "dpos", "--nodes", "1", "--mine", "manual")
     try:

@@ -7,15 +7,16 @@ use super::{
     amounts::Coin,
     context::KeychainPosition,
     limits::{
-        MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, WARN_FEE_SHARE_PERCENT,
-        exceeds_share,
+        MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, REWARD_FEE_SAT,
+        WARN_FEE_SHARE_PERCENT, exceeds_share,
     },
+    stake::OwnStake,
     views::{OutputView, Role},
 };
 use crate::{
     amount::MAX_MONEY_SAT,
     keys::ScriptKind,
-    stake::{StakeProgram, WITNESS_WEIGHT},
+    stake::{Delegate, StakeProgram, WITNESS_WEIGHT},
 };
 
 /// What a transaction's outputs add up to, in satoshis.
@@ -91,6 +92,7 @@ pub(super) fn check_fee(
     fee: Option<u64>,
     rate: Option<u64>,
     sums: OutputSums,
+    stakes: &[Option<OwnStake>],
     findings: &mut Vec<Finding>,
 ) {
     let (Some(fee), Some(rate)) = (fee, rate) else {
@@ -102,7 +104,16 @@ pub(super) fn check_fee(
     if rate > MAX_FEE_RATE_SAT_PER_KVB {
         findings.push(Finding::FeeRateTooHigh(rate));
     }
-    findings.extend(share_finding(fee, fee, sums.weighed()));
+    // The network sets the size of rewards, and collecting the smallest exceeds the share at 2 sat/vB.
+    let is_collection = sums.sent == 0
+        && fee <= REWARD_FEE_SAT * stakes.len() as u64
+        && stakes
+            .iter()
+            .all(|stake| stake.is_some_and(|it| it.program.delegate == Delegate::NOBODY));
+    findings.extend(match share_finding(fee, fee, sums.weighed()) {
+        Some(_) if is_collection => Some(Finding::FeeShareNotable(fee, sums.weighed())),
+        finding => finding,
+    });
 }
 
 /// Returns the finding about a fee, of which the part `counted` is compared with the sum.

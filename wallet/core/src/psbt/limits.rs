@@ -10,6 +10,8 @@ pub const MAX_FEE_SHARE_PERCENT: u64 = 10;
 pub const WARN_FEE_SHARE_PERCENT: u64 = 5;
 /// Fees up to this many satoshis are never held against their share, so that tiny payments work.
 pub const FEE_SHARE_FLOOR_SAT: u64 = 10_000;
+/// The fee per input up to which a withdrawal of rewards may exceed the highest share: half of the smallest reward.
+pub(super) const REWARD_FEE_SAT: u64 = 500;
 /// How far past the last known index an own output may lie; coins beyond it would not be found again.
 pub const MAX_INDEX_AHEAD: u32 = 10_000;
 /// Unused addresses in a row after which recovery from seed words stops; an own output past them is warned about.

@@ -147,7 +147,7 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
     let size_vb = expected_size_vb(&psbt, &coins, &places, shared) + witness_size_vb(&contracts);
     findings.extend((size_vb > MAX_TRANSACTION_VB).then_some(Finding::TooLarge(size_vb)));
     let fee_rate_sat_per_kvb = fee_sat.map(|fee| fee.saturating_mul(1000) / size_vb.max(1));
-    check_fee(fee_sat, fee_rate_sat_per_kvb, sums, &mut findings);
+    check_fee(fee_sat, fee_rate_sat_per_kvb, sums, &stakes, &mut findings);
     let mut inputs = input_views(&psbt, (&coins, &stakes), &places, context);
     for (input, contract) in inputs.iter_mut().zip(&contracts) {
         input.is_own |= contract.is_some();
