@@ -17,7 +17,8 @@ pub(crate) fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = String> {
         format!(
             "This chain has stake rules version {} without the stake amendment: a proposer can slash stake that did not back an \
              offense or register another's key, and commissions rise without notice. To adopt it, agree on a future height, add \
-             `amendment_height = HEIGHT` under [{}] in every node's chain spec, and restart the nodes before that height",
+             `amendment_height = HEIGHT` under [{}] in every node's chain spec, and restart the nodes before that height. If the network \
+             has already passed its height, add that one and start once with --reindex",
             stake.rules_version,
             engine.name(),
         )
