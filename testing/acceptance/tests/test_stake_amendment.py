@@ -145,6 +145,22 @@ def check_amended_rules(stakers, engine, wallets):
     assert {name: stakers.status(name)["slashed_sat"] for name in wallets} == {name: COIN if name in liable else 0 for name in wallets}
 
 
+def test_a_proof_takes_a_key_back_and_the_displaced_wallet_is_notified(tmp_path):
+    options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1"]
+    network = Network(tmp_path, *options, "--wallet=bob=11btc", "--wallet=eve=11btc")
+    try:
+        stakers = Stakers(network)
+        bond = {"delegate": stakers.key["key"], "anchor": stakers.key["anchor"], "amount_sat": 10 * COIN}
+        stakers.send("eve", "bond", **bond)
+        owner = stakers.status("bob")["owner"]
+        printed = Person(tmp_path, network).run("synod-validator", "key", "prove", *stakers.key_options, "key", "--owner", owner)
+        stakers.send("bob", "bond", **bond, proof=printed.split()[1])
+        assert (stakers.listed()["owner"], stakers.status("bob")["notices"]) == (owner, [])
+        assert [notice["code"] for notice in stakers.status("eve")["notices"]] == ["owner-displaced"]
+    finally:
+        assert network.stop() == 0
+
+
 def test_a_node_whose_spec_has_no_rules_version_warns_at_start(tmp_path):
     Node(tmp_path, "sealed", "--trust-checkpoint", "tip").stop()
     log = (tmp_path / "node.log").read_text()

@@ -31,7 +31,7 @@ pub struct WalletStakeReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct StakeNotice {
-    /// `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven` or `still-slashable`.
+    /// `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`.
     pub code: String,
     /// The hash of the sealing key that it concerns.
     pub delegate: String,

@@ -35,6 +35,9 @@ pub struct Validator {
     next_commission_percent: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
     next_commission_height: Option<u32>,
+    /// The owner of the registration that counts.
+    #[serde(skip_serializing)]
+    pub owner: Option<KeyHashHex>,
     /// Whether its owner has proven that it holds the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub owner_proven: Option<bool>,

@@ -98,6 +98,13 @@ impl Staking<'_> {
         let is_own = coins.any(|it| {
             it.is_registration() && it.program.delegate.0 == validator.delegate.to_bytes()
         });
+        let is_foreign = validator
+            .owner
+            .is_some_and(|owner| owner.to_bytes() != self.owner.hash());
+        if is_own && is_foreign && validator.owner_proven == Some(true) {
+            let text = "another wallet has proven that it holds this key; your bond sets no terms and can still be slashed, so unbond it";
+            found.push(("owner-displaced", text.to_owned()));
+        }
         if is_own && self.terms.is_amended && validator.owner_proven == Some(false) {
             let text = "anyone with its sealing key can become its owner; renew it with the proof of `synod-validator key prove`";
             found.push(("owner-unproven", text.to_owned()));
