@@ -322,6 +322,33 @@ def test_a_network_continues_after_all_nodes_are_restored_from_backups(tmp_path,
     play(tmp_path, engine, plan + [("follow_doctor",)] * is_staked)
 
 
+@pytest.mark.parametrize("engine", STAKED)
+def test_a_node_that_was_down_writes_the_same_snapshot(tmp_path, engine):
+    options = ["--epoch-slots", str(EPOCH)] if engine == "pos" else []
+    network = Network(tmp_path, "--engine", engine, "--nodes", "2", "--validators", "1", "--mine", "manual", *options)
+
+    def set_state(state):
+        assert call(network.endpoints["control"], "/control/v1/nodes/node-2/state", {"state": state}, "PUT").status == 200
+
+    def final(at):
+        return get(f"{network.node(at)}/v1/chain").json["finalized"]
+
+    def snapshot(number):
+        file = tmp_path / f"{number}.snapshot"
+        command = [program("synod-node"), "snapshot", "write", "--data", tmp_path / f"data/nodes/{number}", file]
+        return subprocess.check_output(command, text=True, timeout=PATIENCE_S)
+
+    try:
+        set_state("stopped")
+        network.control.mine(3 * EPOCH)
+        set_state("running")
+        wait_for("one final block", lambda: final(0) == final(1))
+    finally:
+        network.stop()
+    entry = snapshot(1)
+    assert "engine_state" in entry and snapshot(2) == entry
+
+
 def doctor(*options):
     done = subprocess.run([program("synod"), "doctor", *options], capture_output=True, text=True, timeout=PATIENCE_S)
     return done.returncode, done.stdout + done.stderr

@@ -79,6 +79,8 @@ impl Tree {
     }
 
     /// Encodes what is known of the root, if it is this block.
+    ///
+    /// The last byte, `in_slot`, is always zero: it differs between nodes, and a final block has no tie to break.
     pub(crate) fn encode_root(&self, block: &FinalBlock) -> Option<[u8; 17]> {
         let node = self
             .nodes
@@ -88,7 +90,6 @@ impl Tree {
         out[..8].copy_from_slice(&node.slot.0.to_le_bytes());
         out[8..12].copy_from_slice(&node.time.to_le_bytes());
         out[12..16].copy_from_slice(&node.prevoted.0.to_le_bytes());
-        out[16] = u8::from(node.in_slot);
         Some(out)
     }
 
