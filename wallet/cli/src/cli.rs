@@ -216,6 +216,10 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, String), F
     if !is_about_directory {
         network.find_seeded(&mut session, cli.network.offline)?;
     }
+    let seeded_wallets = match cli.command {
+        Command::Tx(_) => network.seeded_sessions(&session),
+        _ => Vec::new(),
+    };
     session.network = Some(network.name);
     let timeout = Duration::from_secs(cli.network.explorer_timeout);
     let explorer = Explorer::new(&network.explorer, timeout)
@@ -224,6 +228,7 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, String), F
         session,
         explorer,
         local_network: network.identity,
+        seeded_wallets,
         offline: cli.network.offline,
         as_json: cli.common.json,
         invocation: invocation.clone(),

@@ -40,6 +40,8 @@ pub(crate) struct HotSession {
     pub(crate) explorer: Explorer,
     /// The network according to its data directory.
     pub(crate) local_network: Option<NetworkIdentity>,
+    /// The wallets of `synod up --wallet` that `tx` commands search for a transaction.
+    pub(crate) seeded_wallets: Vec<Session>,
     pub(crate) offline: bool,
     pub(crate) as_json: bool,
     pub(crate) invocation: Invocation,

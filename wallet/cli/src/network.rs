@@ -118,6 +118,26 @@ impl Network {
         Ok(())
     }
 
+    /// Returns a session for the selected wallet if it is the network's, or without a selection for each of those.
+    pub(crate) fn seeded_sessions(&self, session: &Session) -> Vec<Session> {
+        if session.seeded.is_some() {
+            return vec![session.clone()];
+        }
+        let (Some(files), None) = (&self.files, &session.wallet) else {
+            return Vec::new();
+        };
+        let Ok(entries) = fs::read_dir(files.join(SEEDED_FOLDER)) else {
+            return Vec::new();
+        };
+        let sessions = entries.filter_map(|entry| {
+            let mut session = session.clone();
+            session.wallet = Some(entry.ok()?.file_name().into_string().ok()?);
+            self.find_seeded(&mut session, false).ok()?;
+            session.seeded.is_some().then_some(session)
+        });
+        sessions.collect()
+    }
+
     fn of_directory(data: &Path) -> Result<Self, Failure> {
         let missing = |cause: &dyn std::fmt::Display| {
             let message = format!("there is no network in {}: {cause}", data.display());
