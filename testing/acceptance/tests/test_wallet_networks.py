@@ -220,6 +220,10 @@ def test_a_running_service_uses_its_network_and_follows_a_revert(user):
         user.run("snapshot", "revert", "start")
         assert get(f"{url}/balance", headers=token).json["total_sat"] == COIN
         assert user.paid() == 0
+        user.project = "first"
+        user.wallet("label", "set", user.wallet("address", "list")[0]["address"], "Equity")
+        assert get(f"{url}/addresses", headers=token).json["items"][0]["label"] == "Equity"
+        assert "Equity" in str(get(f"{url}/labels", headers=token).json)
     finally:
         service.stop()
 
@@ -251,6 +255,10 @@ def test_a_bumped_payroll_is_exported_with_a_row_for_each_payee(user):
         assert (shown["txid"], shown["state"]) == (bumped["txid"], "confirmed")
         assert [attempt["txid"] for attempt in shown["attempts"]] == [first["txid"], bumped["txid"]]
         assert shown["recipients"] == user.wallet("history")[0]["recipients"]
+    assert user.wallet("tx", "status", first["txid"])["txid"] == bumped["txid"]
+    del user.variables["SYNOD_WALLET"]
+    assert user.wallet("tx", "status", first["txid"])["txid"] == bumped["txid"]
+    user.variables["SYNOD_WALLET"] = "shop"
     assert "no keystore" in user.run("wallet", "seed", code=5).stderr
     user.run("down")
     assert "not running" in user.run("wallet", "balance", code=7).stderr

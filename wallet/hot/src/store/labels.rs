@@ -156,7 +156,8 @@ impl Store {
         let kind = LabelKind::of(reference);
         let query = "SELECT label FROM labels WHERE kind = ? AND reference = ?";
         let row = sqlx::query(query).bind(kind.as_str()).bind(reference);
-        let row = row.fetch_optional(&mut *self.connection().await?).await?;
+        let store = self.label_owner(kind).unwrap_or(self);
+        let row = row.fetch_optional(&mut *store.connection().await?).await?;
         Ok(row.map(|row| row.try_get("label")).transpose()?)
     }
 
@@ -165,6 +166,9 @@ impl Store {
     /// # Errors
     /// When SQLite fails.
     pub async fn labels(&self) -> Result<BTreeMap<String, String>, StoreError> {
+        if let Some(main) = self.label_owner(LabelKind::Addr) {
+            self.mirror_labels(main).await?;
+        }
         let query = "SELECT reference, label FROM labels WHERE kind IN ('addr', 'tx', 'output') ORDER BY reference";
         let rows = sqlx::query(query)
             .fetch_all(&mut *self.connection().await?)
@@ -176,6 +180,21 @@ impl Store {
 
     /// Returns the labels of some addresses, transactions and coins.
     pub(crate) async fn find_labels(
+        &self,
+        references: &[String],
+    ) -> Result<BTreeMap<String, String>, StoreError> {
+        let mut found = self.find_own_labels(references).await?;
+        // An address may have been labelled on another network since this database was opened.
+        if let Some(main) = self.label_owner(LabelKind::Addr) {
+            let mut addresses = references.to_vec();
+            addresses.retain(|it| LabelKind::of(it) == LabelKind::Addr);
+            found.retain(|it, _| LabelKind::of(it) != LabelKind::Addr);
+            found.extend(main.find_own_labels(&addresses).await?);
+        }
+        Ok(found)
+    }
+
+    async fn find_own_labels(
         &self,
         references: &[String],
     ) -> Result<BTreeMap<String, String>, StoreError> {
@@ -193,6 +212,9 @@ impl Store {
     /// # Errors
     /// When a row is broken or SQLite fails.
     pub(crate) async fn all_labels(&self) -> Result<Vec<Label>, StoreError> {
+        if let Some(main) = self.label_owner(LabelKind::Addr) {
+            self.mirror_labels(main).await?;
+        }
         let query = "SELECT kind, reference, label FROM labels ORDER BY kind, reference";
         let rows = sqlx::query(query)
             .fetch_all(&mut *self.connection().await?)

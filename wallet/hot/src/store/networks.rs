@@ -282,7 +282,7 @@ impl Store {
         self.put_own_labels(labels, known).await
     }
 
-    async fn mirror_labels(&self, main: &Self) -> Result<(), StoreError> {
+    pub(super) async fn mirror_labels(&self, main: &Self) -> Result<(), StoreError> {
         let wanted = main.shared_labels().await?;
         if wanted == self.shared_labels().await? {
             return Ok(());
