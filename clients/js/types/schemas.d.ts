@@ -7,6 +7,21 @@ export type paths = Record<string, never>;
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description A change of a deposit, withdrawal or payout, with that object as it was then. */
+        AccountEvent: {
+            /**
+             * Format: int64
+             * @description When it was recorded, in Unix seconds.
+             */
+            created_at: number;
+            deposit?: components["schemas"]["Deposit"] | null;
+            /** @description Its id, which is also the `cursor` of the events after it. */
+            id: string;
+            payout?: components["schemas"]["Payout"] | null;
+            /** @description The kind of object and its state, such as `deposit.settled` or `payout.cancelled`. */
+            type: string;
+            withdrawal?: components["schemas"]["Withdrawal"] | null;
+        };
         /**
          * Format: int64
          * @description An amount in satoshis, at most 21 million coins.
@@ -258,6 +273,32 @@ export interface components {
          * @enum {string}
          */
         DeliveryStatus: "pending" | "delivered" | "failed";
+        /** @description An output that pays one of the wallet's receiving addresses, also from the wallet itself. */
+        Deposit: {
+            /** @description The address that it pays. */
+            address: string;
+            /** @description The amount. */
+            amount_sat: components["schemas"]["AmountSat"];
+            /**
+             * Format: int64
+             * @description Its confirmations; 0 unless it is in a block.
+             */
+            confirmations: number;
+            /** @description True when members or validators have made its block final. */
+            final: boolean;
+            /** @description The output as `TXID:VOUT`. A fee bump drops it and makes another deposit. */
+            id: string;
+            /** @description The label of that address. */
+            label?: string | null;
+            /** @description Its state. */
+            state: components["schemas"]["DepositState"];
+        };
+        /**
+         * @description The state of a deposit: `pending` (in the mempool), `confirmed` (in a block), `settled` (final, or with 6 confirmations)
+         *     or `dropped` (replaced or evicted). Until it is final, any state can follow any other.
+         * @enum {string}
+         */
+        DepositState: "pending" | "confirmed" | "settled" | "dropped";
         /** @description The votes for one link of checkpoints. */
         EpochVotes: {
             /** @description The target is justified. */
@@ -598,6 +639,11 @@ export interface components {
             /** @description The transaction. */
             transaction: components["schemas"]["HexBytes"];
         };
+        /**
+         * @description A 20-byte hash (HASH160) of a key as text: 40 lower-case hex digits in the order of its bytes.
+         * @example cf91c0cfba59b20ffc0d2160b18dd02dc3e5543a
+         */
+        KeyHashHex: string;
         /** @description A change that pages may need to show. */
         LiveEvent: {
             /** @description Its hash. */
@@ -727,6 +773,10 @@ export interface components {
             id: number;
             /** @description Its label. */
             label?: string | null;
+            /** @description The metadata that it was created with; absent if there is none. */
+            metadata?: {
+                [key: string]: string;
+            };
             payment_id?: components["schemas"]["HashHex"] | null;
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
@@ -753,7 +803,7 @@ export interface components {
              * @description When the next batch is due, in Unix seconds; null if the queue is empty or paused.
              */
             due_at?: number | null;
-            /** @description Why the queued payouts are delayed. */
+            /** @description Why the queued payouts or a batch are delayed. */
             error?: string | null;
             /** @description Whether the service needs the wallet's passphrase before it can pay; absent on the command line. */
             locked?: boolean | null;
@@ -764,6 +814,8 @@ export interface components {
             queued: number;
             /** @description Their sum. */
             queued_sat: components["schemas"]["AmountSat"];
+            /** @description Whether it was restored, and pays nothing until it is reconciled; absent if false. */
+            restored?: boolean;
             /**
              * Format: int64
              * @description The queued payouts that cannot be paid now; each has its reason in `error`.
@@ -963,6 +1015,15 @@ export interface components {
             transaction?: string | null;
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
+        };
+        /** @description Something that may need the action of a stake owner. */
+        StakeNotice: {
+            /** @description `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`. */
+            code: string;
+            /** @description The hash of the sealing key that it concerns. */
+            delegate: string;
+            /** @description The notice as text. */
+            message: string;
         };
         /** @description Totals of a script's outputs. */
         Stats: {
@@ -1237,6 +1298,11 @@ export interface components {
         };
         /** @description A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`. */
         WalletStakeReport: components["schemas"]["WalletStake"] & {
+            /** @description Whether the network's stake amendment is in force. */
+            is_amended?: boolean;
+            /** @description What may need the owner's action. */
+            notices?: components["schemas"]["StakeNotice"][];
+            owner?: components["schemas"]["KeyHashHex"] | null;
             /**
              * Format: int64
              * @description The first block that can withdraw the oldest of them.
@@ -1323,6 +1389,42 @@ export interface components {
          * @enum {string}
          */
         WebhookFormat: "mempool" | "events";
+        /** @description A payment from the wallet with all its attempts: `GET /v1/wallets/{name}/withdrawals/{txid}`. */
+        Withdrawal: {
+            /** @description The sum that its recipients get. */
+            amount_sat: components["schemas"]["AmountSat"];
+            /** @description Its transactions, oldest first, each with its own state and error. At most one confirms. */
+            attempts: components["schemas"]["WalletPayment"][];
+            /**
+             * Format: int64
+             * @description Its confirmations; 0 unless it is `confirmed`.
+             */
+            confirmations: number;
+            /** @description True when members or validators have made its block final. */
+            final: boolean;
+            /** @description The txid of its first attempt, which is the `payment_id` of all. */
+            id: string;
+            /** @description Its label. */
+            label?: string | null;
+            /** @description The metadata that it was created with. */
+            metadata: {
+                [key: string]: string;
+            };
+            /** @description The outputs of the current attempt, or else of the last, without change. */
+            recipients: components["schemas"]["PaymentRecipient"][];
+            /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
+            request_id?: string | null;
+            /** @description Its state. */
+            state: components["schemas"]["WithdrawalState"];
+            txid?: components["schemas"]["HashHex"] | null;
+        };
+        /**
+         * @description The state of a withdrawal: `draft` (a PSBT), `unsent` (signed; the wallet retries the broadcast), `pending` (in the
+         *     mempool), `confirmed`, `suspended` (no longer sent, but it can still confirm) or `cancelled` (it cannot confirm). Only a
+         *     `cancelled` withdrawal is safe to refund.
+         * @enum {string}
+         */
+        WithdrawalState: "draft" | "unsent" | "pending" | "confirmed" | "suspended" | "cancelled";
         /**
          * @description What became of a write. Only an applied one changes anything.
          * @enum {string}
@@ -1335,6 +1437,7 @@ export interface components {
     headers: never;
     pathItems: never;
 }
+export type AccountEvent = components['schemas']['AccountEvent'];
 export type AmountSat = components['schemas']['AmountSat'];
 export type BalanceBody = components['schemas']['BalanceBody'];
 export type Block = components['schemas']['Block'];
@@ -1348,6 +1451,8 @@ export type ContractFileBody = components['schemas']['ContractFileBody'];
 export type ContractFileBranch = components['schemas']['ContractFileBranch'];
 export type Delivery = components['schemas']['Delivery'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
+export type Deposit = components['schemas']['Deposit'];
+export type DepositState = components['schemas']['DepositState'];
 export type EpochVotes = components['schemas']['EpochVotes'];
 export type Event = components['schemas']['Event'];
 export type FinalityProof = components['schemas']['FinalityProof'];
@@ -1359,6 +1464,7 @@ export type FullWalletPayment = components['schemas']['FullWalletPayment'];
 export type HashHex = components['schemas']['HashHex'];
 export type HexBytes = components['schemas']['HexBytes'];
 export type InclusionProof = components['schemas']['InclusionProof'];
+export type KeyHashHex = components['schemas']['KeyHashHex'];
 export type LiveEvent = components['schemas']['LiveEvent'];
 export type MemberSignature = components['schemas']['MemberSignature'];
 export type Mempool = components['schemas']['Mempool'];
@@ -1381,6 +1487,7 @@ export type RecordWrite = components['schemas']['RecordWrite'];
 export type RemovalReason = components['schemas']['RemovalReason'];
 export type ScriptStats = components['schemas']['ScriptStats'];
 export type SpentContract = components['schemas']['SpentContract'];
+export type StakeNotice = components['schemas']['StakeNotice'];
 export type Stats = components['schemas']['Stats'];
 export type TransactionState = components['schemas']['TransactionState'];
 export type Tx = components['schemas']['Tx'];
@@ -1398,6 +1505,8 @@ export type WalletStakeTerms = components['schemas']['WalletStakeTerms'];
 export type WalletWebhook = components['schemas']['WalletWebhook'];
 export type Webhook = components['schemas']['Webhook'];
 export type WebhookFormat = components['schemas']['WebhookFormat'];
+export type Withdrawal = components['schemas']['Withdrawal'];
+export type WithdrawalState = components['schemas']['WithdrawalState'];
 export type WriteOutcome = components['schemas']['WriteOutcome'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

@@ -84,11 +84,12 @@ export class Wallet extends WebhookService {
      * Queues a payout, which is paid in a batch.
      * @param {string} address
      * @param {number} amountSat
-     * @param {{ label?: string, idempotencyKey?: string }} [options]
+     * @param {{ label?: string, metadata?: Record<string, string>, idempotencyKey?: string }} [options]
      * @returns {Promise<schemas.Payout>}
      */
     createPayout(address: string, amountSat: number, options?: {
         label?: string;
+        metadata?: Record<string, string>;
         idempotencyKey?: string;
     }): Promise<schemas.Payout>;
     /**
@@ -126,8 +127,10 @@ export class Wallet extends WebhookService {
      */
     payoutQueue(): Promise<schemas.PayoutQueue>;
     /**
-     * Changes the given settings of its payout queue. A `feeRate` of null selects the network's estimate.
-     * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number | null, paused?: boolean }} [options]
+     * Changes the given settings of its payout queue. A `feeRate` of null selects the network's estimate, and a `maxFeeRate` of null
+     * stops raising fees.
+     * @param {{ batchSize?: number, maxAgeS?: number, feeRate?: number | null, paused?: boolean, maxFeeRate?: number | null,
+     *   retryFailed?: boolean }} [options]
      * @returns {Promise<schemas.PayoutQueue>}
      */
     configurePayouts(options?: {
@@ -135,7 +138,47 @@ export class Wallet extends WebhookService {
         maxAgeS?: number;
         feeRate?: number | null;
         paused?: boolean;
+        maxFeeRate?: number | null;
+        retryFailed?: boolean;
     }): Promise<schemas.PayoutQueue>;
+    /**
+     * All its deposits, or those that pass the filters, newest first.
+     * @param {string} [address]
+     * @param {{ state?: string }} [filter]
+     * @returns {Promise<schemas.Deposit[]>}
+     */
+    deposits(address?: string, filter?: {
+        state?: string;
+    }): Promise<schemas.Deposit[]>;
+    /**
+     * The withdrawal that a transaction is an attempt of.
+     * @param {string} txid
+     * @returns {Promise<schemas.Withdrawal>}
+     */
+    withdrawal(txid: string): Promise<schemas.Withdrawal>;
+    /**
+     * All its withdrawals, or those that pass a filter, newest first.
+     * @param {{ state?: string, requestId?: string }} [filter]
+     * @returns {Promise<schemas.Withdrawal[]>}
+     */
+    withdrawals(filter?: {
+        state?: string;
+        requestId?: string;
+    }): Promise<schemas.Withdrawal[]>;
+    /**
+     * The events of deposits, withdrawals and payouts after the one with this id, oldest first.
+     * @param {string} [after]
+     * @returns {Promise<schemas.AccountEvent[]>}
+     */
+    accountEvents(after?: string): Promise<schemas.AccountEvent[]>;
+    /**
+     * Scans its addresses again, until `gapLimit` in a row are unused.
+     * @param {{ gapLimit?: number }} [options]
+     * @returns {Promise<void>}
+     */
+    rescan(options?: {
+        gapLimit?: number;
+    }): Promise<void>;
     /**
      * Its stake, under pos and dpos.
      * @returns {Promise<schemas.WalletStakeReport>}
@@ -238,11 +281,12 @@ export class Wallet extends WebhookService {
     /**
      * Has its payments posted to a URL. Only this response contains the secret.
      * @param {string} url
-     * @param {{ confirmations?: number }} [options]
+     * @param {{ confirmations?: number, topics?: string[] }} [options]
      * @returns {Promise<schemas.WalletWebhook>}
      */
     addWebhook(url: string, options?: {
         confirmations?: number;
+        topics?: string[];
     }): Promise<schemas.WalletWebhook>;
     /**
      * Its webhooks.

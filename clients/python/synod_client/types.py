@@ -200,6 +200,14 @@ class SpentContract(TypedDict):
     txid: str
 
 
+class StakeNotice(TypedDict):
+    """Something that may need the action of a stake owner."""
+
+    code: str
+    delegate: str
+    message: str
+
+
 class Stats(TypedDict):
     """Totals of a script's outputs."""
 
@@ -340,6 +348,18 @@ class Delivery(TypedDict):
     response_status: NotRequired[int | None]
     sequence: int
     status: Literal['pending', 'delivered', 'failed']
+
+
+class Deposit(TypedDict):
+    """An output that pays one of the wallet's receiving addresses, also from the wallet itself."""
+
+    address: str
+    amount_sat: int
+    confirmations: int
+    final: bool
+    id: str
+    label: NotRequired[str | None]
+    state: Literal['pending', 'confirmed', 'settled', 'dropped']
 
 
 class EpochVotes(TypedDict):
@@ -483,6 +503,7 @@ class Payout(TypedDict):
     final: bool
     id: int
     label: NotRequired[str | None]
+    metadata: NotRequired[dict[str, str]]
     payment_id: NotRequired[str | None]
     request_id: NotRequired[str | None]
     state: Literal[
@@ -500,6 +521,7 @@ class PayoutQueue(TypedDict):
     locked: NotRequired[bool | None]
     queued: int
     queued_sat: int
+    restored: NotRequired[bool]
     set_aside: NotRequired[int]
     settings: PayoutSettings
 
@@ -609,6 +631,9 @@ class WalletStake(TypedDict):
 class WalletStakeReport(WalletStake):
     """A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`."""
 
+    is_amended: NotRequired[bool]
+    notices: NotRequired[list[StakeNotice]]
+    owner: NotRequired[str | None]
     rewards_free_height: NotRequired[int | None]
     rewards_sat: NotRequired[int]
 
@@ -623,6 +648,33 @@ class Webhook(TypedDict):
     pending: int
     secret: NotRequired[str | None]
     url: str
+
+
+class Withdrawal(TypedDict):
+    """A payment from the wallet with all its attempts: `GET /v1/wallets/{name}/withdrawals/{txid}`."""
+
+    amount_sat: int
+    attempts: list[WalletPayment]
+    confirmations: int
+    final: bool
+    id: str
+    label: NotRequired[str | None]
+    metadata: dict[str, str]
+    recipients: list[PaymentRecipient]
+    request_id: NotRequired[str | None]
+    state: Literal['draft', 'unsent', 'pending', 'confirmed', 'suspended', 'cancelled']
+    txid: NotRequired[str | None]
+
+
+class AccountEvent(TypedDict):
+    """A change of a deposit, withdrawal or payout, with that object as it was then."""
+
+    created_at: int
+    deposit: NotRequired[Deposit | None]
+    id: str
+    payout: NotRequired[Payout | None]
+    type: str
+    withdrawal: NotRequired[Withdrawal | None]
 
 
 class FullPaymentBody(PaymentBody):
