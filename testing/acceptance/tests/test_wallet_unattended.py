@@ -209,20 +209,16 @@ def test_a_repeated_request_gets_the_same_wallet_and_token(network):
     assert [get(wallet.url, headers=bearer(it["token"])).status for it in tokens] == [401, 401]
 
 
-@pytest.mark.parametrize("spend", ["payment", "record"])
-def test_a_test_wallet_prefers_a_confirmed_coin_to_larger_change(network, spend):
+def test_a_record_write_prefers_a_confirmed_coin_to_larger_change(network):
     endpoint = network.endpoints["wallet"]
-    Service(endpoint["url"], endpoint["token"]).call("POST", "/v1/test-wallets", {"alias": spend})
-    wallet = network.wallet(spend)
+    Service(endpoint["url"], endpoint["token"]).call("POST", "/v1/test-wallets", {"alias": "writer"})
+    wallet = network.wallet("writer")
     for amount_sat in 5_000_000, 1_000_000:
         network.faucet(wallet.new_address(), amount_sat)
     network.mine()
     wallet.pay(SOMEBODY, 2_000_000)
     change = max(wallet.coins(), key=lambda coin: coin["amount_sat"])
-    if spend == "payment":
-        wallet.pay(SOMEBODY, 50_000)
-    else:
-        wallet.create_store("selection", wait="pending")
+    wallet.create_store("selection", wait="pending")
     assert change in wallet.coins()
 
 

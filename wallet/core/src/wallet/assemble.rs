@@ -11,7 +11,9 @@ use bdk_wallet::{
         transaction::Version,
     },
     chain::ChainPosition,
-    coin_selection::{CoinSelectionAlgorithm as _, CoinSelectionResult, Excess},
+    coin_selection::{
+        CoinSelectionAlgorithm as _, CoinSelectionResult, Excess, LargestFirstCoinSelection,
+    },
     miniscript::psbt::PsbtExt as _,
 };
 
@@ -112,7 +114,7 @@ impl Wallet {
         let (ancestry, change) = (self.ancestry(), &parts.change);
         if funding.is_repeatable {
             ancestry
-                .selection(self.confirmed_first())
+                .selection(LargestFirstCoinSelection)
                 .with_base(weight)
                 .coin_select(required, optional, rate, target, change, &mut OsRng)
         } else {
@@ -179,7 +181,7 @@ pub(super) fn weighted(coin: &Coin, satisfaction_weight: Weight) -> WeightedUtxo
 
 #[cfg(test)]
 mod tests {
-    use bdk_wallet::{TxOrdering, coin_selection::LargestFirstCoinSelection};
+    use bdk_wallet::TxOrdering;
 
     use super::*;
     use crate::wallet::{

@@ -103,19 +103,20 @@ impl Wallet {
             count: 1,
             size_vb: payload.len() as u64,
         });
-        let adds_parent = |coin: &Coin| {
-            coin.height.is_none() && marker.iter().all(|it| it.txid != coin.outpoint.txid)
-        };
         spendable.sort_by_key(|coin| crowded.contains_key(&coin.outpoint));
-        // The largest coin usually pays alone, and the fields of a PSBT are in the order given.
+        let adds_no_parent = |coin: &&Coin| {
+            coin.height.is_some() || marker.iter().any(|it| it.txid == coin.outpoint.txid)
+        };
+        let preferred = spendable.iter().copied().find(adds_no_parent);
+        // The largest such coin usually pays alone, and the fields of a PSBT are in the order given.
         let funding = Funding {
             is_repeatable: true,
             ..Funding::default()
         };
-        let build = |offered: usize| {
+        let build = |optional| {
             let parts = Parts {
                 required: named.clone(),
-                optional: spendable.iter().take(offered).copied().collect(),
+                optional,
                 outputs: vec![
                     output(Amount::ZERO, payload.to_owned()),
                     output(MARKER_AMOUNT, writer.clone()),
@@ -125,10 +126,8 @@ impl Wallet {
             };
             self.assemble(parts, &funding)
         };
-        let built = match spendable.first() {
-            Some(largest) if !adds_parent(largest) => build(1).or_else(|_| build(OFFERED)),
-            _ => build(OFFERED),
-        };
+        let built = build(Vec::from_iter(preferred))
+            .or_else(|_| build(spendable.iter().take(OFFERED).copied().collect()));
         built.map_err(|error| self.with_incoming(error))
     }
 }

@@ -4,10 +4,7 @@
 //! selected. The waste of a selection is the fee of its inputs plus either the excess that goes to the miner or the cost
 //! of creating a change output and spending it later. The result depends on the coins and the payment only.
 
-use std::{
-    cmp::Reverse,
-    collections::{HashMap, HashSet},
-};
+use std::{cmp::Reverse, collections::HashMap};
 
 use bdk_wallet::{
     WeightedUtxo,
@@ -54,12 +51,6 @@ struct Costs {
 type Selection = (u64, Vec<usize>);
 
 impl Wallet {
-    pub(super) fn confirmed_first(&self) -> ConfirmedFirst {
-        ConfirmedFirst {
-            unconfirmed: self.unconfirmed_txids().collect(),
-        }
-    }
-
     pub(super) fn least_waste(&self) -> LeastWaste {
         let mut chains = HashMap::new();
         for known in self.view().unconfirmed() {
@@ -96,47 +87,6 @@ impl CoinSelectionAlgorithm for LeastWaste {
         }
         // BDK works out fee and change. Without a choice it tries all coins, and reports what is missing.
         LargestFirstCoinSelection.coin_select(required, optional, rate, target, change, rand)
-    }
-}
-
-/// Selects the largest coins, and prefers those that add no unconfirmed parent.
-#[derive(Debug)]
-pub(super) struct ConfirmedFirst {
-    unconfirmed: HashSet<Txid>,
-}
-
-impl CoinSelectionAlgorithm for ConfirmedFirst {
-    fn coin_select<R: RngCore>(
-        &self,
-        required: Vec<WeightedUtxo>,
-        optional: Vec<WeightedUtxo>,
-        rate: FeeRate,
-        target: Amount,
-        change: &Script,
-        rand: &mut R,
-    ) -> Result<CoinSelectionResult, InsufficientFunds> {
-        let parent = |coin: &WeightedUtxo| coin.utxo.outpoint().txid;
-        let given: HashSet<Txid> = required.iter().map(parent).collect();
-        let mut preferred = optional.clone();
-        preferred.retain(|coin| {
-            !self.unconfirmed.contains(&parent(coin)) || given.contains(&parent(coin))
-        });
-        let mut select = |offered| {
-            LargestFirstCoinSelection.coin_select(
-                required.clone(),
-                offered,
-                rate,
-                target,
-                change,
-                rand,
-            )
-        };
-        let from_all = select(optional)?;
-        let limit = from_all.fee_amount + Amount::from_sat(CONFIRMED_PREMIUM_SAT);
-        Ok(select(preferred)
-            .ok()
-            .filter(|it| it.fee_amount <= limit)
-            .unwrap_or(from_all))
     }
 }
 
