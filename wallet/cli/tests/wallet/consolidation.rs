@@ -21,16 +21,23 @@ pub(crate) async fn call(running: &Running, path: &str, body: Option<Value>) -> 
         Some(body) => client.post(url).json(&body),
         None => client.get(url),
     };
-    let response = request.bearer_auth(running.token()).send().await.unwrap();
-    (response.status().as_u16(), response.json().await.unwrap())
+    let response = request
+        .bearer_auth(running.token())
+        .send()
+        .await
+        .expect("a response");
+    (
+        response.status().as_u16(),
+        response.json().await.expect("JSON"),
+    )
 }
 
 fn sizes(transactions: &Value) -> Vec<u64> {
     transactions
         .as_array()
-        .unwrap()
+        .expect("a list")
         .iter()
-        .map(|it| it["coins"].as_u64().unwrap())
+        .map(|it| it["coins"].as_u64().expect("a count"))
         .collect()
 }
 

@@ -31,7 +31,7 @@ fn own(index: u32) -> Address {
     keys(1)
         .descriptors()
         .address_at(KeychainKind::External, index)
-        .unwrap()
+        .expect("an address")
 }
 
 fn request(id: &str, sat: Option<u64>) -> PayRequest {
@@ -59,22 +59,25 @@ fn settle(mock: &MockExplorer, address: &Address) {
 }
 
 async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
-    wallet.read_recent(Wallet::checkpoint_height).await.unwrap()
+    wallet
+        .read_recent(Wallet::checkpoint_height)
+        .await
+        .expect("loaded")
 }
 
 /// Opens a backup of a wallet in which no checkpoint can exist.
 async fn reference(wallet: &HotWallet, directory: &Path) -> HotWallet {
     let path = Store::path(directory, "shop");
-    std::fs::write(&path, wallet.copy_database().await.unwrap()).unwrap();
+    std::fs::write(&path, wallet.copy_database().await.expect("a copy")).expect("a copy");
     let mut database = SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path))
         .await
-        .unwrap();
+        .expect("connected");
     let statements = "DELETE FROM checkpoint; CREATE TRIGGER never BEFORE INSERT ON checkpoint BEGIN SELECT RAISE(IGNORE); END";
     sqlx::raw_sql(statements)
         .execute(&mut database)
         .await
-        .unwrap();
-    database.close().await.unwrap();
+        .expect("executed");
+    database.close().await.expect("closed");
     open(directory).await
 }
 
@@ -90,10 +93,10 @@ async fn present(wallet: &HotWallet) -> Value {
         );
     }
     json!({
-        "balance": wallet.balance().await.unwrap(),
-        "coins": wallet.coins().await.unwrap(),
-        "addresses": format!("{:?}", wallet.addresses().await.unwrap()),
-        "stake": format!("{:?}", wallet.stake_scripts().await.unwrap()),
+        "balance": wallet.balance().await.expect("a balance"),
+        "coins": wallet.coins().await.expect("coins"),
+        "addresses": format!("{:?}", wallet.addresses().await.expect("addresses")),
+        "stake": format!("{:?}", wallet.stake_scripts().await.expect("scripts")),
         "psbts": psbts,
     })
 }
@@ -109,32 +112,40 @@ fn all<S>() -> AccountFilter<S> {
 
 /// Returns the export, deposits and withdrawals, without the times at which the wallet happened to sync.
 async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
-    let mut history = wallet.history().await.unwrap();
+    let mut history = wallet.history().await.expect("a history");
     history.sort_by_key(|entry| entry.txid);
     for entry in &mut history {
         entry.time = entry.height.and(entry.time);
     }
-    let accounts = Accounts::new(wallet, explorer, None).await.unwrap();
-    AccountIndex::default().update(accounts).await.unwrap();
+    let accounts = Accounts::new(wallet, explorer, None)
+        .await
+        .expect("accounts");
+    AccountIndex::default()
+        .update(accounts)
+        .await
+        .expect("indexed");
     json!({
-        "export": csv::text(&history, &wallet.labels_for(&history).await.unwrap()),
-        "deposits": accounts.deposits(&all()).await.unwrap(),
-        "withdrawals": accounts.withdrawals(&all()).await.unwrap(),
+        "export": csv::text(&history, &wallet.labels_for(&history).await.expect("labels")),
+        "deposits": accounts.deposits(&all()).await.expect("deposits"),
+        "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
     })
 }
 
 /// Syncs a newly opened wallet and its reference, and compares them. Returns the checkpoint after the sync.
 async fn compare(test: &TestWallet, scope: SyncScope, case: &str) -> Option<u32> {
-    let directory = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().expect("a directory");
     let complete = reference(&test.wallet, directory.path()).await;
     let synced = open(test.directory.path()).await;
     // Both see the chain before either sends a payment again.
     for wallet in [&synced, &complete] {
-        wallet.sync_scripts(&test.explorer, scope).await.unwrap();
+        wallet
+            .sync_scripts(&test.explorer, scope)
+            .await
+            .expect("synced");
     }
     assert_eq!(present(&synced).await, present(&complete).await, "{case}");
     for wallet in [&synced, &complete] {
-        wallet.finish_sync(&test.explorer).await.unwrap();
+        wallet.finish_sync(&test.explorer).await.expect("synced");
     }
     let reopened = open(test.directory.path()).await;
     assert_eq!(present(&reopened).await, present(&complete).await, "{case}");
@@ -170,7 +181,7 @@ async fn transact(test: &TestWallet, id: &str, [kind, size]: [u8; 2]) {
                     fee_from_amount: false,
                     overrides: Overrides::default(),
                 };
-                let order = wallet.amendment(explorer, &bump).await.unwrap();
+                let order = wallet.amendment(explorer, &bump).await.expect("a bump");
                 let _ = wallet
                     .pay_order(&keys(1), explorer, &order, pending())
                     .await;

@@ -65,7 +65,7 @@ impl HotWallet {
             ) {
                 (Some(height), _) => unsigned.lock_time = LockTime::from_consensus(height),
                 (None, Some(input)) if !input.sequence.is_relative_lock_time() => {
-                    input.sequence.0 -= 1
+                    input.sequence.0 -= 1;
                 }
                 _ => return Ok(()),
             }

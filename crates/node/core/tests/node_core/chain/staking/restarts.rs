@@ -225,7 +225,7 @@ fn a_dpos_restart_after_more_stalled_rounds_than_are_kept_changes_nothing() {
 fn compare_after_dpos_stall(rounds: u64) {
     let mut twins = Twins::new("dpos", 2);
     let set_online = |chain: &mut Chain, keys: &[u8]| {
-        chain.author = Author::new(chain.author.spec.clone(), keys)
+        chain.author = Author::new(chain.author.spec.clone(), keys);
     };
     twins.both(|chain| {
         chain.run(12);
