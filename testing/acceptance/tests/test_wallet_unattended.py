@@ -107,6 +107,20 @@ def test_a_restored_wallet_refuses_a_later_cursor_and_reports_no_refund_of_a_pai
     wallet.call("DELETE", "?confirmed=true")
 
 
+def test_a_lost_batch_that_took_its_fee_from_the_amount_is_not_paid_again(network):
+    wallet = network.create_wallet("reduced", 1_000_000)
+    wallet.configure_payouts(paused=True, batch_size=1)
+    paid = wallet.create_payout(SOMEBODY, 997_000)
+    unpaid = wallet.create_payout(SOMEBODY, 996_999)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    batch = wallet.flush_payouts()["payment"]["txid"]
+    bump = wallet.call("POST", f"/payments/{batch}/bump", {"fee_rate_sat_vb": 60, "fee_from_amount": True})["txid"]
+    assert network.explorer.transaction(bump)["vout"][0]["value"] < 997_000
+    restore(wallet, backup)
+    wallet.call("PUT", "/payout-queue?reconciled=true")
+    assert [wallet.payout(it["id"])["txid"] for it in (paid, unpaid)] == [bump, None]
+
+
 def test_each_output_of_a_lost_batch_pays_one_repeated_payout(network):
     wallet = network.create_wallet("twins", 1_000_000)
     wallet.configure_payouts(paused=True, batch_size=2)

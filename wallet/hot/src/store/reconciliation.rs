@@ -1,17 +1,17 @@
 //! The transactions that are newer than a restored backup, and the assignment of payouts to them.
 
 use serde_json::json;
-use synod_wallet_core::bitcoin::{TxOut, Txid, consensus::serialize, hashes::Hash as _};
+use synod_wallet_core::bitcoin::{Script, Txid, hashes::Hash as _};
 
 use super::{BatchRequest, PayoutRow, Store, StoreError, accounts::close_withdrawal, row::hash};
 
 impl Store {
-    /// Returns the transactions after the backup that contain the bytes of an output, oldest first.
-    pub(crate) async fn find_since_backup(&self, output: &TxOut) -> Result<Vec<Txid>, StoreError> {
+    /// Returns the transactions after the backup that contain the bytes of a script, oldest first.
+    pub(crate) async fn find_since_backup(&self, script: &Script) -> Result<Vec<Txid>, StoreError> {
         let query = "SELECT txid FROM payment_list JOIN transactions USING (txid) \
              WHERE position > (SELECT backup_position FROM payout_queue) AND instr(raw, ?) ORDER BY position";
         let rows: Vec<Vec<u8>> = sqlx::query_scalar(query)
-            .bind(serialize(output))
+            .bind(script.to_bytes())
             .fetch_all(&mut *self.connection().await?)
             .await?;
         rows.iter()

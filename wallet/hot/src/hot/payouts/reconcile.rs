@@ -7,7 +7,10 @@ use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
 use synod_api::wallet::PayoutState;
-use synod_wallet_core::bitcoin::{Transaction, TxOut, Txid};
+use synod_wallet_core::{
+    bitcoin::{Transaction, TxOut, Txid},
+    wallet::Wallet,
+};
 
 use super::status::BatchStatus;
 use crate::{
@@ -21,7 +24,7 @@ const PAGE: u32 = 1000;
 /// A spend of the wallet's coins whose request was lost in a restore.
 pub(in crate::hot) struct LostSpend {
     pub(in crate::hot) txid: Txid,
-    /// How often it has the output that was searched for.
+    /// How often it has the output that was searched for; 0 if a fee bump has reduced that output.
     outputs: usize,
     /// Its number, once another payout has made it a batch.
     pub(in crate::hot) batch: Option<i64>,
@@ -106,11 +109,16 @@ impl HotWallet {
                 let transactions = self.batch_status(attempt).await?.transactions;
                 claims.extend(transactions.iter().map(Transaction::compute_txid));
             }
-            let is_free = |spend: &LostSpend| {
+            let is_free = |spend: &&LostSpend| {
                 claims.iter().filter(|txid| **txid == spend.txid).count() < spend.outputs
                     && (spend.batch.is_none() || spend.batch != payout.attempt)
             };
-            let Some(spend) = spends.into_iter().find(is_free) else {
+            let reduced = || {
+                spends
+                    .iter()
+                    .find(|it| it.outputs == 0 && it.batch.is_none())
+            };
+            let Some(spend) = spends.iter().find(is_free).or_else(reduced) else {
                 return Ok(false);
             };
             let mut locked = self.lock().await?;
@@ -150,9 +158,10 @@ impl HotWallet {
     ) -> Result<Vec<LostSpend>, HotError> {
         let locked = self.lock().await?;
         let (wallet, mut spends) = (&locked.state.wallet, Vec::new());
-        for txid in self.store.find_since_backup(output).await? {
+        for txid in self.store.find_since_backup(&output.script_pubkey).await? {
             let Some(transaction) = wallet
                 .transaction(txid)
+                .filter(|it| it.output.contains(output) || pays_less_its_fee(wallet, it, output))
                 .filter(|it| wallet.spends_own_coins(it) && !wallet.is_displaced(it))
             else {
                 continue;
@@ -179,6 +188,19 @@ impl HotWallet {
         }
         Ok(spends)
     }
+}
+
+/// Returns whether a transaction is what a bump with `fee_from_amount` makes of the payment of an output.
+fn pays_less_its_fee(wallet: &Wallet, transaction: &Transaction, output: &TxOut) -> bool {
+    let [only] = transaction.output.as_slice() else {
+        return false;
+    };
+    let fee_sat = wallet
+        .progress(transaction.compute_txid(), transaction)
+        .fee_sat;
+    let reduction = output.value.checked_sub(only.value);
+    only.script_pubkey == output.script_pubkey
+        && reduction.is_some_and(|it| Some(it.to_sat()) < fee_sat)
 }
 
 fn is_paid(batch: &BatchStatus) -> bool {
