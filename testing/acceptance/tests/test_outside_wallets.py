@@ -69,7 +69,7 @@ def watch(person, name, kind, export):
     """Makes a watch-only wallet of what another program exports; returns its first address."""
     (person.folder / "export").write_text(export)
     person.hot("create", name, "--watch-only", "export", "--type", kind)
-    return person.hot("-w", name, "address", "new").strip()
+    return person.hot("-w", name, "--offline", "address", "new").strip()
 
 
 def fund(regtest, address):
