@@ -119,6 +119,7 @@ def test_a_lost_batch_that_took_its_fee_from_the_amount_is_not_paid_again(networ
     restore(wallet, backup)
     wallet.call("PUT", "/payout-queue?reconciled=true")
     assert [wallet.payout(it["id"])["txid"] for it in (paid, unpaid)] == [bump, None]
+    wallet.call("DELETE", "?confirmed=true")
 
 
 def test_each_output_of_a_lost_batch_pays_one_repeated_payout(network):

@@ -60,6 +60,7 @@ fn a_private_proof_holds_for_its_challenge_and_block() {
     assert_eq!((&made["claim"], &made["own_keys"]), (&claim, &json!(1)));
     // No request names an address or a coin.
     let expected = [
+        "/v1/backend-info",
         "/blocks/tip/height",
         "/block-height/1",
         "/taproot-coins?min_sat=500000",
