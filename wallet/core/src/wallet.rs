@@ -37,6 +37,7 @@ mod records;
 mod recovery;
 mod restore;
 mod selection;
+mod siblings;
 mod size;
 mod stake;
 mod stake_bump;
@@ -75,6 +76,7 @@ pub use self::{
     preconditions::Preconditions,
     raw::{Funded, RawFunding},
     raw_listings::{RawCoin, RawTransaction},
+    siblings::Sibling,
     size::MAX_TRANSACTION_VB,
     stake::{MAX_STAKE_INPUTS, StakeAction, StakePlan, own_scripts},
     stake_bump::{StakeReplacement, is_stake_transaction, stake_tag},
@@ -130,6 +132,7 @@ pub struct Wallet {
     held: BTreeSet<OutPoint>,
     /// Coins that their owner has frozen.
     frozen: BTreeSet<OutPoint>,
+    siblings: BTreeSet<Sibling>,
     /// What excluded each other since the last look.
     conflicts: Conflicts,
     /// The costs of unconfirmed transactions that spend coins of others, as the explorer reported them.
@@ -208,6 +211,7 @@ impl Wallet {
             in_mempool: BTreeSet::new(),
             held: BTreeSet::new(),
             frozen: BTreeSet::new(),
+            siblings: BTreeSet::new(),
             conflicts: Conflicts::default(),
             foreign_costs: Package::new(),
             staged,

@@ -36,6 +36,7 @@ mod records;
 mod replay;
 mod reserves;
 mod revert;
+mod siblings;
 mod stake;
 mod sync;
 mod tracking;

@@ -23,6 +23,7 @@ mod responses;
 mod revert;
 mod row;
 mod schema;
+mod siblings;
 mod snapshot;
 mod status;
 #[cfg(test)]

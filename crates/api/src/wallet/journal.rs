@@ -79,3 +79,12 @@ pub struct BroadcastTransaction {
     /// The inputs that must be unspent coins of the account, counted from 0.
     pub unspent_inputs: Vec<u32>,
 }
+
+/// What a test wallet owns outside its account: `POST /v1/test-wallets/{name}/siblings`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct AddSiblings {
+    /// Coins as `TXID:VOUT`, and change scripts in hex.
+    pub items: Vec<String>,
+}

@@ -31,6 +31,7 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
     let transactions = OpenApiRouter::new()
         .routes(routes!(transactions::list, funding::send))
         .routes(routes!(journal::broadcast))
+        .routes(routes!(journal::add_siblings))
         .routes(routes!(funding::fund))
         .routes(routes!(funding::sign));
     let journals = OpenApiRouter::new().routes(routes!(journal::read, journal::append));

@@ -2,7 +2,7 @@
 
 use bdk_wallet::bitcoin::{Amount, Script, Transaction, TxOut, Txid};
 
-use super::Wallet;
+use super::{Sibling, Wallet};
 use crate::stake::{StakeOwner, StakeProgram};
 
 /// Who pays whom.
@@ -42,6 +42,9 @@ impl Wallet {
                 || stake.is_some_and(|(stake, owner)| stake.owner == owner.hash())
         };
         let inputs = transaction.input.iter();
+        let spends_sibling = inputs
+            .clone()
+            .any(|input| self.has_sibling(&Sibling::Coin(input.previous_output)));
         let mut spent = inputs.filter_map(|it| self.graph.graph().get_txout(it.previous_output));
         let outputs = (0..).zip(&transaction.output);
         let outputs =
@@ -49,9 +52,13 @@ impl Wallet {
         let mut outputs: Vec<(u32, &TxOut)> = outputs.collect();
         let own = outputs.iter().filter(|(_, it)| is_own(&it.script_pubkey));
         let own: Vec<(u32, &TxOut)> = own.copied().collect();
-        if !own.is_empty() && !spent.any(|it| is_own(&it.script_pubkey)) {
+        if !own.is_empty() && !spends_sibling && !spent.any(|it| is_own(&it.script_pubkey)) {
             return (Direction::Incoming, own);
         }
+        outputs.retain(|(_, output)| {
+            is_own(&output.script_pubkey)
+                || !self.has_sibling(&Sibling::Change(output.script_pubkey.clone()))
+        });
         let direction = if own.len() == outputs.len() {
             Direction::Internal
         } else {

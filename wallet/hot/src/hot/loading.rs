@@ -84,6 +84,7 @@ pub(super) async fn load(
     };
     wallet.set_position(store.position().await?);
     wallet.set_frozen(store.frozen().await?);
+    wallet.add_siblings(store.siblings().await?);
     for payment in store.payments_in(PaymentState::Signed).await? {
         if let Some(transaction) = payment.transaction {
             wallet.apply_unsent(transaction);

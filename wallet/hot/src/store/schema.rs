@@ -95,5 +95,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "networks",
             include_str!("../../../../migrations/wallet/0018_networks.sql"),
         ),
+        (
+            19,
+            "siblings",
+            include_str!("../../../../migrations/wallet/0019_siblings.sql"),
+        ),
     ],
 );

@@ -6,8 +6,8 @@ use super::WalletClient;
 use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::journal::{
-    AppendJournal, BroadcastTransaction, IssuedAddresses, JournalPart, SharedWalletState,
-    TestWalletKeys,
+    AddSiblings, AppendJournal, BroadcastTransaction, IssuedAddresses, JournalPart,
+    SharedWalletState, TestWalletKeys,
 };
 use crate::wallet::raw::{
     FundTransaction, FundedTransaction, SelectTestWallet, SendTransaction, SignTransaction,
@@ -86,6 +86,35 @@ impl WalletClient {
             .http
             .post(&path, &IssuedAddresses { receiving, change });
         self.http.json(request).await
+    }
+
+    /// Like [`Self::sync_test_wallet`], but reads only the labels of these addresses and transactions.
+    pub async fn sync_test_wallet_with_labels(
+        &self,
+        name: &str,
+        receiving: u32,
+        change: u32,
+        references: &[String],
+    ) -> Result<SharedWalletState, ClientError> {
+        let (path, labels) = (["v1", "test-wallets", name, "sync"], references.join(","));
+        let request = self
+            .http
+            .request(reqwest::Method::POST, &path, &[("labels", &labels)]);
+        self.http
+            .json(request.json(&IssuedAddresses { receiving, change }))
+            .await
+    }
+
+    /// Reports coins and change scripts outside the account by `POST /v1/test-wallets/{name}/siblings`.
+    pub async fn add_test_wallet_siblings(
+        &self,
+        name: &str,
+        items: Vec<String>,
+    ) -> Result<(), ClientError> {
+        let path = ["v1", "test-wallets", name, "siblings"];
+        self.http
+            .empty(self.http.post(&path, &AddSiblings { items }))
+            .await
     }
 
     /// Broadcasts a signed transaction by `PUT /v1/test-wallets/{name}/transactions/{txid}`.

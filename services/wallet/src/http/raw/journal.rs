@@ -4,11 +4,15 @@ use axum::{extract::State, http::StatusCode};
 use serde::Deserialize;
 use synod_api::HashHex;
 use synod_api::wallet::journal::{
-    AppendJournal, BroadcastTransaction, IssuedAddresses, JournalPart, SharedWalletState,
-    TestWalletKeys,
+    AddSiblings, AppendJournal, BroadcastTransaction, IssuedAddresses, JournalPart,
+    SharedWalletState, TestWalletKeys,
 };
 use synod_service::{ApiError, Json, Path, Query};
-use synod_wallet_core::{bitcoin::Transaction, keystore::Revealed, wallet::Wallet};
+use synod_wallet_core::{
+    bitcoin::Transaction,
+    keystore::Revealed,
+    wallet::{Sibling, Wallet},
+};
 use synod_wallet_hot::responses::txid_hex;
 
 use super::{funding::decode, synced};
@@ -24,6 +28,11 @@ use crate::{
 pub(super) struct JournalQuery {
     #[serde(default)]
     from: u64,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct SyncQuery {
+    labels: Option<String>,
 }
 
 /// Get the master key of a test wallet
@@ -105,13 +114,17 @@ pub(super) async fn append(
     operation_id = "syncTestWallet",
     tag = "test-wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name.")),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("labels" = Option<String>, Query, description = "The addresses and transaction ids whose labels are wanted, separated by commas; all by default."),
+    ),
     request_body = IssuedAddresses,
     responses((status = 200, description = "The shared state.", body = SharedWalletState), WalletProblem),
 )]
 pub(super) async fn sync(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<SyncQuery>,
     Json(body): Json<IssuedAddresses>,
 ) -> Result<Json<SharedWalletState>, ApiError> {
     let mut shared = SharedWalletState::default();
@@ -124,7 +137,16 @@ pub(super) async fn sync(
         let revealed = account.hot().reveal_up_to(wanted).await.map_err(of_hot)?;
         shared.issued.receiving = revealed.external;
         shared.issued.change = revealed.internal;
-        shared.labels = account.hot().labels().await.map_err(of_hot)?;
+        if let Some(references) = &query.labels {
+            for reference in references.split_terminator(',') {
+                let label = account.hot().label(reference).await.map_err(of_hot)?;
+                shared
+                    .labels
+                    .extend(label.map(|label| (reference.to_owned(), label)));
+            }
+        } else {
+            shared.labels = account.hot().labels().await.map_err(of_hot)?;
+        }
         let locked = account
             .hot()
             .read(Wallet::locked_coins)
@@ -133,6 +155,34 @@ pub(super) async fn sync(
         shared.locked = locked.iter().map(ToString::to_string).collect();
     }
     Ok(Json(shared))
+}
+
+/// Report what a test wallet owns outside its account
+///
+/// The account then describes a payment from these coins as outgoing, and leaves this change out of a payment's recipients.
+/// It never counts or spends them.
+#[utoipa::path(
+    post,
+    path = "/v1/test-wallets/{name}/siblings",
+    operation_id = "addTestWalletSiblings",
+    tag = "test-wallets",
+    security(("bearer" = [])),
+    params(("name" = String, Path, description = "The wallet's name.")),
+    request_body = AddSiblings,
+    responses((status = 204, description = "They are stored."), WalletProblem),
+)]
+pub(super) async fn add_siblings(
+    State(state): State<AppState>,
+    Path(name): Path<String>,
+    Json(body): Json<AddSiblings>,
+) -> Result<StatusCode, ApiError> {
+    let siblings: Result<Vec<Sibling>, ()> = body.items.iter().map(|item| item.parse()).collect();
+    let siblings = siblings
+        .map_err(|()| ApiError::bad_request("Each item must be TXID:VOUT or a script in hex."))?;
+    if let Some(account) = state.wallets.test_account(&name).await? {
+        account.hot().add_siblings(siblings).await.map_err(of_hot)?;
+    }
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Broadcast a signed transaction of a test wallet
