@@ -21,6 +21,7 @@ mod ledger;
 mod locks;
 mod manage;
 mod options;
+mod ownership;
 mod payments;
 mod scan;
 mod selection;

@@ -108,7 +108,7 @@ impl Wallet {
             .collect()
     }
 
-    fn spends_from_account(&self, transaction: &Transaction) -> bool {
+    pub(super) fn spends_from_account(&self, transaction: &Transaction) -> bool {
         transaction
             .input
             .iter()

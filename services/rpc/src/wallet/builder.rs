@@ -99,13 +99,21 @@ impl Wallet {
         funding: &Funding,
     ) -> Result<Funded> {
         check_outputs(&transaction.output)?;
-        let keychain = self.change_keychain(funding.change_type, &transaction.output);
+        let mut keychain = self.change_keychain(funding.change_type, &transaction.output);
         let change_script = match &funding.change_script {
             Some(script) => Ok(script.clone()),
             None => keychain.clone().and_then(|number| self.next_script(number)),
         };
-        let change = TxOut::minimal_non_dust(change_script.clone().unwrap_or_default());
-        let inputs = self.select_inputs(&transaction, funding, &change)?;
+        let mut change = TxOut::minimal_non_dust(change_script.clone().unwrap_or_default());
+        let mut inputs = self.select_inputs(&transaction, funding, &change)?;
+        if funding.change_script.is_none()
+            && funding.change_type.is_none()
+            && let Some(number) = self.sibling_change(&inputs)
+        {
+            keychain = Ok(number);
+            change = TxOut::minimal_non_dust(self.next_script(number)?);
+            inputs = self.select_inputs(&transaction, funding, &change)?;
+        }
         let added = inputs[transaction.input.len()..].iter();
         transaction
             .input

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::entry::Entry;
 use super::options::outpoint;
-use super::{Wallet, invalid, refusal};
+use super::{WALLET_ERROR, Wallet, invalid, refusal};
 use crate::call::Call;
 use crate::error::Result;
 use crate::json::Object;
@@ -62,7 +62,16 @@ pub(super) async fn lockunspent(call: &Call, wallet: &mut Wallet) -> Result<Valu
         };
         return Err(invalid(format!("Invalid parameter, {reason}")));
     }
-    wallet.set_locked(coins, !unlocks).await?;
+    wallet.set_locked(coins.clone(), !unlocks).await?;
+    if unlocks && call.get::<Option<Vec<Object>>>("transactions")?.is_some() {
+        wallet.sync_account().await?;
+        let locked = wallet.locked_coins();
+        if let Some(coin) = coins.iter().find(|coin| locked.contains(*coin)) {
+            return Err(WALLET_ERROR.error(format!(
+                "A PSBT of the wallet service holds {coin}; release it there"
+            )));
+        }
+    }
     Ok(true.into())
 }
 

@@ -152,7 +152,8 @@ impl Wallet {
         transaction: &Transaction,
         note: Note,
     ) -> Result<Txid> {
-        // The payment's first event carries its label.
+        // The payment's first event has its true recipients and its label.
+        self.report_siblings().await?;
         if let Some(comment) = &note.comment {
             self.label_payment(transaction, comment).await;
         }

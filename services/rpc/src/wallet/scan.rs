@@ -11,7 +11,7 @@ use synod_api::{HashHex, NodeClient};
 use super::ledger::Ledger;
 use super::{WALLET_ERROR, typed_hash};
 use crate::error::{Code, Found as _, Result};
-use crate::render::{decode, encode_transaction, hash_hex};
+use crate::render::{decode, hash_hex};
 
 /// How often a scan starts again because the chain was reorganized meanwhile.
 const MAX_SCANS: usize = 10;
@@ -209,23 +209,11 @@ impl Ledger {
         Ok(self.missing_from_mempool().is_empty())
     }
 
-    fn missing_from_mempool(&self) -> Vec<&Transaction> {
+    pub(super) fn missing_from_mempool(&self) -> Vec<Transaction> {
         let missing = self
             .records
             .iter()
             .filter(|record| self.is_pending(record) && !self.mempool.contains_key(&record.txid));
-        missing.map(|record| &record.transaction).collect()
-    }
-
-    /// Submits the pending transactions that the mempool lacks. Those that it rejects stay pending.
-    pub(super) async fn resubmit(&self, node: &NodeClient) {
-        for transaction in self.missing_from_mempool() {
-            if let Err(error) = node
-                .submit_transaction_unless_orphan(encode_transaction(transaction))
-                .await
-            {
-                tracing::debug!(%error, "a wallet's transaction was not accepted again");
-            }
-        }
+        missing.map(|record| record.transaction.clone()).collect()
     }
 }

@@ -42,6 +42,7 @@ impl OpenWallets {
         // Correctness: a wallet that is not saved is not put back, so the next call reads its journal again.
         let mut wallet = self.by_name.remove(&listed.name).ok_or_else(not_loaded)?;
         wallet.note_account_bumps().await?;
+        wallet.settle_missing(false).await?;
         let result = handler(call, &mut wallet).await;
         wallet.save().await?;
         self.by_name.insert(listed.name, wallet);

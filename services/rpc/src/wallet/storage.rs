@@ -7,6 +7,7 @@ use synod_api::{NodeClient, WalletClient};
 
 use super::entry::{Entry, Flags, Import, VERSION};
 use super::ledger::Ledger;
+use super::ownership::Reported;
 use super::scan::now;
 use super::{AddressType, WALLET_ERROR, typed_hash};
 use crate::call::blocking;
@@ -36,6 +37,7 @@ pub(super) struct Wallet {
     pub(super) journal_end: u64,
     /// The number of transactions that were checked for being fee bumps of the account.
     pub(super) checked_for_bumps: usize,
+    pub(super) reported: Reported,
     saved_height: u32,
 }
 
@@ -50,6 +52,7 @@ impl Wallet {
             shared: SharedWalletState::default(),
             journal_end: 0,
             checked_for_bumps: 0,
+            reported: Reported::default(),
             saved_height: 0,
         }
     }
@@ -92,8 +95,7 @@ impl Wallet {
     pub(super) async fn resync(&mut self) -> Result<()> {
         self.skip_pruned_blocks().await?;
         self.ledger.reconcile(&self.node).await?;
-        self.ledger.resubmit(&self.node).await;
-        Ok(())
+        self.settle_missing(true).await
     }
 
     /// Adds the receiving and change descriptors of all address types, those of the account first.
@@ -155,6 +157,9 @@ impl Wallet {
             .ledger
             .tip
             .ok_or_else(|| WALLET_ERROR.error("The wallet call was aborted"))?;
+        if let Err(error) = self.report_siblings().await {
+            tracing::debug!(%error, "the account learns of new coins at the next save");
+        }
         let height = self.ledger.height;
         if self.ledger.unsaved.is_empty() && height.abs_diff(self.saved_height) < MAX_UNSAVED_BLOCKS
         {

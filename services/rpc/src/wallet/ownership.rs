@@ -1,0 +1,139 @@
+//! Divides coins and payments between the account and the wallet's other descriptors (ADR 24).
+//!
+//! The wallet service owns the account's coins, their locks and every payment that spends one. The journal owns the rest.
+
+use bitcoin::{OutPoint, Script};
+use synod_api::wallet::WalletPaymentState as State;
+
+use super::account::CHANGE;
+use super::entry::Entry;
+use super::selection::Input;
+use super::{PAGE, Wallet};
+use crate::error::{Found as _, Result};
+use crate::render::{encode_transaction, hash_hex};
+
+/// What the account has been told about the other descriptors.
+#[derive(Default)]
+pub(super) struct Reported {
+    transactions: usize,
+    /// The next index of each descriptor.
+    issued: Vec<u32>,
+}
+
+impl Wallet {
+    fn is_sibling(&self, script: &Script) -> bool {
+        let origins = self.ledger.keychains.origins(script);
+        !origins.is_empty() && origins.iter().all(|origin| origin.keychain > CHANGE)
+    }
+
+    /// Tells the account the new coins and change scripts of the other descriptors, so that REST describes payments correctly.
+    pub(super) async fn report_siblings(&mut self) -> Result<()> {
+        if !self.ledger.flags.has_account {
+            return Ok(());
+        }
+        let (keychains, records) = (&self.ledger.keychains, &self.ledger.records);
+        let issued: Vec<u32> = keychains.all[CHANGE + 1..]
+            .iter()
+            .map(|keychain| keychain.role.next)
+            .collect();
+        // An import can add outputs of known transactions.
+        if issued.len() != self.reported.issued.len() {
+            self.reported = Reported {
+                transactions: 0,
+                issued: vec![0; issued.len()],
+            };
+        }
+        let mut items = Vec::new();
+        for (keychain, first) in keychains.all[CHANGE + 1..]
+            .iter()
+            .zip(&self.reported.issued)
+        {
+            if keychain.role.internal {
+                for index in keychain.role.range.start.max(*first)..keychain.role.next {
+                    let scripts = keychain.descriptor.derive(index)?;
+                    items.extend(scripts.iter().map(|derived| derived.script.to_hex_string()));
+                }
+            }
+        }
+        for record in &records[self.reported.transactions..] {
+            for (vout, output) in (0..).zip(&record.transaction.output) {
+                if self.is_sibling(&output.script_pubkey) {
+                    items.push(OutPoint::new(record.txid, vout).to_string());
+                }
+            }
+        }
+        for some in items.chunks(PAGE as usize) {
+            self.client
+                .add_test_wallet_siblings(&self.name, some.to_vec())
+                .await
+                .found()?;
+        }
+        self.reported = Reported {
+            transactions: records.len(),
+            issued,
+        };
+        Ok(())
+    }
+
+    /// Returns the change descriptor that keeps a payment outside the account, if it spends only from other active ones.
+    pub(super) fn sibling_change(&self, inputs: &[Input]) -> Option<usize> {
+        if !self.ledger.flags.has_account
+            || inputs
+                .iter()
+                .any(|input| self.is_account_output(input.outpoint))
+        {
+            return None;
+        }
+        let keychains = &self.ledger.keychains;
+        let spent = inputs
+            .iter()
+            .find_map(|input| self.ledger.own_output(input.outpoint))?;
+        let parent = keychains
+            .parents(&spent.script_pubkey)
+            .find(|parent| parent.role.active)?;
+        keychains.active(parent.address_type?, true)
+    }
+
+    /// Takes over the account's decisions about its payments that the mempool lacks. The request makes it send them again.
+    ///
+    /// With `resubmits`, the pending transactions that it does not own are submitted. Those that are rejected stay pending.
+    pub(super) async fn settle_missing(&mut self, resubmits: bool) -> Result<()> {
+        for transaction in self.ledger.missing_from_mempool() {
+            let txid = transaction.compute_txid();
+            let mut state = None;
+            if self.spends_from_account(&transaction) {
+                match self
+                    .client
+                    .payment(&self.name, hash_hex(txid))
+                    .await
+                    .found()
+                {
+                    Ok(payment) => state = payment.map(|payment| payment.state),
+                    Err(error) => {
+                        tracing::debug!(%error, "the state of a payment is unknown");
+                        continue;
+                    }
+                }
+            }
+            match state {
+                Some(State::Released | State::Dropped) => {
+                    for txid in self.ledger.with_descendants([txid]) {
+                        self.ledger.record(Entry::Abandoned {
+                            txid,
+                            abandoned: true,
+                        })?;
+                    }
+                }
+                // Release 0.4 stored a payment that waited for its lock time as failed.
+                None | Some(State::Failed) if resubmits => {
+                    let raw = encode_transaction(&transaction);
+                    if let Err(error) = self.node.submit_transaction_unless_orphan(raw).await {
+                        tracing::debug!(%error, "a wallet's transaction was not accepted again");
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
