@@ -24,7 +24,7 @@ pub(super) fn coins_taken() -> RpcError {
 }
 
 impl Wallet {
-    /// Exchanges the shared state, and returns whether the journal is as this service has left it.
+    /// Exchanges the shared state without labels, and returns whether the journal is as this service has left it.
     pub(super) async fn sync_account(&mut self) -> Result<bool> {
         let [receiving, change] = [RECEIVING, CHANGE].map(|number| {
             self.ledger
@@ -35,7 +35,7 @@ impl Wallet {
         });
         self.shared = self
             .client
-            .sync_test_wallet(&self.name, receiving, change)
+            .sync_test_wallet_with_labels(&self.name, receiving, change, &[])
             .await?;
         let issued = self.shared.issued;
         if self.ledger.flags.has_account {
@@ -76,6 +76,8 @@ impl Wallet {
     }
 
     /// Returns the label of a script. In Core every receiving address has one, and change is what has none.
+    ///
+    /// The call must have read the account's label for it.
     pub(super) fn label(&self, script: &Script) -> Option<&str> {
         let given = encode_address(script).and_then(|address| {
             self.shared

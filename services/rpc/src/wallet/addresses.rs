@@ -113,6 +113,9 @@ pub(super) async fn getaddressinfo(call: &Call, wallet: &mut Wallet) -> Result<V
     let script = parse_address(&call.get::<String>("address")?)
         .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Invalid address"))?
         .script_pubkey();
+    wallet
+        .read_labels(encode_address(&script).into_iter().collect())
+        .await?;
     let keychains = &wallet.ledger.keychains;
     let (parent, derived) = (keychains.parents(&script).next(), keychains.solve(&script));
     let mut known = Output::default();

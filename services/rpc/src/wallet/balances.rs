@@ -145,6 +145,13 @@ pub(super) async fn listunspent(call: &Call, wallet: &mut Wallet) -> Result<Valu
         options.get_or("maximumCount", 0_u32)?,
     );
     let includes_immature = options.get_or("include_immature_coinbase", false)?;
+    let paid = wallet
+        .ledger
+        .coins()
+        .iter()
+        .filter_map(|coin| encode_address(&coin.output.script_pubkey))
+        .collect();
+    wallet.read_labels(paid).await?;
     let (mut coins, locked) = (wallet.ledger.coins(), wallet.locked_coins());
     coins.retain(|coin| {
         !locked.contains(&coin.outpoint)

@@ -4,6 +4,7 @@ use bitcoin::{Sequence, Transaction, TxOut};
 use serde_json::{Value, json};
 use synod_api::NodeClient;
 
+use super::addresses::encode_address;
 use super::builder::Funding;
 use super::coins::total;
 use super::entry::Note;
@@ -83,6 +84,12 @@ async fn build_replacement(call: &Call, wallet: &mut Wallet) -> Result<(Transact
         let old_rate = old_fee.unsigned_abs() * 1000 / vsize.min(old_vsize);
         funding.sat_kvb = rate.sat_kvb.max(old_rate + 1 + increment.max(BUMP_SAT_KVB));
     }
+    let addresses = transaction
+        .output
+        .iter()
+        .filter_map(|output| encode_address(&output.script_pubkey))
+        .collect();
+    wallet.read_labels(addresses).await?;
     take_change(wallet, &mut transaction, &options, &mut funding)?;
     let funded = wallet.fund(transaction, &funding).map_err(|error| {
         error

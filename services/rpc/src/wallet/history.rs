@@ -113,6 +113,9 @@ fn entries(wallet: &Wallet, record: &Record, filter: &Filter) -> Vec<Value> {
 }
 
 pub(super) async fn gettransaction(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    wallet
+        .read_labels_of(&[typed_hash(call.get("txid")?)])
+        .await?;
     let ledger = &wallet.ledger;
     let record = ledger.find(typed_hash(call.get("txid")?))?;
     let (transaction, is_verbose) = (&record.transaction, call.get_or("verbose", false)?);
@@ -129,6 +132,11 @@ pub(super) async fn gettransaction(call: &Call, wallet: &mut Wallet) -> Result<V
         "lastprocessedblock": last_processed_block(ledger),
     });
     Ok(object([summary(wallet, record), own]))
+}
+
+async fn read_history_labels(wallet: &mut Wallet) -> Result<()> {
+    let txids = Vec::from_iter(wallet.ledger.records.iter().map(|record| record.txid));
+    wallet.read_labels_of(&txids).await
 }
 
 pub(super) async fn listtransactions(call: &Call, wallet: &mut Wallet) -> Result<Value> {
@@ -148,6 +156,7 @@ pub(super) async fn listtransactions(call: &Call, wallet: &mut Wallet) -> Result
         label,
         includes_change: false,
     };
+    read_history_labels(wallet).await?;
     let newest = wallet
         .ledger
         .records
@@ -160,6 +169,7 @@ pub(super) async fn listtransactions(call: &Call, wallet: &mut Wallet) -> Result
 }
 
 pub(super) async fn listsinceblock(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    read_history_labels(wallet).await?;
     let (ledger, target) = (&wallet.ledger, call.get_or("target_confirmations", 1_i64)?);
     if target < 1 {
         return Err(invalid("Invalid parameter"));

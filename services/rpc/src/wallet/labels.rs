@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcoin::Txid;
 use serde_json::{Map, Value, json};
 use synod_api::wallet::SetLabel;
 
@@ -13,6 +14,45 @@ use crate::call::Call;
 use crate::error::{Code, Result};
 
 const INVALID_LABEL: Code = Code(-11);
+
+/// The most labels that a request names; for more, all are read.
+const MAX_NAMED_LABELS: usize = 50;
+
+/// Labels can change over REST at any time, so each call reads those that it shows.
+impl Wallet {
+    pub(super) async fn read_all_labels(&mut self) -> Result<()> {
+        if self.ledger.flags.has_account {
+            self.shared.labels = self.client.sync_test_wallet(&self.name, 0, 0).await?.labels;
+        }
+        Ok(())
+    }
+
+    /// Reads the labels of addresses and transaction ids.
+    pub(super) async fn read_labels(&mut self, references: BTreeSet<String>) -> Result<()> {
+        if references.len() > MAX_NAMED_LABELS {
+            return self.read_all_labels().await;
+        }
+        if self.ledger.flags.has_account && !references.is_empty() {
+            let references = Vec::from_iter(references);
+            let shared = self
+                .client
+                .sync_test_wallet_with_labels(&self.name, 0, 0, &references);
+            self.shared.labels = shared.await?.labels;
+        }
+        Ok(())
+    }
+
+    /// Reads the labels of transactions and of the addresses that they pay.
+    pub(super) async fn read_labels_of(&mut self, txids: &[Txid]) -> Result<()> {
+        let mut references = BTreeSet::new();
+        for txid in txids.iter().take(MAX_NAMED_LABELS + 1) {
+            references.insert(txid.to_string());
+            let outputs = self.ledger.find(*txid)?.transaction.output.iter();
+            references.extend(outputs.filter_map(|output| encode_address(&output.script_pubkey)));
+        }
+        self.read_labels(references).await
+    }
+}
 
 pub(super) fn check_label(label: Option<String>) -> Result<Option<String>> {
     if label.as_deref() == Some("*") {
@@ -70,6 +110,7 @@ pub(super) async fn listlabels(call: &Call, wallet: &mut Wallet) -> Result<Value
             "Invalid 'purpose' argument, must be a known purpose string, typically 'send', or 'receive'.",
         ));
     }
+    wallet.read_all_labels().await?;
     let labels: BTreeSet<&str> = address_book(wallet)
         .into_values()
         .filter(|(_, purpose)| wanted.is_empty() || wanted == *purpose)
@@ -80,6 +121,7 @@ pub(super) async fn listlabels(call: &Call, wallet: &mut Wallet) -> Result<Value
 
 pub(super) async fn getaddressesbylabel(call: &Call, wallet: &mut Wallet) -> Result<Value> {
     let wanted: String = call.get("label")?;
+    wallet.read_all_labels().await?;
     let addresses: Map<String, Value> = address_book(wallet)
         .into_iter()
         .filter(|(_, (label, _))| wanted == *label)
