@@ -84,7 +84,9 @@ def test_a_mined_conflict_outside_the_wallet_makes_a_deposit_and_its_child_negat
     winner = spend(payer, inputs, {SOMEBODY: 0.999})
     first = mine(node)
     mine(node, 2)
-    assert [(item["confirmations"], item["abandoned"]) for item in shop.listtransactions()] == [(-3, False)] * 3
+    for listed in (shop.listtransactions(), shop.listsinceblock()["transactions"]):
+        assert [(item["category"], item["confirmations"], item["abandoned"]) for item in listed] == [("send", -3, False)]
+    assert (shop.gettransaction(deposit)["confirmations"], shop.gettransaction(deposit)["details"]) == (-3, [])
     node.invalidateblock(first)
     for txid in (deposit, child):
         shown = shop.gettransaction(txid)

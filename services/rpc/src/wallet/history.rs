@@ -18,11 +18,13 @@ use crate::error::{Code, Found as _, Result};
 use crate::render::{self, decode, encode_transaction};
 
 /// Which outputs are listed.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Filter {
     /// Only those that were received under this label.
     label: Option<String>,
     includes_change: bool,
+    /// Whether outputs count as received although a block conflicts with their transaction.
+    includes_conflicted: bool,
 }
 
 /// Lists the sent outputs and then the received ones.
@@ -47,6 +49,7 @@ fn details(wallet: &Wallet, record: &Record, filter: &Filter) -> Vec<Value> {
             sent.push(object([common.clone(), own]));
         }
         if ledger.keychains.contains(script)
+            && (filter.includes_conflicted || ledger.confirmations(record) >= 0)
             && filter
                 .label
                 .as_deref()
@@ -154,7 +157,7 @@ pub(super) async fn listtransactions(call: &Call, wallet: &mut Wallet) -> Result
         usize::try_from(call.get_or("skip", 0_i64)?).map_err(|_| invalid("Negative from"))?;
     let filter = Filter {
         label,
-        includes_change: false,
+        ..Filter::default()
     };
     read_history_labels(wallet).await?;
     let newest = wallet
@@ -177,6 +180,7 @@ pub(super) async fn listsinceblock(call: &Call, wallet: &mut Wallet) -> Result<V
     let filter = Filter {
         label: check_label(call.get("label")?)?,
         includes_change: call.get_or("include_change", false)?,
+        includes_conflicted: false,
     };
     let (fork, removed) = if call.get_or("blockhash", String::new())?.is_empty() {
         (0, Vec::new())
@@ -210,6 +214,10 @@ async fn find_fork(wallet: &Wallet, hash: HashHex, filter: &Filter) -> Result<(u
         .ok_or_else(unknown)?
         .header;
     let mut removed = Vec::new();
+    let filter = &Filter {
+        includes_conflicted: true,
+        ..filter.clone()
+    };
     while header.confirmations == 0 {
         for transaction in decode::<Block>(&wallet.node.block_raw(header.hash).await?)?.txdata {
             if let Some(record) = wallet.ledger.get(transaction.compute_txid()) {
