@@ -1,7 +1,7 @@
 //! Test wallets: keys without encryption, and Bitcoin Core's notions of a wallet's name and of loading.
 //!
 //! Files in the wallet directory, with mode 0600: `NAME.test.json` for each wallet, and `test-wallets.json` with the aliases
-//! that are loaded at startup. Wallets from [`Wallets::open_from_seed`] are test wallets too, without a file.
+//! that are loaded at startup, or not. Wallets from [`Wallets::open_from_seed`] are test wallets too, without a file.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,7 +39,16 @@ pub(super) struct TestWallets {
     /// The names of those without keys.
     blank: BTreeSet<String>,
     loaded: BTreeSet<String>,
-    on_startup: BTreeSet<String>,
+    /// The aliases for which `load_on_startup` was given.
+    on_startup: BTreeMap<String, bool>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum StartupFile {
+    Choices(BTreeMap<String, bool>),
+    /// The format up to release 0.4.
+    Loaded(Vec<String>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -81,10 +90,16 @@ impl Wallets {
                 }
                 wallets.names.insert(file.alias, name.to_owned());
             } else if file_name == STARTUP_FILE {
-                wallets.on_startup = read_json(&entry.path())?;
+                wallets.on_startup = match read_json(&entry.path())? {
+                    StartupFile::Choices(choices) => choices,
+                    StartupFile::Loaded(aliases) => {
+                        aliases.into_iter().map(|alias| (alias, true)).collect()
+                    }
+                };
             }
         }
-        wallets.loaded = wallets.on_startup.clone();
+        let chosen = wallets.on_startup.iter().filter(|(_, loads)| **loads);
+        wallets.loaded = chosen.map(|(alias, _)| alias.clone()).collect();
         for name in wallets.loaded.iter().filter_map(|it| wallets.names.get(it)) {
             self.open_test_file(name).await?;
         }
@@ -131,8 +146,20 @@ impl Wallets {
         let mut wallets = self.test_wallets.lock().await;
         if !wallets.names.contains_key(alias) {
             wallets.names.insert(alias.to_owned(), name.to_owned());
-            wallets.loaded.insert(alias.to_owned());
+            if wallets.on_startup.get(alias) != Some(&false) {
+                wallets.loaded.insert(alias.to_owned());
+            }
         }
+    }
+
+    /// Returns the last `load_on_startup` that was given for an alias.
+    pub async fn loads_on_startup(&self, alias: &str) -> Option<bool> {
+        self.test_wallets
+            .lock()
+            .await
+            .on_startup
+            .get(alias)
+            .copied()
     }
 
     /// Creates and loads a test wallet with new keys, or a blank one if there is no `kind`.
@@ -211,7 +238,9 @@ impl Wallets {
             }
         }
         set(&mut wallets.loaded, alias, loaded);
-        if on_startup.is_some_and(|it| set(&mut wallets.on_startup, alias, it)) {
+        if on_startup
+            .is_some_and(|loads| wallets.on_startup.insert(alias.to_owned(), loads) != on_startup)
+        {
             write_json(self.home.dir().join(STARTUP_FILE), &wallets.on_startup).await?;
         }
         Ok(TestWallet { loaded, ..wallet })
@@ -243,12 +272,12 @@ fn name_of(alias: &str) -> Result<WalletName, Failure> {
     WalletName::parse(alias).or_else(|_| WalletName::parse(&format!("test-{}", &hash[..16])))
 }
 
-/// Inserts or removes an alias; returns whether the set changed.
-fn set(aliases: &mut BTreeSet<String>, alias: &str, is_member: bool) -> bool {
+/// Inserts or removes an alias.
+fn set(aliases: &mut BTreeSet<String>, alias: &str, is_member: bool) {
     if is_member {
-        aliases.insert(alias.to_owned())
+        aliases.insert(alias.to_owned());
     } else {
-        aliases.remove(alias)
+        aliases.remove(alias);
     }
 }
 

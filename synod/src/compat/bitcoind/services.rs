@@ -175,9 +175,9 @@ impl Services {
     }
 }
 
-/// Loads the wallets of `-wallet`, or without that option the wallet with the empty name, as Core does.
+/// Loads the wallets of `-wallet`, or without that option the wallet with the empty name, unless `load_on_startup` was false for it.
 async fn load_wallets(options: &Options, wallets: &Wallets) -> Result<()> {
-    let wanted = if options.has("wallet") {
+    let wanted = if options.has("wallet") || wallets.loads_on_startup("").await == Some(false) {
         options.list("wallet")
     } else {
         vec![""]
