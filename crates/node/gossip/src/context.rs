@@ -54,7 +54,13 @@ impl<N: NodeBackend> PeerContext<N> {
             clock,
             addresses,
             downloads: BlockDownloads::new(node.clone(), registry.clone(), queue),
-            relay: Relay::new(node.clone(), clock, registry.clone(), outstanding),
+            relay: Relay::new(
+                node.clone(),
+                clock,
+                registry.clone(),
+                outstanding,
+                config.has_manual_peers,
+            ),
             registry,
             node,
         }

@@ -27,6 +27,7 @@ pub(crate) use outstanding::Outstanding;
 pub struct Relay<N: NodeBackend> {
     node: N,
     clock: Clock,
+    announces_only_submitted: bool,
     registry: Arc<PeerRegistry<N::HeaderSync>>,
     outstanding: Arc<Outstanding>,
     rejected: Mutex<RejectedTransactions>,
@@ -48,15 +49,23 @@ impl<N: NodeBackend> Relay<N> {
         clock: Clock,
         registry: Arc<PeerRegistry<N::HeaderSync>>,
         outstanding: Arc<Outstanding>,
+        announces_only_submitted: bool,
     ) -> Self {
         Self {
             node,
             clock,
+            announces_only_submitted,
             registry,
             outstanding,
             rejected: Mutex::default(),
             announced: Mutex::default(),
             submitting: tokio::sync::Mutex::default(),
         }
+    }
+
+    /// Returns whether a transaction is announced only when it is submitted, as by Bitcoin Core: neither to a new peer nor
+    /// after a reorganization. Tests of partitions between `bitcoind` instances rely on that.
+    pub fn announces_only_submitted(&self) -> bool {
+        self.announces_only_submitted
     }
 }

@@ -33,7 +33,7 @@ pub(super) async fn run(
         for batch in &batches {
             announce_blocks(&state, batch).await;
         }
-        announce_transactions(&state, events());
+        announce_transactions(&state, &batches);
         receiver.pause().await;
     }
 }
@@ -55,7 +55,14 @@ async fn announce_blocks(state: &AppState, batch: &EventBatch) {
 }
 
 /// Announces new transactions to peers.
-fn announce_transactions<'e>(state: &AppState, events: impl Iterator<Item = &'e Event>) {
+fn announce_transactions(state: &AppState, batches: &[EventBatch]) {
+    let skips_returned = state.peers.relay().announces_only_submitted();
+    let events = batches.iter().flat_map(|batch| {
+        // The transactions that a reorganization returns to the mempool follow its event.
+        batch.events.iter().take_while(move |event| {
+            !(skips_returned && matches!(event, Event::Reorganized { .. }))
+        })
+    });
     let transactions = events.filter_map(|event| match event {
         Event::TransactionAdded { wtxid, .. } => Some(*wtxid),
         _ => None,

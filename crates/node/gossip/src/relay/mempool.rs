@@ -37,7 +37,11 @@ impl<N: NodeBackend> Relay<N> {
         let messages = self.node.messages_for_new_peers();
         for id in due {
             self.registry.announce_to(id, |outbox| {
-                outbox.mempool = MempoolProgress::Until(MempoolPosition::default());
+                outbox.mempool = if self.announces_only_submitted {
+                    MempoolProgress::Complete
+                } else {
+                    MempoolProgress::Until(MempoolPosition::default())
+                };
                 for message in &messages {
                     outbox.messages.push(message);
                 }

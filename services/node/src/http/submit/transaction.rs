@@ -13,6 +13,7 @@ use utoipa::IntoParams;
 
 use crate::http::error;
 use crate::http::problems::BadTransaction;
+use crate::locks::read;
 use crate::state::AppState;
 
 #[derive(Deserialize, IntoParams)]
@@ -48,8 +49,16 @@ pub(crate) async fn submit_transaction(
         txid: HashHex::from_internal(transaction.txid().to_bytes()),
         wtxid: HashHex::from_internal(transaction.wtxid().to_bytes()),
     };
+    let (relay, wtxid) = (state.peers.relay(), transaction.wtxid());
+    if relay.announces_only_submitted()
+        && read(state.chain.mempool())
+            .find(&transaction.txid())
+            .is_some()
+    {
+        relay.announce_transactions(&[wtxid]);
+    }
     // A transaction that is safely in the mempool need not wait in the queue.
-    if state.chain.has_durable_transaction(&transaction.wtxid()) {
+    if state.chain.has_durable_transaction(&wtxid) {
         return Ok(Json(ids));
     }
     let offer = SubmittedTransaction {
