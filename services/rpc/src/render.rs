@@ -125,3 +125,13 @@ fn output((n, output): (usize, &TxOut)) -> Value {
         "scriptPubKey": script_pubkey(&output.script_pubkey),
     })
 }
+
+/// Joins JSON objects, and leaves out the members that are null, as Core does.
+pub(crate) fn object<const N: usize>(parts: [Value; N]) -> Value {
+    let members = parts.into_iter().filter_map(|part| match part {
+        Value::Object(members) => Some(members),
+        _ => None,
+    });
+    let members = members.flatten().filter(|(_, value)| !value.is_null());
+    Value::Object(members.collect())
+}

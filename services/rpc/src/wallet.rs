@@ -32,7 +32,6 @@ mod storage;
 mod sweep;
 
 use bitcoin::hashes::Hash;
-use serde_json::Value;
 use synod_api::wallet::raw::TestWallet;
 use synod_api::{ClientError, HashHex, WalletClient};
 
@@ -41,6 +40,7 @@ pub use settings::{AddressType, WalletSettings};
 
 use crate::call::Call;
 use crate::error::{Code, Result, RpcError};
+use crate::render::object;
 use crate::table::{Method, Param, method};
 use addresses::{getaddressinfo, getnewaddress, getrawchangeaddress};
 use balances::{getbalance, getbalances, getreceivedbyaddress, getwalletinfo, listunspent};
@@ -203,14 +203,4 @@ fn refusal(error: ClientError) -> RpcError {
         }
         error => error.into(),
     }
-}
-
-/// Joins JSON objects, and leaves out the members that are null, as Core does.
-fn object<const N: usize>(parts: [Value; N]) -> Value {
-    let members = parts.into_iter().filter_map(|part| match part {
-        Value::Object(members) => Some(members),
-        _ => None,
-    });
-    let members = members.flatten().filter(|(_, value)| !value.is_null());
-    Value::Object(members.collect())
 }

@@ -31,6 +31,14 @@ pub struct PeerConnection {
     pub handshake_bytes_received: u64,
     /// The duration of the latest handshake in seconds; null for an inbound peer.
     pub round_trip_s: Option<f64>,
+    /// The peer's height when the connection began.
+    pub starting_height: Option<u32>,
+    /// When the peer connected or was first dialed, in Unix seconds.
+    pub added_at: Option<u64>,
+    /// When it last sent a new block, in Unix seconds.
+    pub last_block_at: Option<u64>,
+    /// When it last sent a new transaction, in Unix seconds.
+    pub last_transaction_at: Option<u64>,
 }
 
 impl PeerConnection {
@@ -43,6 +51,10 @@ impl PeerConnection {
             is_manual,
             handshake_bytes_received: 0,
             round_trip_s: None,
+            starting_height: None,
+            added_at: None,
+            last_block_at: None,
+            last_transaction_at: None,
         }
     }
 }

@@ -240,6 +240,7 @@ async fn peers_are_listed_with_their_direction() {
     let is_connected = || async { first.call("getpeerinfo", json!([])).await != json!([]) };
     synod_harness::until("the peer is connected", is_connected).await;
     let peers = first.call("getpeerinfo", json!([])).await;
+    serde_json::from_value::<corepc_types::v28::GetPeerInfo>(peers.clone()).expect("Core's fields");
     let address = second.node_service.address;
     assert_has(
         &peers[0],

@@ -1,5 +1,6 @@
 //! The operator's view and control of connections.
 
+use synod_api::node::connection::PeerConnection;
 use synod_primitives::PeerId;
 
 use super::{Origin, PeerRegistry, PeerState};
@@ -14,6 +15,15 @@ impl<S> PeerRegistry<S> {
         let all = peers.by_id.values();
         let open = all.filter(|peer| peer.has_stream || peer.client.is_some());
         open.map(|peer| peer.state.clone()).collect()
+    }
+
+    /// Adds to the description of a connection when it began, and when the peer last sent something new.
+    pub fn describe_times(&self, peer: &PeerState, connection: &mut PeerConnection) {
+        let (now_s, now_ms) = (self.clock.unix_s(), self.clock.now_ms());
+        let unix = |at_ms: u64| now_s.saturating_sub(now_ms.saturating_sub(at_ms) / 1000);
+        connection.added_at = Some(unix(peer.added_ms));
+        connection.last_block_at = peer.last_block_ms.map(unix);
+        connection.last_transaction_at = peer.last_transaction_ms.map(unix);
     }
 
     /// Returns the bytes exchanged with all peers since the start.

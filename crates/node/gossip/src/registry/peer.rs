@@ -56,6 +56,8 @@ pub struct PeerState {
     pub member: Option<MemberId>,
     /// Its latest handshake.
     pub handshake: Option<Handshake>,
+    /// Its height when the connection began.
+    pub starting_height: Option<u32>,
     /// The bytes of all its handshakes.
     pub handshake_bytes: u64,
     /// The duration of the latest handshake that this node began.
@@ -98,6 +100,9 @@ impl PeerState {
             self.traffic.receive(bytes);
         }
         self.handshake_bytes += bytes as u64;
+        if !self.is_connected || self.starting_height.is_none() {
+            self.starting_height = Some(theirs.height);
+        }
         self.handshake = Some(theirs);
     }
 
@@ -185,6 +190,7 @@ impl<S> Peer<S> {
             is_connected: false,
             member: None,
             handshake: None,
+            starting_height: None,
             handshake_bytes: 0,
             round_trip: None,
             is_ping_requested: false,

@@ -28,7 +28,12 @@ pub(crate) async fn list_connections(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<PeerConnections>>, ApiError> {
     let registry = state.peers.registry();
-    let all = registry.connections().into_iter().map(describe);
+    let all = registry.connections().into_iter().map(|peer| {
+        let mut connection = describe(peer.clone());
+        connection.starting_height = peer.starting_height;
+        registry.describe_times(&peer, &mut connection);
+        connection
+    });
     let page = query.select(all, ALL, |connection| connection.peer.id)?;
     let traffic = registry.total_traffic();
     Ok(Json(page.into_body(|items| {
