@@ -24,6 +24,8 @@ pub(crate) struct Context {
     pub(crate) zmq: Vec<(ZmqTopic, SocketAddr)>,
     /// The id of the last of the node's events that ZMQ has handled.
     pub(crate) zmq_position: watch::Sender<u64>,
+    /// Each running `scantxoutset` holds a receiver; a message aborts them.
+    pub(crate) scans: watch::Sender<()>,
     pub(crate) subversion: String,
     /// The signal that `stop` fires.
     pub(crate) on_stop: Shutdown,
@@ -49,6 +51,7 @@ impl Context {
             control: config.control.clone(),
             zmq,
             zmq_position: watch::Sender::new(0),
+            scans: watch::Sender::new(()),
             subversion: config.subversion.clone(),
             on_stop: config.on_stop.as_ref().unwrap_or(shutdown).clone(),
             started: Instant::now(),

@@ -83,7 +83,7 @@ pub(crate) const BLOCKCHAIN: &[Method] = &[
     method!(gettxspendingprevout, [json("outputs")], "Finds the transactions in the mempool that spend outputs."),
     method!(invalidateblock, [text("blockhash")], "Marks a block as invalid. A final block cannot be invalidated."),
     method!(reconsiderblock, [text("blockhash")], "Reverts invalidateblock."),
-    method!(scantxoutset, [text("action"), json("scanobjects").optional()], "Searches the UTXO set for the scripts of descriptors. The only action is start."),
+    method!(scantxoutset, [text("action"), json("scanobjects").optional()], "Searches the UTXO set for the scripts of descriptors. The action is start, status or abort."),
     method!(verifytxoutproof, [text("proof")], "Returns the transaction ids that a proof shows to be in the active chain."),
 ];
 

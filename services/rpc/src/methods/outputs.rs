@@ -92,11 +92,31 @@ pub(crate) fn outpoint(object: &Object<'_>) -> Result<(HashHex, u32)> {
 }
 
 pub(super) async fn scantxoutset(call: Call) -> Result<Value> {
-    let action: String = call.get("action")?;
-    if action != "start" {
-        let message = format!("Invalid action '{action}': only 'start' is supported");
-        return Err(Code::INVALID_PARAMETER.error(message));
+    let scans = &call.context.scans;
+    match call.get::<String>("action")?.as_str() {
+        "start" => {}
+        // The node scans in one request, and reports no progress.
+        "status" => {
+            return Ok((scans.receiver_count() > 0)
+                .then(|| json!({"progress": 0}))
+                .into());
+        }
+        "abort" => return Ok(scans.send(()).is_ok().into()),
+        action => return Err(Code::INVALID_PARAMETER.error(format!("Invalid action '{action}'"))),
     }
+    let mut aborted = scans.subscribe();
+    tokio::select! {
+        result = scan(&call) => return result,
+        _ = aborted.changed() => {}
+    }
+    let chain = call.context.node.chain().await?;
+    Ok(json!({
+        "success": false, "txouts": 0, "height": chain.height, "bestblock": chain.best_block_hash,
+        "unspents": [], "total_amount": btc(0_u64),
+    }))
+}
+
+async fn scan(call: &Call) -> Result<Value> {
     let missing = || Code::MISC.error("scanobjects argument is required for the start action");
     let objects = call.get::<Option<_>>("scanobjects")?.ok_or_else(missing)?;
     let descriptors = expand(objects).await?;
