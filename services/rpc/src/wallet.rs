@@ -5,6 +5,7 @@
 mod account;
 mod account_history;
 mod addresses;
+mod backup;
 mod balances;
 mod builder;
 mod bump;
@@ -23,6 +24,7 @@ mod manage;
 mod options;
 mod ownership;
 mod payments;
+mod received;
 mod scan;
 mod selection;
 mod session;
@@ -43,15 +45,20 @@ use crate::error::{Code, Result, RpcError};
 use crate::render::object;
 use crate::table::{Method, Param, method};
 use addresses::{getaddressinfo, getnewaddress, getrawchangeaddress};
-use balances::{getbalance, getbalances, getreceivedbyaddress, getwalletinfo, listunspent};
+use backup::{backupwallet, restorewallet};
+use balances::{getbalance, getbalances, getunconfirmedbalance, getwalletinfo, listunspent};
 use bump::{bumpfee, psbtbumpfee};
-use descriptors::{importdescriptors, listdescriptors, rescanblockchain};
+use descriptors::{importdescriptors, keypoolrefill, listdescriptors, rescanblockchain};
+use fees::settxfee;
 use funding::{fundrawtransaction, walletcreatefundedpsbt};
 use history::{abandontransaction, gettransaction, listsinceblock, listtransactions};
 use labels::{getaddressesbylabel, listlabels, setlabel};
 use locks::{listlockunspent, lockunspent};
 use manage::{createwallet, listwalletdir, listwallets, loadwallet, unloadwallet};
 use payments::{send, sendmany, sendtoaddress};
+use received::{
+    getreceivedbyaddress, getreceivedbylabel, listreceivedbyaddress, listreceivedbylabel,
+};
 use signing::{signmessage, signrawtransactionwithwallet, walletprocesspsbt};
 use storage::Wallet;
 use sweep::sendall;
@@ -90,6 +97,7 @@ macro_rules! on_wallet {
 #[rustfmt::skip]
 pub(crate) const METHODS: &[Method] = &[
     on_wallet!(abandontransaction, [Param::text("txid")], "Frees the inputs of a transaction that is neither in the chain nor in the mempool."),
+    on_wallet!(backupwallet, [Param::text("destination")], "Writes the wallet, with its unencrypted keys, to a file."),
     on_wallet!(bumpfee, [Param::text("txid"), Param::options(options::BUMP)],
         "Replaces an unconfirmed payment by one with a higher fee."),
     method!(createwallet, [Param::text("wallet_name"), json("disable_private_keys"), json("blank"), text("passphrase"),
@@ -106,13 +114,22 @@ pub(crate) const METHODS: &[Method] = &[
     on_wallet!(getrawchangeaddress, [text("address_type")], "Returns a new change address."),
     on_wallet!(getreceivedbyaddress, [Param::text("address"), json("minconf"), json("include_immature_coinbase")],
         "Returns the total that an address has received."),
+    on_wallet!(getreceivedbylabel, [Param::text("label"), json("minconf"), json("include_immature_coinbase")],
+        "Returns the total that the addresses with a label have received."),
     on_wallet!(gettransaction, [Param::text("txid"), json("include_watchonly"), json("verbose")],
         "Describes a transaction of the wallet."),
+    on_wallet!(getunconfirmedbalance, [], "Returns the untrusted pending balance."),
     on_wallet!(getwalletinfo, [], "Describes the wallet."),
     on_wallet!(importdescriptors, [Param::json("requests")], "Adds descriptors, and scans the chain from their timestamps."),
+    on_wallet!(keypoolrefill, [json("newsize")], "Watches at least this many unused addresses of each active descriptor."),
     on_wallet!(listdescriptors, [json("private")], "Lists the wallet's descriptors."),
     on_wallet!(listlabels, [text("purpose")], "Lists the labels of addresses."),
     on_wallet!(listlockunspent, [], "Lists the outputs that are locked."),
+    on_wallet!(listreceivedbyaddress, [json("minconf"), json("include_empty"), json("include_watchonly"), text("address_filter"),
+        json("include_immature_coinbase")],
+        "Lists the total that each address has received."),
+    on_wallet!(listreceivedbylabel, [json("minconf"), json("include_empty"), json("include_watchonly"), json("include_immature_coinbase")],
+        "Lists the total that each label has received."),
     on_wallet!(listsinceblock, [text("blockhash"), json("target_confirmations"), json("include_watchonly"), json("include_removed"),
         json("include_change"), text("label")],
         "Lists the payments after a block, and those that a reorganization has removed since."),
@@ -127,6 +144,8 @@ pub(crate) const METHODS: &[Method] = &[
         "Excludes outputs from coin selection, or includes them again."),
     on_wallet!(psbtbumpfee, [Param::text("txid"), Param::options(options::BUMP)], "Returns the replacement of bumpfee as an unsigned PSBT."),
     on_wallet!(rescanblockchain, [json("start_height"), json("stop_height")], "Scans blocks for the wallet's transactions."),
+    method!(restorewallet, [Param::text("wallet_name"), Param::text("backup_file"), json("load_on_startup")],
+        "Creates and loads a wallet from a file of backupwallet."),
     on_wallet!(send, [Param::json("outputs"), json("conf_target"), text("estimate_mode"), json("fee_rate"), Param::options(options::FUND)],
         "Pays outputs, or returns a PSBT if the wallet cannot sign alone."),
     on_wallet!(sendall, [Param::json("recipients"), json("conf_target"), text("estimate_mode"), json("fee_rate"), Param::options(options::SEND_ALL)],
@@ -139,6 +158,7 @@ pub(crate) const METHODS: &[Method] = &[
         json("fee_rate"), json("verbose")],
         "Pays an address."),
     on_wallet!(setlabel, [Param::text("address"), Param::text("label")], "Sets the label of an address."),
+    on_wallet!(settxfee, [Param::json("amount")], "Sets the fee rate in BTC/kvB until the wallet is unloaded; 0 uses the estimate."),
     on_wallet!(signmessage, [Param::text("address"), Param::text("message")], "Signs a message with the key of a legacy address."),
     on_wallet!(signrawtransactionwithwallet, [Param::text("hexstring"), json("prevtxs"), text("sighashtype")],
         "Signs the wallet's inputs of a transaction."),

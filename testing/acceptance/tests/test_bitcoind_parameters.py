@@ -71,10 +71,10 @@ def valid_arguments(wallet):
         "solving_data": {"descriptors": descriptors[:1], "pubkeys": [KEY]},
     }
     values = {
-        "address output": addresses,
+        "address output address_filter": addresses,
         "addresses recipients subtractfeefrom": [[SOMEBODY]],
         "address_type": ["legacy", "bech32"],
-        "action": ["start"],
+        "action": ["status", "abort", "start"],
         "amount": [0.1],
         "amounts": [{SOMEBODY: 0.1}],
         "outputs": [{SOMEBODY: 0.1}, [{SOMEBODY: 0.1}, {"data": "00"}]],
@@ -91,7 +91,7 @@ def valid_arguments(wallet):
         "hexstring": [raw, signed, wallet.createrawtransaction([], {SOMEBODY: 0.1}), f"5121{KEY}51ae"],
         "inputs transactions": [points, []],
         "keys": [[KEY, KEY]],
-        "label message comment wallet_name filename": ["other"],
+        "label message comment wallet_name filename destination backup_file": ["other"],
         "node": [f"127.0.0.1:{free_port()}"],
         "options": [{name: value} for name, value in options.items()],
         "package rawtxs": [[signed]],
@@ -166,7 +166,9 @@ def calls(method, usage, valid):
         yield {name: choices[name][-1] for name in required}
 
 
-def test_every_call_gets_a_json_rpc_response(tmp_path):
+def test_every_call_gets_a_json_rpc_response(tmp_path, monkeypatch):
+    # Relative paths of backups start there.
+    monkeypatch.chdir(tmp_path)
     with bitcoind(tmp_path) as node:
         wallet = node.new_wallet("main")
         node.generatetoaddress(110, wallet.getnewaddress())

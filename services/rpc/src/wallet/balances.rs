@@ -11,7 +11,7 @@ use super::addresses::encode_address;
 use super::coins::{Coin, total};
 use super::ledger::Ledger;
 use super::options::{Options, address_script};
-use super::{WALLET_ERROR, Wallet, object, refuse_avoid_reuse};
+use super::{Wallet, object, refuse_avoid_reuse};
 use crate::amount::{btc, signed_btc};
 use crate::call::Call;
 use crate::descriptor::Derived;
@@ -69,24 +69,9 @@ pub(super) async fn getbalances(_: &Call, wallet: &mut Wallet) -> Result<Value> 
     }))
 }
 
-pub(super) async fn getreceivedbyaddress(call: &Call, wallet: &mut Wallet) -> Result<Value> {
-    let (ledger, script) = (
-        &wallet.ledger,
-        address_script(&call.get::<String>("address")?)?,
-    );
-    if !ledger.keychains.contains(&script) {
-        return Err(WALLET_ERROR.error("Address not found in wallet"));
-    }
-    let least: i64 = call.get_or("minconf", 1)?;
-    let includes_immature = call.get_or("include_immature_coinbase", false)?;
-    let records = ledger.records.iter().filter(|record| {
-        ledger.confirmations(record) >= least
-            && (!ledger.is_immature(record) || (includes_immature && record.confirmed.is_some()))
-    });
-    let outputs = records.flat_map(|record| &record.transaction.output);
-    Ok(signed_btc(total(
-        outputs.filter(|output| output.script_pubkey == script),
-    )))
+pub(super) async fn getunconfirmedbalance(_: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let [_, pending, _] = balances(&wallet.ledger);
+    Ok(pending)
 }
 
 pub(super) async fn getwalletinfo(call: &Call, wallet: &mut Wallet) -> Result<Value> {
@@ -113,7 +98,7 @@ pub(super) async fn getwalletinfo(call: &Call, wallet: &mut Wallet) -> Result<Va
         "txcount": ledger.records.len(),
         "keypoolsize": keypool(false),
         "keypoolsize_hd_internal": keypool(true),
-        "paytxfee": btc(call.context.wallet_settings.pay_fee_sat_kvb),
+        "paytxfee": btc(wallet.pay_fee_sat_kvb.unwrap_or(call.context.wallet_settings.pay_fee_sat_kvb)),
         "private_keys_enabled": !ledger.flags.watch_only,
         "avoid_reuse": false,
         "scanning": false,

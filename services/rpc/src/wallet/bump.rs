@@ -59,7 +59,7 @@ async fn build_replacement(call: &Call, wallet: &mut Wallet) -> Result<(Transact
         transaction.vsize() as u64,
     );
     let increment = wallet.node.mempool().await?.incremental_fee_sat_kvb;
-    let rate = wanted.choose(call, WALLET_ERROR).await?;
+    let rate = wanted.choose(call, wallet, WALLET_ERROR).await?;
     let mut funding = Funding::new(&call.context.wallet_settings, rate.sat_kvb);
     // BIP125 forbids new unconfirmed inputs.
     funding.confirmations = 1..=i64::MAX;

@@ -1,10 +1,10 @@
-//! `importdescriptors`, `rescanblockchain` and `listdescriptors`.
+//! `importdescriptors`, `keypoolrefill`, `rescanblockchain` and `listdescriptors`.
 
 use serde_json::{Value, json};
 
 use super::addresses::encode_address;
 use super::entry::{Entry, Import};
-use super::keychains::{Keychain, address_type};
+use super::keychains::{INDEX_END, Keychain, address_type};
 use super::labels::check_label;
 use super::ledger::Ledger;
 use super::options::Options;
@@ -29,10 +29,11 @@ pub(super) async fn importdescriptors(call: &Call, wallet: &mut Wallet) -> Resul
             Options(request),
         ));
     }
+    let lookahead = call.context.wallet_settings.keypool.unwrap_or(LOOKAHEAD);
     let (mut results, mut oldest) = (Vec::new(), u64::MAX);
     for (timestamp, request) in requests {
         let mut warnings = Vec::new();
-        let error = import(wallet, &request, timestamp, &mut warnings)
+        let error = import(wallet, &request, timestamp, lookahead, &mut warnings)
             .await
             .err();
         if error.is_none() {
@@ -66,6 +67,7 @@ async fn import(
     wallet: &mut Wallet,
     request: &Options<'_>,
     timestamp: u64,
+    lookahead: u32,
     warnings: &mut Vec<&'static str>,
 ) -> Result<()> {
     let text: String = request
@@ -84,7 +86,7 @@ async fn import(
         internal,
         range: 0..1,
         next: 0,
-        lookahead: 0,
+        lookahead: if descriptor.is_ranged() { lookahead } else { 0 },
     };
     read_range(request, &descriptor, &mut role, warnings)?;
     check_role(&descriptor, &role, label.is_some())?;
@@ -124,7 +126,7 @@ fn read_range(
         (Some(given), true) => *given.start()..given.end() + 1,
         (None, true) => {
             warnings.push("Range not given, using default keypool range");
-            0..LOOKAHEAD
+            0..role.lookahead
         }
     };
     let next = request.get_or("next_index", i64::from(role.range.start))?;
@@ -132,7 +134,6 @@ fn read_range(
         .ok()
         .filter(|next| role.range.contains(next))
         .ok_or_else(|| invalid("next_index is out of range"))?;
-    role.lookahead = LOOKAHEAD;
     Ok(())
 }
 
@@ -197,6 +198,43 @@ fn merge(ledger: &Ledger, descriptor: &Descriptor, role: &mut Import) -> Result<
         )));
     }
     Ok(())
+}
+
+pub(super) async fn keypoolrefill(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let wanted = u32::try_from(call.get_or("newsize", 0_i64)?)
+        .map_err(|_| invalid("Invalid parameter, expected valid size."))?;
+    let keychains = &wallet.ledger.keychains.all;
+    if wanted > 0 && !keychains.iter().any(|keychain| keychain.role.active) {
+        return Err(WALLET_ERROR.error("Error refreshing keypool."));
+    }
+    let size = if wanted > 0 {
+        wanted
+    } else {
+        call.context.wallet_settings.keypool.unwrap_or(0)
+    };
+    let (mut extended, mut keys) = (Vec::new(), 0);
+    for keychain in keychains {
+        let mut role = keychain.role.clone();
+        let end = role.next.saturating_add(size).min(INDEX_END);
+        if role.active && end > role.range.end {
+            role.range.end = end;
+            extended.push(Entry::Descriptor(role.clone()));
+        }
+        keys += role.range.len() * keychain.descriptor.key_count();
+    }
+    if keys > MAX_KEYS {
+        return Err(invalid(format!(
+            "newsize is too large: a wallet derives at most {MAX_KEYS} keys"
+        )));
+    }
+    wallet
+        .compute(|ledger| {
+            extended
+                .into_iter()
+                .try_for_each(|entry| ledger.record(entry))
+        })
+        .await?;
+    Ok(Value::Null)
 }
 
 pub(super) async fn rescanblockchain(call: &Call, wallet: &mut Wallet) -> Result<Value> {

@@ -73,7 +73,7 @@ pub(super) struct Flags {
 }
 
 /// A descriptor and its role in the wallet.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Import {
     /// The descriptor, with any private keys.
     pub(super) text: String,

@@ -1,7 +1,9 @@
 //! The fee rate of a new transaction, from a call's options, the settings and the node's estimate.
 
-use super::invalid;
+use serde_json::Value;
+
 use super::options::Options;
+use super::{Wallet, invalid};
 use crate::call::Call;
 use crate::error::{Code, Result};
 use crate::json::Json;
@@ -94,7 +96,7 @@ impl FeeOptions {
     }
 
     /// Chooses the rate. An explicit one below the minimum fails with `code`.
-    pub(super) async fn choose(&self, call: &Call, code: Code) -> Result<FeeRate> {
+    pub(super) async fn choose(&self, call: &Call, wallet: &Wallet, code: Code) -> Result<FeeRate> {
         let (settings, fees) = (
             &call.context.wallet_settings,
             call.context.node.fees().await?,
@@ -105,6 +107,7 @@ impl FeeOptions {
         } else {
             settings.min_fee_sat_kvb.max(per_kvb(fees.minimum_sat_vb))
         };
+        let fixed = wallet.pay_fee_sat_kvb.unwrap_or(settings.pay_fee_sat_kvb);
         let target = self.target.unwrap_or(settings.confirm_target);
         let estimate = fees.estimates.range(..=target).next_back();
         let estimate = estimate.map_or(0, |(_, rate)| per_kvb(*rate));
@@ -117,9 +120,7 @@ impl FeeOptions {
                 )));
             }
             Some(rate) => (rate, "PayTxFee set"),
-            None if self.target.is_none() && settings.pay_fee_sat_kvb > 0 => {
-                (settings.pay_fee_sat_kvb, "PayTxFee set")
-            }
+            None if self.target.is_none() && fixed > 0 => (fixed, "PayTxFee set"),
             None if estimate < settings.fallback_fee_sat_kvb => {
                 (settings.fallback_fee_sat_kvb, "Fallback fee")
             }
@@ -134,4 +135,24 @@ impl FeeOptions {
             },
         })
     }
+}
+
+pub(super) async fn settxfee(call: &Call, wallet: &mut Wallet) -> Result<Value> {
+    let sat_kvb = call.get::<synod_api::AmountSat>("amount")?.to_sat();
+    let settings = &call.context.wallet_settings;
+    let relay = wallet.node.node_status().await?.min_relay_fee_sat_kvb;
+    let (reason, limit) = if (1..relay).contains(&sat_kvb) {
+        ("less than min relay tx fee", relay)
+    } else if (1..settings.min_fee_sat_kvb).contains(&sat_kvb) {
+        ("less than wallet min fee", settings.min_fee_sat_kvb)
+    } else if sat_kvb > settings.max_fee_sat {
+        ("more than wallet max tx fee", settings.max_fee_sat)
+    } else {
+        wallet.pay_fee_sat_kvb = Some(sat_kvb);
+        return Ok(true.into());
+    };
+    let limit = bitcoin::Amount::from_sat(limit).to_btc();
+    Err(invalid(format!(
+        "txfee cannot be {reason} ({limit:.8} BTC/kvB)"
+    )))
 }

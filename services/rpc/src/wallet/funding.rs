@@ -78,7 +78,7 @@ pub(super) async fn fund(
 ) -> Result<Funded> {
     let locks = options.get_or("lock_unspents|lockUnspents", false)?;
     let mut funding = read_funding(call, options, transaction.output.len())?;
-    funding.sat_kvb = rate.choose(call, WALLET_ERROR).await?.sat_kvb;
+    funding.sat_kvb = rate.choose(call, wallet, WALLET_ERROR).await?.sat_kvb;
     funding.adds_inputs =
         options.get_or("add_inputs", listed.as_ref().is_none_or(Vec::is_empty))?;
     let weights = match (listed, options.get::<Vec<Object>>("input_weights")?) {

@@ -12,6 +12,8 @@ use crate::error::Result;
 
 /// The first index that a wildcard cannot have.
 pub(super) const INDEX_END: u32 = 1 << 31;
+/// The most scripts of a wallet, far above what imports allow. It bounds the work that a damaged journal or backup causes.
+const MAX_SCRIPTS: usize = 4_000_000;
 
 pub(super) struct Keychain {
     pub(super) descriptor: Descriptor,
@@ -125,6 +127,11 @@ impl Keychains {
     }
 
     fn watch(&mut self, keychain: usize, indexes: std::ops::Range<u32>) -> Result<()> {
+        if self.scripts.len() + indexes.len() > MAX_SCRIPTS {
+            return Err(
+                WALLET_ERROR.error(format!("A wallet watches at most {MAX_SCRIPTS} scripts"))
+            );
+        }
         for index in indexes {
             for (variant, derived) in self.all[keychain]
                 .descriptor

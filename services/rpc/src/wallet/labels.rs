@@ -62,7 +62,7 @@ pub(super) fn check_label(label: Option<String>) -> Result<Option<String>> {
 }
 
 /// Returns the label and the purpose of each address.
-fn address_book(wallet: &Wallet) -> BTreeMap<String, (&str, &'static str)> {
+pub(super) fn address_book(wallet: &Wallet) -> BTreeMap<String, (&str, &'static str)> {
     let keychains = &wallet.ledger.keychains;
     let references = wallet
         .shared

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 use synod_api::wallet::journal::BLANK;
-use synod_api::wallet::raw::SelectTestWallet;
+use synod_api::wallet::raw::{SelectTestWallet, TestWallet};
 
 use super::entry::Flags;
 use super::{
-    WALLET_ALREADY_LOADED, WALLET_ERROR, WALLET_NOT_FOUND, Wallet, client, directory, invalid,
-    not_loaded, refusal, update_wallets,
+    OpenWallets, WALLET_ALREADY_LOADED, WALLET_ERROR, WALLET_NOT_FOUND, Wallet, client, directory,
+    invalid, not_loaded, refusal, update_wallets,
 };
 use crate::call::Call;
 use crate::error::{Code, Result};
@@ -33,7 +33,9 @@ pub(super) async fn createwallet(call: Call) -> Result<Value> {
         _ => refusal(error),
     })?;
     let mut wallet = Wallet::new(&call.context.node, client(&call), &created);
-    wallet.create(flags).await?;
+    wallet
+        .create(flags, call.context.wallet_settings.keypool)
+        .await?;
     open.by_name.insert(created.name, wallet);
     Ok(json!({"name": created.alias}))
 }
@@ -75,15 +77,22 @@ pub(super) async fn loadwallet(call: Call) -> Result<Value> {
         )),
         _ => refusal(error),
     })?;
-    if let Err(error) = open.open(&call.context.node, client(&call), &listed).await {
-        let wallet = SelectTestWallet {
-            load_on_startup: wallet.load_on_startup.map(|_| false),
-            ..select(&call, alias, false)?
-        };
-        client(&call).set_test_wallet_loaded(&wallet, false).await?;
+    open_or_unload(&call, &mut open, &listed).await
+}
+
+/// Opens a wallet that was just loaded, and returns the result of the call.
+pub(super) async fn open_or_unload(
+    call: &Call,
+    open: &mut OpenWallets,
+    listed: &TestWallet,
+) -> Result<Value> {
+    if let Err(error) = open.open(&call.context.node, client(call), listed).await {
+        let mut wallet = select(call, listed.alias.clone(), false)?;
+        wallet.load_on_startup = wallet.load_on_startup.and(Some(false));
+        client(call).set_test_wallet_loaded(&wallet, false).await?;
         return Err(error);
     }
-    Ok(json!({"name": alias}))
+    Ok(json!({"name": listed.alias}))
 }
 
 pub(super) async fn unloadwallet(call: Call) -> Result<Value> {
@@ -121,7 +130,7 @@ pub(super) async fn listwalletdir(call: Call) -> Result<Value> {
     Ok(json!({"wallets": wallets}))
 }
 
-fn select(call: &Call, alias: String, is_loaded: bool) -> Result<SelectTestWallet> {
+pub(super) fn select(call: &Call, alias: String, is_loaded: bool) -> Result<SelectTestWallet> {
     let default = call
         .context
         .wallet_settings

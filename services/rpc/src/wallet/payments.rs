@@ -73,7 +73,7 @@ async fn pay(
     let [comment, to] = [call.get::<Option<String>>("comment")?, to]
         .map(|text| text.filter(|text| !text.is_empty()));
     let rate = FeeOptions::read(|name| call.get(name))?;
-    let rate = rate.choose(call, INSUFFICIENT_FUNDS).await?;
+    let rate = rate.choose(call, wallet, INSUFFICIENT_FUNDS).await?;
     let funding = Funding {
         fee_payers,
         is_replaceable: call.get_or("replaceable", settings.is_replaceable)?,

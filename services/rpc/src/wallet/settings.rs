@@ -24,6 +24,8 @@ pub struct WalletSettings {
     pub max_fee_sat: u64,
     /// The blocks within which a payment should confirm (`-txconfirmtarget`).
     pub confirm_target: u32,
+    /// The unused addresses that are watched on each new descriptor (`-keypool`).
+    pub keypool: Option<u32>,
     /// Whether payments signal replaceability (`-walletrbf`).
     pub is_replaceable: bool,
     /// Whether a wallet is loaded or not after a restart as it was before, unless `load_on_startup` is given.
@@ -41,6 +43,7 @@ impl Default for WalletSettings {
             min_fee_sat_kvb: 1000,
             max_fee_sat: 10_000_000,
             confirm_target: 6,
+            keypool: None,
             is_replaceable: true,
             keeps_loaded: false,
         }

@@ -13,7 +13,7 @@ use super::{AddressType, WALLET_ERROR, typed_hash};
 use crate::call::blocking;
 use crate::error::Result;
 
-/// The unused addresses that are watched on each descriptor that the wallet generates.
+/// The unused addresses that are watched on each descriptor that the wallet generates, without `-keypool`.
 const LOOKAHEAD: u32 = 100;
 /// The bytes of entries after which an append ends.
 const APPEND_BYTES: usize = 1 << 20;
@@ -37,6 +37,8 @@ pub(super) struct Wallet {
     pub(super) journal_end: u64,
     /// The number of transactions that were checked for being fee bumps of the account.
     pub(super) checked_for_bumps: usize,
+    /// The rate of `settxfee`, which is not stored.
+    pub(super) pay_fee_sat_kvb: Option<u64>,
     pub(super) reported: Reported,
     saved_height: u32,
 }
@@ -52,15 +54,17 @@ impl Wallet {
             shared: SharedWalletState::default(),
             journal_end: 0,
             checked_for_bumps: 0,
+            pay_fee_sat_kvb: None,
             reported: Reported::default(),
             saved_height: 0,
         }
     }
 
     /// Starts the journal of a new wallet at the node's tip.
-    pub(super) async fn create(&mut self, flags: Flags) -> Result<()> {
+    pub(super) async fn create(&mut self, flags: Flags, keypool: Option<u32>) -> Result<()> {
         let (chain, now) = (self.node.chain().await?, now(&self.node).await);
-        self.generate_descriptors(Some(flags), now).await?;
+        self.generate_descriptors(Some(flags), now, keypool.unwrap_or(LOOKAHEAD))
+            .await?;
         self.ledger.maturity = chain.coinbase_maturity.unwrap_or(DEFAULT_MATURITY);
         self.ledger.tip = Some(typed_hash(chain.best_block_hash));
         self.ledger.height = chain.height;
@@ -77,7 +81,8 @@ impl Wallet {
         }
         self.journal_end = part.end;
         if self.ledger.tip.is_none() {
-            self.generate_descriptors(None, UNKNOWN_TIME).await?;
+            self.generate_descriptors(None, UNKNOWN_TIME, LOOKAHEAD)
+                .await?;
             self.import_account_history().await?;
         }
         self.sync_account().await?;
@@ -99,7 +104,12 @@ impl Wallet {
     }
 
     /// Adds the receiving and change descriptors of all address types, those of the account first.
-    async fn generate_descriptors(&mut self, flags: Option<Flags>, timestamp: u64) -> Result<()> {
+    async fn generate_descriptors(
+        &mut self,
+        flags: Option<Flags>,
+        timestamp: u64,
+        lookahead: u32,
+    ) -> Result<()> {
         let keys = self.client.test_wallet_keys(&self.name).await?;
         let has_account = keys.master_key.is_some();
         let default = Flags {
@@ -132,7 +142,7 @@ impl Wallet {
                     internal,
                     range: 0..0,
                     next: 0,
-                    lookahead: LOOKAHEAD,
+                    lookahead,
                 }))?;
             }
             Ok(())
@@ -188,7 +198,7 @@ impl Wallet {
     }
 }
 
-fn replay(ledger: &mut Ledger, entries: Vec<Value>) -> Result<()> {
+pub(super) fn replay(ledger: &mut Ledger, entries: Vec<Value>) -> Result<()> {
     for entry in entries {
         // Security: the parser's message may quote a key.
         let entry = serde_json::from_value(entry).map_err(|_| {

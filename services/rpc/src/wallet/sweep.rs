@@ -19,7 +19,7 @@ use crate::methods::unsigned_transaction;
 pub(super) async fn sendall(call: &Call, wallet: &mut Wallet) -> Result<Value> {
     let options = Options::read(call, options::SEND_ALL)?;
     let rate = FeeOptions::from_either(call, &options)?
-        .choose(call, Code::INVALID_PARAMETER)
+        .choose(call, wallet, Code::INVALID_PARAMETER)
         .await?;
     let funding = Funding {
         is_replaceable: options.is_replaceable(call)?,

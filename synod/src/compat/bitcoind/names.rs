@@ -8,7 +8,7 @@ use crate::compat::options::{Options, Source};
 /// Options that have their effect.
 const APPLIED: &str = "\
     acceptnonstdtxn addnode addresstype bind blockversion bytespersigop chain changetype conf connect daemon daemonwait datacarrier \
-    datacarriersize datadir debug debuglogfile disablewallet dustrelayfee fallbackfee includeconf incrementalrelayfee \
+    datacarriersize datadir debug debuglogfile disablewallet dustrelayfee fallbackfee includeconf incrementalrelayfee keypool \
     limitancestorcount limitancestorsize limitdescendantcount limitdescendantsize listen maxmempool maxtxfee mempoolexpiry \
     mempoolfullrbf minrelaytxfee mintxfee mocktime paytxfee permitbaremultisig pid port printtoconsole regtest rest rpcallowip \
     rpcauth rpcbind rpccookiefile rpcpassword rpcport rpcservertimeout rpcuser signet stopatheight testactivationheight \
@@ -17,7 +17,7 @@ const APPLIED: &str = "\
 /// Options that change no result: what is always on, tuning, and the log's format.
 const HARMLESS: &str = "\
     allowignoredconf assumevalid bantime blockfilterindex checkaddrman checkblockindex checkblocks checklevel checkmempool \
-    checkpoints dbbatchsize dbcache debugexclude deprecatedrpc dns keypool logips loglevel loglevelalways logsourcelocations \
+    checkpoints dbbatchsize dbcache debugexclude deprecatedrpc dns logips loglevel loglevelalways logsourcelocations \
     logthreadnames logtimemicros logtimestamps maxconnections maxorphantx maxreceivebuffer maxsendbuffer maxsigcachesize \
     par peertimeout printpriority rpcdoccheck rpcthreads rpcworkqueue server settings shrinkdebugfile timeout txindex \
     unsafesqlitesync zmqpubhashblockhwm zmqpubhashtxhwm zmqpubrawblockhwm zmqpubrawtxhwm zmqpubsequencehwm";

@@ -11,6 +11,9 @@ use synod_wallet_core::bitcoin::{Amount, Denomination};
 use super::addresses::peer_address;
 use crate::compat::options::Options;
 
+/// A larger `-keypool` is reduced to this. A wallet derives eight times as many keys whenever it is loaded.
+const MAX_KEYPOOL: u32 = 50_000;
+
 pub(super) fn node(options: &Options, data: PathBuf) -> Result<NodeConfig> {
     let mut config = NodeConfig::new(data);
     "regtest".clone_into(&mut config.network);
@@ -144,6 +147,9 @@ pub(super) fn wallet(options: &Options) -> Result<WalletSettings> {
         options.parsed("txconfirmtarget")?,
     );
     set(&mut wallet.is_replaceable, options.flag("walletrbf"));
+    wallet.keypool = options
+        .parsed::<u32>("keypool")?
+        .map(|size| size.clamp(1, MAX_KEYPOOL));
     Ok(wallet)
 }
 
