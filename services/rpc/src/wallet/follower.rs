@@ -125,7 +125,7 @@ impl OpenWallets {
     }
 }
 
-/// Updates and saves the open wallets. A failure is only logged, since the next wallet call reports it.
+/// Updates and saves the open wallets, and runs `-walletnotify`. A failure is only logged, since the next wallet call reports it.
 pub(crate) async fn update_wallets(context: &Context) {
     let mut open = context.open_wallets.lock().await;
     if open.by_name.is_empty() {
@@ -135,7 +135,18 @@ pub(crate) async fn update_wallets(context: &Context) {
     }
     for (name, mut wallet) in std::mem::take(&mut open.by_name) {
         match wallet.save().await {
-            Ok(()) => _ = open.by_name.insert(name, wallet),
+            Ok(()) => {
+                for (txid, block) in std::mem::take(&mut wallet.ledger.changes) {
+                    if let Some(notifier) = &context.wallet_notifier {
+                        notifier.notify_transaction(
+                            &wallet.alias,
+                            txid,
+                            block.map(|block| (block.hash, block.height)),
+                        );
+                    }
+                }
+                open.by_name.insert(name, wallet);
+            }
             Err(error) => {
                 tracing::debug!(%error, wallet = name, "a wallet is closed until its next call");
             }

@@ -48,6 +48,8 @@ pub(super) struct Ledger {
     pub(super) mempool_conflicts: HashMap<Txid, BTreeSet<Txid>>,
     /// The entries that are applied but not yet in the journal.
     pub(super) unsaved: Vec<Value>,
+    /// The changed transactions, each with its block then, that `-walletnotify` has yet to report.
+    pub(super) changes: Vec<(Txid, Option<BlockId>)>,
 }
 
 impl Ledger {
@@ -172,6 +174,14 @@ impl Ledger {
 
     /// Makes an earlier block the tip.
     pub(super) fn rewind(&mut self, hash: BlockHash, height: u32) -> Result<()> {
+        for record in &self.records {
+            if record
+                .confirmed
+                .is_some_and(|(block, _)| block.height > height)
+            {
+                self.changes.push((record.txid, None));
+            }
+        }
         self.record(Entry::Tip { hash, height })?;
         self.record(Entry::Rewound(height))
     }
@@ -200,6 +210,7 @@ impl Ledger {
             let known = self.get(txid).and_then(|record| record.conflict);
             if known.is_none_or(|known| known.height > block.height) {
                 self.record(Entry::Conflicted { txid, block })?;
+                self.changes.push((txid, None));
             }
         }
         if let Some(txid) = self.add_if_relevant(transaction, now.min(block.time.into()), now)?
@@ -210,6 +221,7 @@ impl Ledger {
                 block,
                 position,
             })?;
+            self.changes.push((txid, Some(block)));
         }
         Ok(())
     }
@@ -222,7 +234,13 @@ impl Ledger {
                 .or_default()
                 .insert(transaction.compute_txid());
         }
-        self.add_if_relevant(transaction, now, now).map(drop)
+        let known = self.records.len();
+        if let Some(txid) = self.add_if_relevant(transaction, now, now)?
+            && self.records.len() > known
+        {
+            self.changes.push((txid, None));
+        }
+        Ok(())
     }
 
     fn add_if_relevant(

@@ -7,12 +7,12 @@ use crate::compat::options::{Options, Source};
 
 /// Options that have their effect.
 const APPLIED: &str = "\
-    acceptnonstdtxn addnode addresstype bind blockversion bytespersigop chain changetype conf connect daemon daemonwait datacarrier \
+    acceptnonstdtxn addnode addresstype bind blocknotify blockversion bytespersigop chain changetype conf connect daemon daemonwait datacarrier \
     datacarriersize datadir debug debuglogfile disablewallet dustrelayfee fallbackfee includeconf incrementalrelayfee keypool \
     limitancestorcount limitancestorsize limitdescendantcount limitdescendantsize listen maxmempool maxtxfee mempoolexpiry \
     mempoolfullrbf minrelaytxfee mintxfee mocktime paytxfee permitbaremultisig pid port printtoconsole regtest rest rpcallowip \
     rpcauth rpcbind rpccookiefile rpcpassword rpcport rpcservertimeout rpcuser signet stopatheight testactivationheight \
-    testnet testnet4 txconfirmtarget uacomment wallet walletrbf zmqpubhashblock zmqpubhashtx zmqpubrawblock zmqpubrawtx";
+    testnet testnet4 txconfirmtarget uacomment wallet walletnotify walletrbf zmqpubhashblock zmqpubhashtx zmqpubrawblock zmqpubrawtx";
 
 /// Options that change no result: what is always on, tuning, and the log's format.
 const HARMLESS: &str = "\
@@ -36,11 +36,11 @@ const ALWAYS_ON: &str =
 
 /// Options that are accepted only when they are turned off.
 const UNSUPPORTED: &str = "\
-    alertnotify asmap avoidpartialspends blockmaxweight blockmintxfee blocknotify blocksdir blocksonly \
+    alertnotify asmap avoidpartialspends blockmaxweight blockmintxfee blocksdir blocksonly \
     capturemessages coinstatsindex consolidatefeerate discardfee fastprune i2psam loadblock maxapsfee maxtipage \
     minimumchainwork onion proxy prune reindex reindex-chainstate rpccookieperms rpcwhitelist rpcwhitelistdefault \
     seednode shutdownnotify signer startupnotify stopafterblockimport test torcontrol torpassword vbparams \
-    walletdir walletnotify whitebind zmqpubsequence";
+    walletdir whitebind zmqpubsequence";
 
 /// Marks the process that `-daemon` starts.
 pub(super) const IN_BACKGROUND: &str = "inbackground";

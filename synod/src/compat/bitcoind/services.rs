@@ -46,7 +46,7 @@ impl Services {
         let address = addresses::rpc_address(options)?;
         let listener = bind(address).await.context("cannot serve JSON-RPC")?;
         let zmq = addresses::bind_zmq(options).await?;
-        let node = self.start_node(node).await?;
+        let node = self.start_node(options, node).await?;
         if let Some(time) = options.parsed("mocktime")?.filter(|it| *it > 0) {
             node.dev_time(Some(time)).await.context("-mocktime")?;
         }
@@ -59,6 +59,7 @@ impl Services {
         (config.wallet_settings, config.credentials) = (wallet_settings, credentials);
         (config.allowed_clients, config.zmq) = (Some(allowed_clients), zmq);
         config.subversion = settings::subversion(options)?;
+        config.wallet_notifier = settings::notifier(options, "walletnotify");
         config.serves_rest = options.flag("rest") == Some(true);
         config.on_stop = Some(shutdown.clone());
         config
@@ -89,14 +90,18 @@ impl Services {
         Ok(())
     }
 
-    async fn start_node(&mut self, config: NodeConfig) -> Result<NodeClient> {
+    async fn start_node(&mut self, options: &Options, config: NodeConfig) -> Result<NodeClient> {
         let (listener, url) = free_port().await?;
         let node = synod_node::open(&config).await?;
         let client = NodeClient::new(&url)?.with_token(node.token().reveal())?;
         self.spawn("node", |stop| synod_node::run(config, node, listener, stop));
         tracing::info!("Node's REST API on {url}");
         let last_event_id = client.newest_event().await?.id;
-        let logging = tip_log::run(client.clone(), last_event_id);
+        let logging = tip_log::run(
+            client.clone(),
+            last_event_id,
+            settings::notifier(options, "blocknotify"),
+        );
         self.spawn("tip log", |stop| async move {
             tokio::select! {
                 () = logging => {}

@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result, ensure};
 use synod_api::p2p::MAX_AGENT;
 use synod_node::{FeeRate, NodeConfig, Policy};
-use synod_rpc::{Credential, PEER_PORT, USER_AGENT, WalletSettings, host_and_port, http_url};
+use synod_rpc::{
+    Credential, Notifier, PEER_PORT, USER_AGENT, WalletSettings, host_and_port, http_url,
+};
 use synod_wallet_core::bitcoin::{Amount, Denomination};
 
 use super::addresses::peer_address;
@@ -151,6 +153,13 @@ pub(super) fn wallet(options: &Options) -> Result<WalletSettings> {
         .parsed::<u32>("keypool")?
         .map(|size| size.clamp(1, MAX_KEYPOOL));
     Ok(wallet)
+}
+
+pub(super) fn notifier(options: &Options, name: &str) -> Option<Notifier> {
+    options
+        .text(name)
+        .filter(|command| !["", "0"].contains(command))
+        .map(Notifier::new)
 }
 
 pub(super) fn credentials(options: &Options) -> Result<Vec<Credential>> {

@@ -62,7 +62,7 @@ fn other_networks_and_unsupported_or_invalid_options_are_refused() {
         ("-regtest -zmqpubrawtx=ipc:///x", "", "tcp://HOST:PORT"),
         ("-regtest -rpcallowip=10.0.0.0/33", "", "-rpcallowip"),
         ("-regtest -conf=missing.conf", "", "missing.conf"),
-        ("-regtest", "blocknotify=echo %s", "-blocknotify"),
+        ("-regtest", "alertnotify=echo %s", "-alertnotify"),
         ("-regtest", "port=8333", "[regtest] section"),
     ];
     for (line, file, expected) in cases {
