@@ -317,6 +317,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-node",
             "synod-wallet-core",
             "synod-registry",
+            "synod-rpc",
         ],
     ),
     ("synod-client", &["synod-api"]),

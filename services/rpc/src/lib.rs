@@ -17,6 +17,8 @@ mod context;
 mod descriptor;
 mod envelope;
 mod error;
+#[doc(hidden)]
+pub mod fuzz;
 mod host;
 mod http;
 mod json;

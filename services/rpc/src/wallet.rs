@@ -15,6 +15,7 @@ mod entry;
 mod fees;
 mod follower;
 mod funding;
+pub(crate) mod fuzz;
 mod history;
 mod keychains;
 mod labels;

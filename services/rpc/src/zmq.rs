@@ -3,6 +3,7 @@
 //! A message has three frames: the topic, the body, and the topic's sequence number (32 bits, little-endian).
 
 mod frames;
+pub(crate) mod fuzz;
 mod relay;
 mod socket;
 

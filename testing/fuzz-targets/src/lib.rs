@@ -52,6 +52,8 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("peer_url", text::peer_url),
     ("psbt", wallets::psbt),
     ("registration", seals::registration),
+    ("rpc_descriptor", synod_rpc::fuzz::descriptor),
+    ("rpc_journal", synod_rpc::fuzz::journal),
     ("scanned_codes", wallets::scanned_codes),
     ("script", scripts::script),
     ("seal", seals::seal),
@@ -64,6 +66,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("undo", files::undo),
     ("vote", seals::vote),
     ("wallet_text", wallets::text),
+    ("zmtp", synod_rpc::fuzz::zmtp),
 ];
 
 /// Finds a target by its name.

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use synod_api::node::mempool_lookup::DetailedEntry;
 
 use super::WALLET_ERROR;
+use super::account::CHANGE;
 use super::entry::{BlockId, Entry, Flags, Note, VERSION};
 use super::keychains::Keychains;
 use crate::error::Result;
@@ -105,6 +106,9 @@ impl Ledger {
                 self.update(txid, |record| record.is_abandoned = abandoned);
             }
             Entry::Rewound(height) => self.forget_blocks_above(height),
+            Entry::Tip { .. } if self.flags.has_account && self.keychains.all.len() <= CHANGE => {
+                return Err(WALLET_ERROR.error("The wallet's journal lacks its descriptors"));
+            }
             Entry::Tip { hash, height } => (self.tip, self.height) = (Some(hash), height),
         }
         Ok(())

@@ -68,7 +68,7 @@ async fn relay(mut subscriber: TcpStream, socket: SocketAddr) -> io::Result<()> 
 }
 
 /// Security: the crate allocates whatever length a frame claims, so only short frames pass.
-async fn pass_subscriptions(
+pub(super) async fn pass_subscriptions(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
     pongs: mpsc::Sender<Vec<u8>>,
