@@ -112,6 +112,27 @@ impl Reader {
         let rows = rows.fetch_all(&mut self.tx).await?;
         rows.iter().map(audit).collect()
     }
+
+    /// Divides the audits of the active chain from a height on into at most `steps`, and returns the one with the most
+    /// missing, or else expected, transactions of each, the newest first.
+    pub async fn worst_audits(&mut self, from: u32, steps: u32) -> Result<Vec<Audit>, StoreError> {
+        let sql = "WITH stepped AS (
+                       SELECT audits.*, ntile(CAST($2 AS INTEGER)) OVER (ORDER BY audits.height) AS step
+                       FROM audits CROSS JOIN blocks
+                       WHERE audits.height >= $1 AND blocks.height = audits.height AND blocks.hash = audits.hash),
+                   ranked AS (
+                       SELECT *, row_number() OVER (
+                           PARTITION BY step ORDER BY length(missing) DESC, expected_count DESC, height DESC) AS place
+                       FROM stepped)
+                   SELECT hash, height, expected_count, expected_weight, expected_fees, missing, early, unseen
+                   FROM ranked WHERE place = 1 ORDER BY height DESC";
+        let rows = query(sql)
+            .bind(from)
+            .bind(steps)
+            .fetch_all(&mut self.tx)
+            .await?;
+        rows.iter().map(audit).collect()
+    }
 }
 
 #[cfg(test)]

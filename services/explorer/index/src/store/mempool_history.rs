@@ -117,14 +117,16 @@ impl Reader {
         rows.iter().map(point).collect()
     }
 
-    /// Lists the samples since a timestamp, one every `every` seconds, the newest first.
+    /// Lists the fullest sample of each step of `every` seconds since a timestamp, the newest first.
     pub async fn mempool_samples(
         &mut self,
         since: i64,
         every: i64,
     ) -> Result<Vec<MempoolSample>, StoreError> {
-        let sql = "SELECT time, tx_count, vsize, fees_sat, arrived, vsizes FROM mempool_history
-                   WHERE time >= $1 AND time % $2 = 0 ORDER BY time DESC LIMIT 3000";
+        let sql = "SELECT time, tx_count, vsize, fees_sat, arrived, vsizes
+                   FROM (SELECT *, row_number() OVER (PARTITION BY time / $2 ORDER BY tx_count DESC, time) AS place
+                         FROM mempool_history WHERE time >= $1) AS ranked
+                   WHERE place = 1 ORDER BY time DESC LIMIT 3000";
         let rows = query(sql).bind(since).bind(every);
         let rows = rows.fetch_all(&mut self.tx).await?;
         rows.iter().map(sample).collect()

@@ -70,7 +70,8 @@ pub(crate) fn period(name: &str, now: i64) -> Option<(i64, i64)> {
 
 /// List mempool statistics over time
 ///
-/// Newest first. While it runs, the explorer records the maxima of each minute; after a week only hourly samples are kept.
+/// Newest first. While it runs, the explorer records the maxima of each minute. A longer step is represented by its
+/// fullest minute.
 #[utoipa::path(
     get,
     path = "/statistics/{interval}",

@@ -100,7 +100,7 @@ pub(crate) async fn score(
 /// List audit scores over time
 ///
 /// Each is an array of Unix time, height, and the percentage of expected transactions that the block contains; newest
-/// first, up to 1,000.
+/// first. Of more than 1,000, each step is represented by the block that lacks the most transactions.
 #[utoipa::path(
     get,
     path = "/mining/blocks/predictions/{interval}",
@@ -115,14 +115,12 @@ pub(crate) async fn predictions(
 ) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of(&path.interval).await?;
-    let height = snapshot.tip.height;
-    let audits = snapshot.reader.audits_down_from(height, POINTS).await?;
+    let audits = snapshot.reader.worst_audits(from, POINTS).await?;
     let heights: Vec<u32> = audits.iter().map(|audit| audit.height).collect();
     let stamps = snapshot.reader.stamps(&heights).await?;
     let point = |audit: &Audit| {
-        let (hash, time) = stamps.get(&audit.height)?;
-        let is_meant = *hash == audit.hash && audit.height >= from;
-        is_meant.then(|| (*time, audit.height, audit.match_rate()))
+        let (_, time) = stamps.get(&audit.height)?;
+        Some((*time, audit.height, audit.match_rate()))
     };
     let points: Vec<(u32, u32, f64)> = audits.iter().filter_map(point).collect();
     Reply::json(&points, CachePolicy::Revalidate)

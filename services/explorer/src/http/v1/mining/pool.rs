@@ -4,7 +4,7 @@ use axum::extract::{Path, State};
 use serde::{Deserialize, Serialize};
 use synod_explorer_index::pool::script_key;
 use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::{MinerShare, TxNumber};
+use synod_explorer_index::store::MinerShare;
 use utoipa::{IntoParams, ToSchema};
 
 use super::pools::{PoolBody, PoolHashrateBody, shares};
@@ -13,11 +13,8 @@ use crate::http::reply::{CachePolicy, HandlerResult, NotFound, Refusal, Reply};
 use crate::http::state::Explorer;
 use crate::http::v1::blocks::{self, ExtendedBody};
 
-/// Blocks of a miner in one response, and transactions of its address among which they are looked for at once.
-const PAGE: usize = 10;
-const STRIDE: u32 = 500;
-/// How often so many are looked at.
-const STRIDES: usize = 20;
+/// Blocks of a miner in one response.
+const PAGE: u32 = 10;
 
 /// Which miner.
 #[derive(Deserialize, IntoParams)]
@@ -68,7 +65,7 @@ pub(crate) struct PoolDetailsBody {
 #[derive(Serialize, ToSchema)]
 #[schema(as = PoolSpans)]
 pub(crate) struct SpansBody<T> {
-    /// The last 10,000 blocks at most.
+    /// The whole chain.
     all: T,
     /// A day.
     #[serde(rename = "24h")]
@@ -118,7 +115,7 @@ pub(crate) async fn pool(
 
 /// List the hash rates of a miner over time
 ///
-/// Over up to 100 ranges of the last 10,000 blocks, oldest first, starting at its first block. Its hash rate is
+/// Over up to 100 ranges of the chain, oldest first, starting at its first block. Its hash rate is
 /// estimated from its share of each range's blocks.
 #[utoipa::path(
     get,
@@ -186,23 +183,13 @@ pub(crate) async fn pool_blocks(
     blocks_below(&explorer, &slug, Some(parse::number(&height)?)).await
 }
 
-/// Looks through the history of the miner's address for the first transactions of blocks.
 async fn blocks_below(explorer: &Explorer, slug: &str, height: Option<u32>) -> HandlerResult {
     let (key, names) = (key_of(slug)?, &explorer.names);
     let mut snapshot = explorer.snapshot().await?;
-    let mut before = height.map(|height| TxNumber::new(height, 0));
+    let below = height.unwrap_or(u32::MAX);
     let mut bodies: Vec<ExtendedBody> = Vec::new();
-    for _ in 0..STRIDES {
-        let rows = snapshot.script_history(&key, before, STRIDE).await?;
-        let coinbases = rows.iter().filter(|row| row.number.position() == 0);
-        for row in coinbases.take(PAGE - bodies.len()) {
-            let height = row.number.height();
-            bodies.extend(blocks::down_from(names, &mut snapshot, height, 1).await?);
-        }
-        before = rows.last().map(|row| row.number);
-        if bodies.len() == PAGE || rows.len() < STRIDE as usize {
-            break;
-        }
+    for height in snapshot.reader.rewarded_below(&key, below, PAGE).await? {
+        bodies.extend(blocks::down_from(names, &mut snapshot, height, 1).await?);
     }
     Reply::json(&bodies, CachePolicy::Revalidate)
 }

@@ -14,8 +14,7 @@ use crate::http::esplora::body::address_of;
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
-/// Blocks that are counted at most, the newest, and miners that are listed.
-const MAX_BLOCKS: u32 = 10_000;
+/// The most miners that are listed.
 const MAX_MINERS: u32 = 200;
 
 /// The miner of a block.
@@ -84,14 +83,13 @@ pub(super) async fn shares(
     interval: &str,
 ) -> Result<(u32, Vec<MinerShare>), Refusal> {
     let from = snapshot.begin_of(interval).await?;
-    let from = from.max((snapshot.tip.height + 1).saturating_sub(MAX_BLOCKS));
     let miners = snapshot.reader.miners_since(from, MAX_MINERS).await?;
     Ok((from, miners))
 }
 
 /// List miners
 ///
-/// Identified by payout address, over at most the last 10,000 blocks.
+/// Identified by payout address, over the whole chain.
 #[utoipa::path(
     get,
     path = "/mining/pools",
@@ -105,7 +103,7 @@ pub(crate) async fn all_pools(State(explorer): State<Explorer>) -> HandlerResult
 
 /// List the miners of a time period
 ///
-/// The period ends at the latest block and covers at most 10,000 blocks.
+/// The period ends at the latest block.
 #[utoipa::path(
     get,
     path = "/mining/pools/{interval}",
