@@ -17,7 +17,7 @@ use self::diagram::Diagram;
 pub(super) use self::epochs::{Schedule, slots};
 pub(super) use self::leaders::rounds;
 pub(super) use self::mining::{MAX_BARS, miners};
-use super::html::Html;
+use super::html::{self, Html};
 use super::texts::Texts;
 use super::{members, stake};
 use crate::consensus_health::NODE_TIMEOUT;
@@ -40,7 +40,15 @@ pub(super) type Roster = BTreeMap<String, Option<String>>;
 pub(crate) struct Proposer {
     /// The CSS class of its color.
     pub(crate) class: &'static str,
+    /// Its name, or else its whole id.
     pub(crate) name: String,
+}
+
+impl Proposer {
+    /// Its name, or an id that looks short and copies whole.
+    pub(crate) fn label(&self) -> Html {
+        html::short(&self.name)
+    }
 }
 
 /// The diagram, and the proposers of its blocks in the same colors.
@@ -84,21 +92,10 @@ impl<'r> Palette<'r> {
         }
     }
 
-    /// Ids are hex or addresses, so they can be cut anywhere.
     fn proposer(&self, id: &str) -> Proposer {
-        let short = || match (id.get(..6), id.get(id.len().saturating_sub(4)..)) {
-            (Some(head), Some(tail)) => format!("{head}…{tail}"),
-            _ => id.to_owned(),
-        };
         Proposer {
             class: self.colors.get(id).copied().unwrap_or(OTHERS),
-            name: self
-                .roster
-                .get(id)
-                .cloned()
-                .flatten()
-                .or_else(|| self.names.of(id))
-                .unwrap_or_else(short),
+            name: proposer_name(id, self.roster, self.names).unwrap_or_else(|| id.to_owned()),
         }
     }
 
@@ -170,23 +167,33 @@ fn miner_id(coinbase: &Transaction) -> Option<String> {
     address_of(largest.script_pubkey.as_bytes())
 }
 
+/// Returns the id of a block's proposer or miner. Bootstrap blocks have none.
+pub(super) fn proposer_id(explorer: &Explorer, coinbase: &Transaction) -> Option<String> {
+    if explorer
+        .follower
+        .network()
+        .is_none_or(|network| !network.is_sealed)
+    {
+        return miner_id(coinbase);
+    }
+    let seal = find_seal(coinbase).ok()?;
+    (seal.mode != Mode::Bootstrap).then(|| signer_id(&seal))
+}
+
+/// Returns a proposer's name on the roster, or else its label.
+pub(super) fn proposer_name(id: &str, roster: &Roster, names: &Names) -> Option<String> {
+    roster.get(id).cloned().flatten().or_else(|| names.of(id))
+}
+
 /// Returns the proposers or miners of blocks by height, given their coinbases. Bootstrap blocks have none.
 pub(super) fn identify(
     explorer: &Explorer,
     coinbases: &[(u32, Transaction)],
     roster: &Roster,
 ) -> BTreeMap<u32, Proposer> {
-    let is_sealed = explorer
-        .follower
-        .network()
-        .is_some_and(|network| network.is_sealed);
-    let ids = coinbases.iter().filter_map(|(height, coinbase)| {
-        if !is_sealed {
-            return Some((*height, miner_id(coinbase)?));
-        }
-        let seal = find_seal(coinbase).ok()?;
-        (seal.mode != Mode::Bootstrap).then(|| (*height, signer_id(&seal)))
-    });
+    let ids = coinbases
+        .iter()
+        .filter_map(|(height, coinbase)| Some((*height, proposer_id(explorer, coinbase)?)));
     Palette::new(roster, &explorer.names, ids).by_height()
 }
 
