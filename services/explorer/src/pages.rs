@@ -13,6 +13,7 @@ mod charts;
 mod coins;
 mod conflicts;
 mod consensus_card;
+mod counterparties;
 mod developer;
 mod failure;
 mod faucet;
@@ -22,6 +23,7 @@ mod form;
 mod home;
 mod html;
 mod inputs_outputs;
+mod json;
 mod members;
 mod mempool;
 mod miners;
@@ -31,6 +33,7 @@ mod network;
 mod node_tips;
 mod page;
 mod parts;
+mod period;
 mod preferences;
 mod projected;
 mod proposers;
@@ -49,6 +52,7 @@ mod summary;
 mod table;
 mod texts;
 mod transaction;
+mod transactions;
 mod tx_tables;
 mod votes;
 mod wallet;
@@ -57,6 +61,7 @@ use axum::Router;
 use axum::routing::{any, get, post};
 use synod_service::erase;
 
+pub(crate) use self::json::routes as json_routes;
 pub(crate) use self::network::wallet_names::restore_wallet_names;
 use crate::http::state::Explorer;
 
@@ -72,6 +77,8 @@ pub(crate) fn routes() -> Router<Explorer> {
         .route("/charts.csv", get(erase(charts::table)))
         .route("/miners", get(erase(miners::miners)))
         .route("/miners.csv", get(erase(miners::table)))
+        .route("/transactions", get(erase(transactions::list)))
+        .route("/transactions.csv", get(erase(transactions::table)))
         .route("/tx/{txid}", get(erase(transaction::transaction)))
         .route("/tx/{txid}/{table}", get(erase(tx_tables::table)))
         .route("/address/{address}", get(erase(address::address)))

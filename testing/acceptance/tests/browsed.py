@@ -84,7 +84,7 @@ class Busy:
                 "/", "/?lang=zh", "/blocks", f"/block/{height}", f"/block/{self.stale}", "/mempool", "/mempool?lang=zh",
                 "/mempool/block/0", "/charts", "/miners", "/reorgs", "/reorgs?lang=zh", "/reorg/1", "/names", "/developer",
                 "/faucet", "/agreement", f"/address/{SOMEBODY}", f"/address/{OTHER}", f"/tx/{coinbase}",
-                f"/wallet?q={urllib.parse.quote(self.descriptor, safe='')}", "/search?q=bcrt1q",
+                f"/wallet?q={urllib.parse.quote(self.descriptor, safe='')}", "/search?q=bcrt1q", "/transactions",
             )),
             *(page(f"/tx/{txid}", 404 if txid == "11" * 32 else 200) for txid in txs),
             page(f"/tx/{self.waiting}?lang=zh"),

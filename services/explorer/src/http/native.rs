@@ -31,6 +31,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(webhook_deliveries::list))
         .routes(routes!(webhook_deliveries::resend))
         .routes(routes!(webhook_deliveries::skip))
+        .merge(crate::pages::json_routes())
         .merge(wallet_routes())
 }
 

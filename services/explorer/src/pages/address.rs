@@ -169,7 +169,7 @@ pub(crate) async fn script(
 }
 
 async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cursor) -> PageResult {
-    let (t, now) = (visit.language.texts(), explorer.clock.now());
+    let t = visit.language.texts();
     let mut snapshot = explorer.snapshot().await?;
     let key = subject.key;
     let script = match &subject.script {
@@ -198,8 +198,9 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
             true => qr(&subject.name, t),
             false => Html::default(),
         },
-        chart: chart::line(t.balance, &balances, (Some(now), t), |sat| {
-            format!("{} BTC", text::coins(sat.round() as i64))
+        chart: chart::line(t.balance, &balances, t, |sat| {
+            let coins = text::coins(sat.round() as i64);
+            format!("{} BTC", coins.trim_end_matches('0').trim_end_matches('.'))
         }),
         history: history(explorer, &mut snapshot, &subject, cursor, t).await?,
         coins: Coins::of(explorer, &mut snapshot, &key, &sums, place, t).await?,

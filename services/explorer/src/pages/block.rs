@@ -135,7 +135,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
     let page = BlockPage {
         page: Page::new(explorer, visit, title)
             .in_section("blocks")
-            .api(format!("/api/v1/block/{}", record.hash)),
+            .api(format!("/v1/blocks/{}", record.hash)),
         height: text::grouped(u64::from(record.height)),
         hash: record.hash.to_string(),
         standing: standing(explorer, &mut snapshot, &record, t).await?,
@@ -306,7 +306,7 @@ async fn show_list(explorer: &Explorer, visit: &Visit, from: Option<u32>) -> Pag
     let page = BlocksPage {
         page: Page::new(explorer, visit, t.blocks)
             .in_section("blocks")
-            .api(format!("/api/v1/blocks/{from}")),
+            .api(format!("/v1/blocks?cursor={from}")),
         legend: legend(tiles.iter().map(|tile| tile.level), t),
         tiles,
         older,

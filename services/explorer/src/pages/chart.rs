@@ -3,7 +3,7 @@
 use askama::Template;
 use synod_explorer_index::text::{utc_time, whole};
 
-use super::html::{self, Html};
+use super::html::Html;
 use super::texts::Texts;
 
 const WIDTH: f64 = 600.0;
@@ -31,16 +31,18 @@ struct Chart<'a> {
     line: String,
     area: String,
     tooltips: Vec<Tooltip>,
-    from: Html,
-    to: Html,
+    /// The labels of the value axis below the greatest value, and those of the time axis.
+    half: String,
+    zero: String,
+    times: [String; 3],
 }
 
-/// Draws values at timestamps in Unix seconds, the oldest first; nothing where there are no two. The time axis shows
-/// ages at `now`, or dates without it.
+/// Draws values at timestamps in Unix seconds, the oldest first; nothing where there are no two. `text` formats a
+/// value with its unit.
 pub(super) fn line(
     title: &str,
     values: &[(i64, f64)],
-    (now, t): (Option<i64>, &Texts),
+    t: &Texts,
     text: impl Fn(f64) -> String,
 ) -> Html {
     let ([(begin, _), ..], [.., (end, latest)]) = (values, values) else {
@@ -60,10 +62,6 @@ pub(super) fn line(
         |(time, value): &(i64, f64)| format!("{:.0} {:.0}", x(*time), HEIGHT - 2.0 - value * scale);
     let label =
         |(time, value): &(i64, f64)| (x(*time), format!("{} · {}", text(*value), utc_time(*time)));
-    let axis = |time| match now {
-        Some(now) => html::age(time, now, t),
-        None => html::text(&utc_time(time)),
-    };
     let points: Vec<String> = values.iter().map(point).collect();
     let line = format!("M{}", points.join("L"));
     Html::of(&Chart {
@@ -74,15 +72,31 @@ pub(super) fn line(
         area: format!("{line}V{HEIGHT}H0Z"),
         line,
         tooltips: tooltips(values, label),
-        from: axis(*begin),
-        to: axis(*end),
+        half: text(most / 2.0),
+        zero: text(0.0),
+        times: time_labels(*begin, *end),
     })
 }
 
-/// Gives evenly chosen values, the last one included, the band that is nearest to them.
+/// Labels the start, middle and end of the time axis, as precisely as its length needs.
+fn time_labels(begin: i64, end: i64) -> [String; 3] {
+    // Parts of `2026-11-21 10:00:00`.
+    let part = match end - begin {
+        ..3600 => 11..19,
+        3600..604_800 => 5..16,
+        _ => 0..10,
+    };
+    [begin, begin.midpoint(end), end].map(|time| utc_time(time)[part.clone()].to_owned())
+}
+
+/// Gives the greatest of each group of values the band that is nearest to it, so that every peak has a tooltip.
 fn tooltips(values: &[(i64, f64)], label: impl Fn(&(i64, f64)) -> (f64, String)) -> Vec<Tooltip> {
     let step = values.len().div_ceil(MAX_TOOLTIPS).max(1);
-    let mut chosen = values.iter().rev().step_by(step).map(label).peekable();
+    let mut chosen = values
+        .rchunks(step)
+        .filter_map(|group| group.iter().max_by(|a, b| a.1.total_cmp(&b.1)))
+        .map(label)
+        .peekable();
     let (mut tooltips, mut right) = (Vec::new(), whole(WIDTH));
     while let Some((x, text)) = chosen.next() {
         // Block timestamps may go backward.
@@ -110,7 +124,7 @@ mod tests {
     fn a_line_chart_needs_at_least_two_values() {
         let t = Language::English.texts();
         let draw = |values: &[(i64, f64)]| {
-            line("Size", values, (None, t), |value| format!("{value} B")).to_string()
+            line("Size", values, t, |value| format!("{value} B")).to_string()
         };
         assert!(draw(&[]).is_empty() && draw(&[(1, 5.0)]).is_empty());
         let flat = draw(&[(0, 0.0), (60, 0.0)]);

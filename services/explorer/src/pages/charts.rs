@@ -4,9 +4,8 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::Deserialize;
 use synod_explorer_index::clock::system_time;
-use synod_explorer_index::explore::BlockRange;
+use synod_explorer_index::explore::{BlockRange, ExploreError};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{MempoolPoint, StoreError};
 use synod_explorer_index::text::{self, whole};
@@ -15,61 +14,20 @@ use super::chart;
 use super::failure::{PageQuery, PageResult, page_or_error};
 use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
+use super::period::{self, Period, Span};
 use super::table::{Table, plain};
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
-const DAY: u32 = 86_400;
-/// The time periods that are offered. From `24h` on they have the names of mempool.space's API.
-const PERIODS: [Period; 7] = [
-    Period::new("15min", "15 min", Some(900)),
-    Period::new("2h", "2 h", Some(7200)),
-    Period::new("24h", "24 h", Some(DAY)),
-    Period::new("1w", "7 d", Some(7 * DAY)),
-    Period::new("1m", "30 d", Some(30 * DAY)),
-    Period::new("1y", "1 y", Some(365 * DAY)),
-    ALL,
-];
-const ALL: Period = Period::new("all", "", None);
 /// The most stored points of a mempool chart.
 const MEMPOOL_POINTS: i64 = 200;
-
-#[derive(Clone, Copy)]
-struct Period {
-    name: &'static str,
-    label: &'static str,
-    /// `None` for the whole chain.
-    seconds: Option<u32>,
-}
-
-impl Period {
-    const fn new(name: &'static str, label: &'static str, seconds: Option<u32>) -> Self {
-        Self {
-            name,
-            label,
-            seconds,
-        }
-    }
-}
-
-/// Which time period.
-#[derive(Deserialize)]
-pub(crate) struct Span {
-    span: Option<String>,
-}
-
-/// A time period that is offered.
-struct Choice {
-    name: &'static str,
-    words: &'static str,
-    is_chosen: bool,
-}
 
 /// A row of the table.
 struct Row {
     first: Html,
     /// `None` for a range of one block.
     last: Option<Html>,
+    payments: String,
     when: Html,
     interval: String,
     tx_count: String,
@@ -82,16 +40,25 @@ struct Row {
 #[template(path = "charts.html")]
 struct ChartsPage {
     page: Page,
-    choices: Vec<Choice>,
+    periods: Html,
     span: &'static str,
     charts: Vec<Html>,
     mempool: Vec<Html>,
     rows: Vec<Row>,
 }
 
-fn chosen(span: &Span) -> Period {
-    let is_chosen = |it: &Period| Some(it.name) == span.span.as_deref();
-    PERIODS.into_iter().find(is_chosen).unwrap_or(ALL)
+/// Reads the block ranges and the mempool history of a period.
+pub(super) async fn read_series(
+    explorer: &Explorer,
+    period: Period,
+) -> Result<(Vec<BlockRange>, Vec<MempoolPoint>), ExploreError> {
+    let mut snapshot = explorer.snapshot().await?;
+    let from = snapshot.begin_of_last(period.seconds).await?;
+    let ranges = snapshot.block_ranges(from).await?;
+    Ok((
+        ranges,
+        mempool_history(explorer, &mut snapshot, period).await?,
+    ))
 }
 
 /// Reads the mempool's history up to its current state, the oldest point first.
@@ -127,7 +94,7 @@ pub(crate) async fn charts(
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
 ) -> Response {
-    let outcome = show(&explorer, &visit, chosen(&span)).await;
+    let outcome = show(&explorer, &visit, span.period_or_all()).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -137,32 +104,21 @@ pub(crate) async fn table(
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
 ) -> Response {
-    let outcome = write_table(&explorer, chosen(&span)).await;
+    let outcome = write_table(&explorer, span.period_or_all()).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
 async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult {
     let (t, now, span) = (visit.language.texts(), explorer.clock.now(), period.name);
-    let mut snapshot = explorer.snapshot().await?;
-    let from = snapshot.begin_of_last(period.seconds).await?;
-    let block_ranges = snapshot.block_ranges(from).await?;
-    let samples = mempool_history(explorer, &mut snapshot, period).await?;
-    let is_short = period.seconds.is_some_and(|it| it < DAY);
-    let api_span = if is_short { "24h" } else { span };
-    let api = format!("/api/v1/mining/blocks/sizes-weights/{api_span}");
+    let (block_ranges, samples) = read_series(explorer, period).await?;
     let page = Page::new(explorer, visit, t.charts)
         .in_section("charts")
-        .api(api);
-    let choice = |it: Period| Choice {
-        name: it.name,
-        words: it.seconds.map_or(t.all, |_| it.label),
-        is_chosen: it.name == span,
-    };
+        .api(format!("/v1/charts?span={span}"));
     let page = ChartsPage {
         page,
-        choices: PERIODS.into_iter().map(choice).collect(),
+        periods: period::links("/charts", period, t),
         span,
-        charts: of_blocks(&block_ranges, now, t),
+        charts: of_blocks(&block_ranges, t),
         mempool: of_mempool(&samples, t),
         rows: block_ranges
             .iter()
@@ -182,22 +138,27 @@ fn average(value: f64) -> String {
     format!("{value:.1}").trim_end_matches(".0").to_owned()
 }
 
-fn of_blocks(block_ranges: &[BlockRange], now: i64, t: &Texts) -> Vec<Html> {
+fn count(value: f64) -> String {
+    format!("{} tx", average(value))
+}
+
+fn of_blocks(block_ranges: &[BlockRange], t: &Texts) -> Vec<Html> {
     let line = |title, value: fn(&BlockRange) -> Option<f64>, text: fn(f64) -> String| {
         // Block 0 is years older than the others.
         let points = block_ranges.iter().filter(|range| range.bounds.1 > 0);
         let points = points.filter_map(|it| Some((i64::from(it.time), value(it)?)));
         let points: Vec<(i64, f64)> = points.collect();
-        chart::line(title, &points, (Some(now), t), text)
+        chart::line(title, &points, t, text)
     };
     vec![
+        line(t.lists.payments, |it| Some(it.payment_count as f64), count),
         line(
             t.interval_title,
             |it| it.interval_s,
             |value| format!("{} s", average(value)),
         ),
         line(t.size, |it| Some(it.size), bytes),
-        line(t.transactions, |it| Some(it.tx_count), average),
+        line(t.transactions, |it| Some(it.tx_count), count),
         line(
             t.fees,
             |it| Some(it.fees_sat),
@@ -214,10 +175,10 @@ fn of_blocks(block_ranges: &[BlockRange], now: i64, t: &Texts) -> Vec<Html> {
 fn of_mempool(samples: &[MempoolPoint], t: &Texts) -> Vec<Html> {
     let line = |title, value: fn(&MempoolPoint) -> f64, text: fn(f64) -> String| {
         let points = samples.iter().map(|it| (it.time, value(it)));
-        chart::line(title, &points.collect::<Vec<_>>(), (None, t), text)
+        chart::line(title, &points.collect::<Vec<_>>(), t, text)
     };
     vec![
-        line(t.waiting, |it| it.tx_count as f64, average),
+        line(t.waiting, |it| it.tx_count as f64, count),
         line(
             t.vsize,
             |it| it.vsize as f64,
@@ -240,6 +201,7 @@ impl Row {
         Self {
             first: html::height_link(first),
             last: (last > first).then(|| html::height_link(last)),
+            payments: text::grouped(it.payment_count),
             when: html::age(i64::from(it.time), now, t),
             interval: interval.unwrap_or_else(|| "–".to_owned()),
             tx_count: average(it.tx_count),
@@ -265,9 +227,11 @@ async fn write_table(explorer: &Explorer, period: Period) -> PageResult {
         "median_rate_sat_vb",
         "first_height",
         "last_height",
+        "payments",
     ];
     let mut table = Table::new(&columns);
     for it in snapshot.block_ranges(from).await? {
+        let reward_sat = snapshot.mean_reward_sat(&it).await?;
         let rounded = |value: f64| format!("{value:.1}");
         table.row(&[
             text::iso_time(i64::from(it.time)),
@@ -277,10 +241,11 @@ async fn write_table(explorer: &Explorer, period: Period) -> PageResult {
             rounded(it.size),
             rounded(it.weight),
             rounded(it.fees_sat),
-            rounded(it.reward_sat),
+            rounded(reward_sat),
             rounded(it.rates[3]),
             plain(it.bounds.0),
             plain(it.bounds.1),
+            plain(it.payment_count),
         ]);
     }
     Ok(table.download("charts"))

@@ -5,6 +5,7 @@
 mod actions;
 mod diagram;
 mod experiments;
+pub(super) mod nodes_json;
 mod sides;
 mod timeline;
 mod topology;
@@ -29,7 +30,7 @@ use self::wallets::DemoWallets;
 use super::consensus_card::ConsensusCard;
 use super::failure::{PageResult, page_or_error};
 use super::home::{paced_blocks, recent_blocks};
-use super::html::Html;
+use super::html::{self, Html};
 use super::node_tips::Standing;
 use super::page::{Page, Visit, respond};
 use super::proposers::Proposers;
@@ -83,7 +84,7 @@ struct NodeCard {
     /// Its delay and message loss, if any.
     fault: String,
     /// The names of the nodes that it is connected to.
-    links: String,
+    links: Vec<Html>,
 }
 
 impl NodeCard {
@@ -135,9 +136,14 @@ impl NodeCard {
             color: own.map(|(_, it)| it.class),
             is_highlighted: seen.is_leader || has_latest,
             fault: fault.join(" · "),
-            links: String::new(),
+            links: Vec::new(),
             seen,
         }
+    }
+
+    /// Its name, or a key that looks short and copies whole.
+    fn label(&self) -> Html {
+        html::short(&self.seen.name)
     }
 
     fn url(&self) -> Option<&str> {
@@ -172,7 +178,9 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let known = explorer.snapshot().await?.tip.height;
     let sample = explorer.sample_network().await;
     let sample: Option<&Sample> = sample.as_deref();
-    let page = Page::new(explorer, visit, t.network).in_section("network");
+    let page = Page::new(explorer, visit, t.network)
+        .in_section("network")
+        .api("/v1/network".to_owned());
     let Topology { nodes: seen, links } = topology::read(explorer, sample, &page).await;
     let controls = Controls::of(explorer, &page, &seen).await;
     let mut snapshot = explorer.snapshot().await?;
@@ -184,9 +192,9 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     for (index, seen) in seen.into_iter().enumerate() {
         let is_linked = |other: &usize| links.contains(&(index.min(*other), index.max(*other)));
         let linked = (0..names.len()).filter(is_linked);
-        let linked: Vec<&str> = linked.map(|it| names[it].as_str()).collect();
+        let linked: Vec<Html> = linked.map(|it| html::short(&names[it])).collect();
         let mut card = NodeCard::of(seen, known, &mut snapshot, &consensus.proposers, t).await;
-        card.links = linked.join(", ");
+        card.links = linked;
         nodes.push(card);
     }
     let page = NetworkPage {

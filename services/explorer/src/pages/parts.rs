@@ -30,7 +30,7 @@ pub(crate) fn depth(explorer: &Explorer, height: u32, tip: u32, t: &Texts) -> Ht
 }
 
 /// Returns whether the block of the active chain at a height is final; `None` under an engine without finality.
-fn is_final(explorer: &Explorer, height: u32) -> Option<bool> {
+pub(super) fn is_final(explorer: &Explorer, height: u32) -> Option<bool> {
     explorer.follower.final_height().map(|last| height <= last)
 }
 

@@ -22,6 +22,7 @@ use super::records;
 use super::search_by_prefix::{self, Hit};
 use super::search_input::{self, Part};
 use super::stake;
+use super::texts::Texts;
 use crate::http::state::Explorer;
 
 /// Names that are listed.
@@ -44,6 +45,17 @@ struct SearchPage {
 }
 
 /// The result of a search.
+pub(super) enum Outcome {
+    /// The path of the only match.
+    Page(String),
+    /// Any number of matches, and what is wrong with the input.
+    List {
+        reason: Option<&'static str>,
+        hits: Vec<Hit>,
+    },
+}
+
+/// What the index has for a search.
 enum Finding {
     /// A page.
     At(String),
@@ -67,39 +79,10 @@ pub(crate) async fn search(
     if query.is_empty() {
         return redirect("/");
     }
-    if search_input::is_wallet(&query) || explorer.names.wallet(&query).is_some() {
-        return redirect(&format!("/wallet?q={}", encode(&query)));
-    }
-    let found = match explorer.snapshot().await {
-        Ok(mut snapshot) => find_or_store(&mut snapshot, &query).await,
-        Err(error) => Err(error.into()),
-    };
     let t = visit.language.texts();
-    let (reason, hits) = match found {
-        Ok(Finding::At(status)) => return redirect(&status),
-        Ok(Finding::Several(hits)) => (None, hits),
-        Ok(Finding::AboveTip) => (Some(t.above_tip), Vec::new()),
-        Ok(finding @ (Finding::Store | Finding::Nothing)) => {
-            if let Some(path) = stake::page_of(&explorer, &query).await {
-                return redirect(&path);
-            }
-            let (reason, mut hits) = (
-                search_input::refusal(&query, t),
-                hits_by_name(&explorer, &query),
-            );
-            // Security: anyone can choose a store's name, so it hides neither other results nor a warning.
-            match finding {
-                Finding::Store if reason.is_none() && hits.is_empty() => {
-                    return redirect(&format!("/store/{query}"));
-                }
-                Finding::Store => hits.push(Hit {
-                    kind: "store",
-                    name: query.clone(),
-                }),
-                _ => {}
-            }
-            (reason, hits)
-        }
+    let (reason, hits) = match resolve(&explorer, &query, t).await {
+        Ok(Outcome::Page(path)) => return redirect(&path),
+        Ok(Outcome::List { reason, hits }) => (reason, hits),
         Err(error) => return error_page(&explorer, &visit, error),
     };
     let (title, status) = match hits.is_empty() {
@@ -114,6 +97,7 @@ pub(crate) async fn search(
     }
     let mut page = Page::new(&explorer, &visit, title);
     page.query.clone_from(&query);
+    page.api = (!query.is_empty()).then(|| format!("/v1/search?q={}", encode(&query)));
     let page = SearchPage {
         page,
         query,
@@ -121,6 +105,44 @@ pub(crate) async fn search(
         hits,
     };
     respond(status, &page)
+}
+
+/// Searches wallets, the index, validators and names for normalized input.
+pub(super) async fn resolve(
+    explorer: &Explorer,
+    query: &str,
+    t: &Texts,
+) -> Result<Outcome, ExploreError> {
+    if search_input::is_wallet(query) || explorer.names.wallet(query).is_some() {
+        return Ok(Outcome::Page(format!("/wallet?q={}", encode(query))));
+    }
+    let finding = find_or_store(&mut explorer.snapshot().await?, query).await?;
+    let is_store = match finding {
+        Finding::At(path) => return Ok(Outcome::Page(path)),
+        Finding::Several(hits) => return Ok(Outcome::List { reason: None, hits }),
+        Finding::AboveTip => {
+            return Ok(Outcome::List {
+                reason: Some(t.above_tip),
+                hits: Vec::new(),
+            });
+        }
+        Finding::Store => true,
+        Finding::Nothing => false,
+    };
+    if let Some(path) = stake::page_of(explorer, query).await {
+        return Ok(Outcome::Page(path));
+    }
+    let reason = search_input::refusal(query, t);
+    let mut hits = hits_by_name(explorer, query);
+    // Security: anyone can choose a store's name, so it hides neither other results nor a warning.
+    if is_store && reason.is_none() && hits.is_empty() {
+        return Ok(Outcome::Page(format!("/store/{query}")));
+    }
+    hits.extend(is_store.then(|| Hit {
+        kind: "store",
+        name: query.to_owned(),
+    }));
+    Ok(Outcome::List { reason, hits })
 }
 
 /// Finds the names that match the search input.

@@ -13,12 +13,12 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 use synod_primitives::TxOut;
 
+use super::counterparties::{change_and_paid, payer, senders};
 use super::html::{self, Html};
-use super::inputs_outputs::owner;
+use super::inputs_outputs::{owner, script_owner};
 use super::records::describe_write;
 use super::stake::operation;
 use super::texts::Texts;
-use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 
 /// What the state of transactions follows from.
@@ -110,32 +110,16 @@ struct Effects<'v> {
 
 impl<'v> Effects<'v> {
     fn new(view: &'v TxView, explorer: &Explorer, t: &Texts) -> Self {
-        // On other networks, the scripts of stake are ordinary witness programs.
-        let has_stake = explorer
-            .follower
-            .network()
-            .is_some_and(|network| network.has_validators());
-        let mut operations = match has_stake && !view.transaction.is_coinbase() {
+        let mut operations = match has_stake(explorer) && !view.transaction.is_coinbase() {
             true => operation::describe(view, &explorer.names, t),
             false => Vec::new(),
         };
         let is_described =
             |output: &TxOut| !operations.is_empty() && operation::program(output).is_some();
         let payer = payer(view, &explorer.names);
-        let prevouts = view.prevouts.iter().flatten();
-        let sources: HashSet<&[u8]> = prevouts
-            .map(|output| output.script_pubkey.as_bytes())
-            .collect();
-        let (change, paid) = view
-            .transaction
-            .outputs()
-            .iter()
-            .filter(|output| !synod_script::is_unspendable(output.script_pubkey.as_bytes()))
-            .filter(|output| !is_described(output))
-            .partition(|output| {
-                sources.contains(output.script_pubkey.as_bytes())
-                    || payer.as_ref().is_some_and(|wallet| owns(wallet, output))
-            });
+        let (mut change, mut paid) = change_and_paid(view, &explorer.names);
+        change.retain(|output| !is_described(output));
+        paid.retain(|output| !is_described(output));
         operations.extend(describe_write(view, t));
         Self {
             payer,
@@ -191,18 +175,34 @@ impl<'v> Effects<'v> {
     }
 }
 
-fn payer(view: &TxView, names: &Names) -> Option<Arc<NamedWallet>> {
-    let first = view.prevouts.first()?.as_ref()?;
-    let wallet = names.wallet_with_address(&address_of(first.script_pubkey.as_bytes())?)?;
-    let owns_all = view
-        .prevouts
-        .iter()
-        .all(|prevout| prevout.as_ref().is_some_and(|output| owns(&wallet, output)));
-    owns_all.then_some(wallet)
+/// Returns whether the network has stake. On others, the scripts of stake are ordinary witness programs.
+pub(super) fn has_stake(explorer: &Explorer) -> bool {
+    explorer
+        .follower
+        .network()
+        .is_some_and(|network| network.has_validators())
 }
 
-fn owns(wallet: &NamedWallet, output: &TxOut) -> bool {
-    address_of(output.script_pubkey.as_bytes()).is_some_and(|address| wallet.has_address(&address))
+/// Names the paying wallet, or else the largest sender and the number of others; `None` for a coinbase.
+pub(super) fn sender(view: &TxView, names: &Names, t: &Texts) -> Option<Html> {
+    if let Some(wallet) = payer(view, names) {
+        return Some(super::wallet::link(&wallet.name));
+    }
+    let senders = senders(view);
+    Some(with_others(
+        script_owner(senders.first()?.script, names, t),
+        senders.len(),
+        t,
+    ))
+}
+
+/// Summarizes a transaction for a list that has a column for the [`sender`].
+pub(super) fn payment_without_payer(view: &TxView, explorer: &Explorer, t: &Texts) -> Html {
+    let effects = Effects {
+        payer: None,
+        ..Effects::new(view, explorer, t)
+    };
+    effects.describe(view, &explorer.names, t)
 }
 
 /// Summarizes a transaction's payments, stake operations and record writes.
@@ -235,13 +235,16 @@ fn receivers(outputs: &[&TxOut]) -> usize {
 fn amount_to(pattern: &str, outputs: &[&TxOut], names: &Names, t: &Texts) -> Html {
     let greatest = outputs.iter().max_by_key(|output| output.value.sat());
     let first = greatest.map_or_else(Html::default, |output| owner(output, names, t));
-    let to = match receivers(outputs) {
-        0 | 1 => first,
-        count => {
-            let count = html::text(&text::grouped(count as u64 - 1));
-            html::sentence(t.and_others, &[("first", first), ("count", count)])
-        }
-    };
+    let to = with_others(first, receivers(outputs), t);
     let amount = html::amount(sum(outputs));
     html::sentence(pattern, &[("amount", amount), ("to", to)])
+}
+
+/// The first of `count` parties, and how many more there are.
+fn with_others(first: Html, count: usize, t: &Texts) -> Html {
+    if count < 2 {
+        return first;
+    }
+    let count = html::text(&text::grouped(count as u64 - 1));
+    html::sentence(t.and_others, &[("first", first), ("count", count)])
 }

@@ -29,6 +29,7 @@ macro_rules! catalogue {
 }
 
 mod general;
+mod lists;
 mod network;
 mod records;
 

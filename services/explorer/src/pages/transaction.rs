@@ -150,7 +150,9 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -
     let named = name.as_ref().map(|name| fact(t.name, name));
     let facts = facts(&snapshot, &view, now, t);
     let page = TransactionPage {
-        page: Page::new(explorer, visit, t.transaction).api(format!("/api/tx/{txid}")),
+        page: Page::new(explorer, visit, t.transaction)
+            .in_section("transactions")
+            .api(format!("/v1/transactions/{txid}")),
         txid: txid.to_string(),
         state,
         summary,

@@ -6,9 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 use synod_explorer_index::explore::{WalletAddress, read_wallet};
-use synod_explorer_index::pool::script_key;
 use synod_explorer_index::text;
-use synod_primitives::hex;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
@@ -136,12 +134,7 @@ fn show(
         tx_count: plain(it.sums.chain.tx_count + it.sums.mempool.tx_count),
     };
     let used = found.iter().filter(|it| it.is_used()).count();
-    let mut page = Page::new(explorer, visit, t.wallet);
-    // The API is asked for each script; this is the call for the first row.
-    let first = found
-        .get(from)
-        .map(|it| hex::encode(script_key(&it.script)));
-    page.api = first.map(|hash| format!("/api/scripthash/{hash}"));
+    let page = Page::new(explorer, visit, t.wallet).api(format!("/v1/wallet?q={query}"));
     let page = WalletPage {
         page,
         query: asked.q.clone(),

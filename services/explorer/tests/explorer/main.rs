@@ -1,5 +1,7 @@
 //! The explorer over HTTP, following a stand-in for the node.
 
+mod activity;
+mod chain_routes;
 mod changes;
 mod disconnects;
 mod electrum;

@@ -77,6 +77,7 @@ async fn every_page_renders_with_only_the_genesis_block() {
         &format!("/tx/{coinbase}"),
         "/mempool",
         "/reorgs",
+        "/transactions",
         "/charts",
         "/miners",
         "/names",

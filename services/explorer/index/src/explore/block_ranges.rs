@@ -2,13 +2,12 @@
 
 use super::ExploreError;
 use crate::snapshot::Snapshot;
-use crate::store::BlockRecord;
+use crate::store::{BlockRecord, BlockSums};
 
-/// Block ranges of a chart, and blocks that are looked at in each: enough for an average, however long it is.
+/// The most block ranges of a chart.
 const RANGES: u32 = 100;
-const SAMPLES: u32 = 20;
 
-/// Averages over a range of blocks.
+/// Statistics of all blocks of a range: averages, except for `payment_count`.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct BlockRange {
     /// The height in its middle.
@@ -27,8 +26,8 @@ pub struct BlockRange {
     pub weight: f64,
     /// The fees in a block.
     pub fees_sat: f64,
-    /// New coins and fees.
-    pub reward_sat: f64,
+    /// The total number of transactions other than coinbases.
+    pub payment_count: u64,
     /// Fee rates from the lowest to the highest, in sat/vB.
     pub rates: [f64; 7],
 }
@@ -43,87 +42,56 @@ impl Snapshot {
             let offset = u64::from(count) * u64::from(index) / u64::from(range_count);
             from + u32::try_from(offset).unwrap_or(count)
         };
-        let ranges: Vec<(u32, u32)> = (0..range_count)
-            .map(|index| (begin(index), begin(index + 1)))
-            .collect();
-        let heights: Vec<u32> = ranges.iter().flat_map(|range| samples(*range)).collect();
-        let blocks = self.reader.blocks_at(&heights).await?;
-        let rewards = self.reader.rewards_at(&heights).await?;
-        let mut block_ranges = Vec::with_capacity(ranges.len());
-        let parent = self.reader.block_at(from.saturating_sub(1)).await?;
-        let mut before = parent.as_ref();
-        for (first, end) in ranges {
-            let start = blocks.partition_point(|block| block.height < first);
-            let stop = blocks.partition_point(|block| block.height < end);
-            let some = &blocks[start..stop];
-            let Some(last) = some.last() else { continue };
-            let paid = some.iter().filter_map(|block| rewards.get(&block.height));
-            block_ranges.push(summarize(before, (first, last), some, paid.sum()));
-            before = Some(last);
+        let ends: Vec<u32> = (1..=range_count).map(|index| begin(index) - 1).collect();
+        // Block 0 is years older than block 1, so intervals begin at block 1.
+        let mut before = self.reader.block_at(from.saturating_sub(1).max(1)).await?;
+        let (mut ranges, mut first) = (Vec::with_capacity(ends.len()), from);
+        for last in self.reader.blocks_at(&ends).await? {
+            let sums = self.reader.block_sums(first, last.height).await?;
+            let mut range = summarize(before.as_ref(), first, &last, sums);
+            if sums.payment_count > 0 {
+                range.rates = self.reader.mean_rates(first, last.height).await?;
+            }
+            ranges.push(range);
+            first = last.height + 1;
+            if last.height > 0 {
+                before = Some(last);
+            }
         }
-        Ok(block_ranges)
+        Ok(ranges)
     }
-}
 
-/// Samples the blocks of a range, including the last one.
-fn samples((first, end): (u32, u32)) -> impl Iterator<Item = u32> {
-    let count = end - first;
-    let taken = count.min(SAMPLES);
-    (1..=taken).map(move |index| {
-        let offset = u64::from(count) * u64::from(index) / u64::from(taken);
-        first + u32::try_from(offset).unwrap_or(count) - 1
-    })
+    /// Returns the mean subsidy and fees of the blocks of a range. It reads each coinbase, so it is slower than the rest.
+    pub async fn mean_reward_sat(&mut self, range: &BlockRange) -> Result<f64, ExploreError> {
+        let (first, last) = range.bounds;
+        let sums = self.reader.rewards_between(first, last).await?;
+        Ok(sums.reward_sat as f64 / f64::from(last - first + 1))
+    }
 }
 
 fn summarize(
     before: Option<&BlockRecord>,
-    (first, last): (u32, &BlockRecord),
-    blocks: &[BlockRecord],
-    reward_sat: i64,
+    first: u32,
+    last: &BlockRecord,
+    sums: BlockSums,
 ) -> BlockRange {
-    let count = blocks.len() as f64;
-    let average = |value: fn(&BlockRecord) -> f64| blocks.iter().map(value).sum::<f64>() / count;
-    // The first block of a test network is years younger than block 0.
-    let begin = before
-        .into_iter()
-        .chain(blocks)
-        .find(|block| block.height > 0)
-        .unwrap_or(last);
-    let passed = f64::from(last.header.time.saturating_sub(begin.header.time));
-    let count_passed = last.height - begin.height;
-    let mut rates = [0.0; 7];
-    // A block without payments has no fee rate.
-    let paying = blocks.iter().filter(|block| block.tx_count > 1);
-    let paying_count = paying.clone().count() as f64;
-    for block in paying {
-        let of_block = block.rates.unwrap_or_default().0;
-        rates
-            .iter_mut()
-            .zip(of_block)
-            .for_each(|(sum, rate)| *sum += rate / paying_count);
-    }
+    let count = f64::from(last.height - first + 1);
+    let interval_s = before
+        .filter(|before| before.height < last.height)
+        .map(|before| {
+            f64::from(last.header.time.saturating_sub(before.header.time))
+                / f64::from(last.height - before.height)
+        });
     BlockRange {
         height: first.midpoint(last.height),
         bounds: (first, last.height),
         time: last.header.time,
-        interval_s: (count_passed > 0).then(|| passed / f64::from(count_passed)),
-        tx_count: average(|it| f64::from(it.tx_count)),
-        size: average(|it| it.size as f64),
-        weight: average(|it| it.weight as f64),
-        fees_sat: average(|it| it.fees_sat as f64),
-        reward_sat: reward_sat as f64 / count,
-        rates,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_range_is_sampled_evenly_up_to_its_last_block() {
-        assert_eq!(samples((0, 3)).collect::<Vec<_>>(), [0, 1, 2]);
-        let many: Vec<u32> = samples((100, 1100)).collect();
-        assert_eq!((many.len(), many[0], many[19]), (20, 149, 1099));
+        interval_s,
+        tx_count: sums.payment_count as f64 / count + 1.0,
+        size: sums.size as f64 / count,
+        weight: sums.weight as f64 / count,
+        fees_sat: sums.fees_sat as f64 / count,
+        payment_count: sums.payment_count,
+        rates: [0.0; 7],
     }
 }

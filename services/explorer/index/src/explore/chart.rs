@@ -140,7 +140,10 @@ impl Snapshot {
     /// Adds up what the last `count` blocks paid.
     pub async fn rewards(&mut self, count: u32) -> Result<(u32, RewardSums), ExploreError> {
         let first = (self.tip.height + 1).saturating_sub(count.max(1));
-        Ok((first, self.reader.rewards_since(first).await?))
+        Ok((
+            first,
+            self.reader.rewards_between(first, self.tip.height).await?,
+        ))
     }
 }
 

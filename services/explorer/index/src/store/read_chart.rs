@@ -1,12 +1,10 @@
 //! Reading many blocks at once, for charts.
 
-use std::collections::HashMap;
-
 use super::bulk::Bulk;
 use super::query::query;
 use super::read_blocks::record;
-use super::value::Row;
-use super::{BlockRecord, Reader, StoreError, TxNumber};
+use super::value::number_column;
+use super::{BlockRecord, FeeRates, HashPrefix, Reader, StoreError, TxNumber};
 
 /// What blocks paid to their miners.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -17,7 +15,64 @@ pub struct RewardSums {
     pub tx_count: i64,
 }
 
+/// Totals of consecutive blocks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BlockSums {
+    /// Transactions other than coinbases.
+    pub(crate) payment_count: u64,
+    pub(crate) size: i64,
+    pub(crate) weight: i64,
+    pub(crate) fees_sat: i64,
+}
+
+/// The balance of a script over consecutive transactions.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BalanceStep {
+    pub(crate) first_height: u32,
+    pub(crate) last_height: u32,
+    pub(crate) lowest_sat: i64,
+    pub(crate) highest_sat: i64,
+    pub(crate) closing_sat: i64,
+}
+
 impl Reader {
+    /// Summarizes a script's history in steps of `blocks` blocks, the oldest first. Steps without activity are omitted.
+    pub(crate) async fn balance_steps(
+        &mut self,
+        script: &[u8; 32],
+        blocks: u32,
+    ) -> Result<Vec<BalanceStep>, StoreError> {
+        let sql = "SELECT steps.part, first_id, last_id, lowest, highest, funded_sat - spent_sat
+                   FROM (SELECT part, min(tx_id) AS first_id, max(tx_id) AS last_id,
+                             min(funded_sat - spent_sat) AS lowest, max(funded_sat - spent_sat) AS highest
+                         FROM parts CROSS JOIN history WHERE history.part = parts.id AND history.script = $1
+                         GROUP BY part, (tx_id >> 20) / $2) AS steps CROSS JOIN history
+                   WHERE history.part = steps.part AND history.script = $1 AND history.tx_id = last_id
+                   ORDER BY last_id";
+        let rows = query(sql)
+            .bind(HashPrefix::of(script))
+            .bind(blocks)
+            .fetch_all(&mut self.tx)
+            .await?;
+        let mut steps: Vec<BalanceStep> = Vec::with_capacity(rows.len());
+        let (mut current_part, mut base_sat) = (None, 0);
+        for row in &rows {
+            // The sums of the history restart in each part.
+            let part: i64 = row.get(0)?;
+            if current_part.replace(part) != Some(part) {
+                base_sat = steps.last().map_or(0, |step| step.closing_sat);
+            }
+            steps.push(BalanceStep {
+                first_height: TxNumber::from_column(row.get(1)?).height(),
+                last_height: TxNumber::from_column(row.get(2)?).height(),
+                lowest_sat: base_sat + row.get::<i64>(3)?,
+                highest_sat: base_sat + row.get::<i64>(4)?,
+                closing_sat: base_sat + row.get::<i64>(5)?,
+            });
+        }
+        Ok(steps)
+    }
+
     /// Reads the blocks at some heights of the active chain, the lowest first.
     pub async fn blocks_at(&mut self, heights: &[u32]) -> Result<Vec<BlockRecord>, StoreError> {
         const BLOCKS: Bulk = Bulk {
@@ -36,39 +91,68 @@ impl Reader {
         Ok(blocks)
     }
 
-    /// Returns what the coinbases of some blocks paid, new coins and fees.
-    pub(crate) async fn rewards_at(
+    /// Adds up the blocks from `first` to `last`, which must exist.
+    pub(crate) async fn block_sums(
         &mut self,
-        heights: &[u32],
-    ) -> Result<HashMap<u32, i64>, StoreError> {
-        const REWARDS: Bulk = Bulk {
-            head: "WITH asked (id) AS (",
-            tail: ") SELECT asked.id, CAST(sum(value_sat) AS BIGINT) AS reward_sat
-                   FROM asked CROSS JOIN outputs
-                   WHERE outputs.tx_id = asked.id GROUP BY asked.id",
-        };
-        let rows = REWARDS
-            .fetch(&mut self.tx, heights, |height| {
-                [TxNumber::new(*height, 0).into()]
-            })
+        first: u32,
+        last: u32,
+    ) -> Result<BlockSums, StoreError> {
+        let sql = "SELECT CAST(sum(tx_count - 1) AS BIGINT) AS tx_count, CAST(sum(size) AS BIGINT) AS size,
+                          CAST(sum(weight) AS BIGINT) AS weight, CAST(sum(fees_sat) AS BIGINT) AS fees_sat
+                   FROM blocks WHERE height >= $1 AND height <= $2";
+        let row = query(sql)
+            .bind(first)
+            .bind(last)
+            .fetch_optional(&mut self.tx)
             .await?;
-        let reward = |row: &Row| {
-            let number = TxNumber::from_column(row.try_get("id")?);
-            Ok((number.height(), row.try_get("reward_sat")?))
-        };
-        rows.iter().map(reward).collect()
+        let row = row.ok_or_else(|| StoreError::bad_row("blocks", "height", first))?;
+        Ok(BlockSums {
+            payment_count: number_column(&row, "blocks", "tx_count")?,
+            size: row.try_get("size")?,
+            weight: row.try_get("weight")?,
+            fees_sat: row.try_get("fees_sat")?,
+        })
     }
 
-    /// Adds up what the blocks from a height on paid.
-    pub(crate) async fn rewards_since(&mut self, height: u32) -> Result<RewardSums, StoreError> {
+    /// Averages each fee rate percentile over the blocks from `first` to `last` that have payments.
+    pub(crate) async fn mean_rates(
+        &mut self,
+        first: u32,
+        last: u32,
+    ) -> Result<[f64; 7], StoreError> {
+        let sql = "SELECT rates, count(*) FROM blocks
+                   WHERE tx_count > 1 AND height >= $1 AND height <= $2 GROUP BY rates";
+        let rows = query(sql)
+            .bind(first)
+            .bind(last)
+            .fetch_all(&mut self.tx)
+            .await?;
+        let (mut sums, mut total) = ([0.0_f64; 7], 0_i64);
+        for row in &rows {
+            let rates = row.get::<Option<&[u8]>>(0)?.and_then(FeeRates::from_column);
+            let count: i64 = row.get(1)?;
+            for (sum, rate) in sums.iter_mut().zip(rates.unwrap_or_default().0) {
+                *sum += rate * count as f64;
+            }
+            total += count;
+        }
+        Ok(sums.map(|sum| sum / total.max(1) as f64))
+    }
+
+    /// Adds up what the blocks from `first` to `last` paid.
+    pub(crate) async fn rewards_between(
+        &mut self,
+        first: u32,
+        last: u32,
+    ) -> Result<RewardSums, StoreError> {
         // The coinbase is the first transaction of its block.
         let row = query(
             "SELECT CAST(sum(fees_sat) AS BIGINT) AS fees_sat, CAST(sum(tx_count) AS BIGINT) AS tx_count,
                     CAST(sum((SELECT sum(value_sat) FROM outputs WHERE tx_id = height << 20)) AS BIGINT)
                         AS reward_sat
-             FROM blocks WHERE height >= $1",
+             FROM blocks WHERE height >= $1 AND height <= $2",
         )
-        .bind(i64::from(height))
+        .bind(first).bind(last)
         .fetch_optional(&mut self.tx)
         .await?;
         let sum = |column| match &row {

@@ -1,10 +1,7 @@
 //! Reads the totals, history and unspent outputs of a locking script.
 
-use std::collections::HashMap;
-
 use synod_primitives::{Script, Txid, sha256};
 
-use super::bulk::Bulk;
 use super::query::query;
 use super::value::{Row, bytes_column, number_column};
 use super::{HashPrefix, Reader, StoreError, TxNumber};
@@ -170,55 +167,6 @@ impl Reader {
         let row = row.fetch_optional(&mut self.tx).await?;
         row.map(|row| row.try_get("tx_id").map(TxNumber::from_column))
             .transpose()
-    }
-
-    /// Returns a script's balance before each of some places in the chain, which ascend.
-    pub(crate) async fn balances_before(
-        &mut self,
-        hash: &[u8; 32],
-        places: &[TxNumber],
-    ) -> Result<Vec<i64>, StoreError> {
-        // A row has the sums of its part up to it, so a balance is the last row of each earlier part and one more.
-        let sql = "SELECT parts.id, last_height, (SELECT funded_sat - spent_sat FROM history
-                       WHERE part = parts.id AND script = $1 ORDER BY tx_id DESC LIMIT 1) AS sat
-                   FROM parts ORDER BY parts.id";
-        let rows = query(sql).bind(HashPrefix::of(hash));
-        let rows = rows.fetch_all(&mut self.tx).await?;
-        let (mut parts, mut before) = (Vec::with_capacity(rows.len()), 0i64);
-        for row in &rows {
-            let id: i64 = row.try_get("id")?;
-            let last_height: u32 = number_column(row, "parts", "last_height")?;
-            parts.push((id, TxNumber::new(last_height + 1, 0), before));
-            before += row.try_get::<Option<i64>>("sat")?.unwrap_or(0);
-        }
-        let of = |place: &TxNumber| {
-            let part = parts.iter().find(|(_, end, _)| place <= end);
-            part.or(parts.last())
-                .map_or((0, 0), |(id, _, before)| (*id, *before))
-        };
-        const INSIDE: Bulk = Bulk {
-            head: "WITH asked (part, script, place) AS (",
-            tail: ") SELECT place, (SELECT funded_sat - spent_sat FROM history
-                       WHERE history.part = asked.part AND history.script = asked.script
-                           AND history.tx_id < asked.place ORDER BY tx_id DESC LIMIT 1) AS sat
-                   FROM asked",
-        };
-        let rows = INSIDE
-            .fetch(&mut self.tx, places, |place| {
-                [
-                    of(place).0.into(),
-                    HashPrefix::of(hash).into(),
-                    (*place).into(),
-                ]
-            })
-            .await?;
-        let mut inside = HashMap::with_capacity(rows.len());
-        for row in &rows {
-            let sat: Option<i64> = row.try_get("sat")?;
-            inside.insert(row.try_get::<i64>("place")?, sat.unwrap_or(0));
-        }
-        let balance = |place: &TxNumber| of(place).1 + inside.get(&place.column()).unwrap_or(&0);
-        Ok(places.iter().map(balance).collect())
     }
 
     /// Returns whether a transaction is in a script's history.

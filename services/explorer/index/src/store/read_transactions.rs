@@ -7,7 +7,7 @@ use synod_primitives::{Transaction, Txid};
 
 use super::bulk::Bulk;
 use super::query::query;
-use super::value::{Row, bytes_column, number_column};
+use super::value::{Row, bytes_column};
 use super::{HashPrefix, Reader, StoreError, TxNumber};
 
 /// A transaction of the active chain.
@@ -137,16 +137,8 @@ impl Reader {
         &mut self,
         limit: u32,
     ) -> Result<Vec<StoredTransaction>, StoreError> {
-        let sql =
-            "SELECT height, tx_count FROM blocks WHERE tx_count > 1 ORDER BY height DESC LIMIT $1";
-        let blocks = query(sql).bind(limit).fetch_all(&mut self.tx).await?;
-        let mut numbers = Vec::new();
-        for block in &blocks {
-            let height = number_column(block, "blocks", "height")?;
-            let count: u32 = number_column(block, "blocks", "tx_count")?;
-            let positions = (1..count).rev().take(limit as usize - numbers.len());
-            numbers.extend(positions.map(|position| TxNumber::new(height, position)));
-        }
+        let all = TxNumber::new(0, 0)..TxNumber::new(u32::MAX, 0);
+        let numbers = self.candidates(None, all, limit).await?;
         self.transactions(&numbers).await
     }
 }

@@ -196,10 +196,7 @@ async fn of_followed_node(explorer: &Explorer, page: &Page) -> Topology {
     let neighbors = own.query(explorer.node.clone(), page).await;
     let member_name = |member: &MemberBody| {
         let key = member.key.to_string();
-        explorer
-            .names
-            .of(&key)
-            .unwrap_or_else(|| format!("{}…", &key[..8]))
+        explorer.names.of(&key).unwrap_or(key)
     };
     let members = neighbors.members.as_ref();
     let own_member = members.and_then(|it| it.members.iter().find(|it| it.is_self));

@@ -1,10 +1,11 @@
 //! The texts of the chain's pages, and those that all pages share.
 
+use super::lists::ListTexts;
 use super::network::NetworkTexts;
 use super::records::RecordTexts;
 
 catalogue! {
-    Texts { network_page: NetworkTexts, records: RecordTexts }
+    Texts { lists: ListTexts, network_page: NetworkTexts, records: RecordTexts }
     // The language as HTML names it.
     lang: "en", "zh-Hans";
     explorer: "Explorer", "区块浏览器";
@@ -219,12 +220,11 @@ catalogue! {
     home: "Home", "首页";
     charts: "Charts", "图表";
     mempool_peaks: "The maximum of each step, then the current value", "每个时段的最大值，最后一点为当前值";
-    charts_text: "Averages over up to 100 ranges, from up to 20 blocks of each", "按区块区间取平均值，最多 100 个区间，每个区间最多取样 20 个区块";
+    charts_text: "Up to 100 ranges of blocks. Payments are totals per range, the others averages per block.", "最多 100 个区块区间。支付笔数为区间总数，其余为每个区块的平均值。";
     maximum: "max.", "最高";
     median_rate: "Median fee rate", "费率中位数";
     miners: "Miners", "矿工";
     miner: "Miner", "矿工";
-    last_blocks: "Latest blocks", "最近区块";
     last_block: "Latest block", "最新区块";
     empty_blocks: "Empty blocks", "空区块";
     audit: "Block audit", "区块审计";

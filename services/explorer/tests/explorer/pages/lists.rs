@@ -88,7 +88,7 @@ async fn block_maps_link_to_their_transactions_and_charts_render() {
     let key = synod_primitives::hex::encode(synod_primitives::sha256(p2wpkh(1).as_bytes()));
     let (_, html) = page(&explorer, &format!("/scripthash/{key}")).await;
     assert!(
-        words(&html).contains("Balance 250.") && html.contains("class=\"chart\""),
+        words(&html).contains("Balance 250 BTC") && html.contains("class=\"chart\""),
         "{}",
         words(&html)
     );
@@ -232,8 +232,8 @@ async fn chart_rows_are_labeled_with_the_blocks_that_they_cover() {
     node.set_chain(chain.clone());
     explorer.wait_tip(&chain.tip().hash().to_string()).await;
     let rows = table(&explorer, "/charts.csv").await;
-    assert!(rows[0].ends_with(",first_height,last_height"));
-    assert!(rows[100].contains("Z,298,") && rows[100].ends_with(",297,299"));
+    assert!(rows[0].ends_with(",first_height,last_height,payments"));
+    assert!(rows[100].contains("Z,298,") && rows[100].ends_with(",297,299,0"));
     let (_, html) = page(&explorer, "/charts").await;
     assert!(words(&html).replace(' ', "").contains("297–299"));
     explorer.stop().await.expect("a clean stop");
@@ -265,11 +265,11 @@ async fn charts_show_a_short_mempool_history_and_spans_of_minutes() {
     let explorer = start_in(&node, data.path()).await;
     for path in ["/charts", "/charts?span=1y", "/charts?span=24h"] {
         let (_, html) = page(&explorer, path).await;
-        assert!(html.contains("<title>27 · "), "{path}");
+        assert!(html.contains("<title>27 tx · "), "{path}");
     }
     // Block 25 is fifteen minutes older than the tip.
     let rows = table(&explorer, "/charts.csv?span=15min").await;
-    assert!(rows[1].ends_with(",25,25"), "{}", rows[1]);
+    assert!(rows[1].ends_with(",25,25,0"), "{}", rows[1]);
     assert_eq!(rows.len(), 1 + 16);
     explorer.stop().await.expect("a clean stop");
 }
@@ -290,6 +290,6 @@ async fn a_long_mempool_history_keeps_the_peak_of_one_minute() {
     };
     execute(data.path(), [&insert("x''"), &insert("''")]).await;
     let (_, html) = page(&explorer, "/charts").await;
-    assert!(html.contains("<span>5250</span>"), "{html}");
+    assert!(html.contains("<span>5250 tx</span>"), "{html}");
     explorer.stop().await.expect("a clean stop");
 }

@@ -23,10 +23,11 @@ async fn a_member_shows_the_others_with_their_roles_and_offers_no_controls() {
     let explorer = start(&node).await;
     let (_, html) = page(&explorer, "/network").await;
     let text = words(&html);
+    let [one, two, three] = ["01", "02", "03"].map(|byte| byte.repeat(32));
     for expected in [
-        "01010101… Follower In sync",
-        "02020202… Leader In sync Block 1 Links: 01010101…",
-        "03030303… Follower Unreachable Block 1 Links: –",
+        &format!("{one} Follower In sync"),
+        &format!("{two} Leader In sync Block 1 Links: {one}"),
+        &format!("{three} Follower Unreachable Block 1 Links: –"),
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }

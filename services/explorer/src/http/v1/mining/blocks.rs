@@ -1,6 +1,6 @@
 //! `GET /api/v1/mining/blocks/…/{interval}`: block statistics over time.
 
-use axum::extract::{FromRequestParts, Path};
+use axum::extract::{FromRequestParts, Path, State};
 use axum::http::request::Parts;
 use serde::Serialize;
 use synod_explorer_index::explore::BlockRange;
@@ -160,12 +160,21 @@ pub(crate) async fn fees(block_ranges: BlockRanges) -> HandlerResult {
     params(IntervalPath),
     responses((status = 200, description = "The rewards.", body = Vec<RewardsBody>)),
 )]
-pub(crate) async fn rewards(block_ranges: BlockRanges) -> HandlerResult {
-    block_ranges.reply(|it| RewardsBody {
-        avg_height: it.height,
-        timestamp: it.time,
-        avg_rewards: whole(it.reward_sat.round()),
-    })
+pub(crate) async fn rewards(
+    State(explorer): State<Explorer>,
+    Path(path): Path<IntervalPath>,
+) -> HandlerResult {
+    let mut snapshot = explorer.snapshot().await?;
+    let from = snapshot.begin_of(&path.interval).await?;
+    let mut bodies = Vec::new();
+    for range in snapshot.block_ranges(from).await? {
+        bodies.push(RewardsBody {
+            avg_height: range.height,
+            timestamp: range.time,
+            avg_rewards: whole(snapshot.mean_reward_sat(&range).await?.round()),
+        });
+    }
+    Reply::json(&bodies, CachePolicy::Revalidate)
 }
 
 /// List the fee rates of blocks over time

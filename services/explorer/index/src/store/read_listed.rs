@@ -1,0 +1,53 @@
+//! Finds transactions of one kind without visiting the blocks that have none.
+
+use std::ops::Range;
+
+use super::query::query;
+use super::{Reader, StoreError, TxNumber};
+use crate::explore::TxKind;
+
+/// Selects all transactions but coinbases. `id + 0` keeps the database to the range of each block.
+macro_rules! select_spending {
+    ($condition:literal) => {
+        concat!(
+            "SELECT id FROM blocks CROSS JOIN transactions
+             WHERE tx_count > 1 AND height >= CAST($1 AS BIGINT) >> 20 AND height <= CAST($2 AS BIGINT) >> 20
+                 AND id > height << 20 AND id < (height + 1) << 20 AND id + 0 < $2 ",
+            $condition,
+            " ORDER BY height DESC, id DESC LIMIT $3"
+        )
+    };
+}
+
+impl Reader {
+    /// Lists the transactions that may be of a kind, the newest first; for `None`, all but coinbases.
+    ///
+    /// The range must begin with a block.
+    pub(crate) async fn candidates(
+        &mut self,
+        kind: Option<TxKind>,
+        range: Range<TxNumber>,
+        limit: u32,
+    ) -> Result<Vec<TxNumber>, StoreError> {
+        let sql = match kind {
+            None => select_spending!(""),
+            Some(TxKind::Payment) => {
+                select_spending!("AND NOT EXISTS (SELECT 1 FROM kv_writes WHERE tx_id = id)")
+            }
+            Some(TxKind::Stake) => select_spending!(""),
+            Some(TxKind::Record) => {
+                "SELECT tx_id FROM kv_writes WHERE tx_id >= $1 AND tx_id < $2 ORDER BY tx_id DESC LIMIT $3"
+            }
+            Some(TxKind::Coinbase) => {
+                "SELECT height << 20 FROM blocks
+                 WHERE height >= CAST($1 AS BIGINT) >> 20 AND height <= (CAST($2 AS BIGINT) - 1) >> 20
+                 ORDER BY height DESC LIMIT $3"
+            }
+        };
+        let statement = query(sql).bind(range.start).bind(range.end).bind(limit);
+        let rows = statement.fetch_all(&mut self.tx).await?;
+        rows.iter()
+            .map(|row| row.get(0).map(TxNumber::from_column))
+            .collect()
+    }
+}

@@ -1,0 +1,269 @@
+//! `GET /v1/blocks` and `GET /v1/blocks/{block}`.
+
+use std::collections::HashMap;
+
+use axum::extract::State;
+use serde::Serialize;
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::{BlockRecord, TxNumber};
+use synod_explorer_index::text;
+use synod_primitives::{Transaction, hex};
+use synod_seal::{Mode, find_seal};
+use synod_service::page::{PageQuery, Paged};
+use synod_service::{ApiError, Json, Path, Query};
+use utoipa::ToSchema;
+
+use super::read_error;
+use crate::http::state::Explorer;
+use crate::pages::block;
+use crate::pages::parts::{ROWS, is_final};
+use crate::pages::proposers::{Roster, fetch_roster, proposer_id, proposer_name};
+
+synod_service::problems! {
+    /// Why a block cannot be shown.
+    BlockProblem {
+        /// The explorer has no block with this height or hash
+        NotFound = 404 => "block-not-found",
+    }
+}
+
+/// A page of blocks.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ChainBlockPage {
+    /// The blocks, the newest first.
+    items: Vec<ChainBlock>,
+}
+
+/// A block with its finality and proposer.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ChainBlock {
+    /// Its height.
+    height: u32,
+    /// Its hash.
+    hash: String,
+    /// The hash of its parent; null for block 0.
+    previous_hash: Option<String>,
+    /// Its timestamp in Unix seconds.
+    time: u32,
+    /// The median time past in Unix seconds.
+    median_time: u32,
+    /// When the explorer saw it arrive, in Unix seconds; null if it was catching up.
+    seen_at: Option<i64>,
+    /// Whether a reorganization has removed it from the active chain.
+    is_stale: bool,
+    /// 1 for the tip, 0 for a stale block.
+    confirmations: u32,
+    /// Whether it is final. Always false under proof of work.
+    is_final: bool,
+    /// Null for block 0, bootstrap blocks, and a miner without an address.
+    proposer: Option<BlockProposer>,
+    /// Null under proof of work.
+    seal: Option<BlockSeal>,
+    /// The number of transactions, including the coinbase.
+    tx_count: u32,
+    /// Bytes.
+    size: u64,
+    /// Weight units.
+    weight: u64,
+    /// The fees of its transactions.
+    fees_sat: i64,
+    /// The sum of its outputs.
+    output_sat: i64,
+    /// The outputs of the coinbase: subsidy and fees.
+    reward_sat: i64,
+    /// Null for an empty or stale block.
+    median_fee_rate_sat_vb: Option<f64>,
+    /// The text in the coinbase's unlocking script.
+    coinbase_text: String,
+    /// The header in hex.
+    header: String,
+}
+
+/// The miner, validator or member that produced a block.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct BlockProposer {
+    /// A miner's payout address, a validator's delegate hash, or a member's key.
+    id: String,
+    /// The name that the pages show; null if it has none.
+    name: Option<String>,
+}
+
+/// The seal of a block.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct BlockSeal {
+    /// The sealing key.
+    key: String,
+    /// Whether that is the network's bootstrap key.
+    is_bootstrap: bool,
+    /// The slot (`pos`, `dpos`), term (`raft`), ballot (`paxos`) or height (`bft`).
+    slot: u64,
+    /// The round under `bft`, otherwise 0.
+    round: u32,
+}
+
+/// The coinbases of some blocks of the active chain, and the names of their proposers.
+pub(super) struct Coinbases<'e> {
+    explorer: &'e Explorer,
+    roster: Roster,
+    by_height: HashMap<u32, Transaction>,
+}
+
+impl<'e> Coinbases<'e> {
+    pub(super) async fn read(
+        explorer: &'e Explorer,
+        snapshot: &mut Snapshot,
+        mut heights: Vec<u32>,
+    ) -> Result<Self, ExploreError> {
+        heights.dedup();
+        let numbers: Vec<TxNumber> = heights
+            .iter()
+            .map(|height| TxNumber::new(*height, 0))
+            .collect();
+        let stored = snapshot.reader.transactions(&numbers).await?;
+        let roster = fetch_roster(explorer).await.unwrap_or_default();
+        let by_height = stored
+            .into_iter()
+            .map(|row| (row.number.height(), row.transaction))
+            .collect();
+        Ok(Self {
+            explorer,
+            roster,
+            by_height,
+        })
+    }
+
+    pub(super) fn proposer_at(&self, height: u32) -> Option<BlockProposer> {
+        self.proposer(self.by_height.get(&height)?)
+    }
+
+    fn proposer(&self, coinbase: &Transaction) -> Option<BlockProposer> {
+        let id = proposer_id(self.explorer, coinbase)?;
+        let name = proposer_name(&id, &self.roster, &self.explorer.names);
+        Some(BlockProposer { id, name })
+    }
+
+    fn block(&self, record: &BlockRecord, tip: u32) -> ChainBlock {
+        let (coinbase, confirmations) = match &record.stale {
+            Some((_, block)) => (block.transactions().first(), 0),
+            None => (
+                self.by_height.get(&record.height),
+                tip.saturating_sub(record.height) + 1,
+            ),
+        };
+        let rewards = coinbase.into_iter().flat_map(Transaction::outputs);
+        let input = coinbase.and_then(|coinbase| coinbase.inputs().first());
+        let seal = coinbase.and_then(|coinbase| find_seal(coinbase).ok());
+        let rates = record.rates.filter(|_| record.tx_count > 1);
+        ChainBlock {
+            height: record.height,
+            hash: record.hash.to_string(),
+            previous_hash: (record.height > 0)
+                .then(|| record.header.previous_block_hash.to_string()),
+            time: record.header.time,
+            median_time: record.median_time,
+            seen_at: record.seen_at,
+            is_stale: record.stale.is_some(),
+            confirmations,
+            is_final: record.stale.is_none()
+                && is_final(self.explorer, record.height) == Some(true),
+            proposer: coinbase.and_then(|coinbase| self.proposer(coinbase)),
+            seal: seal.map(|seal| BlockSeal {
+                key: seal.key.to_string(),
+                is_bootstrap: seal.mode == Mode::Bootstrap,
+                slot: seal.slot.0,
+                round: seal.round,
+            }),
+            tx_count: record.tx_count,
+            size: record.size,
+            weight: record.weight,
+            fees_sat: record.fees_sat,
+            output_sat: record.output_sat,
+            reward_sat: rewards.map(|output| output.value.sat()).sum(),
+            median_fee_rate_sat_vb: rates.map(|rates| rates.median()),
+            coinbase_text: input
+                .map(|input| text::coinbase_note(input.script_sig.as_bytes()))
+                .unwrap_or_default(),
+            header: hex::encode(record.header.encode()),
+        }
+    }
+}
+
+/// List blocks
+///
+/// The active chain from the tip down, with finality and proposer; 50 blocks by default.
+#[utoipa::path(
+    get,
+    path = "/v1/blocks",
+    operation_id = "listChainBlocks",
+    tag = "synod",
+    params(PageQuery),
+    responses((status = 200, description = "A page of blocks.", body = ChainBlockPage)),
+)]
+pub(crate) async fn list(
+    State(explorer): State<Explorer>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<ChainBlockPage>>, ApiError> {
+    let from = query.parse_cursor()?.unwrap_or(u32::MAX);
+    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
+    let records = snapshot
+        .reader
+        .blocks_down_from(from, row_limit(&query))
+        .await
+        .map_err(read_error)?;
+    let heights = records.iter().map(|record| record.height).collect();
+    let coinbases = Coinbases::read(&explorer, &mut snapshot, heights)
+        .await
+        .map_err(read_error)?;
+    let items = records
+        .iter()
+        .map(|record| coinbases.block(record, snapshot.tip.height))
+        .collect();
+    let next = records
+        .last()
+        .and_then(|record| record.height.checked_sub(1));
+    Ok(Json(Paged {
+        body: ChainBlockPage { items },
+        next_cursor: next.map(|height| height.to_string()),
+    }))
+}
+
+/// Get a block
+///
+/// With its finality and proposer. A stale block is found by its hash.
+#[utoipa::path(
+    get,
+    path = "/v1/blocks/{block}",
+    operation_id = "getChainBlock",
+    tag = "synod",
+    params(("block" = String, Path, description = "A height or a block hash.", example = "0")),
+    responses((status = 200, description = "The block.", body = ChainBlock), BlockProblem),
+)]
+pub(crate) async fn show(
+    State(explorer): State<Explorer>,
+    Path(name): Path<String>,
+) -> Result<Json<ChainBlock>, ApiError> {
+    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
+    let record = find_block(&mut snapshot, &name).await?;
+    let coinbases = Coinbases::read(&explorer, &mut snapshot, vec![record.height])
+        .await
+        .map_err(read_error)?;
+    Ok(Json(coinbases.block(&record, snapshot.tip.height)))
+}
+
+pub(super) async fn find_block(
+    snapshot: &mut Snapshot,
+    name: &str,
+) -> Result<BlockRecord, ApiError> {
+    let found = block::find(snapshot, name).await.map_err(read_error)?;
+    let tip = snapshot.tip.height;
+    found.ok_or_else(|| {
+        BlockProblem::NotFound.error(format!(
+            "Block not found; use a block hash or a height from 0 to {tip}."
+        ))
+    })
+}
+
+pub(super) fn row_limit(query: &PageQuery) -> u32 {
+    u32::try_from(query.limit.unwrap_or(ROWS)).unwrap_or(u32::MAX)
+}

@@ -1,0 +1,251 @@
+//! `GET /v1/transactions` and `GET /v1/blocks/{block}/transactions`.
+
+use axum::extract::State;
+use serde::Serialize;
+use synod_explorer_index::explore::{TxKind, TxStatus, TxView};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_primitives::{Script, hex};
+use synod_service::page::{PageQuery, Paged};
+use synod_service::{ApiError, Json, Path, Query};
+use utoipa::ToSchema;
+
+use super::blocks::{BlockProblem, BlockProposer, Coinbases, find_block, row_limit};
+use super::read_error;
+use crate::http::esplora::body::address_of;
+use crate::http::state::Explorer;
+use crate::pages::counterparties::{self, Party};
+use crate::pages::parts::{ROWS, is_final};
+use crate::pages::summary::has_stake;
+use crate::pages::transactions::Filters;
+
+/// The most senders, and the most recipients, that a summary lists.
+const MAX_PARTIES: usize = 20;
+
+/// A page of transactions.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct TransactionPage {
+    /// The transactions.
+    items: Vec<TransactionSummary>,
+}
+
+/// A transaction with its status and counterparties.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct TransactionSummary {
+    /// Its id.
+    txid: String,
+    /// Its label; null if it has none.
+    name: Option<String>,
+    /// What it does.
+    kind: TxKind,
+    /// Where it is.
+    status: TransactionState,
+    /// 0 unless it is confirmed.
+    confirmations: u32,
+    /// Whether its block is final. Always false under proof of work.
+    is_final: bool,
+    /// Null unless it is confirmed.
+    block: Option<TransactionBlock>,
+    /// The Unix time of its block, or else of its arrival in the mempool; null if it is stale.
+    time: Option<i64>,
+    /// Its fee.
+    fee_sat: i64,
+    /// Its own fee rate, without ancestors and descendants.
+    fee_rate_sat_vb: f64,
+    /// Virtual bytes.
+    vsize: u64,
+    /// The number of scripts that it spends from.
+    sender_count: usize,
+    /// Up to 20 of them, the largest amount first.
+    senders: Vec<Counterparty>,
+    /// The number of scripts that it pays, without change to a sender or to the same demo wallet.
+    recipient_count: usize,
+    /// Up to 20 of them, the largest amount first. Change to a new address looks like a payment and is listed.
+    recipients: Vec<Counterparty>,
+}
+
+/// On the active chain, in the mempool, only in a stale block, or replaced or evicted from the mempool.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum TransactionState {
+    Confirmed,
+    Unconfirmed,
+    Stale,
+    Dropped,
+}
+
+/// The block of a transaction.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct TransactionBlock {
+    /// Its height.
+    height: u32,
+    /// Its hash.
+    hash: String,
+    /// The transaction's position in it; 0 is the coinbase.
+    position: u32,
+    /// Null for block 0, bootstrap blocks, and a miner without an address.
+    proposer: Option<BlockProposer>,
+}
+
+/// A script and an amount.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Counterparty {
+    /// Null for a script without an address.
+    address: Option<String>,
+    /// The name that the pages show; null if it has none.
+    name: Option<String>,
+    /// The locking script in hex.
+    script: String,
+    /// The amount.
+    amount_sat: i64,
+}
+
+impl Counterparty {
+    pub(super) fn new(script: &Script, amount_sat: i64, names: &Names) -> Self {
+        let address = address_of(script.as_bytes());
+        Self {
+            name: address.as_deref().and_then(|address| names.of(address)),
+            address,
+            script: hex::encode(script.as_bytes()),
+            amount_sat,
+        }
+    }
+
+    fn largest(parties: &[Party<'_>], names: &Names) -> Vec<Self> {
+        parties
+            .iter()
+            .take(MAX_PARTIES)
+            .map(|party| Self::new(party.script, party.amount_sat, names))
+            .collect()
+    }
+}
+
+impl TransactionSummary {
+    pub(super) async fn list(
+        explorer: &Explorer,
+        snapshot: &mut Snapshot,
+        views: &[TxView],
+    ) -> Result<Vec<Self>, ApiError> {
+        let heights = views
+            .iter()
+            .filter_map(|view| Some(view.number()?.height()))
+            .collect();
+        let coinbases = Coinbases::read(explorer, snapshot, heights)
+            .await
+            .map_err(read_error)?;
+        let tip = snapshot.tip.height;
+        Ok(views
+            .iter()
+            .map(|view| Self::new(explorer, view, &coinbases, tip))
+            .collect())
+    }
+
+    fn new(explorer: &Explorer, view: &TxView, coinbases: &Coinbases<'_>, tip: u32) -> Self {
+        let (status, block) = match view.status {
+            TxStatus::Confirmed { number, block, .. } => {
+                let block = TransactionBlock {
+                    height: number.height(),
+                    hash: block.to_string(),
+                    position: number.position(),
+                    proposer: coinbases.proposer_at(number.height()),
+                };
+                (TransactionState::Confirmed, Some(block))
+            }
+            TxStatus::Mempool { .. } => (TransactionState::Unconfirmed, None),
+            TxStatus::Stale => (TransactionState::Stale, None),
+            TxStatus::Left { .. } => (TransactionState::Dropped, None),
+        };
+        let height = block.as_ref().map(|block| block.height);
+        let txid = view.transaction.txid().to_string();
+        let senders = counterparties::senders(view);
+        let recipients = counterparties::recipients(view, &explorer.names);
+        Self {
+            name: explorer.names.of(&txid),
+            txid,
+            kind: TxKind::of(view, has_stake(explorer)),
+            status,
+            confirmations: height.map_or(0, |height| tip.saturating_sub(height) + 1),
+            is_final: height.and_then(|height| is_final(explorer, height)) == Some(true),
+            block,
+            time: view.time(),
+            fee_sat: view.fee_sat,
+            fee_rate_sat_vb: view.fee_rate(),
+            vsize: view.transaction.weight().vsize(),
+            sender_count: senders.len(),
+            senders: Counterparty::largest(&senders, &explorer.names),
+            recipient_count: recipients.len(),
+            recipients: Counterparty::largest(&recipients, &explorer.names),
+        }
+    }
+}
+
+/// List transactions
+///
+/// The newest first, with counterparties and finality; 50 by default. Repeat the filters with each cursor.
+#[utoipa::path(
+    get,
+    path = "/v1/transactions",
+    operation_id = "listTransactions",
+    tag = "synod",
+    params(Filters, PageQuery),
+    responses((status = 200, description = "A page of transactions.", body = TransactionPage)),
+)]
+pub(crate) async fn list(
+    State(explorer): State<Explorer>,
+    Query(filters): Query<Filters>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<TransactionPage>>, ApiError> {
+    let cursor = query.parse_cursor()?;
+    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
+    let filter = filters.resolve(&explorer);
+    let found = snapshot
+        .list_txs(&filter, cursor, query.limit.unwrap_or(ROWS))
+        .await
+        .map_err(read_error)?;
+    let items = TransactionSummary::list(&explorer, &mut snapshot, &found.views).await?;
+    Ok(Json(Paged {
+        body: TransactionPage { items },
+        next_cursor: found.next_cursor.map(|cursor| cursor.to_string()),
+    }))
+}
+
+/// List the transactions of a block
+///
+/// In the block's order, beginning with the coinbase; 50 by default.
+#[utoipa::path(
+    get,
+    path = "/v1/blocks/{block}/transactions",
+    operation_id = "listChainBlockTransactions",
+    tag = "synod",
+    params(("block" = String, Path, description = "A height or a block hash.", example = "0"), PageQuery),
+    responses((status = 200, description = "A page of transactions.", body = TransactionPage), BlockProblem),
+)]
+pub(crate) async fn list_of_block(
+    State(explorer): State<Explorer>,
+    Path(name): Path<String>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Paged<TransactionPage>>, ApiError> {
+    let (from, limit) = (query.parse_cursor::<u32>()?.unwrap_or(0), row_limit(&query));
+    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
+    let record = find_block(&mut snapshot, &name).await?;
+    let mut views = snapshot
+        .block_txs(&record, from, limit)
+        .await
+        .map_err(read_error)?;
+    if record.stale.is_some() {
+        // Its transactions may be in another block or in the mempool by now.
+        for view in &mut views {
+            let current = snapshot
+                .tx_status(view.transaction.txid())
+                .await
+                .map_err(read_error)?;
+            view.status = current.unwrap_or(TxStatus::Stale);
+        }
+    }
+    let items = TransactionSummary::list(&explorer, &mut snapshot, &views).await?;
+    let next = from.saturating_add(limit);
+    Ok(Json(Paged {
+        body: TransactionPage { items },
+        next_cursor: (next < record.tx_count).then(|| next.to_string()),
+    }))
+}

@@ -1,0 +1,117 @@
+//! `GET /v1/wallet`.
+
+use axum::extract::State;
+use serde::{Deserialize, Serialize};
+use synod_explorer_index::explore::{WalletAddress, read_wallet};
+use synod_service::{ApiError, Json, Query};
+use utoipa::{IntoParams, ToSchema};
+
+use super::read_error;
+use super::transactions::TransactionSummary;
+use crate::http::esplora::body::address_of;
+use crate::http::state::Explorer;
+use crate::pages::search_input::is_secret;
+use crate::pages::texts::ENGLISH;
+
+/// The transactions that are listed.
+const LATEST: u32 = 20;
+
+/// Which wallet.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct WalletQuery {
+    /// A public descriptor, an extended public key, or the name of a demo wallet.
+    #[param(example = "wpkh(0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798)")]
+    q: String,
+}
+
+/// The balance, addresses and latest transactions of a wallet.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ScannedWallet {
+    /// The confirmed balance, without stake.
+    confirmed_sat: i64,
+    /// What the mempool adds to it; may be negative.
+    unconfirmed_sat: i64,
+    /// All that it has received, including change.
+    received_sat: i64,
+    /// Its addresses.
+    addresses: Vec<ScannedAddress>,
+    /// Its latest 20 transactions, the newest first.
+    transactions: Vec<TransactionSummary>,
+}
+
+/// An address of a wallet.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ScannedAddress {
+    /// The descriptor of its branch.
+    branch: String,
+    /// Its index on the branch.
+    index: u32,
+    /// Null for a script without an address.
+    address: Option<String>,
+    /// The number of its confirmed and unconfirmed transactions.
+    tx_count: i64,
+    /// The confirmed balance.
+    confirmed_sat: i64,
+    /// What the mempool adds to it; may be negative.
+    unconfirmed_sat: i64,
+}
+
+impl ScannedAddress {
+    fn new(found: &WalletAddress) -> Self {
+        Self {
+            branch: found.branch.clone(),
+            index: found.index,
+            address: address_of(found.script.as_bytes()),
+            tx_count: found.sums.chain.tx_count + found.sums.mempool.tx_count,
+            confirmed_sat: found.sums.confirmed_sat(),
+            unconfirmed_sat: found.sums.pending_sat(),
+        }
+    }
+}
+
+/// Scan a descriptor or extended public key
+///
+/// Each branch is scanned up to a gap of 20 unused addresses, and at most to index 1,000.
+#[utoipa::path(
+    get,
+    path = "/v1/wallet",
+    operation_id = "scanWallet",
+    tag = "synod",
+    params(WalletQuery),
+    responses((status = 200, description = "The wallet.", body = ScannedWallet)),
+)]
+pub(crate) async fn show(
+    State(explorer): State<Explorer>,
+    Query(query): Query<WalletQuery>,
+) -> Result<Json<ScannedWallet>, ApiError> {
+    // Security: a parser's message could repeat a private key.
+    if is_secret(&query.q) {
+        return Err(ApiError::bad_request(ENGLISH.search_secret).with("field", "q"));
+    }
+    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
+    let found = match (explorer.names.wallet(&query.q), read_wallet(&query.q)) {
+        (Some(wallet), _) => snapshot.wallet(&wallet.branches).await,
+        (None, Ok(branches)) => snapshot.wallet(&branches).await,
+        (None, Err(reason)) => return Err(ApiError::bad_request(reason).with("field", "q")),
+    };
+    let found = found.map_err(read_error)?;
+    let latest = snapshot
+        .wallet_txs(&found, LATEST)
+        .await
+        .map_err(read_error)?;
+    let transactions = TransactionSummary::list(&explorer, &mut snapshot, &latest).await?;
+    Ok(Json(ScannedWallet {
+        confirmed_sat: found
+            .iter()
+            .map(|address| address.sums.confirmed_sat())
+            .sum(),
+        unconfirmed_sat: found.iter().map(|address| address.sums.pending_sat()).sum(),
+        received_sat: found
+            .iter()
+            .map(|address| address.sums.chain.funded_sat)
+            .sum(),
+        addresses: found.iter().map(ScannedAddress::new).collect(),
+        transactions,
+    }))
+}
