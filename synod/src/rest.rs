@@ -42,6 +42,7 @@ const GRACE: Duration = Duration::from_secs(1);
 /// The name and description in the document.
 #[derive(OpenApi)]
 #[openapi(
+    modifiers(&GUIDE),
     info(
         title = "Synod control",
         description = "Controls a whole network: blocks, payments, competing branches, time, nodes, \
@@ -56,6 +57,11 @@ const GRACE: Duration = Duration::from_secs(1);
     )
 )]
 struct Document;
+
+const GUIDE: docs::Guide = docs::Guide::new(
+    include_str!("../../openapi/guides/control.toml"),
+    include_str!("../../openapi/examples/control.json"),
+);
 
 /// Serves until shutdown is requested and open requests have ended.
 ///

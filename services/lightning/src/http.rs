@@ -24,6 +24,7 @@ use crate::state::State;
 /// The service's name and description in its document.
 #[derive(OpenApi)]
 #[openapi(
+    modifiers(&GUIDE),
     info(
         title = "Synod Lightning",
         description = "A Lightning node: payment channels, invoices and payments, and the coins \
@@ -39,6 +40,11 @@ use crate::state::State;
     )
 )]
 struct Document;
+
+const GUIDE: docs::Guide = docs::Guide::new(
+    include_str!("../../../openapi/guides/lightning.toml"),
+    include_str!("../../../openapi/examples/lightning.json"),
+);
 
 /// Returns the document that the service's own routes are added to.
 pub(crate) fn document() -> utoipa::openapi::OpenApi {

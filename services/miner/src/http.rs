@@ -21,6 +21,7 @@ use crate::state::State;
 /// The miner's name and description in its document.
 #[derive(OpenApi)]
 #[openapi(
+    modifiers(&GUIDE),
     info(
         title = "Synod miner",
         description = "Mines a node's block templates: status, start, stop, threads, \
@@ -33,6 +34,11 @@ use crate::state::State;
     )
 )]
 struct Document;
+
+const GUIDE: docs::Guide = docs::Guide::new(
+    include_str!("../../../openapi/guides/miner.toml"),
+    include_str!("../../../openapi/examples/miner.json"),
+);
 
 /// Returns the document that the service's own routes are added to.
 pub(crate) fn document() -> utoipa::openapi::OpenApi {

@@ -33,6 +33,7 @@ use crate::state::AppState;
 /// The head of the OpenAPI document; the paths come from the routes.
 #[derive(OpenApi)]
 #[openapi(
+    modifiers(&GUIDE),
     info(
         title = "Synod node",
         description = "Chain, blocks, transactions, mempool, mining templates and peers of a \
@@ -48,13 +49,20 @@ use crate::state::AppState;
         (name = "mempool", description = "Unconfirmed transactions and their fees"),
         (name = "mining", description = "Block templates and found work"),
         (name = "validators", description = "Validators, their duties, finality, and evidence of equivocation"),
+        (name = "members", description = "The members of a permissioned network"),
         (name = "peers", description = "Managing peers, for the operator"),
         (name = "events", description = "Server-sent events"),
-        (name = "p2p", description = "The peer-to-peer protocol between nodes"),
         (name = "dev", description = "For tests, with --dev and on loopback only"),
+        (name = "service", description = "Health and metrics, the same in every service"),
+        (name = "p2p", description = "The peer-to-peer protocol between nodes"),
     )
 )]
 struct Document;
+
+const GUIDE: docs::Guide = docs::Guide::new(
+    include_str!("../../../openapi/guides/node.toml"),
+    include_str!("../../../openapi/examples/node.json"),
+);
 
 /// Returns the OpenAPI document of a node with all its routes.
 #[must_use]

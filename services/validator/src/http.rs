@@ -18,6 +18,7 @@ use crate::state::State;
 /// The validator's name and description in its document.
 #[derive(OpenApi)]
 #[openapi(
+    modifiers(&GUIDE),
     info(
         title = "Synod validator",
         description = "Seals blocks and signs votes under slashing protection. The routes of the \
@@ -32,6 +33,11 @@ use crate::state::State;
     )
 )]
 struct Document;
+
+const GUIDE: docs::Guide = docs::Guide::new(
+    include_str!("../../../openapi/guides/validator.toml"),
+    include_str!("../../../openapi/examples/validator.json"),
+);
 
 /// Returns the document that the service's own routes are added to.
 pub(crate) fn document() -> utoipa::openapi::OpenApi {

@@ -136,6 +136,7 @@ pub(crate) struct AppState {
 
 #[derive(utoipa::OpenApi)]
 #[openapi(
+    modifiers(&GUIDE),
     info(
         title = "Synod wallet service",
         description = "Wallets for applications. All routes under `/v1` require the operator's bearer token or, where they name a scope, \
@@ -147,15 +148,21 @@ pub(crate) struct AppState {
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
         (name = "accounts", description = "Deposits, withdrawals and a durable list of events, to keep customers' accounts from"),
         (name = "payouts", description = "A queue that pays many recipients per transaction"),
-        (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
         (name = "webhooks", description = "Signed messages about all payments of a wallet"),
         (name = "records", description = "Writes to key-value stores; the explorer serves the reads"),
         (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
         (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
-        (name = "signers", description = "Hardware signers connected to the service's machine")
+        (name = "signers", description = "Hardware signers connected to the service's machine"),
+        (name = "service", description = "Health and metrics, the same in every service"),
+        (name = "test-wallets", description = "Unencrypted wallets and raw transactions, behind Bitcoin Core's JSON-RPC methods"),
     )
 )]
 struct Document;
+
+const GUIDE: synod_service::docs::Guide = synod_service::docs::Guide::new(
+    include_str!("../../../openapi/guides/wallet.toml"),
+    include_str!("../../../openapi/examples/wallet.json"),
+);
 
 /// Opens the wallets of a configuration and unlocks those that it names.
 ///

@@ -142,7 +142,11 @@ fn every_openapi_document_follows_the_rest_conventions() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../openapi");
     let (mut checked, mut violations) = (0, Vec::new());
     for file in std::fs::read_dir(folder).expect("the documents") {
-        let text = std::fs::read_to_string(file.expect("a file").path()).expect("text");
+        let path = file.expect("a file").path();
+        if path.extension().is_none_or(|it| it != "json") {
+            continue;
+        }
+        let text = std::fs::read_to_string(path).expect("text");
         let document: Value = serde_json::from_str(&text).expect("JSON");
         let mut own = operations(&document);
         own.retain(|it| !FOREIGN.iter().any(|prefix| it.path.starts_with(prefix)));

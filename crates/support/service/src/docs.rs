@@ -2,8 +2,11 @@
 
 mod conventions;
 mod deferred;
+mod examples;
+mod guide;
 mod responses;
 mod schemas;
+mod unions;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read};
@@ -16,6 +19,8 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use bytes::Bytes;
 use flate2::read::GzDecoder;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{Components, OpenApi, Server};
 use utoipa_axum::router::OpenApiRouter;
@@ -23,6 +28,7 @@ use utoipa_swagger_ui::{Config, SwaggerFile};
 
 pub(crate) use self::deferred::{LazyDocument, lazily, without_descriptions};
 pub use self::deferred::{add_undescribed, describes_routes};
+pub use self::guide::Guide;
 pub(crate) use self::responses::problem_response;
 pub use self::responses::with_problems;
 use crate::{ApiError, Health, Metrics, cache, health, metrics};
@@ -33,6 +39,12 @@ pub const BEARER: &str = "bearer";
 /// The content security policy; Swagger UI needs inline styles.
 const PAGE_POLICY: &str = "default-src 'self'; style-src 'self' 'unsafe-inline'; \
     img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
+
+/// The files of Swagger UI that are replaced, with their contents.
+const OWN_FILES: [(&str, &str); 2] = [
+    ("swagger-initializer.js", include_str!("docs/page.js")),
+    ("index.css", include_str!("docs/page.css")),
+];
 
 /// Adds what all services' documents share: the common routes, the middleware's responses, the server
 /// and the bearer scheme.
@@ -48,6 +60,8 @@ pub fn complete(mut document: OpenApi) -> OpenApi {
     schemas::correct(&mut document);
     conventions::complete(&mut document);
     document.servers = Some(vec![Server::new("/")]);
+    // Operations are public unless they name a scheme.
+    document.security.get_or_insert_default();
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)
         .description(Some(
@@ -62,21 +76,34 @@ pub fn complete(mut document: OpenApi) -> OpenApi {
     document
 }
 
-/// Writes a document as it is committed: pretty, with a final line break.
+/// Writes a document as it is served and committed: with its [`Guide`], pretty, with a final line break.
 ///
 /// # Errors
-/// The document has a part that is not JSON.
+/// The document has a part that is not JSON, or its guide is malformed.
 pub fn to_json(document: &OpenApi) -> Result<String, serde_json::Error> {
-    Ok(document.to_pretty_json()? + "\n")
+    let mut document = serde_json::to_value(document)?;
+    unions::inline(&mut document);
+    guide::apply(&mut document)?;
+    let ordered: IntroductionFirst = serde_json::from_value(document)?;
+    Ok(serde_json::to_string_pretty(&ordered)? + "\n")
 }
 
-/// A document, and the settings of its page.
+/// The order of a written document's fields; all others are sorted by name.
+#[derive(Serialize, Deserialize)]
+struct IntroductionFirst {
+    openapi: Value,
+    info: Value,
+    paths: Value,
+    #[serde(flatten)]
+    rest: Map<String, Value>,
+}
+
+/// A document, and its written form.
 #[derive(Clone)]
 pub(crate) struct Documents {
     document: LazyDocument,
     /// Serialized on first use, so that startup does not wait for it.
     written: Arc<OnceLock<WrittenDocument>>,
-    page: Arc<Config<'static>>,
 }
 
 struct WrittenDocument {
@@ -86,13 +113,9 @@ struct WrittenDocument {
 
 impl Documents {
     pub(crate) fn new(document: LazyDocument) -> Self {
-        let page = Config::new(["/openapi.json"])
-            .try_it_out_enabled(true)
-            .validator_url("none");
         Self {
             document,
             written: Arc::default(),
-            page: Arc::new(page),
         }
     }
 
@@ -103,7 +126,7 @@ impl Documents {
                 "{}\n".to_owned()
             });
             let mut hasher = DefaultHasher::new();
-            json.hash(&mut hasher);
+            (&json, OWN_FILES).hash(&mut hasher);
             WrittenDocument {
                 etag: format!("\"{:016x}\"", hasher.finish()),
                 json: json.into(),
@@ -146,13 +169,14 @@ async fn file(
 
 /// Serves a file of Swagger UI from the program itself.
 fn page(documents: &Documents, file: &str, headers: &HeaderMap) -> Response {
-    match utoipa_swagger_ui::serve(file, Arc::clone(&documents.page)) {
+    match utoipa_swagger_ui::serve(file, Arc::new(Config::default())) {
         Ok(Some(found)) => cache::revalidated(headers, &documents.written().etag, || {
             let fields = [
                 (header::CONTENT_TYPE, found.content_type.as_str()),
                 (header::CONTENT_SECURITY_POLICY, PAGE_POLICY),
             ];
-            unpack(&found)
+            let own = OWN_FILES.iter().find(|it| it.0 == file);
+            own.map_or_else(|| unpack(&found), |it| Ok(it.1.as_bytes().to_vec()))
                 .map(|bytes| (fields, bytes))
                 .map_err(ApiError::internal)
                 .into_response()
