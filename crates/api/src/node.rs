@@ -11,6 +11,7 @@ pub mod duty;
 pub mod event;
 pub mod evidence;
 pub mod finality;
+pub mod frames;
 pub mod members;
 pub mod mempool;
 pub mod mempool_lookup;

@@ -5,6 +5,7 @@
 //!
 //! Reads wait until the index reflects what the node did before them: see [`FollowerHandle::catch_up`].
 
+mod bulk;
 mod catch_up;
 mod events;
 mod finality;

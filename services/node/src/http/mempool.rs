@@ -6,6 +6,7 @@ mod entry;
 mod lookup;
 mod priorities;
 mod prioritise;
+mod raw;
 mod recent;
 mod show;
 mod txids;
@@ -32,6 +33,7 @@ pub(crate) fn entries_routes() -> OpenApiRouter<AppState> {
         .routes(routes!(entries::get_mempool_entries))
         .routes(routes!(txids::get_mempool_txids))
         .routes(routes!(lookup::look_up_entries))
+        .routes(routes!(raw::get_raw_transactions))
 }
 
 /// What the operator decides.

@@ -60,6 +60,15 @@ impl NodeClient {
         self.http.json(request).await
     }
 
+    /// Reads raw transactions by `POST /v1/mempool/raw`, each after its length in 4 bytes, little-endian. The length is 0
+    /// for one that is not in the mempool, and a large response covers only the first ids.
+    pub async fn mempool_raw(&self, txids: &[HashHex]) -> Result<Bytes, ClientError> {
+        let txids = txids.to_vec();
+        let path = ["v1", "mempool", "raw"];
+        let request = self.http.post(&path, &LookUpEntries { txids });
+        self.http.bytes(request).await
+    }
+
     /// Reads `GET /v1/mempool/recent/{txid}`.
     pub async fn recent_transaction(&self, txid: HashHex) -> Result<Bytes, ClientError> {
         let path = ["v1", "mempool", "recent", &txid.to_string()];

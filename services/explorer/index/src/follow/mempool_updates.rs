@@ -37,12 +37,8 @@ pub(super) struct PendingChanges {
 }
 
 impl PendingChanges {
-    /// Fetches the transactions that a view lacks; `None` if the view already reflects all changes.
-    pub(super) async fn fetch(
-        mut self,
-        node: &Node,
-        pool: &PoolView,
-    ) -> Result<Option<PoolUpdate>, NodeError> {
+    /// Leaves out the changes that a view already reflects.
+    pub(super) fn skip_applied(&mut self, pool: &PoolView) {
         self.added.retain(|txid| pool.get(txid).is_none());
         if !self.added.is_empty() {
             // Speed: the index is often ahead of the events, by the blocks that led to this view.
@@ -52,14 +48,29 @@ impl PendingChanges {
         }
         self.short_lived.retain(|txid| pool.get(txid).is_none());
         self.removed.retain(|txid| pool.get(txid).is_some());
+    }
+
+    /// Fetches the transactions that are not in `known`, one by one; `None` if there are no changes.
+    pub(super) async fn fetch(
+        mut self,
+        node: &Node,
+        mut known: HashMap<Txid, Transaction>,
+    ) -> Result<Option<PoolUpdate>, NodeError> {
         if self == Self::default() {
             return Ok(None);
         }
-        let added = node.transactions(&self.added).await?;
+        let mut missing = self.added.clone();
+        missing.retain(|txid| !known.contains_key(txid));
+        let fetched = node.transactions(&missing).await?;
+        known.extend(fetched.into_iter().map(|it| (it.txid(), it)));
         // The others have left the node's mempool since their event.
-        let found: HashSet<Txid> = added.iter().map(Transaction::txid).collect();
-        self.short_lived
-            .extend(self.added.iter().filter(|txid| !found.contains(*txid)));
+        missing.retain(|txid| !known.contains_key(txid));
+        self.short_lived.extend(missing);
+        let added = self
+            .added
+            .iter()
+            .filter_map(|txid| known.remove(txid))
+            .collect();
         Ok(Some(PoolUpdate {
             added,
             removed: self.removed,

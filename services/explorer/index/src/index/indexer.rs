@@ -424,6 +424,16 @@ impl Indexer {
         Ok(unknown)
     }
 
+    /// Returns those of the transactions that no indexed block contains.
+    pub(crate) async fn unconfirmed(&self, mut txids: Vec<Txid>) -> Result<Vec<Txid>, IndexError> {
+        let filter = move |writer: &mut Writer| {
+            let confirmed = writer.begin()?.find_transactions(txids.iter().copied())?;
+            txids.retain(|txid| !confirmed.contains_key(txid));
+            Ok::<_, StoreError>(txids)
+        };
+        Ok(self.write(filter).await?)
+    }
+
     /// The mempool's view as it is now.
     pub fn pool(&self) -> Arc<PoolView> {
         self.snapshots.pool()

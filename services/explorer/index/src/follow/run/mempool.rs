@@ -1,10 +1,11 @@
 //! The follower's work on the mempool.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use synod_primitives::{Transaction, Txid};
 
 use super::Follower;
+use crate::follow::bulk;
 use crate::follow::handle::Submitted;
 use crate::follow::identity::FollowError;
 use crate::follow::live::LiveEvent;
@@ -101,10 +102,37 @@ impl Follower {
     }
 
     /// Fetches the transactions that the view lacks, and applies all changes at once.
-    async fn update_pool(&mut self, changes: PendingChanges) -> Result<(), FollowError> {
-        if let Some(update) = changes.fetch(&self.node, &self.indexer.pool()).await? {
+    async fn update_pool(&mut self, mut changes: PendingChanges) -> Result<(), FollowError> {
+        changes.skip_applied(&self.indexer.pool());
+        let mut known = HashMap::new();
+        if changes.added.len() > 1
+            && let Some(found) = bulk::read_mempool(&self.node, &changes.added).await?
+        {
+            if found.len() < changes.added.len() {
+                self.skip_mined(&mut changes).await?;
+            }
+            known = found;
+        }
+        if let Some(update) = changes.fetch(&self.node, known).await? {
             self.apply(update).await?;
         }
+        Ok(())
+    }
+
+    /// Indexes the node's newest blocks, and leaves their transactions out of the changes.
+    ///
+    /// Speed: on a busy chain, most transactions are mined between their event and the request for them.
+    async fn skip_mined(&mut self, changes: &mut PendingChanges) -> Result<(), FollowError> {
+        self.is_behind = true;
+        let advanced = self.advance().await;
+        // The caller drops the changes after an error.
+        self.is_pool_stale |= advanced.is_err();
+        advanced?;
+        changes.skip_applied(&self.indexer.pool());
+        changes.added = self
+            .indexer
+            .unconfirmed(std::mem::take(&mut changes.added))
+            .await?;
         Ok(())
     }
 
