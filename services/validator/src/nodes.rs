@@ -100,7 +100,7 @@ pub(crate) struct DutyRequest<'a> {
 #[derive(Debug)]
 pub(crate) struct DutyResponse {
     pub(crate) tip: HashHex,
-    height: u32,
+    pub(crate) height: u32,
     pub(crate) duties: Duties,
     /// The wall clock when the response arrived.
     pub(crate) wall_ms: u64,

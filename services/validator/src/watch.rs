@@ -7,9 +7,10 @@
 //! an aid against mistakes, not a guarantee: what the other one signs now is seen when it is in
 //! a block.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
+use synod_api::node::frames;
 use synod_api::validator::ValidatorKey;
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::Block;
@@ -102,13 +103,21 @@ impl DoppelgangerWatch {
         &mut self,
         node: &NodeClient,
         tip: HashHex,
+        height: u32,
         chain_id: &[u8; 32],
         keys: &[ValidatorKey],
     ) -> Result<(), WatchError> {
+        let mut prefetched = HashMap::new();
+        if self.read.is_empty() {
+            prefetched = last_blocks(node, height).await.unwrap_or_default();
+        }
         let mut next = tip;
         let mut fresh = Vec::new();
         while fresh.len() < LOOK_BACK && !self.read.contains(&next) {
-            let bytes = node.block_raw(next).await?;
+            let bytes = match prefetched.remove(&next) {
+                Some(bytes) => bytes,
+                None => node.block_raw(next).await?,
+            };
             let previous = check_block(&bytes, next, chain_id, keys)?;
             fresh.push(next);
             if previous == HashHex::from_bytes([0; 32]) {
@@ -123,6 +132,20 @@ impl DoppelgangerWatch {
         }
         Ok(())
     }
+}
+
+/// Reads the blocks up to a height in one request. The node may return fewer, or lack the route.
+async fn last_blocks(node: &NodeClient, height: u32) -> Option<HashMap<HashHex, Bytes>> {
+    let count = u32::try_from(LOOK_BACK).ok()?;
+    let body = node
+        .blocks_raw(height.saturating_sub(count - 1), count)
+        .await
+        .ok()?;
+    let by_hash = |raw: Bytes| {
+        let hash = Block::decode(&raw).ok()?.hash();
+        Some((HashHex::from_internal(*hash.as_bytes()), raw))
+    };
+    frames::split(body)?.into_iter().map(by_hash).collect()
 }
 
 /// Looks for our keys in a block; returns its parent.

@@ -161,7 +161,7 @@ impl Worker {
         let client = self.nodes[index].client.clone();
         let RoundState { watch, keys, .. } = &mut self.memory;
         match watch
-            .follow(&client, response.tip, &self.chain_id, keys)
+            .follow(&client, response.tip, response.height, &self.chain_id, keys)
             .await
         {
             Ok(()) => watch.pass(self.clock.steady_ms()),

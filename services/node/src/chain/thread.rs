@@ -44,7 +44,7 @@ impl ChainThread {
         self.engine_driver.start(&mut self.node)?;
         self.publish()?;
         while self.run_once(&mut requests)? {}
-        match self.node.flush() {
+        match self.save() {
             Err(error @ StorageError::Full(_)) => {
                 // Nothing that is lost now was acknowledged.
                 tracing::warn!(%error, "the disk is full; the node stops with unwritten changes");
@@ -52,6 +52,12 @@ impl ChainThread {
             }
             ended => ended,
         }
+    }
+
+    /// Writes what the next start continues from.
+    fn save(&mut self) -> Result<(), StorageError> {
+        self.node.flush()?;
+        self.engine_driver.stop(&mut self.node)
     }
 
     /// Handles one request, then one group of queued transactions, then queued blocks; returns false

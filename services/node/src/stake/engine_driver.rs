@@ -72,6 +72,14 @@ impl EngineDriver {
         self.stake.evidence.catch_up(node, rules.unbonding_blocks)
     }
 
+    /// Saves the evidence pool before the node stops.
+    ///
+    /// # Errors
+    /// Storage failed.
+    pub fn stop(&self, node: &mut Node) -> Result<(), StorageError> {
+        self.stake.evidence.flush(node)
+    }
+
     /// Fires the timers that are due, and notifies the engine when subscriptions of keys have expired.
     ///
     /// # Errors

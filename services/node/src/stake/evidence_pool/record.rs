@@ -83,6 +83,14 @@ impl EvidencePool {
         Ok(())
     }
 
+    /// Writes the record if it lacks any block, so that the next start reads none.
+    pub(in crate::stake) fn flush(&self, node: &mut Node) -> Result<(), StorageError> {
+        let mut inner = self.lock();
+        inner.is_unsaved |= inner.unsaved_blocks > 0;
+        drop(inner);
+        self.save(node)
+    }
+
     /// Writes the record if there is new evidence, or enough new blocks.
     pub(in crate::stake) fn save(&self, node: &mut Node) -> Result<(), StorageError> {
         let inner = self.lock();
