@@ -37,6 +37,8 @@ const CERTIFICATE_MS: u64 = 250;
 const BUILD_MS: u64 = 2_000;
 /// How long a decided block may stay without certificate or unconnected, beside a round trip.
 const REPEAT_MS: u64 = 1_000;
+/// How often a restarted leader tries to resume, a tick apart; after that the election timeout applies.
+const RESUME_ATTEMPTS: u8 = 4;
 
 /// The blocks in a message that the log would append.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -91,6 +93,9 @@ pub trait ReplicatedLog: Sized + Send + Sync {
 
     /// Passes one tick: 50 milliseconds, or more where round trips are long.
     fn tick(&mut self);
+
+    /// Starts an election at once if this member led before its restart. It must not depose a newer leader.
+    fn resume_leadership(&mut self);
 
     /// Returns the blocks that [`ReplicatedLog::receive`] would append for a message.
     fn entries(&self, message: &[u8]) -> MessageEntries;
@@ -148,6 +153,8 @@ pub struct LeaderLog<L> {
     open_at: Option<Millis>,
     /// This member has voted, and remembers nothing of it.
     has_lost_memory: bool,
+    /// The attempts to resume leadership that are left, and when the next one is due.
+    resume: (u8, Millis),
 }
 
 impl<L> Default for LeaderLog<L> {
@@ -164,6 +171,7 @@ impl<L> Default for LeaderLog<L> {
             next_wake: None,
             open_at: None,
             has_lost_memory: false,
+            resume: (0, Millis::default()),
         }
     }
 }
@@ -216,8 +224,27 @@ impl<L: ReplicatedLog> LeaderLog<L> {
         }
         let members = context.chain().members();
         let log = L::open(members, &own, saved.map(|(_, bytes)| bytes));
+        self.resume = (saved.map_or(0, |_| RESUME_ATTEMPTS), context.now);
         self.log = log.map(|it| (changes, it));
         self.last_tick = context.now;
+    }
+
+    /// Spares a network that was restarted as a whole the election timeout.
+    ///
+    /// Correctness: the responses to pings show first whether this member's data has been rolled back.
+    fn resume_leadership(&mut self, context: &Context<'_>) {
+        let ((attempts, due), chain) = (self.resume, context.chain());
+        if attempts > 0
+            && due <= context.now
+            && context.link.peers.have_all_responded(chain.members())
+            && !chain.is_ahead_of(context.wall)
+            && let Some((_, log)) = &mut self.log
+        {
+            self.resume = (attempts - 1, context.now.plus(Self::tick_ms(context)));
+            if guard(|| log.resume_leadership()).is_none() {
+                self.log = None;
+            }
+        }
     }
 
     fn tick_ms(context: &Context<'_>) -> u64 {
@@ -408,6 +435,7 @@ impl<L: ReplicatedLog> Protocol for LeaderLog<L> {
         // A start from a saved state has no block to connect.
         self.last.get_or_insert(context.chain().tip());
         self.open_log(context);
+        self.resume_leadership(context);
         self.advance(context);
         self.deliver(context);
         self.propose(context);

@@ -95,6 +95,12 @@ impl Peers {
         })
     }
 
+    /// Returns whether all members but this one have responded to a ping.
+    pub(crate) fn have_all_responded(&self, members: &MemberSet) -> bool {
+        let heard = members.keys().iter().filter_map(|key| self.heard.get(key));
+        heard.filter(|it| it.has_responded).count() + 1 >= members.keys().len()
+    }
+
     /// Returns the round trip to the nearest members that form a quorum with this one.
     pub(crate) fn round_trip_ms(&self, members: &MemberSet, now: Millis) -> u64 {
         let valid_ms = MEASURED_INTERVALS * heartbeat::interval_ms(members.keys().len());

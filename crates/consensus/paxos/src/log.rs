@@ -3,9 +3,12 @@
 //! Its persistent state is the `Saved` of the storage in the format of `postcard`, and so are its
 //! messages.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
+use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::messages::Message;
-use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
+use omnipaxos::messages::ballot_leader_election::{BLEMessage, HeartbeatMsg, HeartbeatRequest};
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::storage::SnapshotType;
 use omnipaxos::util::{LogEntry, LogSync, NodeId};
@@ -26,6 +29,8 @@ const MAX_RETRY_TICKS: u64 = 8 * RESEND_TICKS;
 /// Decided entries that are kept for members that lag behind; others get the last one alone, and the
 /// blocks before it from their peers.
 const KEPT_ENTRIES: usize = 2;
+/// A heartbeat round that the library never uses, so that it ignores the replies.
+const PROBE_ROUND: u32 = 0;
 
 /// The log of one set of members.
 pub struct PaxosLog {
@@ -40,6 +45,16 @@ pub struct PaxosLog {
     retry_ticks: u64,
     /// The leader, if it has reported a quorum of followers in this round of heartbeats.
     live_leader: Option<NodeId>,
+    /// Set if this member led before its restart.
+    former_term: Option<FormerTerm>,
+    /// Heartbeat requests to send beside those of the library.
+    probes: Vec<Message<BlockEntry>>,
+}
+
+/// The ballot that a restarted member led with, and the members that report no later one.
+struct FormerTerm {
+    ballot: Ballot,
+    followers: BTreeSet<NodeId>,
 }
 
 impl PaxosLog {
@@ -81,6 +96,22 @@ impl PaxosLog {
             && (reply.ballot, reply.leader, reply.happy) == (promise, promise, true)
         {
             self.live_leader = Some(heartbeat.from);
+        }
+    }
+
+    /// Starts a new ballot once a quorum reports that this member has no successor.
+    fn observe_probe(&mut self, message: &Message<BlockEntry>) {
+        if let Some(term) = &mut self.former_term
+            && let Message::BLE(heartbeat) = message
+            && let HeartbeatMsg::Reply(reply) = &heartbeat.msg
+            && reply.round == PROBE_ROUND
+            && reply.leader == term.ballot
+            && self.node.get_promise() == term.ballot
+        {
+            term.followers.insert(heartbeat.from);
+            if term.followers.len() + 1 >= self.members.quorum() {
+                self.node.try_become_leader();
+            }
         }
     }
 
@@ -167,6 +198,11 @@ impl ReplicatedLog for PaxosLog {
             ..ServerConfig::default()
         };
         let node = cluster.build_for_server(server, storage.clone()).ok()?;
+        let ballot = node.get_promise();
+        let former_term = (ballot.pid == pid).then(|| FormerTerm {
+            ballot,
+            followers: BTreeSet::new(),
+        });
         Some(Self {
             node,
             storage,
@@ -175,6 +211,8 @@ impl ReplicatedLog for PaxosLog {
             undecided_ticks: 0,
             retry_ticks: RESEND_TICKS,
             live_leader: None,
+            former_term,
+            probes: Vec::new(),
         })
     }
 
@@ -195,6 +233,24 @@ impl ReplicatedLog for PaxosLog {
             self.node.try_become_leader();
             self.retry_ticks = (2 * self.retry_ticks).min(MAX_RETRY_TICKS);
         }
+    }
+
+    fn resume_leadership(&mut self) {
+        let (from, promise) = (self.node.get_pid(), self.node.get_promise());
+        if self
+            .former_term
+            .as_ref()
+            .is_none_or(|term| term.ballot != promise)
+        {
+            return;
+        }
+        let others = (1..)
+            .take(self.members.keys().len())
+            .filter(|to| *to != from);
+        self.probes.extend(others.map(|to| {
+            let msg = HeartbeatMsg::Request(HeartbeatRequest { round: PROBE_ROUND });
+            Message::BLE(BLEMessage { from, to, msg })
+        }));
     }
 
     fn entries(&self, message: &[u8]) -> MessageEntries {
@@ -231,6 +287,7 @@ impl ReplicatedLog for PaxosLog {
         let is_own = Self::id(&self.members, from) == Some(message.get_sender());
         if is_own && message.get_receiver() == self.node.get_pid() && is_well_formed(&message) {
             self.observe_heartbeat(&message);
+            self.observe_probe(&message);
             self.node.handle_incoming(message);
         }
     }
@@ -245,6 +302,7 @@ impl ReplicatedLog for PaxosLog {
         let mut messages = Vec::new();
         self.node.take_outgoing_messages(&mut messages);
         self.drop_needless_heartbeats(&mut messages);
+        messages.append(&mut self.probes);
         let encoded = messages.iter().filter_map(|message| {
             let to = self.key(message.get_receiver())?;
             Some((to, postcard::to_allocvec(message).ok()?))

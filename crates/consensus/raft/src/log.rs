@@ -269,6 +269,16 @@ impl ReplicatedLog for RaftLog {
         self.choose_timeout();
     }
 
+    fn resume_leadership(&mut self) {
+        let state = &self.node.raft;
+        let is_waiting = matches!(state.state, StateRole::Follower | StateRole::PreCandidate);
+        if is_waiting && state.vote == state.id && state.leader_id == raft::INVALID_ID {
+            // Correctness: this begins with a pre-vote, which members with a live leader ignore.
+            let _ = self.node.campaign();
+            self.choose_timeout();
+        }
+    }
+
     fn entries(&self, message: &[u8]) -> MessageEntries {
         let raft = &self.node.raft;
         let message = Message::parse_from_bytes(message).unwrap_or_default();

@@ -198,3 +198,42 @@ fn restarted_bft_members_prove_their_last_block_to_one_that_missed_it() {
     world.run(1_000);
     assert_eq!(world.height(3), world.best());
 }
+
+#[test]
+fn a_restarted_network_keeps_its_leader_and_decides_before_an_election_timeout() {
+    for (engine, members) in [("raft", 3), ("raft", 4), ("paxos", 3), ("paxos", 4)] {
+        let mut world = World::idle(engine, members);
+        world.request_block(3_000);
+        let leader = world.leader();
+        for _ in 0..3 {
+            let before = world.best();
+            (0..members).for_each(|at| world.close(at.into()));
+            (0..members).for_each(|at| world.start(at.into()));
+            world.request_block(240);
+            assert!(world.best() > before, "{engine}, {members}");
+            world.run(2_000);
+            assert_eq!(world.leader(), leader, "{engine}, {members}");
+        }
+    }
+}
+
+#[test]
+fn a_restarted_leader_does_not_depose_its_successor() {
+    for engine in ["raft", "paxos"] {
+        let mut world = World::idle(engine, 3);
+        for _ in 0..3 {
+            let former = world.leader();
+            world.stop(former);
+            world.run(3_000);
+            let before = world.overview((former + 1) % 3);
+            world.start(former);
+            world.run(3_000);
+            let after = world.overview(former);
+            assert_eq!(
+                (after.leader, after.term),
+                (before.leader, before.term),
+                "{engine}"
+            );
+        }
+    }
+}
