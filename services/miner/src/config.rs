@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Parser;
 use serde::Deserialize;
-use synod_api::miner::{MAX_THREADS, MiningPolicy};
+use synod_api::miner::{MAX_THREADS, MinerStatus, MiningPolicy};
 use synod_api::{LaterPayout, MINER_PORT, NODE_PORT, NodeClient, Payout};
 use synod_service::config::{ConfigError, Sources};
 use synod_service::logging::LogFormat;
@@ -45,6 +45,8 @@ pub struct MinerConfig {
     pub only_extra_nonce: Option<u64>,
     /// Kept by a program that restarts the service within its process.
     pub idempotency_keys: synod_service::IdempotencyKeys,
+    /// The status of an earlier run to continue from: whether it was stopped, and the blocks that it found.
+    pub resumes: Option<MinerStatus>,
     /// Nodes and explorers that should have a block before `POST /v1/mine` responds.
     pub wait_for: Vec<String>,
     /// How long it waits for them.
@@ -76,6 +78,7 @@ impl MinerConfig {
             cpu_share: 100,
             only_extra_nonce: None,
             idempotency_keys: synod_service::IdempotencyKeys::default(),
+            resumes: None,
             wait_for: Vec::new(),
             wait_limit: WAIT_LIMIT,
             token,

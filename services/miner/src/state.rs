@@ -106,7 +106,15 @@ impl State {
             &config.given,
             &config.defaults,
         )?;
-        let controls = Controls::new(settings.current(), true);
+        let earlier = config.resumes.as_ref();
+        let controls = Controls::new(settings.current(), earlier.is_none_or(|it| it.running));
+        let progress = earlier.map(|it| Progress {
+            found: it.blocks_found,
+            stale: it.blocks_stale,
+            refused: it.blocks_refused,
+            last_block: it.last_block.clone(),
+            ..Progress::default()
+        });
         let others = AwaitedServices::new(&config.wait_for, config.wait_limit);
         let (requests, receiver) = mpsc::channel(MAX_REQUESTS);
         let state = Self {
@@ -118,7 +126,7 @@ impl State {
             requests,
             others: Arc::new(others.map_err(MinerError::WaitFor)?),
             settings: Arc::new(settings),
-            progress: Arc::default(),
+            progress: Arc::new(Mutex::new(progress.unwrap_or_default())),
             kernel,
             cpu_share: config.cpu_share.clamp(1, 100),
         };

@@ -3,6 +3,7 @@
 //! `mempool.dat` is the mempool as it was last saved ([`MempoolFile`]); `mempool.log` is what was
 //! accepted since ([`MempoolJournal`]), written before the response.
 
+pub(crate) mod dropped;
 mod file;
 mod journal;
 mod journal_writer;

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use synod_api::validator::ValidatorStatus;
 use synod_api::{ClientError, Payout};
 use synod_service::{
     AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, WebOrigin,
@@ -36,6 +37,8 @@ pub struct ValidatorConfig {
     pub payout: Option<Payout>,
     /// The slots to watch for doppelgangers before the first signature; none for two epochs.
     pub watch_slots: Option<u64>,
+    /// The status of an earlier run to continue from: whether it was paused, and its counts of duties.
+    pub resumes: Option<ValidatorStatus>,
     /// Where the time comes from.
     pub clock: Clock,
     /// The bearer token that mutating routes require.
@@ -59,6 +62,7 @@ impl ValidatorConfig {
             data: None,
             payout: None,
             watch_slots: None,
+            resumes: None,
             clock: Clock::system(),
             token,
             allowed_hosts: Vec::new(),
@@ -116,6 +120,9 @@ async fn sign_and_serve(
     let chain_id = config.signer.chain_id().await?;
     let shown = nodes.iter().map(|node| node.shown.clone()).collect();
     let state = State::new(chain_id, config.signer.place(), shown);
+    if let Some(earlier) = &config.resumes {
+        state.resume(earlier);
+    }
     let (health, metrics) = (Health::default(), Metrics::default());
     let keys_check = health.check("consensus");
     keys_check.pass();

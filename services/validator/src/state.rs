@@ -81,6 +81,19 @@ impl State {
         }
     }
 
+    /// Continues from the status of an earlier run.
+    pub(crate) fn resume(&self, earlier: &ValidatorStatus) {
+        self.is_running
+            .send_replace(earlier.phase != ValidatorPhase::Paused);
+        let mut progress = self.progress();
+        progress.slot = earlier.slot;
+        progress.sealed = earlier.sealed;
+        progress.voted = earlier.voted;
+        progress.refused = earlier.refused;
+        progress.missed = earlier.missed;
+        progress.last_seal = earlier.last_seal;
+    }
+
     /// Locks what has come of it; not to be held across an await.
     pub(crate) fn progress(&self) -> MutexGuard<'_, Progress> {
         // Correctness: fields are independent, so a panic leaves nothing half-changed.

@@ -8,6 +8,8 @@ use synod_explorer::ExplorerHandle;
 use synod_service::IdempotencyKeys;
 use synod_wallet_service::SuspendedWallets;
 
+use super::snapshots::SavedProducers;
+
 /// Why the services start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Start {
@@ -24,6 +26,7 @@ pub(super) struct ServiceMemory {
     pub(super) explorer: ExplorerHandle,
     /// Empty while the services run, so that keys do not outlive their unlock timeout.
     pub(super) wallets: SuspendedWallets,
+    pub(super) saved: SavedProducers,
     idempotency_keys: Mutex<BTreeMap<PathBuf, IdempotencyKeys>>,
 }
 

@@ -71,6 +71,7 @@ async fn config(
     forget_saved_settings(&saved_settings, &given)?;
     Ok(MinerConfig {
         given,
+        resumes: memory.saved.miners.get(usize::from(index)).cloned(),
         idempotency_keys: memory.idempotency_keys(data),
         defaults: args.mining_settings().or(MiningSettings {
             threads: Some(THREADS),

@@ -5,6 +5,7 @@
 //! replaces are kept until the next revert, and the keys among them until the network is deleted.
 
 mod keys;
+mod producers;
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -14,6 +15,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result};
 use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
+pub(super) use self::producers::SavedProducers;
 use super::clock::CLOCK_FILE;
 use super::ownership::remove;
 use super::secrets::write_private;
@@ -129,11 +131,16 @@ pub(crate) fn check_new(data: &Path, name: &str) -> Result<(), Failure> {
 ///
 /// # Errors
 /// They cannot be copied, as when the disk is full; then there is no snapshot.
-pub(super) fn save(data: &Path, snapshot: &NetworkSnapshot) -> Result<()> {
+pub(super) fn save(
+    data: &Path,
+    snapshot: &NetworkSnapshot,
+    producers: &SavedProducers,
+) -> Result<()> {
     let place = data.join(SNAPSHOTS);
     let begun = place.join(format!(".{}{PARTIAL}", snapshot.name));
     remove(&begun)?;
     let saved = copy_parts(data, &begun).and_then(|()| {
+        producers.store(&begun)?;
         let about = serde_json::to_string_pretty(snapshot)?;
         write_private(&begun.join(ABOUT_FILE), &about)?;
         Ok(fs::rename(&begun, place.join(&snapshot.name))?)
@@ -333,7 +340,7 @@ mod tests {
         let data = folder.path();
         write(data, "nodes/1/node.sqlite", "old");
         write(data, "wallet/wallets/a.sqlite", "old");
-        save(data, &snapshot("one")).expect("saved");
+        save(data, &snapshot("one"), &SavedProducers::default()).expect("saved");
         assert!(check_new(data, "one").is_err());
         for moved in 0..=FOLDERS.len() {
             write(data, "nodes/1/node.sqlite", "new");
@@ -376,7 +383,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let (data, newer) = (folder.path(), "wallet/wallets/newer.wallet");
         write(data, "wallet/wallets/a.wallet", "old");
-        save(data, &snapshot("one")).expect("saved");
+        save(data, &snapshot("one"), &SavedProducers::default()).expect("saved");
         write(data, newer, "keys");
         revert(data, "one", true).expect("reverted");
         assert_eq!(read(data, newer), None);
@@ -390,7 +397,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path();
         write(data, "wallet/wallets/a.wallet", "in the snapshot");
-        save(data, &snapshot("one")).expect("saved");
+        save(data, &snapshot("one"), &SavedProducers::default()).expect("saved");
         for key in ["first", "second", "second"] {
             write(data, "wallet/wallets/newer.wallet", key);
             write(data, "wallet/wallets/newer.sqlite", "history");
@@ -411,7 +418,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let (data, history) = (folder.path(), "validators/1/protection.sqlite");
         write(data, history, "old");
-        save(data, &snapshot("one")).expect("saved");
+        save(data, &snapshot("one"), &SavedProducers::default()).expect("saved");
         write(data, history, "new");
         for (rewinds_keys, wanted) in [(false, "new"), (true, "old")] {
             revert(data, "one", rewinds_keys).expect("reverted");
@@ -432,7 +439,7 @@ mod tests {
             for file in files {
                 write(data, file, snapshot_name);
             }
-            save(data, &snapshot(snapshot_name)).expect("saved");
+            save(data, &snapshot(snapshot_name), &SavedProducers::default()).expect("saved");
         }
         revert(data, "old", false).expect("reverted");
         for file in files {

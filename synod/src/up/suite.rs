@@ -21,6 +21,7 @@ use super::listeners::{Listeners, bind_node};
 use super::memory::Start;
 use super::network::Network;
 use super::services::Services;
+use super::snapshots::SavedProducers;
 use super::{remembered, seeded_wallets, snapshots};
 use crate::control::peers;
 use crate::failure::{Exit, Failure};
@@ -29,6 +30,15 @@ use crate::rest::{ControlState, Reply, SnapshotOperation, SuiteCommand};
 
 /// The timeout for the services to become ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A save or revert that has passed its checks.
+struct CheckedOrder {
+    operation: SnapshotOperation,
+    /// Whether a revert rewinds the signing history.
+    rewinds_keys: bool,
+    /// The state to save, or that of the snapshot to revert to.
+    producers: SavedProducers,
+}
 
 /// The state that survives restarts of the services.
 pub(super) struct Suite<'a> {
@@ -67,10 +77,10 @@ impl Suite<'_> {
         let link = self.operator.link(&endpoints.explorer.url);
         let shown = show_endpoints(&self.with_interfaces(endpoints), &link, self.args);
         services.stop_on_error(shown).await?;
-        while let Some((order, rewinds_keys, reply)) = self.next_order(&mut services).await? {
+        while let Some((order, reply)) = self.next_order(&mut services).await? {
             let nodes = services.node_control.list();
             let followed = services.node_control.followed();
-            let done = self.execute_order(order, rewinds_keys, services).await?;
+            let done = self.execute_order(order, services).await?;
             match self.start(Instant::now()).await {
                 Ok(Some(started)) => services = started,
                 stopped => {
@@ -182,7 +192,7 @@ impl Suite<'_> {
     async fn next_order(
         &mut self,
         services: &mut Services,
-    ) -> Result<Option<(SnapshotOperation, bool, Reply<NetworkSnapshot>)>> {
+    ) -> Result<Option<(CheckedOrder, Reply<NetworkSnapshot>)>> {
         let failed = loop {
             let order = tokio::select! {
                 () = self.shutdown.stopping() => break None,
@@ -192,8 +202,8 @@ impl Suite<'_> {
             // The caller may have stopped waiting.
             match order {
                 SuiteCommand::AddNode(reply) => drop(reply.send(self.add_node(services).await)),
-                SuiteCommand::Snapshot(order, reply) => match self.check(&order, services).await {
-                    Ok(rewinds_keys) => return Ok(Some((order, rewinds_keys, reply))),
+                SuiteCommand::Snapshot(order, reply) => match self.prepare(order, services).await {
+                    Ok(order) => return Ok(Some((order, reply))),
                     Err(failure) => drop(reply.send(Err(failure))),
                 },
             }
@@ -208,6 +218,23 @@ impl Suite<'_> {
                 Err(anyhow::anyhow!("the {name} stopped unexpectedly")).context("network")
             }
         }
+    }
+
+    async fn prepare(
+        &self,
+        operation: SnapshotOperation,
+        services: &Services,
+    ) -> Result<CheckedOrder, Failure> {
+        let rewinds_keys = self.check(&operation, services).await?;
+        let producers = match &operation {
+            SnapshotOperation::Save(_) => SavedProducers::of(services, None).await?,
+            SnapshotOperation::Revert(name) => SavedProducers::load(self.data.path(), name)?,
+        };
+        Ok(CheckedOrder {
+            operation,
+            rewinds_keys,
+            producers,
+        })
     }
 
     /// Checks that a command can be executed; returns whether a revert rewinds the signing history.
@@ -254,8 +281,7 @@ impl Suite<'_> {
     /// Stops all services, and copies or replaces their files.
     async fn execute_order(
         &mut self,
-        order: SnapshotOperation,
-        rewinds_keys: bool,
+        order: CheckedOrder,
         mut services: Services,
     ) -> Result<Result<NetworkSnapshot, Failure>> {
         if let Some(socket) = &self.socket {
@@ -265,7 +291,7 @@ impl Suite<'_> {
         let stopped = services.stop_producers().await;
         let stopped = stopped.and(services.stop_rpc().await);
         services.stop_on_error(stopped).await?;
-        let is_revert = matches!(order, SnapshotOperation::Revert(_));
+        let is_revert = matches!(order.operation, SnapshotOperation::Revert(_));
         if !is_revert {
             services.sync_wallets().await;
         }
@@ -274,7 +300,8 @@ impl Suite<'_> {
         self.network.memory.start = Start::AfterSave;
         drop(services);
         let data = self.data.path().to_owned();
-        let copying = tokio::task::spawn_blocking(move || match order {
+        let producers = order.producers.clone();
+        let copying = tokio::task::spawn_blocking(move || match order.operation {
             SnapshotOperation::Save(name) => {
                 let chain =
                     chain.map_err(|error| Failure::of_request("nothing was saved", &error))?;
@@ -284,17 +311,24 @@ impl Suite<'_> {
                     height: chain.height,
                     best_block_hash: chain.best_block_hash,
                 };
-                snapshots::save(&data, &snapshot)?;
+                snapshots::save(&data, &snapshot, &order.producers)?;
                 Ok(snapshot)
             }
             SnapshotOperation::Revert(name) => {
-                snapshots::revert(&data, &name, rewinds_keys)?;
+                snapshots::revert(&data, &name, order.rewinds_keys)?;
                 snapshots::find(&data, &name)
             }
         });
         let done = copying.await?;
         tracing::debug!("copied the files");
         restore_clock(self.data.path())?;
+        // A failed revert restarts the producers as a new process would.
+        let applies = !is_revert || done.is_ok();
+        self.network.memory.saved = if applies {
+            producers
+        } else {
+            SavedProducers::default()
+        };
         if is_revert && done.is_ok() {
             self.network.recount_nodes(self.data)?;
             self.network.memory.revert();

@@ -69,7 +69,9 @@ pub(super) async fn start(
             token: token.reveal().to_owned(),
         });
         let closing = signer.clone();
+        let saved = &context.network.memory.saved.validators;
         let config = ValidatorConfig {
+            resumes: saved.get(endpoints.len() - 1).cloned(),
             clock: Clock::from_wall(synod_node::clock::now_ms),
             data: (!context.args.ephemeral).then(|| data.path().to_owned()),
             payout: Some(context.payout.clone()),

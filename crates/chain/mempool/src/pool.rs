@@ -249,6 +249,12 @@ impl Mempool {
         removed
     }
 
+    /// Returns the transactions that are rejected until the next block.
+    #[must_use]
+    pub fn dropped(&self) -> &BTreeSet<Txid> {
+        &self.dropped
+    }
+
     /// Removes entries and everything that depends on them.
     pub(crate) fn remove_with_descendants(&mut self, slots: Slots, reason: Removal) -> Vec<Entry> {
         let all = self.graph.with_descendants(slots);

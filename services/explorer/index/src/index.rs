@@ -1,6 +1,7 @@
 //! The indexer: converts blocks to rows and keeps the index at the node's tip.
 
 mod advance;
+mod arrivals;
 mod audit;
 mod batch;
 mod indexer;

@@ -4,6 +4,7 @@
 //! transaction, so that it sees one state of the index from its first to its last statement.
 
 mod addresses;
+mod arrivals;
 mod audits;
 mod bulk;
 mod connection_string;

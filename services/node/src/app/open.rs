@@ -16,7 +16,7 @@ use crate::chain::{ChainHandle, EventReceiver, Running, spawn};
 use crate::clock;
 use crate::config::{DevControl, NodeConfig};
 use crate::events;
-use crate::mempool_store::{MempoolJournal, MempoolStore};
+use crate::mempool_store::{MempoolJournal, MempoolStore, dropped};
 use crate::stake::{self, StakeChannels};
 use crate::tools::network;
 
@@ -96,7 +96,7 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     let mempool_journal =
         MempoolJournal::open(&config.data).context("opening the mempool journal")?;
     let mempool_store = MempoolStore::new(&config.data, mempool_journal.clone());
-    let node = restore_mempool(node, mempool_store.clone()).await?;
+    let node = restore_mempool(node, mempool_store.clone(), &reader).await?;
     let (engine_driver, stake) = stake::connect(
         &spec,
         evidence.as_ref(),
@@ -129,8 +129,12 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
 ///
 /// Correctness: this ends before the chain thread starts, so no client, peer or block producer can
 /// get a transaction in ahead of an acknowledged one that it conflicts with.
-async fn restore_mempool(mut node: Node, store: MempoolStore) -> Result<Node> {
-    let restoring = move || store.restore(&mut node, clock::now()).map(|()| node);
+async fn restore_mempool(mut node: Node, store: MempoolStore, reader: &Reader) -> Result<Node> {
+    let record = reader.record(dropped::RECORD).await?.unwrap_or_default();
+    let restoring = move || {
+        dropped::restore(&mut node, &record)?;
+        store.restore(&mut node, clock::now()).map(|()| node)
+    };
     let restored = tokio::task::spawn_blocking(restoring).await?;
     restored.context("restoring the mempool")
 }

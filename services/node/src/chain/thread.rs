@@ -57,6 +57,7 @@ impl ChainThread {
     /// Writes what the next start continues from.
     fn save(&mut self) -> Result<(), StorageError> {
         self.node.flush()?;
+        crate::mempool_store::dropped::save(&mut self.node)?;
         self.engine_driver.stop(&mut self.node)
     }
 

@@ -7,6 +7,7 @@ use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
 
 use super::BATCH_BYTES;
 use super::advance::{Advance, End, MEDIAN_SPAN, insert_all, record_short_lived};
+use super::arrivals::Arrivals;
 use super::audit::Audit;
 use super::records::Records;
 use crate::pool::PoolView;
@@ -38,6 +39,7 @@ pub struct Indexer {
     final_block: Option<Tip>,
     /// The virtual bytes that had arrived in the mempool at the last sample.
     sampled: Option<u64>,
+    arrivals: Arc<Arrivals>,
 }
 
 /// How far another explorer has moved a shared index.
@@ -87,7 +89,9 @@ impl Indexer {
             end: None,
             final_block: None,
             sampled: None,
+            arrivals: Arc::default(),
         };
+        indexer.arrivals = Arc::new(indexer.write(Arrivals::load).await?);
         let blocks = indexer.write(|writer| writer.last_blocks(MEDIAN_SPAN));
         indexer.end = End::of(&blocks.await?);
         let final_height = indexer.final_height().await?;
@@ -409,12 +413,14 @@ impl Indexer {
                 .retain(|transaction| !reported.contains(&transaction.txid()));
         }
         let mut view = PoolView::clone(&self.snapshots.pool());
+        let arrivals = Arc::clone(&self.arrivals);
         let updated = self.write(move |writer| {
             let tx = writer.begin()?;
             record_short_lived(&tx, &mut view, &update, now)?;
             for txid in &update.removed {
                 view.remove(txid);
             }
+            arrivals.restore(&tx, &mut view, &update.added)?;
             let unknown = insert_all(&tx, &mut view, &update.added, now)?;
             keep_left(tx, &mut view, now)?;
             Ok::<_, StoreError>((view, unknown))
@@ -452,6 +458,14 @@ impl Indexer {
 
     /// Closes the database.
     pub async fn close(self) {
+        let view = self.pool();
+        // Explorers that share an index each have their own mempool.
+        if !view.is_empty() && !self.is_shared() {
+            let saved = self.write(move |writer| Arrivals::save(writer, &view));
+            if let Err(error) = saved.await {
+                tracing::warn!(%error, "cannot store when pending transactions were first seen");
+            }
+        }
         self.snapshots.close().await;
         // A write that is still running closes the connection when it ends.
         if let Some(writer) = Arc::into_inner(self.writer) {
