@@ -428,6 +428,8 @@ impl<L: ReplicatedLog> Protocol for LeaderLog<L> {
         if self.last.is_some_and(|last| last.hash == hash) {
             self.last = Some(context.chain().tip());
             self.unconnected = None;
+            // The next block may be just as invalid, and a lone member would decide on it at once.
+            self.building_since = Some(context.now);
         }
     }
 
