@@ -6,11 +6,13 @@ mod explorer;
 mod finality;
 mod history;
 mod import;
+mod load;
 mod members;
 mod network;
 mod peers;
 mod records;
 mod rest;
+mod revert;
 mod test_loop;
 mod wallet;
 
@@ -45,6 +47,8 @@ pub(crate) enum Benchmark {
     Explorer,
     /// Finality under bft, raft and paxos.
     Members,
+    /// Payments submitted, final and indexed, through nodes and through the explorer, beside a reader.
+    Load,
     /// Latency of one payment at leader and follower, and with --etcd of a put to etcd.
     Finality,
     /// Writes and reads of key-value records, and with --etcd writes to etcd.
@@ -59,6 +63,8 @@ pub(crate) enum Benchmark {
     Network,
     /// The steps of a test on durable and ephemeral networks, and with --anvil on Anvil.
     TestLoop,
+    /// A revert and the first payment after it, under every engine.
+    Revert,
     /// Startup, mining and memory of the program bitcoind.
     Bitcoind,
     /// Memory, startup and disk use of node and explorer on a long chain of final blocks.
@@ -75,6 +81,7 @@ impl Benchmark {
             Self::Peers => ("Startup, sync and relay", peers::METHOD),
             Self::Explorer => ("Explorer", explorer::METHOD),
             Self::Members => ("Permissioned networks", members::METHOD),
+            Self::Load => ("From submission to index", load::METHOD),
             Self::Finality => ("Time to finality", finality::METHOD),
             Self::Records => ("Records", records::METHOD),
             Self::WalletCost => ("Wallet payments", wallet::cost::METHOD),
@@ -82,6 +89,7 @@ impl Benchmark {
             Self::Wallets => ("Many wallets", wallet::many::METHOD),
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
+            Self::Revert => ("Revert and first payment", revert::METHOD),
             Self::Bitcoind => ("Drop-in bitcoind", bitcoind::METHOD),
             Self::History => ("Long chains", history::METHOD),
         }
@@ -97,6 +105,7 @@ impl Benchmark {
             Self::Peers => peers::run,
             Self::Explorer => explorer::run,
             Self::Members => members::run,
+            Self::Load => load::run,
             Self::Finality => finality::run,
             Self::Records => records::run,
             Self::WalletCost => wallet::cost::run,
@@ -104,6 +113,7 @@ impl Benchmark {
             Self::Wallets => wallet::many::run,
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
+            Self::Revert => revert::run,
             Self::Bitcoind => bitcoind::run,
             Self::History => history::run,
         };
@@ -138,6 +148,8 @@ pub(crate) struct Size {
     splits: (u32, u32),
     /// The node counts and extra blocks of test networks.
     networks: &'static [(u16, u32)],
+    /// The engines whose reverts are measured, after pow.
+    sealed_engines: &'static [&'static str],
     /// The sizes of the store at which reads are measured.
     record_keys: &'static [usize],
     /// The lengths of a wallet's history at which payments are measured.
@@ -160,6 +172,7 @@ impl Size {
             repeats: 7,
             splits: (4, 2_500),
             networks: &[(1, 0), (3, 0), (10, 0), (3, 10_000)],
+            sealed_engines: &["pos", "dpos", "bft", "raft", "paxos"],
             record_keys: &[10_000, 100_000],
             wallet_payments: vec![0, 50_000],
             timed_payments: 500,
@@ -185,6 +198,7 @@ impl Size {
             repeats: 1,
             splits: (1, 20),
             networks: &[(1, 5)],
+            sealed_engines: &["raft"],
             record_keys: &[20],
             wallet_payments: vec![0],
             timed_payments: 2,

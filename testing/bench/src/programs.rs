@@ -83,6 +83,14 @@ impl Programs {
         Ok(data)
     }
 
+    /// Starts an explorer that follows a node.
+    pub(crate) fn explorer(&self, node: &Service, data: &Path) -> Result<Service> {
+        let mut command = self.command("synod-explorer");
+        command.args(["--log", "warn", "--esplora-listen", "127.0.0.1:0", "--node"]);
+        command.arg(node.port.url()).arg("--data").arg(data);
+        Service::start(&mut command, Port::reserve()?)
+    }
+
     /// Starts a regtest node with the development routes.
     pub(crate) fn node(&self, data: &Path, port: Port, arguments: &[&str]) -> Result<Service> {
         let mut command = self.command("synod-node");

@@ -10,7 +10,7 @@ use super::Workload;
 use super::rest::record;
 use crate::chain::payments;
 use crate::http::{Call, Load};
-use crate::programs::{Port, Programs, Service, scratch};
+use crate::programs::{Port, Programs, scratch};
 use crate::stats::Table;
 
 pub(super) const METHOD: &str =
@@ -21,14 +21,8 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
     let (plan, chain) = (&workload.size.plan, workload.shortened()?);
     let held_back = u32::try_from(chain.held_back.len())?;
     let data = scratch()?;
-    let mut command = programs.command("synod-explorer");
-    command.args(["--log", "warn", "--esplora-listen", "127.0.0.1:0", "--node"]);
-    command
-        .arg(node.service.port.url())
-        .arg("--data")
-        .arg(data.path());
     let start = Instant::now();
-    let explorer = Service::start(&mut command, Port::reserve()?)?;
+    let explorer = programs.explorer(&node.service, data.path())?;
     let height = plan.blocks() - held_back;
     explorer
         .client()?

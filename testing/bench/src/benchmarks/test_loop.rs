@@ -25,7 +25,7 @@ const MANY_BLOCKS: u32 = 101;
 const PAYMENTS_PER_REPEAT: usize = 8;
 
 /// What a test does with a running network. Each step returns its duration in milliseconds, without connecting.
-trait Steps {
+pub(super) trait Steps {
     fn pay_mine_check(&self) -> Result<f64>;
     fn mine_many(&self) -> Result<f64>;
     fn snapshot_and_revert(&self, number: usize) -> Result<f64>;
@@ -98,9 +98,9 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
     networks.into_iter().try_for_each(Steps::stop)
 }
 
-struct Synod {
-    process: Process,
-    control: SocketAddr,
+pub(super) struct Synod {
+    pub(super) process: Process,
+    pub(super) control: SocketAddr,
     token: String,
     explorer: SocketAddr,
     _data: TempDir,
@@ -108,10 +108,21 @@ struct Synod {
 
 impl Synod {
     fn start(programs: &Programs, options: &[&str]) -> Result<Self> {
+        let network = [
+            "--preset",
+            "regtest",
+            "--block-time",
+            "86400s",
+            "--nodes",
+            "1",
+        ];
+        Self::up(programs, &[&network[..], options].concat())
+    }
+
+    pub(super) fn up(programs: &Programs, options: &[&str]) -> Result<Self> {
         let data = scratch()?;
         let mut command = programs.command("synod");
-        command.args(["up", "--ci", "--ports", "auto", "--preset", "regtest"]);
-        command.args(["--block-time", "86400s", "--nodes", "1", "--data"]);
+        command.args(["up", "--ci", "--ports", "auto", "--data"]);
         let process = spawn(command.arg(data.path()).args(options))?;
         let line = process.first_output_line();
         let line = line.with_context(|| format!("synod up failed: {}", process.log()))?;
@@ -127,7 +138,7 @@ impl Synod {
         })
     }
 
-    fn post(&self, control: &mut Client, route: &str, body: &Value) -> Result<Value> {
+    pub(super) fn post(&self, control: &mut Client, route: &str, body: &Value) -> Result<Value> {
         let call = Call::json(&format!("/control/v1/{route}"), body).authorized(&self.token)?;
         Ok(serde_json::from_slice(&control.send(&call)?)?)
     }
