@@ -63,7 +63,7 @@ pub use self::{
     build::{BuildError, MAX_RECIPIENTS, Payment, Recipient},
     bump::{Replacement, check_replacement_fee},
     chain_limits::ChainSize,
-    checkpoint::{Checkpoint, CheckpointStep, SettledCoins},
+    checkpoint::{Checkpoint, CheckpointStep, Excerpt, SettledCoins, TransactionSummary},
     conflicts::Conflicts,
     consolidation::{Consolidation, Merge},
     cpfp::MAX_CHILD_COINS,

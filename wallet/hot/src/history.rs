@@ -10,7 +10,7 @@ use serde::Deserialize;
 use synod_wallet_core::{dates::parse_utc, wallet::HistoryEntry};
 use utoipa::ToSchema;
 
-use crate::hot::{HotError, HotWallet, now_unix};
+use crate::hot::{HotError, HotWallet};
 
 /// Which transactions come first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Deserialize, ToSchema)]
@@ -36,16 +36,18 @@ pub struct Selection {
 impl Selection {
     /// Returns these transactions of a wallet.
     pub async fn read(&self, wallet: &HotWallet) -> Result<Vec<HistoryEntry>, HotError> {
-        let mut entries = wallet.history().await?;
-        // What has no time yet is happening now.
-        let now = now_unix();
+        Ok(self.read_first(wallet, usize::MAX).await?.0)
+    }
+
+    /// Returns the first of these transactions, and the number of all.
+    pub async fn read_first(
+        &self,
+        wallet: &HotWallet,
+        limit: usize,
+    ) -> Result<(Vec<HistoryEntry>, usize), HotError> {
         let since = self.since.as_ref().map_or(0, |time| *time.start());
         let until = self.until.as_ref().map_or(u64::MAX, |time| *time.end());
-        entries.retain(|entry| (since..=until).contains(&entry.time.unwrap_or(now)));
-        if self.order == Order::Oldest {
-            entries.reverse();
-        }
-        Ok(entries)
+        wallet.history_in(since..=until, self.order, limit).await
     }
 }
 

@@ -21,6 +21,7 @@ mod labels;
 mod loading;
 mod locks;
 mod networks;
+mod observer;
 mod order;
 mod outcomes;
 mod pages;
@@ -31,6 +32,7 @@ mod payments;
 mod payouts;
 mod raw;
 mod rebuild;
+mod recall;
 mod recipients;
 mod records;
 mod replay;
@@ -66,6 +68,7 @@ pub use self::{
     consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
     labels::Labels,
     networks::NetworkSource,
+    observer::Interest,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
     pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
@@ -76,6 +79,7 @@ pub use self::{
 };
 use crate::{
     explorer::ExplorerError,
+    history::Selection,
     store::{PaymentRow, PaymentState, ResponseStore, Store, StoreError},
 };
 
@@ -287,7 +291,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn history(&self) -> Result<Vec<HistoryEntry>, HotError> {
-        Ok(self.lock().await?.state.wallet.history())
+        Selection::default().read(self).await
     }
 
     /// Returns the height of the chain as the wallet has seen it.

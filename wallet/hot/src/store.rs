@@ -8,6 +8,7 @@ mod checkpoint;
 mod conflicts;
 mod contracts;
 mod delivery;
+mod excerpt;
 mod frozen;
 mod history;
 mod inheritance;
@@ -26,6 +27,7 @@ mod schema;
 mod siblings;
 mod snapshot;
 mod status;
+pub(crate) mod summaries;
 #[cfg(test)]
 mod tests;
 mod webhooks;

@@ -124,7 +124,7 @@ impl Tried {
         let (hot, explorer) = (wallet.hot(), state.wallets.explorer());
         wallet.accounts(explorer).await?;
         let rescue = Rescue::new(hot, explorer, settings).await.map_err(of_hot)?;
-        let tip = hot.read(Wallet::tip).await.map_err(of_hot)?;
+        let tip = hot.read_recent(Wallet::tip).await.map_err(of_hot)?;
         let conditions = Some((tip.hash, rescue.fee_rate()));
         if self.conditions != conditions {
             *self = Self {

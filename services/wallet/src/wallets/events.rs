@@ -36,7 +36,14 @@ pub(crate) struct EventBody {
 #[derive(Debug, Default)]
 pub(super) struct Seen {
     balance: Balance,
-    transactions: HashMap<Txid, Observed>,
+    transactions: HashMap<Txid, Published>,
+}
+
+/// What the events have said about a transaction.
+#[derive(Debug, Clone, Copy)]
+struct Published {
+    is_counted: bool,
+    height: Option<u32>,
 }
 
 impl Seen {
@@ -48,12 +55,16 @@ impl Seen {
 
     fn update(&mut self, observation: &Observation) {
         self.balance = observation.balance;
-        self.transactions.extend(
-            observation
-                .transactions
-                .iter()
-                .map(|observed| (observed.txid, *observed)),
-        );
+        self.transactions
+            .extend(observation.transactions.iter().map(|it| {
+                (
+                    it.txid,
+                    Published {
+                        is_counted: it.is_counted,
+                        height: it.height(),
+                    },
+                )
+            }));
     }
 }
 
@@ -109,7 +120,7 @@ impl OpenWallet {
 }
 
 /// Lists the events between two states of a transaction.
-fn new_events(before: Option<&Observed>, now: &Observed) -> Result<Vec<Kind>, ApiError> {
+fn new_events(before: Option<&Published>, now: &Observed) -> Result<Vec<Kind>, ApiError> {
     let (txid, height) = (txid_hex(now.txid), now.height());
     let was_counted = before.is_some_and(|before| before.is_counted);
     let is_short_lived = before.is_none() && now.location == Location::Gone;
@@ -124,7 +135,7 @@ fn new_events(before: Option<&Observed>, now: &Observed) -> Result<Vec<Kind>, Ap
     }
     if is_short_lived || (was_counted && !now.is_counted) {
         events.push(Kind::Replaced { txid });
-    } else if before.and_then(Observed::height) != height {
+    } else if before.and_then(|before| before.height) != height {
         events.push(match height {
             Some(height) => Kind::Confirmed { txid, height },
             None => Kind::Unconfirmed { txid },

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use synod_api::{HashHex, wallet::FullWalletPayment};
 use synod_service::ApiError;
 use synod_wallet_core::{bitcoin::Txid, wallet::Location};
-use synod_wallet_hot::{explorer::Explorer, store::Reported};
+use synod_wallet_hot::{explorer::Explorer, hot::Interest, store::Reported};
 
 use super::{OpenWallet, events::Seen};
 use crate::{error::of_hot, webhooks::Depth};
@@ -24,9 +24,11 @@ pub(super) struct Reporter {
     /// needed after one that failed or was dropped.
     pub(super) watched: Option<BTreeSet<Txid>>,
     pub(super) final_height: Option<u32>,
+    /// The cursor of the settled transactions at the last report.
+    settled: Option<i64>,
     /// What the event log describes.
     seen: Option<Seen>,
-    /// What each webhook was sent, as stored.
+    /// What each webhook was sent about the transactions that were observed, as stored.
     pub(super) reported: HashMap<i64, HashMap<Txid, Reported>>,
 }
 
@@ -71,7 +73,16 @@ impl OpenWallet {
         let (webhooks, log) = (self.load_webhooks(reporter).await?, self.watch.get());
         let is_new_log = log.is_some() && reporter.seen.is_none();
         let watched = reporter.watched.take().filter(|_| !is_new_log);
-        let observation = self.hot.observe(watched).await.map_err(of_hot)?;
+        let interest = Interest {
+            watched,
+            settled_after: if is_new_log {
+                Some(0)
+            } else {
+                reporter.settled
+            },
+            has_finality: reporter.final_height.is_some(),
+        };
+        let (observation, settled) = self.hot.observe_changes(interest).await.map_err(of_hot)?;
         if let Some(log) = log {
             match &mut reporter.seen {
                 Some(seen) => self.publish(log, seen, &observation, explorer).await?,
@@ -92,6 +103,7 @@ impl OpenWallet {
                 Location::Block(height) => depths.iter().any(|depth| !depth.is_settled(height)),
                 Location::Gone | Location::Discarded => false,
             });
+        reporter.settled = Some(settled);
         reporter.watched = Some(open.map(|observed| observed.txid).collect());
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Adds and removes a wallet's webhooks, and queues their messages.
 
 use std::{
-    collections::hash_map::Entry,
+    collections::{HashMap, hash_map::Entry},
     sync::{Arc, atomic::Ordering},
 };
 
@@ -10,7 +10,7 @@ use synod_service::ApiError;
 use synod_wallet_core::wallet::{Location, Observation, Wallet};
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::now_unix,
+    hot::{Interest, now_unix},
     store::{Reported, StoredResponse, Webhook},
 };
 use synod_webhooks::{Batch, MAX_PENDING, NewMessage, not_found};
@@ -24,6 +24,8 @@ use crate::{
 
 /// The most webhooks of one wallet.
 const MAX_WEBHOOKS: usize = 10;
+/// The most transactions of one query.
+const LOOKUP: usize = 1000;
 
 impl Wallets {
     /// Returns the open wallets that have webhooks.
@@ -57,7 +59,12 @@ impl OpenWallet {
             return Err(WebhookProblem::Invalid.error(detail));
         }
         reporter.watched = None;
-        let observation = self.hot.observe(None).await.map_err(of_hot)?;
+        let everything = Interest {
+            watched: None,
+            settled_after: Some(0),
+            has_finality: false,
+        };
+        let (observation, _) = self.hot.observe_changes(everything).await.map_err(of_hot)?;
         let known: Vec<_> = observation
             .transactions
             .iter()
@@ -84,7 +91,7 @@ impl OpenWallet {
         is_removed.then_some(()).ok_or_else(|| not_found(id))
     }
 
-    /// Returns the webhooks whose outbox is not full, after loading what they were sent. A full one is compared with all
+    /// Returns the webhooks whose outbox is not full. A full one is compared with all
     /// payments once it has capacity again.
     pub(super) async fn load_webhooks(
         &self,
@@ -109,7 +116,7 @@ impl OpenWallet {
         for webhook in &webhooks {
             if let Entry::Vacant(entry) = reporter.reported.entry(webhook.id) {
                 reporter.watched = None;
-                entry.insert(store.reported(webhook.id).await.map_err(store_error)?);
+                entry.insert(HashMap::new());
             }
         }
         Ok(webhooks)
@@ -127,6 +134,12 @@ impl OpenWallet {
         let Some(mut reported) = reporter.reported.remove(&webhook.id) else {
             return Ok(());
         };
+        let mut unknown = Vec::from_iter(observation.transactions.iter().map(|it| it.txid));
+        unknown.retain(|txid| !reported.contains_key(txid));
+        for txids in unknown.chunks(LOOKUP) {
+            let stored = self.hot.webhooks().reported(webhook.id, txids).await;
+            reported.extend(stored.map_err(store_error)?);
+        }
         let depth = Depth::new(webhook, observation, reporter.final_height);
         let transitions: Vec<Transition> = observation
             .transactions
@@ -161,7 +174,7 @@ impl OpenWallet {
     /// After a revert to a snapshot, queues `network.reverted` and what was pending, after the numbers that were used.
     pub(super) async fn announce_revert(&self) -> Result<(), ApiError> {
         let (store, used) = (self.hot.webhooks(), self.webhooks.sequences.to_map());
-        let tip = self.hot.read(Wallet::tip).await.map_err(of_hot)?;
+        let tip = self.hot.read_recent(Wallet::tip).await.map_err(of_hot)?;
         let data = json!({ "wallet": self.hot.name(), "block_height": tip.height, "block_hash": tip.hash.to_string() });
         for mut webhook in store.list().await.map_err(store_error)? {
             let count = u32::try_from(webhook.pending()).map_err(ApiError::internal)?;

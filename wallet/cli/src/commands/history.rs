@@ -71,9 +71,13 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         since: args.since.clone(),
         until: args.until.clone(),
     };
-    let mut entries = selection.read(&wallet).await.map_err(failure)?;
-    let (all, default) = (entries.len(), if args.csv { MAX_LISTED } else { LISTED });
-    entries.truncate(args.limit.unwrap_or(default) as usize);
+    let limit = args
+        .limit
+        .unwrap_or(if args.csv { MAX_LISTED } else { LISTED });
+    let (mut entries, all) = selection
+        .read_first(&wallet, limit as usize)
+        .await
+        .map_err(failure)?;
     let labels = wallet.labels_for(&entries).await.map_err(failure)?;
     let explorer = (!hot.offline).then_some(&hot.explorer);
     wallet
@@ -99,7 +103,7 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
     };
     let text = if by_recipient {
         wallet
-            .read(|wallet| listing.by_recipient(wallet, args.csv))
+            .read_recent(|wallet| listing.by_recipient(wallet, args.csv))
             .await
             .map_err(failure)?
     } else {
@@ -186,8 +190,9 @@ fn write(path: &Path, table: &str, transactions: usize, force: bool) -> Result<O
 
 /// Stores what `history --offline` needs to list the newest transactions with their fees and finality.
 pub(super) async fn prepare_offline(hot: &HotSession, wallet: &HotWallet) -> Result<(), HotError> {
-    let mut entries = wallet.history().await?;
-    entries.truncate(LISTED as usize);
+    let (mut entries, _) = Selection::default()
+        .read_first(wallet, LISTED as usize)
+        .await?;
     wallet.add_fees(&mut entries, Some(&hot.explorer)).await?;
     wallet.final_height(Some(&hot.explorer)).await.map(drop)
 }

@@ -15,15 +15,16 @@ use super::{
 impl Wallet {
     /// Returns each known transaction with the number of its inputs and outputs that are the wallet's. A scan can raise it.
     pub fn involvement(&self) -> impl Iterator<Item = (Txid, usize)> {
-        let index = &self.graph.index;
-        self.graph.graph().full_txs().map(|node| {
-            let inputs = node.tx.input.iter();
-            let spent = inputs.filter_map(|input| index.txout(input.previous_output));
-            (
-                node.txid,
-                spent.count() + index.txouts_in_tx(node.txid).count(),
-            )
-        })
+        self.graph
+            .graph()
+            .full_txs()
+            .map(|node| (node.txid, self.involvement_in(node.txid, &node.tx)))
+    }
+
+    pub(super) fn involvement_in(&self, txid: Txid, transaction: &Transaction) -> usize {
+        let (index, inputs) = (&self.graph.index, transaction.input.iter());
+        let spent = inputs.filter_map(|input| index.txout(input.previous_output));
+        spent.count() + index.txouts_in_tx(txid).count()
     }
 
     /// Returns the outputs of a transaction that are deposits.

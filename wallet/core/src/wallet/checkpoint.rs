@@ -2,7 +2,10 @@
 //!
 //! A transaction is *settled* if it is confirmed at or below the checkpoint's height, or cannot confirm while those blocks
 //! stay. A wallet that is loaded from a checkpoint has the same coins, balance and addresses as a complete one, and can sync
-//! and pay. It cannot describe earlier payments, or follow a reorganization below the checkpoint.
+//! and pay. It describes a settled transaction after recalling it, and cannot follow a reorganization below the checkpoint.
+
+mod recall;
+mod summary;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,6 +17,7 @@ use bdk_wallet::{
     bitcoin::{OutPoint, ScriptBuf, Transaction, Txid},
 };
 
+pub use self::{recall::Excerpt, summary::TransactionSummary};
 use super::{Wallet, WalletError, ancestry::parents};
 use crate::stake::StakeProgram;
 
@@ -31,6 +35,7 @@ pub struct Checkpoint {
     pub coins: BTreeMap<Txid, SettledCoins>,
     /// The wallet's scripts and the stake scripts that they pay.
     pub scripts: BTreeSet<ScriptBuf>,
+    recalled: recall::Recalled,
 }
 
 /// The unspent outputs of a settled transaction.
@@ -42,7 +47,7 @@ pub struct SettledCoins {
     pub height: u32,
     /// Whether an input was a coin of the wallet.
     pub spends_own_coins: bool,
-    /// The indices of the outputs.
+    /// The indices of the outputs, ascending.
     pub vouts: Vec<u32>,
 }
 
@@ -55,6 +60,10 @@ pub struct CheckpointStep {
     pub spent: Vec<OutPoint>,
     /// What they add.
     pub added: Checkpoint,
+    /// Their summaries.
+    pub summaries: Vec<TransactionSummary>,
+    /// Their inputs, each with the transaction that has it.
+    pub inputs: Vec<(OutPoint, Txid)>,
 }
 
 impl Wallet {
@@ -139,6 +148,7 @@ impl Wallet {
         if self.unsent.iter().any(|txid| step.settled.contains(txid)) {
             return None;
         }
+        self.summarize(&mut step, unsettled);
         let (graph, index) = (self.graph.graph(), &self.graph.index);
         for &txid in &step.settled {
             let own = || index.txouts_in_tx(txid).map(|(_, output)| output);
@@ -210,6 +220,17 @@ impl Wallet {
             }
         }
         settled
+    }
+
+    /// Returns whether an output is in the graph only because it was recalled, and so is not a coin.
+    pub(super) fn is_settled_spent(&self, output: OutPoint) -> bool {
+        match self.settled_coins(output.txid) {
+            Some(coins) => coins.vouts.binary_search(&output.vout).is_err(),
+            None => self
+                .checkpoint
+                .as_ref()
+                .is_some_and(|it| it.recalled.transactions.contains(&output.txid)),
+        }
     }
 
     pub(super) fn settled_coins(&self, txid: Txid) -> Option<&SettledCoins> {

@@ -134,14 +134,29 @@ impl Wallet {
         coins
     }
 
-    /// Returns the transactions, newest first.
+    /// Returns the transactions, newest first; if the wallet was loaded from a checkpoint, those after it.
     pub fn history(&self) -> Vec<HistoryEntry> {
-        let known = self.view().transactions.values();
+        let known = self
+            .view()
+            .transactions
+            .values()
+            .filter(|known| self.is_recent(known.height));
         let mut entries: Vec<_> = known.map(|known| self.history_entry(known)).collect();
         entries.sort_by(|a, b| {
             (a.confirmations, b.time, b.txid).cmp(&(b.confirmations, a.time, a.txid))
         });
         entries
+    }
+
+    /// As [`Self::find_history_entry`], among the transactions that [`Self::history`] returns.
+    pub fn find_recent_entry(&self, txid: Txid) -> Option<HistoryEntry> {
+        let known = self.view().get(txid)?;
+        self.is_recent(known.height)
+            .then(|| self.history_entry(known))
+    }
+
+    fn is_recent(&self, height: Option<u32>) -> bool {
+        height.is_none() || height > self.checkpoint_height()
     }
 
     /// Returns one transaction of the history.

@@ -137,11 +137,12 @@ impl CanonicalView {
         }
         if let Some(checkpoint) = &wallet.checkpoint {
             for (txid, coins) in &checkpoint.coins {
+                let time = view.get(*txid).and_then(|recalled| recalled.time);
                 view.insert(
                     *txid,
                     Arc::clone(&coins.transaction),
                     Some(coins.height),
-                    None,
+                    time,
                 );
             }
             view.stake_scripts
@@ -369,7 +370,9 @@ impl CanonicalView {
         }
         for ((keychain, index), (outpoint, output)) in wallet.graph.index.txouts_in_tx(txid) {
             let mut spenders = wallet.graph.graph().outspends(outpoint).iter();
-            if spenders.any(|spender| self.transactions.contains_key(spender)) {
+            if wallet.is_settled_spent(outpoint)
+                || spenders.any(|spender| self.transactions.contains_key(spender))
+            {
                 continue;
             }
             let coin = Coin {

@@ -20,7 +20,7 @@ use super::{HotError, HotWallet, payouts::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::Explorer,
     responses::{amount, count},
-    store::accounts::{AccountFilter, AccountStore, Kind},
+    store::accounts::{AccountFilter, AccountStore, Entry, Kind},
 };
 
 /// The deposits, withdrawals and events of a synced wallet.
@@ -56,6 +56,7 @@ impl<'a> Accounts<'a> {
         filter: &AccountFilter<DepositState>,
     ) -> Result<DepositPage, HotError> {
         let (entries, next_cursor) = self.store().entries(Kind::Deposit, filter).await?;
+        self.prefetch(&entries).await?;
         let mut page = DepositPage::default();
         for entry in entries {
             page.items.extend(self.deposit(entry.parse_id()?).await?);
@@ -73,6 +74,7 @@ impl<'a> Accounts<'a> {
         filter: &AccountFilter<WithdrawalState>,
     ) -> Result<WithdrawalPage, HotError> {
         let (entries, next_cursor) = self.store().entries(Kind::Withdrawal, filter).await?;
+        self.prefetch(&entries).await?;
         let mut page = WithdrawalPage::default();
         for entry in entries {
             page.items.extend(self.withdrawal(entry.parse_id()?).await?);
@@ -97,8 +99,14 @@ impl<'a> Accounts<'a> {
         Ok(self.store().events(after, count(limit)).await?)
     }
 
+    async fn prefetch(self, entries: &[Entry]) -> Result<(), HotError> {
+        let txids = Vec::from_iter(entries.iter().filter_map(Entry::txid));
+        self.hot.prefetch(&txids).await
+    }
+
     async fn deposit(self, outpoint: OutPoint) -> Result<Option<Deposit>, HotError> {
-        let found = self.hot.read(|wallet| {
+        let txids = [outpoint.txid];
+        let found = self.hot.read_about(&txids, |wallet| {
             let output = wallet.deposit(outpoint)?;
             let mut deposit = Deposit::default();
             deposit.id = outpoint.to_string();
@@ -122,16 +130,23 @@ impl<'a> Accounts<'a> {
 
     /// Returns the state that deposits in a transaction have; `None` if it has not reached the network.
     fn stage(self, wallet: &Wallet, txid: Txid) -> Option<DepositState> {
+        match wallet.location(txid)? {
+            Location::Unsent if wallet.was_accepted(txid) => Some(DepositState::Dropped),
+            location => self.stage_at(wallet, location),
+        }
+    }
+
+    fn stage_at(self, wallet: &Wallet, location: Location) -> Option<DepositState> {
         let is_settled = |height| {
             Some(height) <= self.final_height
                 || confirmations(wallet, height) >= CONFLICT_CONFIRMATIONS
         };
-        Some(match wallet.location(txid)? {
+        Some(match location {
             Location::Block(height) if is_settled(height) => DepositState::Settled,
             Location::Block(_) => DepositState::Confirmed,
             Location::Mempool => DepositState::Pending,
-            _ if wallet.was_accepted(txid) => DepositState::Dropped,
-            _ => return None,
+            Location::Gone => DepositState::Dropped,
+            Location::Discarded | Location::Unsent => return None,
         })
     }
 

@@ -13,7 +13,7 @@ impl HotWallet {
     /// When the database or the disk fails.
     pub async fn copy_database(&self) -> Result<Vec<u8>, HotError> {
         // The lock keeps other backups off the temporary file.
-        let _locked = self.lock().await?;
+        let _locked = self.lock_recent().await?;
         let main = self
             .lock_path
             .with_file_name(format!("{}{DATABASE_ENDING}", self.name));

@@ -1,10 +1,10 @@
-//! Storing what the explorer's change feed reports, and observing the result.
+//! Storing what the explorer's change feed reports.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use synod_wallet_core::{
     bitcoin::Txid,
-    wallet::{ChainChange, NewScripts, Observation, ScriptUpdate},
+    wallet::{ChainChange, NewScripts, ScriptUpdate},
 };
 
 use super::{HotError, HotWallet, LockedWallet, now_unix};
@@ -97,11 +97,6 @@ impl HotWallet {
         let is_accepted = locked.edit().accept_new_scripts(asked, response);
         self.save_sync(&mut locked).await?;
         Ok(is_accepted)
-    }
-
-    /// See [`Wallet::observe`](synod_wallet_core::wallet::Wallet::observe).
-    pub async fn observe(&self, watched: Option<BTreeSet<Txid>>) -> Result<Observation, HotError> {
-        Ok(self.lock().await?.state.wallet.observe(watched))
     }
 
     /// Returns the storage of the wallet's webhooks.

@@ -1,16 +1,78 @@
-//! The parts of the history that only the explorer knows: fees of incoming payments, and finality.
+//! The history, and its parts that only the explorer knows: fees of incoming payments, and finality.
 //!
 //! Both are stored, so that the history stays the same offline and while the explorer is down.
+
+use std::{collections::HashMap, ops::RangeInclusive};
 
 use synod_wallet_core::{
     bitcoin::{Amount, Txid},
     wallet::HistoryEntry,
 };
 
-use super::{HotError, HotWallet};
-use crate::explorer::Explorer;
+use super::{HotError, HotWallet, now_unix};
+use crate::{explorer::Explorer, history::Order, store::summaries::Summaries};
 
 impl HotWallet {
+    /// Returns the first transactions of a period, and the number of all.
+    pub(crate) async fn history_in(
+        &self,
+        period: RangeInclusive<u64>,
+        order: Order,
+        limit: usize,
+    ) -> Result<(Vec<HistoryEntry>, usize), HotError> {
+        let locked = self.lock_recent().await?;
+        let (wallet, now) = (&locked.state.wallet, now_unix());
+        let (settled, settled_count) = match wallet.checkpoint_height() {
+            Some(_) => {
+                Summaries(&self.store)
+                    .confirmed_in(&period, order, limit)
+                    .await?
+            }
+            None => (Vec::new(), 0),
+        };
+        let settled = settled
+            .iter()
+            .filter_map(|it| it.history_entry(wallet.height()));
+        let mut recent = wallet.history();
+        // What has no time yet is happening now.
+        recent.retain(|entry| period.contains(&entry.time.unwrap_or(now)));
+        let total = recent.len() + settled_count;
+        let entries = match order {
+            Order::Newest => recent.into_iter().chain(settled).take(limit).collect(),
+            Order::Oldest => settled
+                .chain(recent.into_iter().rev())
+                .take(limit)
+                .collect(),
+        };
+        Ok((entries, total))
+    }
+
+    /// Returns those of some transactions that are in the history.
+    pub async fn find_history_entries(
+        &self,
+        txids: &[Txid],
+    ) -> Result<HashMap<Txid, HistoryEntry>, HotError> {
+        let locked = self.lock_recent().await?;
+        let wallet = &locked.state.wallet;
+        let mut entries = Vec::from_iter(
+            txids
+                .iter()
+                .filter_map(|txid| wallet.find_recent_entry(*txid)),
+        );
+        if entries.len() < txids.len() && wallet.checkpoint_height().is_some() {
+            let settled = Summaries(&self.store).find(txids).await?;
+            entries.extend(
+                settled
+                    .iter()
+                    .filter_map(|it| it.history_entry(wallet.height())),
+            );
+        }
+        Ok(entries
+            .into_iter()
+            .map(|entry| (entry.txid, entry))
+            .collect())
+    }
+
     /// Fills in the fees of transactions that spend coins of others. Each is requested from the explorer once.
     pub async fn add_fees(
         &self,
@@ -66,19 +128,25 @@ impl HotWallet {
     ) -> Result<Option<u32>, HotError> {
         let stored = self.store.last_final().await?;
         let Some(final_height) = reported else {
-            return self
-                .read(|wallet| {
-                    let (height, txid) = stored?;
-                    wallet
-                        .find_history_entry(txid)?
-                        .height
-                        .filter(|current| *current == height)
-                })
-                .await;
+            let Some((height, txid)) = stored else {
+                return Ok(None);
+            };
+            let entry = self.find_history_entries(&[txid]).await?.remove(&txid);
+            return Ok(entry
+                .and_then(|it| it.height)
+                .filter(|current| *current == height));
         };
-        let newest = self
-            .read(|wallet| wallet.last_confirmed(final_height))
+        let (mut newest, checkpoint) = self
+            .read_recent(|wallet| {
+                (
+                    wallet.last_confirmed(final_height),
+                    wallet.checkpoint_height(),
+                )
+            })
             .await?;
+        if checkpoint.is_some() && newest.map(|(height, _)| height) <= checkpoint {
+            newest = Summaries(&self.store).last_confirmed(final_height).await?;
+        }
         if let Some((height, txid)) = newest.filter(|_| newest != stored) {
             self.store.set_last_final(height, txid).await?;
         }

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_api::wallet::ImportedLabels;
 use synod_wallet_core::{
+    NETWORK,
     bdk_wallet::KeychainKind,
-    bitcoin::{OutPoint, Txid},
+    bitcoin::{Address, OutPoint, Txid},
     keystore::Keystore,
     labels::{Label, LabelFile, LabelKind, normal_reference, origin},
     wallet::{CoinView, HistoryEntry},
@@ -17,6 +18,8 @@ use crate::store::OnExisting;
 
 /// Addresses past the derived ones among which an import looks for those that another program gave out.
 const FAR_ADDRESSES: u32 = 1000;
+/// The most transactions of one query.
+const LOOKUP: usize = 64;
 
 /// A wallet's labels, and how they apply to its coins and to some transactions.
 #[derive(Debug, Clone, Default)]
@@ -101,18 +104,8 @@ impl HotWallet {
                 ..Labels::default()
             });
         }
-        let (mut references, mut paid) = (Vec::new(), Vec::new());
-        self.read(|wallet| {
-            for entry in transactions {
-                references.push(entry.txid.to_string());
-                paid.extend(
-                    wallet
-                        .paid_addresses(entry.txid)
-                        .map(|address| (entry.txid, address.to_string())),
-                );
-            }
-        })
-        .await?;
+        let mut references = Vec::from_iter(transactions.iter().map(|it| it.txid.to_string()));
+        let paid = self.paid_addresses(transactions).await?;
         references.extend(paid.iter().map(|(_, address)| address.clone()));
         let by_reference = self.store.find_labels(&references).await?;
         let mut of_paid_address = BTreeMap::new();
@@ -125,6 +118,39 @@ impl HotWallet {
             by_reference,
             of_paid_address,
         })
+    }
+
+    /// Returns the wallet's addresses that some transactions pay, in the order of their outputs.
+    async fn paid_addresses(
+        &self,
+        transactions: &[HistoryEntry],
+    ) -> Result<Vec<(Txid, String)>, HotError> {
+        let locked = self.lock_recent().await?;
+        let (wallet, mut paid, mut settled) = (&locked.state.wallet, Vec::new(), Vec::new());
+        for entry in transactions {
+            if wallet.location(entry.txid).is_some() {
+                paid.extend(
+                    wallet
+                        .paid_addresses(entry.txid)
+                        .map(|it| (entry.txid, it.to_string())),
+                );
+            } else {
+                settled.push(entry.txid);
+            }
+        }
+        for txids in settled.chunks(LOOKUP) {
+            for (txid, outputs) in self.store.find_outputs(txids).await? {
+                let addresses = outputs
+                    .iter()
+                    .filter_map(|it| Address::from_script(&it.script_pubkey, NETWORK).ok());
+                paid.extend(
+                    addresses
+                        .filter(|it| wallet.is_own(it))
+                        .map(|it| (txid, it.to_string())),
+                );
+            }
+        }
+        Ok(paid)
     }
 
     /// Returns whether an address, transaction or coin belongs to the wallet.

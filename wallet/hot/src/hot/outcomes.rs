@@ -99,7 +99,8 @@ impl HotWallet {
         if lost.is_empty() {
             return Vec::new();
         }
-        let locked = self.lock().await;
+        let txids = Vec::from_iter(lost.iter().map(|(txid, _)| *txid));
+        let locked = self.lock_about(&txids).await;
         let lost = lost.into_iter().filter(|(txid, _)| {
             !locked
                 .as_ref()

@@ -8,10 +8,12 @@ use synod_wallet_core::{
 };
 
 use super::{HotError, HotWallet};
-use crate::store::Listed;
+use crate::store::{Listed, Store};
 
 /// The entries that are examined under one lock.
 const BATCH: u32 = 128;
+/// The entries that a filter skips before the whole history is loaded, which is then faster than recalling it in parts.
+const MAX_SKIPPED: usize = 1000;
 
 /// Which page is requested.
 #[derive(Debug, Clone, Copy)]
@@ -46,10 +48,15 @@ impl HotWallet {
 
     /// Returns a page of the history.
     pub async fn history_page(&self, range: PageRange) -> Result<ListPage<HistoryEntry>, HotError> {
-        self.page(range, |wallet, listed| {
-            wallet.find_history_entry(listed.txid)
-        })
-        .await
+        let mut pager = Pager::new(range);
+        while let Some(batch) = pager.next_batch(&self.store).await? {
+            let txids = Vec::from_iter(batch.iter().map(|listed| listed.txid));
+            let mut entries = self.find_history_entries(&txids).await?;
+            for listed in batch {
+                pager.push(listed.position, entries.remove(&listed.txid));
+            }
+        }
+        Ok(pager.page)
     }
 
     /// Returns a page of the entries for which `select` returns an item.
@@ -58,25 +65,69 @@ impl HotWallet {
         range: PageRange,
         select: impl Fn(&Wallet, Listed) -> Option<T>,
     ) -> Result<ListPage<T>, HotError> {
-        let (mut items, mut from) = (Vec::new(), range.from.unwrap_or(i64::MAX));
-        loop {
-            let batch = self.store.payment_list(from, BATCH).await?;
-            if batch.is_empty() {
-                return Ok(ListPage { items, next: None });
-            }
-            let locked = self.lock().await?;
-            for listed in batch {
-                let position = listed.position;
-                items.extend(select(&locked.state.wallet, listed));
-                if items.len() > range.limit {
-                    items.pop();
-                    return Ok(ListPage {
-                        items,
-                        next: Some(position),
-                    });
+        let mut pager = Pager::new(range);
+        while let Some(mut batch) = pager.next_batch(&self.store).await? {
+            let txids = Vec::from_iter(batch.iter().map(|listed| listed.txid));
+            let is_search = pager.skipped > MAX_SKIPPED;
+            let portions = if is_search {
+                vec![txids]
+            } else {
+                self.portions(&txids).await?
+            };
+            for portion in portions {
+                let locked = if is_search {
+                    self.lock().await?
+                } else {
+                    self.lock_about(&portion).await?
+                };
+                for listed in batch.drain(..portion.len()) {
+                    pager.push(listed.position, select(&locked.state.wallet, listed));
                 }
-                from = position - 1;
+                if pager.page.next.is_some() {
+                    break;
+                }
             }
+        }
+        Ok(pager.page)
+    }
+}
+
+/// A page that is being filled.
+struct Pager<T> {
+    page: ListPage<T>,
+    from: i64,
+    limit: usize,
+    skipped: usize,
+}
+
+impl<T> Pager<T> {
+    fn new(range: PageRange) -> Self {
+        Self {
+            page: ListPage {
+                items: Vec::new(),
+                next: None,
+            },
+            from: range.from.unwrap_or(i64::MAX),
+            limit: range.limit,
+            skipped: 0,
+        }
+    }
+
+    /// Returns the next entries; `None` once the page is full or the list has ended.
+    async fn next_batch(&mut self, store: &Store) -> Result<Option<Vec<Listed>>, HotError> {
+        if self.page.next.is_some() {
+            return Ok(None);
+        }
+        let batch = store.payment_list(self.from, BATCH).await?;
+        Ok((!batch.is_empty()).then_some(batch))
+    }
+
+    fn push(&mut self, position: i64, item: Option<T>) {
+        self.from = position - 1;
+        match item {
+            None => self.skipped += 1,
+            Some(item) if self.page.items.len() < self.limit => self.page.items.push(item),
+            Some(_) => self.page.next = self.page.next.or(Some(position)),
         }
     }
 }

@@ -13,7 +13,8 @@ use synod_wallet_core::{
 };
 
 use super::{
-    HotError, HotWallet, Intent, Order, Prepared, Preview, attempts::RequestOutcome, now_unix,
+    HotError, HotWallet, Intent, Order, PaymentFilter, Prepared, Preview, attempts::RequestOutcome,
+    now_unix,
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
@@ -287,7 +288,11 @@ impl HotWallet {
     }
 
     async fn find_paid(&self, intent: &Intent) -> Result<Option<Paid>, HotError> {
-        let locked = self.lock().await?;
+        let filter = PaymentFilter {
+            request_id: intent.id.clone(),
+            ..PaymentFilter::default()
+        };
+        let locked = self.lock_attempts(&filter).await?;
         Ok(
             match self.find_earlier(&locked.state.wallet, intent).await? {
                 RequestOutcome::Paid(paid) => Some(*paid),

@@ -9,7 +9,7 @@ use synod_wallet_core::{
     wallet::Wallet,
 };
 
-use super::{HotError, HotWallet, ListPage, PageRange, payments::direction_body};
+use super::{HotError, HotWallet, ListPage, LockedWallet, PageRange, payments::direction_body};
 use crate::{
     explorer::Explorer,
     responses::txid_hex,
@@ -117,7 +117,7 @@ impl HotWallet {
         if filter.request_id.is_none() && filter.payment_id.is_none() {
             return self.page(range, select).await;
         }
-        let locked = self.lock().await?;
+        let locked = self.lock_attempts(filter).await?;
         let wallet = &locked.state.wallet;
         let mut related = self.related(wallet, filter).await?;
         related.retain(|listed| range.from.is_none_or(|from| listed.position <= from));
@@ -132,22 +132,40 @@ impl HotWallet {
         })
     }
 
+    /// Locks the wallet for [`Self::related`].
+    pub(super) async fn lock_attempts(
+        &self,
+        filter: &PaymentFilter,
+    ) -> Result<LockedWallet<'_>, HotError> {
+        let locked = self.lock_recent().await?;
+        if locked.state.wallet.checkpoint_height().is_none() {
+            return Ok(locked);
+        }
+        drop(locked);
+        self.lock_about(&self.named_attempts(filter).await?).await
+    }
+
+    async fn named_attempts(&self, filter: &PaymentFilter) -> Result<Vec<Txid>, HotError> {
+        let (mut txids, mut request_id) = (Vec::new(), filter.request_id.clone());
+        if let Some(first) = filter.payment_id {
+            txids = self.store.batch_attempts(first).await?;
+            txids.push(first);
+            request_id = self.newest_row(first).await?.and_then(|row| row.request_id);
+        }
+        if let Some(request_id) = request_id {
+            let attempts = self.store.attempts(&request_id).await?;
+            txids.extend(attempts.iter().map(|row| row.txid));
+        }
+        Ok(txids)
+    }
+
     /// Returns the stored attempts that a filter names, and all that conflicts with them, which includes their fee bumps.
     pub(super) async fn related(
         &self,
         wallet: &Wallet,
         filter: &PaymentFilter,
     ) -> Result<Vec<Listed>, HotError> {
-        let (mut waiting, mut request_id) = (Vec::new(), filter.request_id.clone());
-        if let Some(first) = filter.payment_id {
-            waiting = self.store.batch_attempts(first).await?;
-            waiting.push(first);
-            request_id = self.newest_row(first).await?.and_then(|row| row.request_id);
-        }
-        if let Some(request_id) = request_id {
-            let attempts = self.store.attempts(&request_id).await?;
-            waiting.extend(attempts.iter().map(|row| row.txid));
-        }
+        let mut waiting = self.named_attempts(filter).await?;
         let (mut visited, mut related) = (BTreeSet::new(), Vec::new());
         while let Some(txid) = waiting.pop() {
             if visited.insert(txid)

@@ -33,6 +33,18 @@ impl HotWallet {
         txids: &[Txid],
         explorer: Option<&Explorer>,
     ) -> Result<Vec<FullWalletPayment>, HotError> {
+        let mut payments = Vec::new();
+        for portion in self.portions(txids).await? {
+            payments.extend(self.describe_portion(&portion, explorer).await?);
+        }
+        Ok(payments)
+    }
+
+    async fn describe_portion(
+        &self,
+        txids: &[Txid],
+        explorer: Option<&Explorer>,
+    ) -> Result<Vec<FullWalletPayment>, HotError> {
         let (mut found, tip) = self.find_payments(txids).await?;
         let mut fees = Vec::new();
         for Found {
@@ -69,7 +81,7 @@ impl HotWallet {
     /// Reads payments and the wallet's height from one state of the wallet.
     async fn find_payments(&self, txids: &[Txid]) -> Result<(Vec<Found>, u32), HotError> {
         let owner = self.descriptors.stake_owner().ok();
-        let locked = self.lock().await?;
+        let locked = self.lock_about(txids).await?;
         let (wallet, mut found) = (&locked.state.wallet, Vec::new());
         for txid in txids {
             let Some(outcome) = self.outcome(*txid, wallet).await? else {

@@ -147,7 +147,7 @@ impl HotWallet {
 
     /// Returns why nodes refuse a signed batch, if they refuse any.
     async fn batch_refusal(&self) -> Result<Option<String>, HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_recent().await?;
         let wallet = &locked.state.wallet;
         for transaction in wallet.undelivered() {
             let txid = transaction.compute_txid();

@@ -10,7 +10,7 @@ use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 
 use super::{
     Store, StoreError,
-    row::{hash, signed},
+    row::{hash, signed, txid_list},
 };
 
 /// How long an event is kept after the next one of its object, in seconds (30 days).
@@ -93,9 +93,10 @@ pub(crate) fn name(variant: impl Serialize) -> String {
 pub(crate) struct AccountStore<'a>(pub(crate) &'a Store);
 
 impl AccountStore<'_> {
-    pub(crate) async fn marks(self) -> Result<HashMap<Txid, Mark>, StoreError> {
+    pub(crate) async fn marks(self, txids: &[Txid]) -> Result<HashMap<Txid, Mark>, StoreError> {
         let table = "account_transactions";
-        let query = sqlx::query_as("SELECT txid, stage, involvement FROM account_transactions");
+        let query = "SELECT txid, stage, involvement FROM account_transactions WHERE txid IN (SELECT unhex(value) FROM json_each(?))";
+        let query = sqlx::query_as(query).bind(txid_list(txids));
         let rows: Vec<(Vec<u8>, String, u32)> =
             query.fetch_all(&mut *self.0.connection().await?).await?;
         let mut marks = HashMap::new();
@@ -116,6 +117,15 @@ impl AccountStore<'_> {
         rows.iter()
             .map(|(id, txid)| Ok((*id, hash("payments", "txid", txid)?)))
             .collect()
+    }
+
+    /// Records that the settled transactions up to a cursor are indexed.
+    pub(crate) async fn set_settled(self, cursor: i64) -> Result<(), StoreError> {
+        sqlx::query("UPDATE account_progress SET settled = ?1 WHERE settled < ?1")
+            .bind(cursor)
+            .execute(&mut *self.0.connection().await?)
+            .await?;
+        Ok(())
     }
 
     /// Adds the payouts that are not indexed.
@@ -365,6 +375,11 @@ fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
 }
 
 impl Entry {
+    /// Returns the transaction in the id of a deposit or withdrawal.
+    pub(crate) fn txid(&self) -> Option<Txid> {
+        self.id.split(':').next()?.parse().ok()
+    }
+
     /// Parses the id: an outpoint, a txid or a number, by kind.
     pub(crate) fn parse_id<T: std::str::FromStr>(&self) -> Result<T, StoreError> {
         self.id.parse().map_err(|_| broken("account_entries", "id"))

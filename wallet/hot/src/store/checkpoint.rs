@@ -68,6 +68,7 @@ impl Store {
                 .await?;
             if advanced.rows_affected() > 0 {
                 save(connection, step).await?;
+                super::summaries::save(connection, step).await?;
             }
             Ok(())
         })
@@ -90,11 +91,9 @@ async fn load(connection: &mut SqliteConnection) -> Result<Option<Checkpoint>, S
     let scripts: Vec<Vec<u8>> = sqlx::query_scalar("SELECT script FROM checkpoint_scripts")
         .fetch_all(&mut *connection)
         .await?;
-    let mut checkpoint = Checkpoint {
-        height,
-        scripts: scripts.into_iter().map(ScriptBuf::from_bytes).collect(),
-        ..Checkpoint::default()
-    };
+    let mut checkpoint = Checkpoint::default();
+    checkpoint.height = height;
+    checkpoint.scripts = scripts.into_iter().map(ScriptBuf::from_bytes).collect();
     // Only the first coin of a transaction comes with its bytes.
     let query = "SELECT txid, vout, height, spends_own_coins, \
          CASE WHEN vout = (SELECT min(vout) FROM checkpoint_coins WHERE txid = coin.txid) \

@@ -8,12 +8,15 @@ use synod_wallet_core::{
         Transaction, Txid,
         consensus::{deserialize, serialize},
         hashes::Hash,
-        hex::DisplayHex as _,
     },
     wallet::ChangeSet,
 };
 
-use super::{Store, StoreError, change_set::insert_all, row::hash};
+use super::{
+    Store, StoreError,
+    change_set::insert_all,
+    row::{hash, txid_list},
+};
 
 const TABLE: &str = "payment_list";
 
@@ -46,12 +49,8 @@ impl Store {
     /// Returns the entries of some transactions.
     pub(crate) async fn find_all_listed(&self, txids: &[Txid]) -> Result<Vec<Listed>, StoreError> {
         let query = "SELECT position, txid, draft FROM payment_list WHERE txid IN (SELECT unhex(value) FROM json_each(?))";
-        let keys: serde_json::Value = txids
-            .iter()
-            .map(|txid| txid.as_byte_array().to_lower_hex_string())
-            .collect();
         let rows = sqlx::query(query)
-            .bind(keys.to_string())
+            .bind(txid_list(txids))
             .fetch_all(&mut *self.connection().await?)
             .await?;
         rows.iter().map(read).collect()

@@ -1,6 +1,6 @@
 //! Checked conversions of column values: an invalid one is an error that names its table and column.
 
-use synod_wallet_core::bitcoin::hashes::Hash;
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash, hex::DisplayHex as _};
 
 use super::StoreError;
 
@@ -27,4 +27,12 @@ pub(super) fn signed(
     value: u64,
 ) -> Result<i64, StoreError> {
     i64::try_from(value).map_err(|_| StoreError::Broken { table, what })
+}
+
+/// Returns the parameter of `txid IN (SELECT unhex(value) FROM json_each(?))`.
+pub(super) fn txid_list(txids: &[Txid]) -> String {
+    let keys = txids
+        .iter()
+        .map(|txid| txid.as_byte_array().to_lower_hex_string());
+    serde_json::Value::from_iter(keys).to_string()
 }

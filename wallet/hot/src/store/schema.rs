@@ -100,5 +100,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "siblings",
             include_str!("../../../../migrations/wallet/0019_siblings.sql"),
         ),
+        (
+            20,
+            "settled history",
+            include_str!("../../../../migrations/wallet/0020_settled_history.sql"),
+        ),
     ],
 );

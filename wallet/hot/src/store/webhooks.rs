@@ -9,7 +9,11 @@ use synod_wallet_core::{
 };
 use synod_webhooks::{Attempt, LOG_LENGTH, NewMessage, Outcome, WebhookMessage};
 
-use super::{Store, StoreError, StoredResponse, change_set::insert_all, row::hash};
+use super::{
+    Store, StoreError, StoredResponse,
+    change_set::insert_all,
+    row::{hash, txid_list},
+};
 
 /// A subscription and its progress. It has no `Debug`, since the URL is a secret too.
 #[derive(Clone)]
@@ -121,10 +125,16 @@ impl WebhookStore<'_> {
             > 0)
     }
 
-    /// Loads what a webhook was last sent.
-    pub async fn reported(self, id: i64) -> Result<HashMap<Txid, Reported>, StoreError> {
-        let query = sqlx::query("SELECT * FROM webhook_payments WHERE webhook_id = ?").bind(id);
-        query
+    /// Loads what a webhook was last sent about some transactions.
+    pub async fn reported(
+        self,
+        id: i64,
+        txids: &[Txid],
+    ) -> Result<HashMap<Txid, Reported>, StoreError> {
+        let query = "SELECT * FROM webhook_payments WHERE webhook_id = ? AND txid IN (SELECT unhex(value) FROM json_each(?))";
+        sqlx::query(query)
+            .bind(id)
+            .bind(txid_list(txids))
             .fetch_all(&mut *self.0.connection().await?)
             .await?
             .iter()
@@ -264,13 +274,7 @@ async fn save_reported(
         .map(|&(txid, state)| (id, txid, state))
         .collect();
     insert_all(connection, (insert, ""), &rows, |row, (id, txid, state)| {
-        let (location, height) = match state.location {
-            Location::Discarded => ("discarded", None),
-            Location::Gone => ("gone", None),
-            Location::Block(height) => ("block", Some(height)),
-            Location::Mempool => ("mempool", None),
-            Location::Unsent => ("unsent", None),
-        };
+        let (location, height) = location_columns(state.location);
         row.push_bind(*id)
             .push_bind(txid.as_byte_array().as_slice())
             .push_bind(location)
@@ -281,9 +285,19 @@ async fn save_reported(
     .await
 }
 
-fn read_reported(row: &SqliteRow) -> Result<(Txid, Reported), StoreError> {
-    let table = "webhook_payments";
-    let location = match row.try_get::<&str, _>("location")? {
+/// Returns the columns `location` and `height`.
+pub(super) fn location_columns(location: Location) -> (&'static str, Option<u32>) {
+    match location {
+        Location::Discarded => ("discarded", None),
+        Location::Gone => ("gone", None),
+        Location::Block(height) => ("block", Some(height)),
+        Location::Mempool => ("mempool", None),
+        Location::Unsent => ("unsent", None),
+    }
+}
+
+pub(super) fn read_location(table: &'static str, row: &SqliteRow) -> Result<Location, StoreError> {
+    Ok(match row.try_get::<&str, _>("location")? {
         "discarded" => Location::Discarded,
         "gone" => Location::Gone,
         "block" => Location::Block(row.try_get("height")?),
@@ -295,9 +309,13 @@ fn read_reported(row: &SqliteRow) -> Result<(Txid, Reported), StoreError> {
                 what: "location",
             });
         }
-    };
+    })
+}
+
+fn read_reported(row: &SqliteRow) -> Result<(Txid, Reported), StoreError> {
+    let table = "webhook_payments";
     let state = Reported {
-        location,
+        location: read_location(table, row)?,
         confirmations: row.try_get("confirmations")?,
         is_final: row.try_get("is_final")?,
     };

@@ -12,16 +12,16 @@ use synod_api::{
     HashHex,
     wallet::{AccountEvent, DepositState as Stage, Payout, PayoutState, WithdrawalState},
 };
-use synod_wallet_core::{
-    bitcoin::{OutPoint, Txid, hashes::Hash as _},
-    wallet::Wallet,
-};
+use synod_wallet_core::bitcoin::{OutPoint, Txid, hashes::Hash as _};
 
 use super::Accounts;
 use crate::{
-    hot::{HotError, now_unix},
+    hot::{HotError, now_unix, payouts::CONFLICT_CONFIRMATIONS},
     responses::{count, txid_hex},
-    store::accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
+    store::{
+        accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
+        summaries::Summaries,
+    },
 };
 
 /// The most transactions or entries of one step.
@@ -30,7 +30,7 @@ const STEP: u32 = 250;
 /// What a process remembers between two updates of a wallet's index.
 #[derive(Debug, Default)]
 pub struct AccountIndex {
-    /// The marks as they are stored; `None` until they are loaded, and after an interrupted update.
+    /// The stored marks of the recent transactions; `None` before the first update, and after an interrupted one.
     marks: Option<HashMap<Txid, Mark>>,
     /// The wallet's revision and final height when the marks were last compared.
     compared: Option<(i64, Option<u32>)>,
@@ -44,14 +44,13 @@ impl AccountIndex {
     pub fn update<'a>(&'a mut self, accounts: Accounts<'a>) -> BoxFuture<'a, Result<(), HotError>> {
         Box::pin(async move {
             let was_completed = self.marks.is_some();
-            let marks = match self.marks.take() {
-                Some(marks) => marks,
-                None => accounts.store().marks().await?,
-            };
+            let marks = self.marks.take().unwrap_or_default();
             let mut update = Update { accounts, marks };
             let version = Some((accounts.hot.revision().await?, accounts.final_height));
             // The refusal of an evicted payment changes its state, but not the revision.
-            let is_delivered = accounts.hot.read(|wallet| wallet.undelivered().is_empty());
+            let is_delivered = accounts
+                .hot
+                .read_recent(|wallet| wallet.undelivered().is_empty());
             let is_unchanged = is_delivered.await? && was_completed && self.compared == version;
             if self.compared != version {
                 update.open_changed().await?;
@@ -73,11 +72,18 @@ struct Update<'a> {
 
 impl Update<'_> {
     async fn open_changed(&mut self) -> Result<(), HotError> {
-        let hot = self.accounts.hot;
-        let mut changed = hot.read(|wallet| self.changed_marks(wallet)).await?;
-        let txids = Vec::from_iter(changed.iter().map(|(txid, _)| *txid));
-        let positions = hot.positions(&txids).await?;
-        changed.sort_by_key(|(txid, _)| positions.get(txid).copied());
+        let (current, settled) = self.current_marks().await?;
+        self.marks.retain(|txid, _| current.contains_key(txid));
+        let txids = current.keys().copied().collect();
+        self.load_marks(txids).await?;
+        let mut changed = Vec::from_iter(current);
+        changed.retain(|(txid, mark)| self.marks.get(txid) != Some(mark));
+        let mut positions = HashMap::new();
+        for marks in changed.chunks(STEP as usize) {
+            let txids = Vec::from_iter(marks.iter().map(|(txid, _)| *txid));
+            positions.extend(self.accounts.hot.positions(&txids).await?);
+        }
+        changed.sort_by_cached_key(|(txid, _)| positions.get(txid).copied());
         for marks in changed.chunks(STEP as usize) {
             let txids = Vec::from_iter(marks.iter().map(|(txid, _)| *txid));
             let found = Discovery {
@@ -91,23 +97,43 @@ impl Update<'_> {
             self.accounts.store().open(&found).await?;
             self.marks.extend(found.marks);
         }
+        if let Some(cursor) = settled {
+            self.accounts.store().set_settled(cursor).await?;
+        }
         Ok(())
     }
 
-    fn changed_marks(&self, wallet: &Wallet) -> Vec<(Txid, Mark)> {
-        let marks = wallet.involvement().map(|(txid, involvement)| {
-            let stage = self.accounts.stage(wallet, txid);
-            (
-                txid,
-                Mark {
-                    stage,
-                    involvement: count(involvement),
-                },
-            )
-        });
-        marks
-            .filter(|(txid, mark)| self.marks.get(txid) != Some(mark))
-            .collect()
+    /// Returns the marks that may have changed and, if some are of settled transactions, the cursor that follows those.
+    async fn current_marks(&self) -> Result<(HashMap<Txid, Mark>, Option<i64>), HotError> {
+        let (accounts, summaries) = (self.accounts, Summaries(&self.accounts.hot.store));
+        let locked = accounts.hot.lock_recent().await?;
+        let (wallet, mut marks, mut cursor) = (&locked.state.wallet, HashMap::new(), None);
+        if locked.checkpoint_height.is_some() {
+            let deep_height = wallet.height().saturating_sub(CONFLICT_CONFIRMATIONS - 1);
+            for settled in summaries.unindexed(deep_height).await? {
+                let stage = settled
+                    .location
+                    .and_then(|it| accounts.stage_at(wallet, it));
+                let involvement = count(settled.involvement);
+                marks.insert(settled.txid, Mark { stage, involvement });
+            }
+            if !marks.is_empty() {
+                cursor = Some(summaries.end().await?);
+            }
+        }
+        for (txid, involvement) in wallet.involvement() {
+            let (stage, involvement) = (accounts.stage(wallet, txid), count(involvement));
+            marks.insert(txid, Mark { stage, involvement });
+        }
+        Ok((marks, cursor))
+    }
+
+    async fn load_marks(&mut self, mut txids: Vec<Txid>) -> Result<(), HotError> {
+        txids.retain(|txid| !self.marks.contains_key(txid));
+        for part in txids.chunks(STEP as usize) {
+            self.marks.extend(self.accounts.store().marks(part).await?);
+        }
+        Ok(())
     }
 
     /// Opens the withdrawals of new requests. A draft has no mark, and a retry can build a transaction that has one.
@@ -129,21 +155,24 @@ impl Update<'_> {
     }
 
     async fn find_entries(&self, txids: &[Txid]) -> Result<Vec<(Kind, String)>, HotError> {
-        let locked = self.accounts.hot.lock().await?;
-        let (wallet, mut entries) = (&locked.state.wallet, Vec::new());
-        for &txid in txids {
-            let withdrawal = self.accounts.withdrawal_id(wallet, txid).await?;
-            entries.extend(withdrawal.map(|id| (Kind::Withdrawal, id.to_string())));
-            entries.extend(
-                wallet
-                    .deposits(txid)
-                    .map(|id| (Kind::Deposit, id.to_string())),
-            );
+        let (hot, mut entries) = (self.accounts.hot, Vec::new());
+        for portion in hot.portions(txids).await? {
+            let locked = hot.lock_about(&portion).await?;
+            let wallet = &locked.state.wallet;
+            for txid in portion {
+                let withdrawal = self.accounts.withdrawal_id(wallet, txid).await?;
+                entries.extend(withdrawal.map(|id| (Kind::Withdrawal, id.to_string())));
+                entries.extend(
+                    wallet
+                        .deposits(txid)
+                        .map(|id| (Kind::Deposit, id.to_string())),
+                );
+            }
         }
         Ok(entries)
     }
 
-    async fn revise_open(&self, is_unchanged: bool) -> Result<(), HotError> {
+    async fn revise_open(&mut self, is_unchanged: bool) -> Result<(), HotError> {
         let (
             Accounts {
                 hot, final_height, ..
@@ -163,14 +192,18 @@ impl Update<'_> {
                 .map(Entry::parse_id)
                 .collect::<Result<_, _>>()?;
             let mut payouts = hot.describe_payouts(&ids, final_height).await?;
+            self.accounts.prefetch(&entries).await?;
+            let txids = entries.iter().filter_map(Entry::txid).collect();
+            self.load_marks(txids).await?;
             let mut revisions = Vec::new();
             for entry in &entries {
                 revisions.extend(match entry.kind {
                     Kind::Deposit => self.revise_deposit(entry).await?,
                     Kind::Withdrawal => self.revise_withdrawal(entry).await?,
-                    Kind::Payout => payouts
-                        .remove(&entry.parse_id::<i64>()?)
-                        .and_then(|payout| self.revise_payout(entry, payout)),
+                    Kind::Payout => match payouts.remove(&entry.parse_id::<i64>()?) {
+                        Some(payout) => self.revise_payout(entry, payout).await?,
+                        None => None,
+                    },
                 });
             }
             if !revisions.is_empty() {
@@ -196,36 +229,42 @@ impl Update<'_> {
         }))
     }
 
-    async fn revise_withdrawal(&self, entry: &Entry) -> Result<Option<Revision>, HotError> {
+    async fn revise_withdrawal(&mut self, entry: &Entry) -> Result<Option<Revision>, HotError> {
         let Some(withdrawal) = self.accounts.withdrawal(entry.parse_id()?).await? else {
             return Ok(None);
         };
         let (state, txid) = (withdrawal.state, withdrawal.txid);
         let is_closed = state == WithdrawalState::Cancelled
-            || (state == WithdrawalState::Confirmed && self.is_in_block(txid));
+            || (state == WithdrawalState::Confirmed && self.is_in_block(txid).await?);
         let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
         Ok(revision(entry, snapshot, is_closed, |event| {
             event.withdrawal = Some(withdrawal);
         }))
     }
 
-    fn revise_payout(&self, entry: &Entry, payout: Payout) -> Option<Revision> {
+    async fn revise_payout(
+        &mut self,
+        entry: &Entry,
+        payout: Payout,
+    ) -> Result<Option<Revision>, HotError> {
         let (state, txid) = (payout.state, payout.txid);
         let is_closed = state == PayoutState::Cancelled
-            || (state == PayoutState::Confirmed && self.is_in_block(txid));
+            || (state == PayoutState::Confirmed && self.is_in_block(txid).await?);
         let snapshot = snapshot(state, txid, payout.request_id.clone());
-        revision(entry, snapshot, is_closed, |event| {
+        Ok(revision(entry, snapshot, is_closed, |event| {
             event.payout = Some(payout);
-        })
+        }))
     }
 
     fn stage(&self, txid: Txid) -> Option<Stage> {
         self.marks.get(&txid)?.stage
     }
 
-    fn is_in_block(&self, txid: Option<HashHex>) -> bool {
-        let stage = txid.and_then(|txid| self.stage(Txid::from_byte_array(txid.to_internal())));
-        matches!(stage, Some(Stage::Confirmed | Stage::Settled))
+    async fn is_in_block(&mut self, txid: Option<HashHex>) -> Result<bool, HotError> {
+        let txid = txid.map(|txid| Txid::from_byte_array(txid.to_internal()));
+        self.load_marks(Vec::from_iter(txid)).await?;
+        let stage = txid.and_then(|txid| self.stage(txid));
+        Ok(matches!(stage, Some(Stage::Confirmed | Stage::Settled)))
     }
 }
 

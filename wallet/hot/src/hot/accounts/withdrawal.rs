@@ -40,12 +40,12 @@ impl<'a> Accounts<'a> {
     /// When the database or a request to the explorer fails.
     pub fn withdrawal(self, txid: Txid) -> BoxFuture<'a, Result<Option<Withdrawal>, HotError>> {
         Box::pin(async move {
-            let locked = self.hot.lock().await?;
+            let locked = self.hot.lock_about(&[txid]).await?;
             let Some(id) = self.withdrawal_id(&locked.state.wallet, txid).await? else {
                 return Ok(None);
             };
-            let attempts = self.attempts(&locked.state.wallet, id).await?;
             drop(locked);
+            let attempts = self.attempts(id).await?;
             let current = ACTIVE
                 .iter()
                 .find_map(|state| attempts.iter().rfind(|attempt| attempt.state == *state));
@@ -105,11 +105,13 @@ impl<'a> Accounts<'a> {
     }
 
     /// Returns the attempts of a withdrawal, oldest first.
-    async fn attempts(self, wallet: &Wallet, id: Txid) -> Result<Vec<Attempt>, HotError> {
+    async fn attempts(self, id: Txid) -> Result<Vec<Attempt>, HotError> {
         let filter = PaymentFilter {
             payment_id: Some(id),
             ..PaymentFilter::default()
         };
+        let locked = self.hot.lock_attempts(&filter).await?;
+        let wallet = &locked.state.wallet;
         let mut related = self.hot.related(wallet, &filter).await?;
         related.sort_by_key(|listed| listed.position);
         let mut attempts = Vec::new();
@@ -156,7 +158,9 @@ impl<'a> Accounts<'a> {
         }
         let paid = self
             .hot
-            .read(|wallet| wallet.recipients(&first.transaction, None).1)
+            .read_about(&[first.txid], |wallet| {
+                wallet.recipients(&first.transaction, None).1
+            })
             .await?;
         let store = &self.hot.store;
         for (_, output) in paid {
@@ -180,9 +184,10 @@ impl<'a> Accounts<'a> {
         if suspended.is_empty() {
             return Ok(false);
         }
+        let txids = Vec::from_iter(attempts.iter().map(|attempt| attempt.txid));
         let scripts = self
             .hot
-            .read(|wallet| recipients(wallet, &suspended))
+            .read_about(&txids, |wallet| recipients(wallet, &suspended))
             .await?;
         if self
             .hot

@@ -162,7 +162,8 @@ impl<'w> Batch<'w> {
                 Some(earlier) => wallet.build_retry(&payment, earlier),
                 None => wallet.build_payment(&payment),
             },
-        );
+        )
+        .without_history();
         order.exposed = exposed;
         Self {
             payouts: request.payouts,

@@ -156,9 +156,10 @@ impl HotWallet {
         &self,
         output: &TxOut,
     ) -> Result<Vec<LostSpend>, HotError> {
-        let locked = self.lock().await?;
+        let txids = self.store.find_since_backup(&output.script_pubkey).await?;
+        let locked = self.lock_about(&txids).await?;
         let (wallet, mut spends) = (&locked.state.wallet, Vec::new());
-        for txid in self.store.find_since_backup(&output.script_pubkey).await? {
+        for txid in txids {
             let Some(transaction) = wallet
                 .transaction(txid)
                 .filter(|it| it.output.contains(output) || pays_less_its_fee(wallet, it, output))

@@ -91,7 +91,7 @@ impl<'w> Rescue<'w> {
     }
 
     async fn raise(self, batch: Txid, rate: FeeRate) -> Result<Vec<Remedy>, HotError> {
-        let locked = self.hot.lock().await?;
+        let locked = self.hot.lock_about(&[batch]).await?;
         let wallet = &locked.state.wallet;
         let Some(chain) = stuck_chain(wallet, batch, rate) else {
             return Ok(Vec::new());
@@ -143,7 +143,7 @@ impl HotWallet {
         let Some(estimate) = explorer.fee_rate().await.ok().filter(|rate| *rate > cap) else {
             return Ok(None);
         };
-        let locked = self.lock().await?;
+        let locked = self.lock_recent().await?;
         let wallet = &locked.state.wallet;
         let unconfirmed = Vec::from_iter(wallet.unconfirmed_txids());
         for txid in unconfirmed {

@@ -40,7 +40,8 @@ impl HotWallet {
         scripts: &HashSet<ScriptBuf>,
         attempts: &[Transaction],
     ) -> Result<Option<Txid>, HotError> {
-        let locked = self.lock().await?;
+        let txids = Vec::from_iter(attempts.iter().map(Transaction::compute_txid));
+        let locked = self.lock_about(&txids).await?;
         let wallet = &locked.state.wallet;
         for attempt in attempts {
             for txid in wallet.conflicts(attempt) {
@@ -82,18 +83,24 @@ impl HotWallet {
         explorer: Option<&Explorer>,
     ) -> Result<Vec<Transaction>, HotError> {
         let deep_height = self
-            .read(Wallet::height)
+            .read_recent(Wallet::height)
             .await?
             .checked_sub(CONFLICT_CONFIRMATIONS - 1);
         let settled_height = deep_height.max(final_height);
         let mut exposed = Vec::new();
         for attempt in attempts {
-            let obstacle = self.read(|wallet| wallet.obstacle(&attempt)).await?;
+            let obstacle = self
+                .read_about(&[attempt.compute_txid()], |wallet| {
+                    wallet.obstacle(&attempt)
+                })
+                .await?;
             let conflict_height = match (obstacle, explorer) {
                 (Some(Obstacle::StaleCoinbase), _) => continue,
                 (Some(Obstacle::Conflict(winner)), _) => {
-                    self.read(|wallet| wallet.find_history_entry(winner)?.height)
-                        .await?
+                    self.read_about(&[winner], |wallet| {
+                        wallet.find_history_entry(winner)?.height
+                    })
+                    .await?
                 }
                 (Some(Obstacle::MissingAncestor(deposit)), Some(explorer)) => {
                     self.double_spend_height(&deposit, explorer).await?

@@ -71,7 +71,11 @@ impl<'w> Selector<'w> {
                 break;
             };
             let payment = with_recipients(&self.terms, &selected);
-            match self.hot.read(|wallet| reduction(wallet, &payment)).await? {
+            match self
+                .hot
+                .read_recent(|wallet| reduction(wallet, &payment))
+                .await?
+            {
                 Some(Reduction::Budget(budget)) => self.budget = budget,
                 Some(Reduction::Smallest) => {
                     self.floor = smallest + smallest / 2;
@@ -105,7 +109,10 @@ impl<'w> Selector<'w> {
             count: HEADROOM.count + 1,
             size_vb: HEADROOM.size_vb + outputs_vb,
         };
-        let coins = self.hot.read(|wallet| wallet.crowded_coins(added)).await?;
+        let coins = self
+            .hot
+            .read_recent(|wallet| wallet.crowded_coins(added))
+            .await?;
         self.crowded = coins.values().copied().sum();
         self.budget = self.budget.checked_sub(self.crowded).unwrap_or_default();
         self.terms.reserved = coins.into_keys().collect();

@@ -129,13 +129,11 @@ impl HotWallet {
         attempt: i64,
     ) -> BoxFuture<'_, Result<BatchStatus, HotError>> {
         Box::pin(async move {
-            let locked = self.lock().await?;
+            let attempts = self.attempts_up_to(attempt).await?;
+            let txids = Vec::from_iter(attempts.iter().map(|(_, txid)| *txid));
+            let locked = self.lock_about(&txids).await?;
             let wallet = &locked.state.wallet;
             let newest = self.load_attempt(wallet, attempt).await?;
-            let mut attempts = BatchRequest::parse(&newest.request)
-                .ok_or_else(|| broken("attempt"))?
-                .earlier;
-            attempts.push((newest.id, newest.txid));
             let (mut rows, mut abandoned) = (Vec::new(), Vec::new());
             for &(number, txid) in &attempts {
                 // After an attempt was abandoned, another request can build the identical transaction, and then owns it.
@@ -182,6 +180,17 @@ impl HotWallet {
                 error,
             })
         })
+    }
+
+    /// Returns the numbers and txids of a stored attempt and of those before it, oldest first.
+    async fn attempts_up_to(&self, attempt: i64) -> Result<Vec<(i64, Txid)>, StoreError> {
+        let row = self.store.find_payment(attempt).await?;
+        let attempts = row.and_then(|row| {
+            let mut attempts = BatchRequest::parse(&row.request)?.earlier;
+            attempts.push((row.id, row.txid));
+            Some(attempts)
+        });
+        attempts.ok_or_else(|| broken("attempt"))
     }
 
     /// Loads a payment; that of a PSBT gets the unsigned transaction, since it may have been signed elsewhere.

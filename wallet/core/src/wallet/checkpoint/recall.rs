@@ -1,0 +1,144 @@
+//! Adding single settled transactions to a wallet that was loaded from a checkpoint, and removing them again.
+//!
+//! Neither changes its coins or stages a transaction.
+
+use std::collections::BTreeSet;
+
+use bdk_wallet::{
+    KeychainKind,
+    bitcoin::{OutPoint, Txid},
+    chain::{BlockId, ConfirmationBlockTime, local_chain, tx_graph},
+};
+
+use crate::wallet::{Graph, Index, LOOKAHEAD, Wallet, WalletError, index_of};
+
+/// The recalled transactions and inputs that any wallet keeps. Each takes one to two kilobytes.
+const MIN_CAPACITY: usize = 5000;
+
+/// A part of the settled history.
+#[derive(Debug, Default)]
+pub struct Excerpt {
+    /// The transactions and drafts whose spent outputs, conflicts and unconfirmed ancestors it has.
+    pub subjects: BTreeSet<Txid>,
+    /// The settled ones among them, each with whether it is confirmed.
+    pub settled: Vec<(Txid, bool)>,
+    /// Those transactions, and the spent outputs.
+    pub graph: tx_graph::ChangeSet<ConfirmationBlockTime>,
+    /// The blocks of the active chain that confirm them.
+    pub blocks: Vec<BlockId>,
+}
+
+/// What excerpts have added to the graph.
+#[derive(Debug, Default)]
+pub(super) struct Recalled {
+    subjects: BTreeSet<Txid>,
+    pub(super) transactions: BTreeSet<Txid>,
+    size: usize,
+}
+
+impl Wallet {
+    /// Returns whether the wallet knows as much about a transaction as it would with its whole history.
+    pub fn has_recalled(&self, txid: Txid) -> bool {
+        self.checkpoint
+            .as_ref()
+            .is_none_or(|it| it.recalled.subjects.contains(&txid))
+    }
+
+    /// Returns whether the amount and the script of an output are in memory.
+    pub fn knows_output(&self, output: OutPoint) -> bool {
+        self.graph.graph().get_txout(output).is_some()
+    }
+
+    /// Adds an excerpt. Returns `false` if that does not explain the state of its transactions, as when only a descendant
+    /// shows that one is confirmed; the wallet must then be loaded again.
+    #[must_use]
+    pub fn recall(&mut self, excerpt: Excerpt) -> bool {
+        let Some(recalled) = self.checkpoint.as_mut().map(|it| &mut it.recalled) else {
+            return true;
+        };
+        let inputs: usize = excerpt.graph.txs.iter().map(|it| it.input.len()).sum();
+        recalled.size += inputs + excerpt.settled.len();
+        recalled.subjects.extend(excerpt.subjects);
+        for (txid, _) in &excerpt.settled {
+            recalled.transactions.insert(*txid);
+            self.view.mark_changed(*txid);
+        }
+        for block in excerpt.blocks {
+            self.blocks
+                .insert(block, &mut local_chain::ChangeSet::default());
+            self.anchor_heights.insert(block.height);
+        }
+        self.graph.apply_changeset(excerpt.graph.into());
+        excerpt.settled.iter().all(|&(txid, is_confirmed)| {
+            self.is_canonical(txid) == is_confirmed && !self.is_unconfirmed(txid)
+        })
+    }
+
+    /// Removes all excerpts once they outweigh the coins and addresses, which determine what removing them costs.
+    ///
+    /// # Errors
+    /// When the descriptors are refused.
+    pub fn trim_recalled(&mut self) -> Result<(), WalletError> {
+        let scripts = self.graph.index.inner().all_spks().len();
+        let Some(checkpoint) = &mut self.checkpoint else {
+            return Ok(());
+        };
+        if checkpoint.recalled.size <= MIN_CAPACITY.max(checkpoint.coins.len() + scripts) {
+            return Ok(());
+        }
+        // BDK cannot remove anything from a graph.
+        let mut kept = self.graph.initial_changeset();
+        let is_kept = |txid: &Txid| !checkpoint.recalled.transactions.contains(txid);
+        let graph = &mut kept.tx_graph;
+        let nodes = self.graph.graph().full_txs();
+        graph.txs = nodes
+            .filter(|node| is_kept(&node.txid))
+            .map(|node| node.tx)
+            .collect();
+        graph.anchors.retain(|(_, txid)| is_kept(txid));
+        for times in [
+            &mut graph.first_seen,
+            &mut graph.last_seen,
+            &mut graph.last_evicted,
+        ] {
+            times.retain(|txid, _| is_kept(txid));
+        }
+        graph.txouts.clear();
+        for (txid, coins) in &checkpoint.coins {
+            for &vout in &coins.vouts {
+                let output = coins.transaction.output[vout as usize].clone();
+                graph.txouts.insert(OutPoint::new(*txid, vout), output);
+            }
+        }
+        let (trimmed, _) = Graph::from_changeset(kept, |stored| {
+            index_of(
+                &self.descriptors,
+                Index::from_changeset(LOOKAHEAD, true, stored),
+            )
+            .map(|index| with_scripts_of(index, &self.graph.index))
+        })?;
+        self.graph = trimmed;
+        checkpoint.recalled = Recalled::default();
+        self.view.clear();
+        Ok(())
+    }
+}
+
+/// Copies what a change set lacks: how far a running scan looks ahead, and which scripts are used.
+fn with_scripts_of(mut index: Index, previous: &Index) -> Index {
+    let scripts = previous.inner().all_spks();
+    for keychain in [KeychainKind::External, KeychainKind::Internal] {
+        if let Some(((_, last), _)) = scripts
+            .range((keychain, 0)..=(keychain, u32::MAX))
+            .next_back()
+        {
+            let _already_stored = index.lookahead_to_target(keychain, *last);
+        }
+    }
+    for &(keychain, number) in scripts.keys() {
+        if previous.is_used(keychain, number) {
+            index.mark_used(keychain, number);
+        }
+    }
+    index
+}

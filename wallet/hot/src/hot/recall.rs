@@ -1,0 +1,74 @@
+//! Reading settled transactions on demand (ADR 30).
+
+use std::collections::HashMap;
+
+use futures_util::future::BoxFuture;
+use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
+
+use super::{HotError, HotWallet, LockedWallet};
+use crate::store::summaries::Summaries;
+
+/// The inputs and outputs of settled transactions at which a portion ends.
+const PORTION: usize = 5000;
+
+impl HotWallet {
+    /// As [`Self::lock_recent`]; the wallet also knows all about some transactions or drafts, and about their conflicts.
+    pub(super) fn lock_about(
+        &self,
+        txids: &[Txid],
+    ) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
+        let txids = txids.to_vec();
+        Box::pin(async move {
+            let mut locked = self.lock_recent().await?;
+            let wallet = &mut locked.state.wallet;
+            if txids.iter().all(|txid| wallet.has_recalled(*txid)) {
+                return Ok(locked);
+            }
+            wallet.trim_recalled()?;
+            let excerpt = self.store.load_excerpt(wallet, &txids).await?;
+            if wallet.recall(excerpt) {
+                return Ok(locked);
+            }
+            // An edit that is not committed discards the wallet in memory.
+            locked.edit();
+            drop(locked);
+            self.lock().await
+        })
+    }
+
+    /// Reads the wallet as [`Self::lock_about`] returns it.
+    pub(super) async fn read_about<T>(
+        &self,
+        txids: &[Txid],
+        read: impl FnOnce(&Wallet) -> T,
+    ) -> Result<T, HotError> {
+        Ok(read(&self.lock_about(txids).await?.state.wallet))
+    }
+
+    /// Splits a list into parts that can be recalled in bounded memory. Recent transactions do not count.
+    pub(super) async fn portions(&self, txids: &[Txid]) -> Result<Vec<Vec<Txid>>, HotError> {
+        let mut sizes = HashMap::new();
+        if txids.len() > 1 {
+            let settled = Summaries(&self.store).find(txids).await?;
+            sizes.extend(settled.iter().map(|it| (it.txid, it.involvement)));
+        }
+        let mut size = 0;
+        let portions = txids.split_inclusive(|txid| {
+            size += sizes.get(txid).copied().unwrap_or(0);
+            let is_full = size >= PORTION;
+            if is_full {
+                size = 0;
+            }
+            is_full
+        });
+        Ok(portions.map(<[Txid]>::to_vec).collect())
+    }
+
+    /// Recalls the first portion of some transactions in one step, before they are read one by one.
+    pub(super) async fn prefetch(&self, txids: &[Txid]) -> Result<(), HotError> {
+        match self.portions(txids).await?.first() {
+            Some(first) => self.lock_about(first).await.map(drop),
+            None => Ok(()),
+        }
+    }
+}
