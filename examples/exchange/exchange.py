@@ -7,7 +7,7 @@ from synod_client import ControlError, Wallet
 
 SETTINGS = {"max_fee_rate_sat_vb": 50, "retry_failed": True}
 SCHEMA = """
-CREATE TABLE IF NOT EXISTS addresses (address TEXT PRIMARY KEY, customer TEXT);
+CREATE TABLE IF NOT EXISTS addresses (address TEXT PRIMARY KEY, customer TEXT UNIQUE, number INTEGER UNIQUE);
 CREATE TABLE IF NOT EXISTS deposits (id TEXT PRIMARY KEY, address TEXT, amount_sat INTEGER, state TEXT);
 CREATE TABLE IF NOT EXISTS withdrawals (id TEXT PRIMARY KEY, customer TEXT, address TEXT, amount_sat INTEGER, state TEXT);
 CREATE TABLE IF NOT EXISTS progress AS SELECT NULL AS cursor;
@@ -27,11 +27,12 @@ class Exchange:
         wallet.call("PUT", "/payout-queue", SETTINGS)
 
     def deposit_address(self, customer: str) -> str:
+        if row := self.database.execute("SELECT address FROM addresses WHERE customer = ?", [customer]).fetchone():
+            return str(row[0])
         with self.database:
-            # A wallet that was restored from a backup can issue an address again.
-            while not (row := self.database.execute("SELECT address FROM addresses WHERE customer = ?", [customer]).fetchone()):
-                self.database.execute("INSERT OR IGNORE INTO addresses VALUES (?, ?)", [self.wallet.new_address(), customer])
-        return str(row[0])
+            issued = self._new_address()
+            self.database.execute("INSERT INTO addresses VALUES (?, ?, ?)", [issued["address"], customer, issued["index"]])
+        return str(issued["address"])
 
     def balance_sat(self, customer: str) -> int:
         return int(self.database.execute(BALANCE, {"name": customer}).fetchone()[0])
@@ -57,6 +58,10 @@ class Exchange:
             with self.database:
                 self.database.execute("UPDATE withdrawals SET state = ? WHERE id = ?", [self._queue(*row), row[0]])
 
+    def _new_address(self) -> dict[str, Any]:
+        [index] = self.database.execute("SELECT coalesce(max(number) + 1, 0) FROM addresses").fetchone()
+        return dict(self.wallet.call("POST", "/addresses", {"min_index": index}))
+
     def _queue(self, request_id: str, address: str, amount_sat: int) -> str:
         try:
             self.wallet.create_payout(address, amount_sat, idempotency_key=request_id)
@@ -79,8 +84,9 @@ class Exchange:
         return self.wallet.account_events()
 
     def _reconcile(self) -> None:
-        """Repeats the requests that a restored wallet may have lost. It finds those that were paid."""
+        """Repeats the requests that a restored wallet may have lost. It then watches every address, and finds what was paid."""
         self.wallet.call("PUT", "/payout-queue?restored=true", SETTINGS)
+        self._new_address()
         for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state != 'cancelled' ORDER BY rowid"):
             self._queue(*row)
         refunded = {row[0] for row in self.database.execute("SELECT id FROM withdrawals WHERE state = 'cancelled'")}

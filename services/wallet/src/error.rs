@@ -17,7 +17,7 @@ use synod_wallet_hot::{
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::WalletsError;
-use crate::problems::{CreateProblem, PayoutProblem, UnlockProblem};
+use crate::problems::{AddressProblem, CreateProblem, PayoutProblem, UnlockProblem};
 
 /// How a wallet of several signers pays.
 const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/wallets/{name}/psbts creates it, .../psbts/sign signs it with each signer's wallet, /v1/psbts/combine combines the copies, and /v1/psbts/finalize sends it.";
@@ -77,6 +77,7 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
                     | PayoutError::NotFailed(_)
                     | PayoutError::PartlyPaid(_)
                     | PayoutError::Restored
+                    | PayoutError::NotRestored
             )
     );
     let (code, text) = (error.code(), error.to_string());
@@ -86,6 +87,12 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
             return ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, code, text)
                 .with("txid", txid.to_string())
                 .with_hint("Do not pay again unless it is missing from GET /v1/wallets/{name}/payments after a restart; retrying with the same `Idempotency-Key` is always safe.");
+        }
+        HotError::Payout(PayoutError::AddressesRestored) => {
+            return AddressProblem::Restored.error(text);
+        }
+        HotError::Payout(PayoutError::AddressIndex(_)) => {
+            return AddressProblem::BadIndex.error(text);
         }
         HotError::Payout(PayoutError::QueueFull) => {
             return PayoutProblem::QueueFull

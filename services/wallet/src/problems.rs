@@ -11,6 +11,14 @@ synod_service::problems! {
         Refused = 422,
     }
 
+    /// Why no address is issued.
+    AddressProblem {
+        /// The wallet was restored, and needs `min_index`
+        Restored = 409 => "addresses-restored",
+        /// `min_index` is more than 10,000 above the next index
+        BadIndex = 422 => "address-index",
+    }
+
     /// Why a webhook is not added.
     WebhookProblem {
         /// The URL, the secret, the topics or the number of confirmations cannot be used, or the wallet has too many webhooks

@@ -37,6 +37,7 @@ mod recipients;
 mod records;
 mod replay;
 mod reserves;
+mod restored;
 mod revert;
 mod siblings;
 mod stake;

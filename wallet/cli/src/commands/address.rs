@@ -24,6 +24,9 @@ pub(crate) enum AddressCommand {
         /// Label of the address; payments to it inherit the label
         #[arg(long, value_name = "TEXT", value_parser = parse_label)]
         label: Option<String>,
+        /// Skip the addresses below this index, such as those issued after a restored backup
+        #[arg(long, value_name = "N")]
+        min_index: Option<u32>,
     },
     /// Show the first unused receiving address
     Unused,
@@ -39,7 +42,7 @@ pub(crate) enum AddressCommand {
 
 pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Output, Failure> {
     match command {
-        AddressCommand::New { label } => new(hot, label.as_deref()).await,
+        AddressCommand::New { label, min_index } => new(hot, label.as_deref(), *min_index).await,
         AddressCommand::Unused => {
             let wallet = hot.fresh_wallet().await?;
             given(&wallet, &wallet.unused_address().await.map_err(failure)?).await
@@ -57,8 +60,15 @@ async fn given(wallet: &HotWallet, at: &IndexedAddress) -> Result<Output, Failur
     Ok(Output::new(address_body(at, label.as_deref()), address))
 }
 
-async fn new(hot: &HotSession, label: Option<&str>) -> Result<Output, Failure> {
+async fn new(
+    hot: &HotSession,
+    label: Option<&str>,
+    min_index: Option<u32>,
+) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
+    if let Some(index) = min_index {
+        wallet.resume_addresses(index).await.map_err(failure)?;
+    }
     // Another copy of the keys may have received on further addresses. This sends no stored payment.
     let synced = match hot.network() {
         Some(explorer) => wallet

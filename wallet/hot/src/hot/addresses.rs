@@ -6,10 +6,13 @@ use synod_wallet_core::{
     wallet::{IndexedAddress, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet};
+use super::{HotError, HotWallet, LockedWallet, PayoutError};
+use crate::store::accounts::AccountStore;
 
 /// How many addresses past the revealed ones are searched for labels; an import accepts as many.
 const LABEL_SEARCH: u32 = 1000;
+/// The most addresses that one request skips. Each is derived, stored and watched.
+const MAX_SKIPPED: u32 = 10_000;
 
 impl HotWallet {
     /// Reveals a receiving address that has no label and is new on every network; it is durable before it is returned.
@@ -28,6 +31,9 @@ impl HotWallet {
         &self,
         locked: &mut LockedWallet<'_>,
     ) -> Result<IndexedAddress, HotError> {
+        if AccountStore(&self.store).lacks_addresses().await? {
+            return Err(PayoutError::AddressesRestored.into());
+        }
         let elsewhere = self.store.revealed_elsewhere().await?;
         let mut new = locked.edit().new_address();
         while Some(new.index) <= elsewhere || self.label(&new.address.to_string()).await?.is_some()
@@ -35,6 +41,19 @@ impl HotWallet {
             new = locked.edit().new_address();
         }
         Ok(new)
+    }
+
+    /// Records that the receiving addresses below an index may have been issued, which a restored wallet cannot know.
+    ///
+    /// # Errors
+    /// When the index is too far ahead, or the database fails.
+    pub async fn resume_addresses(&self, index: u32) -> Result<(), HotError> {
+        let limit = self.read_recent(Wallet::revealed).await?.external + MAX_SKIPPED;
+        if index > limit {
+            return Err(PayoutError::AddressIndex(limit).into());
+        }
+        self.skip_addresses(index).await?;
+        Ok(AccountStore(&self.store).mark_addresses_known().await?)
     }
 
     /// Marks the first `count` receiving addresses as handed out.

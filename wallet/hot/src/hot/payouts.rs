@@ -32,7 +32,7 @@ use crate::{
 /// The largest metadata of a payout, in bytes of JSON.
 const MAX_METADATA_BYTES: usize = 4096;
 
-/// Why a request about payouts failed.
+/// Why a request about payouts or a reconciliation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum PayoutError {
     /// The output would be of a type that could make a whole batch invalid.
@@ -80,6 +80,20 @@ pub enum PayoutError {
          `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
     )]
     Restored,
+    /// A payment was repeated as lost, although the wallet is not being reconciled.
+    #[error(
+        "the wallet is not being reconciled; begin with PUT /v1/wallets/{{name}}/payout-queue?restored=true"
+    )]
+    NotRestored,
+    /// A restored wallet does not know which addresses customers hold.
+    #[error(
+        "the wallet was restored, and could issue an address again; give an index above all that were issued, as \
+         `min_index` of POST /v1/wallets/{{name}}/addresses or with `synod-wallet address new --min-index`"
+    )]
+    AddressesRestored,
+    /// The requested index of an address is above this one.
+    #[error("the address index is too far ahead; request {0} first, and continue in steps")]
+    AddressIndex(u32),
     /// The batch size is out of range.
     #[error("the batch size must be 1 to {MAX_RECIPIENTS}")]
     BatchSize,
@@ -103,6 +117,9 @@ impl PayoutError {
             Self::NotFailed(_) => (Exit::Refused, "payout-not-failed"),
             Self::PartlyPaid(_) => (Exit::Refused, "payout-partly-paid"),
             Self::Restored => (Exit::Refused, "payouts-restored"),
+            Self::NotRestored => (Exit::Refused, "not-restored"),
+            Self::AddressesRestored => (Exit::Refused, "addresses-restored"),
+            Self::AddressIndex(_) => (Exit::Usage, "address-index"),
             Self::BatchSize => (Exit::Usage, "batch-size"),
             Self::FeeRate => (Exit::Usage, "fee-rate"),
         }

@@ -119,6 +119,19 @@ impl AccountStore<'_> {
             .collect()
     }
 
+    /// Returns whether the wallet was restored, and has not been told which addresses were issued.
+    pub(crate) async fn lacks_addresses(self) -> Result<bool, StoreError> {
+        let query = sqlx::query_scalar("SELECT lacks_addresses FROM account_progress");
+        Ok(query.fetch_one(&mut *self.0.connection().await?).await?)
+    }
+
+    pub(crate) async fn mark_addresses_known(self) -> Result<(), StoreError> {
+        sqlx::query("UPDATE account_progress SET lacks_addresses = 0 WHERE lacks_addresses")
+            .execute(&mut *self.0.connection().await?)
+            .await?;
+        Ok(())
+    }
+
     /// Records that the settled transactions up to a cursor are indexed.
     pub(crate) async fn set_settled(self, cursor: i64) -> Result<(), StoreError> {
         sqlx::query("UPDATE account_progress SET settled = ?1 WHERE settled < ?1")
@@ -207,6 +220,8 @@ impl AccountStore<'_> {
         query
             .push(" AND position <= ")
             .push_bind(filter.from.unwrap_or(i64::MAX));
+        // `close_withdrawal` leaves an entry closed and without a state.
+        query.push(" AND (is_open OR state IS NOT NULL)");
         if let Some(state) = &filter.state {
             query.push(" AND state = ").push_bind(name(state));
         }
@@ -344,7 +359,7 @@ pub(super) async fn is_request_cancelled(
     Ok(query.fetch_optional(connection).await?.is_some())
 }
 
-/// Ends the events of a withdrawal that was found to be a batch, and lets them expire.
+/// Ends the events of a withdrawal that was found to be a batch or the retry of another, and lets them expire.
 pub(super) async fn close_withdrawal(
     connection: &mut SqliteConnection,
     txid: Txid,

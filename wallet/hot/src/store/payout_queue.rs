@@ -103,7 +103,7 @@ impl Store {
 
     /// Correctness: a backup without payouts may be of a recovered wallet, and then has batches among its own transactions.
     pub(crate) async fn mark_payouts_restored(&self) -> Result<(), StoreError> {
-        let update = "UPDATE payout_queue SET is_restored = 1, \
+        let update = "UPDATE account_progress SET lacks_addresses = 1; UPDATE payout_queue SET is_restored = 1, \
              backup_position = iif(EXISTS (SELECT 1 FROM payouts), coalesce(backup_position, 0), 0)";
         sqlx::query(update)
             .execute(&mut *self.connection().await?)
@@ -119,13 +119,16 @@ impl Store {
     }
 }
 
-/// Stops the queue in a copy of the database, which will not learn which payouts the original pays.
+/// Stops the queue in a copy of the database, which will not learn which payouts the original pays. If the wallet keeps
+/// customers' accounts, the copy also issues no addresses.
 pub(super) async fn mark_restored(path: &Path) -> Result<(), sqlx::Error> {
     let mut connection =
         SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
     let update = "UPDATE payout_queue SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
          is_restored = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
-         WHERE NOT is_restored";
+         WHERE NOT is_restored; \
+         UPDATE account_progress SET lacks_addresses = 1 WHERE EXISTS (SELECT 1 FROM account_entries) \
+         OR EXISTS (SELECT 1 FROM webhooks WHERE topics != 'payment')";
     sqlx::query(update).execute(&mut connection).await?;
     connection.close().await
 }

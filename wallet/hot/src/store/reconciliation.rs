@@ -1,9 +1,10 @@
-//! The transactions that are newer than a restored backup, and the assignment of payouts to them.
+//! The transactions that are newer than a restored backup, and the assignment of payouts and payments to them.
 
 use serde_json::json;
 use synod_wallet_core::bitcoin::{Script, Txid, hashes::Hash as _};
 
 use super::{BatchRequest, PayoutRow, Store, StoreError, accounts::close_withdrawal, row::hash};
+use crate::hot::Intent;
 
 impl Store {
     /// Returns the transactions after the backup that contain the bytes of a script, oldest first.
@@ -42,6 +43,36 @@ impl Store {
             .bind(id)
             .fetch_all(&mut *self.connection().await?)
             .await?)
+    }
+
+    /// Stores a transaction as an attempt of a request, which `is_retry` if it has earlier ones. Returns the new revision.
+    pub(crate) async fn insert_recovered(
+        &self,
+        intent: &Intent,
+
+        txid: Txid,
+        is_replaced: bool,
+        is_retry: bool,
+    ) -> Result<i64, StoreError> {
+        const INSERT: &str = "UPDATE payments SET retried_request_id = request_id, request_id = NULL WHERE request_id = ?; \
+             INSERT INTO payments (request_id, request, options, state, txid, raw, created_at) \
+             SELECT ?, ?, ?, iif(?, 'replaced', 'broadcast'), txid, raw, unixepoch() FROM transactions WHERE txid = ?";
+        self.write(async |connection| {
+            sqlx::query(INSERT)
+                .bind(&intent.id)
+                .bind(&intent.id)
+                .bind(&intent.request)
+                .bind(&intent.options)
+                .bind(is_replaced)
+                .bind(txid.to_byte_array().to_vec())
+                .execute(&mut *connection)
+                .await?;
+            if is_retry {
+                close_withdrawal(connection, txid).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Assigns a payout to a transaction that has paid it. Unless that has the number of a recovered batch, it is stored as

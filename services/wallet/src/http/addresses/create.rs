@@ -1,7 +1,7 @@
 //! `POST /v1/wallets/{name}/addresses`.
 
 use axum::{extract::State, http::StatusCode};
-use synod_api::wallet::{AddressBody, NewAddress};
+use synod_api::wallet::AddressBody;
 use synod_service::{ApiError, Json, Path};
 
 use crate::{
@@ -9,12 +9,25 @@ use crate::{
     bodies::label,
     error::of_hot,
     idempotency::Key,
-    problems::{LabelProblem, WalletProblem},
+    problems::{AddressProblem, LabelProblem, WalletProblem},
 };
+
+/// Requests an address: `POST /v1/wallets/{name}/addresses`.
+// The type of this name in `synod-api` cannot get new fields.
+#[derive(Debug, serde::Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewAddress {
+    /// Its label.
+    #[schema(max_length = 255)]
+    label: Option<String>,
+    /// The lowest `index` that it may have. The wallet watches all lower addresses from now on, and never issues them.
+    min_index: Option<u32>,
+}
 
 /// Generate a new receiving address
 ///
-/// The address is stored before the response is sent, so it is never returned twice.
+/// The address is stored before the response is sent, so it is never returned twice. A wallet that is restored from a backup or
+/// seed lacks that record: send one more than the highest `index` that you hold as `min_index`.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/addresses",
@@ -27,6 +40,7 @@ use crate::{
         (status = 201, description = "The address.", body = AddressBody),
         WalletProblem,
         LabelProblem,
+        AddressProblem,
     ),
 )]
 pub(crate) async fn create(
@@ -38,6 +52,9 @@ pub(crate) async fn create(
     let label = label(body.label)?;
     let wallet = state.wallets.find(&name).await?;
     wallet.join_feed(state.wallets.explorer()).await;
+    if let Some(index) = body.min_index {
+        wallet.hot().resume_addresses(index).await.map_err(of_hot)?;
+    }
     let body = wallet
         .hot()
         .issue_address(label.as_deref(), key.as_deref())

@@ -9,7 +9,7 @@ use axum::{
 use serde::Deserialize;
 use serde_json::json;
 use synod_api::wallet::{FullPaymentBody, Recipient};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_hot::hot::Intent;
 use utoipa::ToSchema;
 
@@ -55,6 +55,15 @@ pub(crate) struct CreatePayment {
     metadata: BTreeMap<String, String>,
 }
 
+/// Options of a payment.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PaymentQuery {
+    /// Repeats a request that a restored wallet may have lost. If a spend after the backup has exactly these recipients and no
+    /// request, that is the payment. Needs an `Idempotency-Key`, and a payout queue that is `restored` (else `not-restored`).
+    restored: Option<bool>,
+}
+
 /// Send a payment
 ///
 /// Signs with the wallet's unlocked keys and broadcasts. With the header `Idempotency-Key` a repeated request is paid once;
@@ -70,6 +79,7 @@ pub(crate) struct CreatePayment {
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        PaymentQuery,
     ),
     request_body = CreatePayment,
     responses(
@@ -83,6 +93,7 @@ pub(crate) struct CreatePayment {
 pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<PaymentQuery>,
     headers: HeaderMap,
     Json(body): Json<CreatePayment>,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
@@ -98,6 +109,21 @@ pub(crate) async fn create(
     let intent = Intent::payment(key, &recipients, &funding, label.as_deref())
         .with_metadata(&body.metadata)
         .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
+    if query.restored == Some(true) {
+        if intent.id.is_none() {
+            return Err(ApiError::bad_request(
+                "`restored` needs an Idempotency-Key.",
+            ));
+        }
+        wallet.refresh(explorer).await?;
+        let recovered = wallet.hot().recover_payment(
+            &intent,
+            &recipients,
+            body.fee_from_amount,
+            label.as_deref(),
+        );
+        Box::pin(recovered).await.map_err(of_hot)?;
+    }
     let order = Box::pin(async {
         let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;
         wallet
