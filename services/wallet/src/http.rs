@@ -23,7 +23,7 @@ mod tokens;
 mod wallets;
 mod webhooks;
 
-use synod_service::{body_limit, idempotent, routes};
+use synod_service::{body_limit, routes};
 use synod_wallet_core::labels::MAX_LABEL_FILE_BYTES;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -99,7 +99,7 @@ fn long_bodies() -> OpenApiRouter<AppState> {
     let one = OpenApiRouter::new()
         .routes(routes!(psbts::sign))
         .routes(routes!(psbts::draw))
-        .routes(idempotent(routes!(psbts::finalize)));
+        .routes(routes!(psbts::finalize));
     let definitions = OpenApiRouter::new()
         .routes(routes!(wallets::list, wallets::create))
         .routes(routes!(wallets::restore));

@@ -66,6 +66,7 @@ async fn run_once(
         route: route.as_str().to_owned(),
         id: key,
         fingerprint: fingerprint(parts.uri.path(), &body),
+        envelope: None,
     };
     let wallet = wallets.find(&name).await?;
     let _running = wallet.request_locks.lock(&key.id).await;

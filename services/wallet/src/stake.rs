@@ -9,6 +9,7 @@ use synod_wallet_core::psbt::{MAX_BATCH_PSBTS, Overrides, Review};
 use synod_wallet_hot::{
     hot::Intent,
     staking::{StakeRequest, Staking},
+    store::RequestKey,
 };
 use synod_wallet_offline::exit::Failure;
 
@@ -68,6 +69,7 @@ pub(crate) async fn draft(
     name: &str,
     operation: Operation,
     query: StakeQuery,
+    key: Option<&RequestKey>,
 ) -> Result<Vec<Review>, ApiError> {
     let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
     let fee_rate = fee_rate_or_estimate(operation.fee_rate_sat_vb, explorer).await?;
@@ -78,13 +80,14 @@ pub(crate) async fn draft(
     staking.is_forced = query.force;
     let (request, overrides) = (operation.request, Overrides::default());
     if matches!(&request, StakeRequest::Withdraw(outputs) if outputs.is_empty()) {
-        let drafted = staking.draft_withdrawals(MAX_BATCH_PSBTS, fee_rate, overrides);
+        let drafted = staking.draft_withdrawals(MAX_BATCH_PSBTS, fee_rate, overrides, key);
         return Ok(drafted.await.map_err(refusal)?.0);
     }
-    let (order, _) = staking
+    let (mut order, _) = staking
         .order(&request, fee_rate, overrides)
         .await
         .map_err(refusal)?;
+    order.response_key = key.map(|key| key.before_psbts(&[]));
     let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
     Ok(vec![preview.review])
 }

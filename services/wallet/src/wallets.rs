@@ -8,6 +8,7 @@ mod closed;
 mod double_spend;
 mod error;
 pub(crate) mod events;
+mod finalized;
 mod journal;
 mod listeners;
 mod manage;

@@ -10,6 +10,7 @@ use synod_service::ApiError;
 use synod_wallet_core::{
     bitcoin::{Txid, hashes::Hash},
     dates::utc,
+    psbt::{Review, encode_base64},
     wallet::{Balance, HistoryEntry, IndexedAddress, TransactionState},
 };
 use synod_wallet_offline::exit::Failure;
@@ -139,6 +140,16 @@ pub fn payment_body(paid: &Paid) -> wire::FullPaymentBody {
         },
     };
     wire::FullPaymentBody::new(txid_hex(paid.payment_id), payment)
+}
+
+/// Describes an unsigned PSBT.
+pub fn psbt_body(review: &Review) -> Result<wire::PsbtBody, OutOfRange> {
+    Ok(wire::PsbtBody {
+        psbt: encode_base64(review.psbt()),
+        txid: txid_hex(review.txid),
+        fee_sat: amount(review.fee_sat.unwrap_or(0))?,
+        is_complete: false,
+    })
 }
 
 /// Converts an amount to the API's type.

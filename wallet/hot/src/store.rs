@@ -60,7 +60,7 @@ pub use self::{
     labels::MAX_LABELS,
     payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
     payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
-    responses::{RequestKey, ResponseStore, StoredResponse},
+    responses::{Envelope, RequestKey, ResponseStore, StoredResponse},
     webhooks::{Reported, Webhook, WebhookStore},
     work::{Summary, Work},
 };

@@ -168,6 +168,11 @@ impl Backup {
         home.make()?;
         home.insert(&home.hold(name)?, &self.files)
     }
+
+    /// Adds the wallet service's token file, which is then restored in one step with the others.
+    pub fn add_token_file(&mut self, bytes: Vec<u8>) {
+        self.files.push((crate::home::TOKENS_ENDING, bytes));
+    }
 }
 
 impl Header {

@@ -6,14 +6,14 @@ use synod_wallet_hot::recovery::scan_restored;
 use synod_wallet_offline::{
     backup::Backup,
     commands::{
-        backup::{left_out, restore_as},
+        backup::{Restored, left_out, restore_as},
         read_public_wallet,
     },
     home::WalletKind,
 };
 use zeroize::Zeroizing;
 
-use super::{OpenWallet, Wallets, WalletsError, blocking};
+use super::{OpenWallet, Wallets, WalletsError, blocking, tokens::creation::Restoration};
 
 impl Wallets {
     /// Returns a wallet's encrypted backup, and warnings about what is not in it.
@@ -47,17 +47,36 @@ impl Wallets {
     ///
     /// # Errors
     /// When the name is bad or taken, the file is no backup, or the passphrase is wrong.
-    pub async fn restore(
+    pub(crate) async fn restore(
         &self,
         name: &str,
         file: Vec<u8>,
         passphrase: Zeroizing<String>,
+        keyed: Option<&Restoration>,
     ) -> Result<(Arc<OpenWallet>, Vec<String>), WalletsError> {
-        let (home, new) = (self.home.clone(), self.free_name(name).await?);
+        let (home, token_file) = (
+            self.home.clone(),
+            keyed.and_then(|it| it.token_file.clone()),
+        );
+        let (new, existing) = if keyed.is_some() && token_file.is_none() {
+            let (known, wallet_kind) = self.locate(name)?;
+            (known, Some(wallet_kind))
+        } else {
+            (self.free_name(name).await?, None)
+        };
         // The file specifies how much memory its key derivation takes, up to 1 GiB: one at a time.
         let turn = self.attempts.lock().await;
         let restored = blocking(move || {
-            let backup = Backup::decrypt(&file, || Ok(passphrase))?;
+            let mut backup = Backup::decrypt(&file, || Ok(passphrase))?;
+            if let Some(wallet_kind) = existing {
+                return Ok(Restored {
+                    public: read_public_wallet(&home, new, wallet_kind)?,
+                    created_at: backup.created_at,
+                });
+            }
+            if let Some(bytes) = token_file {
+                backup.add_token_file(bytes);
+            }
             Ok(restore_as(&home, &backup, &new)?)
         });
         let mut warnings = vec![restored.await?.age_note()];

@@ -4,7 +4,7 @@
 //! and so that restoring a backup revives no revoked token. Every access holds the registry's lock, which orders it with
 //! renames, deletions and revocations.
 
-mod creation;
+pub(super) mod creation;
 
 use std::path::PathBuf;
 

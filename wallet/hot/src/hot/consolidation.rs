@@ -17,7 +17,11 @@ use synod_wallet_core::{
 use utoipa::ToSchema;
 
 use super::{HotError, HotWallet, Order, Paid};
-use crate::{explorer::Explorer, responses::txid_hex};
+use crate::{
+    explorer::Explorer,
+    responses::txid_hex,
+    store::{Envelope, RequestKey},
+};
 
 /// What a consolidation has done, and what is left.
 #[derive(Debug, Default, Serialize, ToSchema)]
@@ -60,6 +64,8 @@ pub struct ConsolidationRun<'w> {
     overrides: Overrides,
     remaining: VecDeque<Merge>,
     report: ConsolidationReport,
+    /// The key under which the report so far is stored with each transaction.
+    pub response_key: Option<RequestKey>,
 }
 
 /// # Errors
@@ -89,6 +95,7 @@ impl<'w> ConsolidationRun<'w> {
             overrides,
             remaining: merges.into(),
             report,
+            response_key: None,
         })
     }
 
@@ -125,11 +132,17 @@ impl<'w> ConsolidationRun<'w> {
         explorer: Option<&Explorer>,
         deadline: impl Future<Output = ()>,
     ) -> Result<Option<Paid>, HotError> {
-        let order = self.next_order();
+        let order = self.next_order(false);
         let paid = self
             .wallet
             .pay_order(keys, explorer, &order, deadline)
             .await;
+        if let (Err(HotError::Explorer(_)), Some(key)) = (&paid, &self.response_key)
+            && self.report.transactions.is_empty()
+        {
+            // The network has rejected the only transaction, so the request can be tried again.
+            self.wallet.responses().delete(key).await?;
+        }
         let paid = self.advance(paid)?;
         if let Some(paid) = &paid {
             self.report
@@ -141,7 +154,7 @@ impl<'w> ConsolidationRun<'w> {
 
     /// Creates the PSBT of the next transaction, unless its coins are no longer available.
     pub async fn draft_next(&mut self) -> Result<(), HotError> {
-        let drafted = self.wallet.draft_order(&self.next_order()).await;
+        let drafted = self.wallet.draft_order(&self.next_order(true)).await;
         if let Some((preview, row)) = self.advance(drafted)? {
             let psbt = preview.review.psbt();
             self.report.psbts.push(ConsolidationTransaction {
@@ -163,7 +176,7 @@ impl<'w> ConsolidationRun<'w> {
         Ok(())
     }
 
-    fn next_order(&self) -> Order {
+    fn next_order(&self, as_psbt: bool) -> Order {
         let coins = self
             .remaining
             .front()
@@ -174,7 +187,31 @@ impl<'w> ConsolidationRun<'w> {
             wallet.build_merge(&coins, fee_rate)
         });
         order.label = Some("consolidation".to_owned());
+        order.response_key = self
+            .response_key
+            .as_ref()
+            .and_then(|key| Some(key.within(self.next_report(as_psbt)?)));
         order.without_history()
+    }
+
+    /// Returns the response of a request that is interrupted once the next transaction is stored.
+    fn next_report(&self, as_psbt: bool) -> Option<Envelope> {
+        let (report, merge) = (&self.report, self.remaining.front()?);
+        let mut body = json!(report);
+        body["remaining_coins"] = (report.remaining_coins - merge.coins.len()).into();
+        body["remaining_transactions"] = (report.remaining_transactions - 1).into();
+        body["remaining_fee_sat"] = (report.remaining_fee_sat - merge.fee.to_sat()).into();
+        let mut next = json!({"txid": null, "payment": null, "coins": null, "fee_sat": null});
+        let (status, name) = if as_psbt {
+            next["psbt"] = json!(null);
+            (200, "psbts")
+        } else {
+            (202, "transactions")
+        };
+        let list = body[name].as_array_mut()?;
+        let slot = format!("/{name}/{}", list.len());
+        list.push(next);
+        Some(Envelope { status, body, slot })
     }
 
     fn advance<T>(&mut self, result: Result<T, HotError>) -> Result<Option<T>, HotError> {

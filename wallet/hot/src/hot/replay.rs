@@ -1,18 +1,15 @@
 //! The responses that are stored in one commit with what their request creates, so that no crash can separate the two.
 
-use synod_api::wallet::{AddressBody, PayoutBatch, PsbtBody};
-use synod_wallet_core::{
-    bitcoin::Transaction,
-    psbt::{Review, encode_base64},
-    wallet::Wallet,
-};
+use serde_json::json;
+use synod_api::wallet::{AddressBody, PayoutBatch};
+use synod_wallet_core::{bitcoin::Transaction, psbt::Review, wallet::Wallet};
 
 use super::{HotError, HotWallet, Intent, Order, Paid};
 use crate::{
     explorer::ExplorerError,
     recovery::gap_warning,
-    responses::{address_body, amount, payment_body, txid_hex},
-    store::{BatchRequest, RequestKey, StoredResponse},
+    responses::{address_body, payment_body, psbt_body, txid_hex},
+    store::{BatchRequest, Envelope, RequestKey, StoredResponse},
 };
 
 impl HotWallet {
@@ -43,15 +40,30 @@ impl HotWallet {
     }
 }
 
+impl RequestKey {
+    /// Returns the key of an order whose response is a list `psbts`: its own PSBT, then the `others`.
+    #[must_use]
+    pub fn before_psbts(&self, others: &[Review]) -> Self {
+        let mut psbts =
+            vec![json!({"psbt": null, "txid": null, "fee_sat": null, "is_complete": null})];
+        psbts.extend(others.iter().map(|review| json!(psbt_body(review).ok())));
+        self.within(Envelope {
+            status: 201,
+            body: json!({"psbts": psbts}),
+            slot: "/psbts/0".to_owned(),
+        })
+    }
+}
+
 /// Returns the response to the request for a PSBT, if that has a key.
 pub(super) fn draft_response(order: &Order, review: &Review) -> Option<StoredResponse> {
     let key = order.response_key.as_ref()?;
-    let draft = PsbtBody {
-        psbt: encode_base64(review.psbt()),
-        txid: txid_hex(review.txid),
-        fee_sat: amount(review.fee_sat.unwrap_or(0)).ok()?,
-        is_complete: false,
-    };
+    let draft = psbt_body(review).ok()?;
+    if key.envelope.is_some() {
+        let mut fields = json!(draft);
+        fields["coins"] = review.inputs.len().into();
+        return key.enveloped(&fields);
+    }
     let Some(request) = BatchRequest::parse(&order.request) else {
         return Some(key.created(&draft));
     };
@@ -60,23 +72,26 @@ pub(super) fn draft_response(order: &Order, review: &Review) -> Option<StoredRes
     Some(key.ok(&batch))
 }
 
-/// Returns the response to the request for a signed batch as it is before the broadcast, if that request has a key.
+/// Returns the response to the request for a signed batch or consolidation as it is before the broadcast, if that request has a key.
 pub(super) fn batch_response(
     intent: &Intent,
     wallet: &Wallet,
     transaction: &Transaction,
 ) -> Option<StoredResponse> {
     let key = intent.response_key.as_ref()?;
-    let (request, txid) = (
-        BatchRequest::parse(&intent.request)?,
-        transaction.compute_txid(),
-    );
+    let txid = transaction.compute_txid();
+    let fee_sat = wallet.progress(txid, transaction).fee_sat;
+    if key.envelope.is_some() {
+        let coins = transaction.input.len();
+        return key.enveloped(&json!({"txid": txid_hex(txid), "fee_sat": fee_sat, "coins": coins}));
+    }
+    let request = BatchRequest::parse(&intent.request)?;
     let paid = Paid {
         payment: 0,
         payment_id: request.earlier.first().map_or(txid, |(_, first)| *first),
         txid,
         transaction: transaction.clone(),
-        fee_sat: wallet.progress(txid, transaction).fee_sat,
+        fee_sat,
         is_repeat: true,
         unsent: Some(ExplorerError::Offline),
     };

@@ -13,7 +13,7 @@ use crate::{
     explorer::ExplorerError,
     failure::{explorer_failure, failure},
     hot::{Order, Stake},
-    store::PaymentRow,
+    store::{PaymentRow, RequestKey},
 };
 
 /// What a signed stake input adds to a PSBT beside its previous transaction, with a margin, in bytes.
@@ -30,6 +30,7 @@ impl Staking<'_> {
         limit: usize,
         fee_rate: FeeRate,
         overrides: Overrides,
+        key: Option<&RequestKey>,
     ) -> Result<(Vec<Review>, PaymentRow), Failure> {
         let stake = self.find().await?;
         let free = stake.entries.iter().filter(|it| self.is_free(&stake, it));
@@ -64,11 +65,9 @@ impl Staking<'_> {
                     .review,
             );
         }
-        let (preview, draft) = self
-            .wallet
-            .draft_order(&order(first))
-            .await
-            .map_err(failure)?;
+        let mut first = order(first);
+        first.response_key = key.map(|key| key.before_psbts(&reviews));
+        let (preview, draft) = self.wallet.draft_order(&first).await.map_err(failure)?;
         reviews.insert(0, preview.review);
         Ok((reviews, draft))
     }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
+use serde_json::{Value, json};
 use sqlx::SqliteConnection;
 use synod_wallet_core::{labels::LabelKind, wallet::ChangeSet};
 
@@ -20,9 +21,56 @@ pub struct RequestKey {
     pub id: String,
     /// A hash of the request.
     pub fingerprint: String,
+    /// Present if the response lists several transactions.
+    pub envelope: Option<Envelope>,
+}
+
+/// A response with a placeholder for the transaction that is being built.
+#[derive(Debug, Clone)]
+pub struct Envelope {
+    /// The HTTP status.
+    pub(crate) status: u16,
+    pub(crate) body: Value,
+    /// The JSON pointer to the placeholder.
+    pub(crate) slot: String,
+}
+
+impl Envelope {
+    /// Sets those fields of the placeholder that `values` has.
+    fn fill(&mut self, values: &Value) {
+        let fields = self
+            .body
+            .pointer_mut(&self.slot)
+            .and_then(Value::as_object_mut);
+        for (name, field) in fields.into_iter().flatten() {
+            if let Some(value) = values.get(name) {
+                field.clone_from(value);
+            }
+        }
+    }
 }
 
 impl RequestKey {
+    pub(crate) fn within(&self, envelope: Envelope) -> Self {
+        Self {
+            envelope: Some(envelope),
+            ..self.clone()
+        }
+    }
+
+    /// Returns its response if it has an envelope. The body is rendered when the payment has its number.
+    pub(crate) fn enveloped(&self, transaction: &Value) -> Option<StoredResponse> {
+        let mut key = self.clone();
+        let envelope = key.envelope.as_mut()?;
+        envelope.fill(transaction);
+        let status = envelope.status;
+        Some(StoredResponse {
+            key,
+            status,
+            body: Vec::new(),
+        })
+    }
+
     /// Returns its response with status 200.
     pub fn ok(&self, body: &impl Serialize) -> StoredResponse {
         StoredResponse {
@@ -91,6 +139,16 @@ impl ResponseStore<'_> {
         save(&mut *self.0.connection().await?, Some(response)).await
     }
 
+    /// Deletes the response of a request whose effect was undone.
+    pub(crate) async fn delete(self, key: &RequestKey) -> Result<(), StoreError> {
+        sqlx::query("DELETE FROM responses WHERE route = ? AND request_id = ?")
+            .bind(&key.route)
+            .bind(&key.id)
+            .execute(&mut *self.0.connection().await?)
+            .await?;
+        Ok(())
+    }
+
     /// Returns the PSBT of the payment with this number, while that is a draft.
     pub async fn draft_psbt(self, payment: i64) -> Result<Option<String>, StoreError> {
         let query = "SELECT psbt FROM draft_psbts JOIN payments ON id = payment WHERE id = ? AND state = 'draft'";
@@ -124,7 +182,7 @@ impl Store {
     }
 }
 
-/// Stores a response unless it is stored already, and deletes the expired ones.
+/// Stores or updates a response, and deletes the expired ones. An envelope describes the payment that was just inserted.
 pub(super) async fn save(
     connection: &mut SqliteConnection,
     response: Option<&StoredResponse>,
@@ -132,9 +190,17 @@ pub(super) async fn save(
     let Some(StoredResponse { key, status, body }) = response else {
         return Ok(());
     };
+    let mut body = body.clone();
+    if let Some(mut envelope) = key.envelope.clone() {
+        let payment: i64 = sqlx::query_scalar("SELECT max(id) FROM payments")
+            .fetch_one(&mut *connection)
+            .await?;
+        envelope.fill(&json!({"payment": payment}));
+        body = envelope.body.to_string().into_bytes();
+    }
     let statements = "DELETE FROM responses WHERE created_at < unixepoch() - ?; \
          INSERT INTO responses (route, request_id, fingerprint, status, body, created_at) VALUES (?, ?, ?, ?, ?, unixepoch()) \
-         ON CONFLICT DO UPDATE SET body = excluded.body WHERE body != excluded.body";
+         ON CONFLICT DO UPDATE SET status = excluded.status, body = excluded.body WHERE (status, body) != (excluded.status, excluded.body)";
     sqlx::query(statements)
         .bind(RETENTION)
         .bind(&key.route)

@@ -16,6 +16,7 @@ use crate::{
     AppState, OpenWallet, WalletsError,
     bodies::{broadcast_deadline, fee_rate_or_estimate},
     error::of_hot,
+    idempotency::Key,
     problems::{PaymentProblem, WalletProblem},
 };
 
@@ -63,6 +64,7 @@ pub(crate) struct ConsolidateCoins {
 )]
 pub(crate) async fn consolidate(
     State(state): State<AppState>,
+    key: Key,
     Path(name): Path<String>,
     Json(body): Json<ConsolidateCoins>,
 ) -> Result<(StatusCode, Json<ConsolidationReport>), ApiError> {
@@ -82,6 +84,7 @@ pub(crate) async fn consolidate(
     let mut run = ConsolidationRun::plan(wallet.hot(), &wanted, Overrides::default())
         .await
         .map_err(of_hot)?;
+    run.response_key = key.map(|key| key.0);
     let mut status = StatusCode::OK;
     if !body.dry_run {
         let result = Box::pin(advance(&state, &wallet, &mut run, body.psbt, deadline)).await;

@@ -1,14 +1,21 @@
 //! `POST /v1/psbts/finalize`.
 
-use axum::extract::State;
+use axum::{
+    extract::State,
+    http::{HeaderMap, HeaderValue},
+};
 use synod_api::wallet::{FinalizePsbt, FinalizedPsbt};
 use synod_service::{ApiError, Json};
-use synod_wallet_core::{bitcoin::consensus::encode::serialize_hex, psbt};
+use synod_wallet_core::{
+    bitcoin::{Transaction, consensus::encode::serialize_hex},
+    psbt,
+};
 use synod_wallet_hot::{responses::txid_hex, store::Work};
 
 use super::{read, refused};
 use crate::{
     AppState,
+    bodies::idempotency_key,
     error::of_hot,
     problems::{PsbtProblem, WalletProblem},
 };
@@ -16,13 +23,15 @@ use crate::{
 /// Finalize a fully signed PSBT
 ///
 /// No wallet is needed. With `broadcast` the transaction is sent. If the explorer does not respond, it is safe to retry: a
-/// transaction is paid once, and one that is confirmed by then counts as sent.
+/// transaction is paid once, and one that is confirmed by then counts as sent. A request that has succeeded is not sent again
+/// when it is repeated with its `Idempotency-Key`, which is kept for at least 30 days (`request-id-taken` for another request).
 #[utoipa::path(
     post,
     path = "/v1/psbts/finalize",
     operation_id = "finalizePsbt",
     tag = "wallets",
     security(("bearer" = [])),
+    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters.")),
     request_body = FinalizePsbt,
     responses(
         (status = 200, description = "The transaction; with `broadcast` it has reached the network.", body = FinalizedPsbt),
@@ -32,31 +41,52 @@ use crate::{
 )]
 pub(crate) async fn finalize(
     State(state): State<AppState>,
+    headers: HeaderMap,
     Json(body): Json<FinalizePsbt>,
-) -> Result<Json<FinalizedPsbt>, ApiError> {
+) -> Result<(HeaderMap, Json<FinalizedPsbt>), ApiError> {
     let signed = read(&body.psbt)?;
     // Checking the signatures of many inputs takes a core for a while.
     let made = tokio::task::spawn_blocking(move || psbt::finalize(signed));
     let made = made.await.map_err(ApiError::internal)?;
     let (_, transaction) = made.map_err(refused)?;
-    if body.broadcast {
-        let explorer = state.wallets.explorer();
-        let sent = explorer.deliver(&transaction, std::future::pending()).await;
-        sent.map_err(|error| of_hot(error.into()))?;
-        if let Some(input) = transaction.input.first() {
-            let mut round = state
-                .wallets
-                .round(Work::Draft(input.previous_output))
-                .await;
-            while let Some(wallet) = round.next().await {
-                wallet.hot().record_broadcast(&transaction).await;
-            }
+    let request = format!("{} {}", transaction.compute_txid(), body.broadcast);
+    let keyed = match idempotency_key(&headers)? {
+        Some(key) => Some(state.wallets.begin_finalization(&key, request).await?),
+        None => None,
+    };
+    let mut headers = HeaderMap::new();
+    if keyed.as_ref().is_some_and(|it| it.is_done) {
+        headers.insert("idempotent-replayed", HeaderValue::from_static("true"));
+    } else {
+        if body.broadcast {
+            broadcast(&state, &transaction).await?;
+        }
+        if let Some(keyed) = keyed {
+            keyed.finish().await?;
         }
     }
-    Ok(Json(FinalizedPsbt {
+    let finalized = FinalizedPsbt {
         txid: txid_hex(transaction.compute_txid()),
         hex: serialize_hex(&transaction),
         vsize: u32::try_from(transaction.vsize()).map_err(ApiError::internal)?,
         broadcast: body.broadcast,
-    }))
+    };
+    Ok((headers, Json(finalized)))
+}
+
+/// Sends a transaction, and hands it to the wallets whose coins it spends.
+async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), ApiError> {
+    let explorer = state.wallets.explorer();
+    let sent = explorer.deliver(transaction, std::future::pending()).await;
+    sent.map_err(|error| of_hot(error.into()))?;
+    if let Some(input) = transaction.input.first() {
+        let mut round = state
+            .wallets
+            .round(Work::Draft(input.previous_output))
+            .await;
+        while let Some(wallet) = round.next().await {
+            wallet.hot().record_broadcast(transaction).await;
+        }
+    }
+    Ok(())
 }

@@ -7,6 +7,7 @@ use synod_service::{ApiError, Json, Path, Query};
 use crate::{
     AppState,
     bodies::draft_body,
+    idempotency::Key,
     problems::{StakeProblem, WalletProblem},
     stake::{
         StakeQuery,
@@ -42,12 +43,13 @@ pub(crate) struct StakePsbts {
 )]
 pub(crate) async fn create_psbts(
     State(state): State<AppState>,
+    key: Key,
     Path(name): Path<String>,
     Query(query): Query<StakeQuery>,
     Json(body): Json<CreateStakePsbts>,
 ) -> Result<(StatusCode, Json<StakePsbts>), ApiError> {
     let mut psbts = Vec::new();
-    for review in Box::pin(draft(&state, &name, body.parse()?, query)).await? {
+    for review in Box::pin(draft(&state, &name, body.parse()?, query, key.as_deref())).await? {
         let (_, Json(psbt)) = draft_body(&review)?;
         psbts.push(psbt);
     }

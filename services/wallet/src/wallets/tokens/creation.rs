@@ -1,4 +1,4 @@
-//! The idempotency key of a wallet's creation. It is stored before the wallet exists, so it is in the token file rather than
+//! The idempotency key of a wallet's creation or restore. It is stored before the wallet exists, so it is in the token file rather than
 //! the database.
 
 use serde_json::json;
@@ -18,7 +18,43 @@ pub(crate) struct Creation {
     _running: OwnedMutexGuard<()>,
 }
 
+/// The exclusive right to restore a wallet under one name.
+pub(crate) struct Restoration {
+    /// The token file that records the key; `None` if an earlier copy of the request has restored the wallet.
+    pub(crate) token_file: Option<Vec<u8>>,
+    _running: OwnedMutexGuard<()>,
+}
+
 impl Wallets {
+    /// Looks up the key of a request to restore a backup.
+    pub(crate) async fn begin_restoration(
+        &self,
+        name: &str,
+        backup: &[u8],
+        key: &str,
+    ) -> Result<Restoration, ApiError> {
+        let running = self.name_locks.lock(&format!("{name}/creation")).await;
+        let file = TokenFile {
+            creation: Some(hash(json!([key, hash(backup)]).to_string().as_bytes())),
+            ..TokenFile::default()
+        };
+        let free = self.free_name(name).await;
+        let _registry = self.registry.lock().await;
+        let token_file = match free {
+            Ok(_) => Some(json!(file).to_string().into_bytes()),
+            Err(WalletsError::NameTaken(_))
+                if self.read_tokens(name)?.creation == file.creation =>
+            {
+                None
+            }
+            Err(error) => return Err(error.into()),
+        };
+        Ok(Restoration {
+            token_file,
+            _running: running,
+        })
+    }
+
     /// Stores the key of a request for a new wallet; fails if another request has taken the name.
     pub(crate) async fn begin_creation(
         &self,

@@ -84,7 +84,7 @@ pub(super) async fn draft(
 ) -> Result<Output, Failure> {
     let limit = if all { MAX_BATCH_PSBTS } else { 1 };
     let (reviews, draft) = staking
-        .draft_withdrawals(limit, fee_rate, args.allow.overrides())
+        .draft_withdrawals(limit, fee_rate, args.allow.overrides(), None)
         .await?;
     let output = if all {
         eprintln!("{}", render_batch(&hot.session, &reviews));
