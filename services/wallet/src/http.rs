@@ -44,7 +44,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(coins::list))
         .routes(routes!(coins::freeze))
         .routes(routes!(coins::unfreeze))
-        .routes(replayable(routes!(coins::consolidate)))
+        .routes(replayable(routes!(coins::consolidate, coins::release)))
         .routes(routes!(history::list))
         .routes(routes!(history::export))
         .routes(routes!(labels::list, labels::set))

@@ -6,6 +6,7 @@ pub(crate) mod accounts;
 mod change_set;
 mod checkpoint;
 mod conflicts;
+mod consolidation;
 mod contracts;
 mod delivery;
 mod excerpt;

@@ -39,6 +39,7 @@ const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", "/withdrawals/{txid}"),
     (Receive, "POST", "/addresses"),
     (Spend, "POST", "/coins/consolidate"),
+    (Spend, "DELETE", "/coins/consolidate"),
     (Spend, "POST", "/coins/freeze"),
     (Spend, "POST", "/coins/unfreeze"),
     (Spend, "PUT", "/labels"),

@@ -3,6 +3,7 @@
 mod consolidate;
 mod freeze;
 mod list;
+mod release;
 mod unfreeze;
 
-pub(crate) use self::{consolidate::*, freeze::*, list::*, unfreeze::*};
+pub(crate) use self::{consolidate::*, freeze::*, list::*, release::*, unfreeze::*};

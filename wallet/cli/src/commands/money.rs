@@ -2,10 +2,10 @@
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, wallet::Balance};
+use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, text::counted, wallet::Balance};
 use synod_wallet_hot::{
     holdings::Holdings,
-    hot::{STOP_GAP, SyncScope},
+    hot::{ConsolidationRun, STOP_GAP, SyncScope},
     inputs::outpoint,
     responses::{balance_body, coin_body, with_fields},
 };
@@ -42,7 +42,11 @@ pub(crate) struct FreezeArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ReleaseArgs {
     /// The payment number, as shown by `psbt create` and `utxo list`
-    payment: i64,
+    #[arg(required_unless_present = "consolidation")]
+    payment: Option<i64>,
+    /// Abandon all PSBTs that `consolidate` has created
+    #[arg(long, conflicts_with = "payment")]
+    consolidation: bool,
 }
 
 /// Options of `sync`.
@@ -104,8 +108,18 @@ pub(crate) async fn utxo(hot: &HotSession, command: &UtxoCommand) -> Result<Outp
         UtxoCommand::Unfreeze(args) => freeze(hot, &args.coins, false).await,
         UtxoCommand::Release(args) => {
             let wallet = hot.wallet().await?;
-            wallet.release(args.payment).await.map_err(failure)?;
-            let data = json!({"released": args.payment});
+            let Some(payment) = args.payment else {
+                let released = ConsolidationRun::release_all(&wallet)
+                    .await
+                    .map_err(failure)?;
+                let text = format!(
+                    "The coins of {} were released.",
+                    counted(released.len(), "PSBT")
+                );
+                return Ok(Output::new(json!({"payments": released}), text));
+            };
+            wallet.release(payment).await.map_err(failure)?;
+            let data = json!({"released": payment});
             Ok(Output::new(data, "The payment's coins were released."))
         }
     }

@@ -110,6 +110,14 @@ impl<'w> ConsolidationRun<'w> {
         Ok(())
     }
 
+    /// Abandons the PSBTs of all consolidations, and returns their payment numbers.
+    pub async fn release_all(wallet: &HotWallet) -> Result<Vec<i64>, HotError> {
+        let mut locked = wallet.lock_recent().await?;
+        let (released, revision) = wallet.store.release_consolidations().await?;
+        locked.committed(Some(revision));
+        Ok(released)
+    }
+
     /// Returns the planned transactions that are left.
     pub fn remaining(&self) -> &VecDeque<Merge> {
         &self.remaining
