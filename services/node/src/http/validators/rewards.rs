@@ -2,15 +2,18 @@
 
 use synod_engine::ValidatorOverview;
 use synod_ledger::Rules;
+use synod_primitives::Height;
 
 /// The seconds of 365.25 days.
-const YEAR_S: f64 = 31_557_600.0;
+const YEAR_S: u32 = 31_557_600;
 
 /// The new coins as of the tip.
 pub(super) struct Emission {
     pub(super) supply_sat: u64,
     /// The subsidy of the next block.
     subsidy_sat: u64,
+    /// The mean subsidy of the coming year, which halvings lower.
+    mean_subsidy_sat: f64,
     /// The period in which sealed blocks are counted.
     counted_s: u64,
     /// Whether the chain pays delegators.
@@ -19,8 +22,13 @@ pub(super) struct Emission {
 
 impl Emission {
     pub(super) fn new(rules: &Rules, overview: &ValidatorOverview, is_shared: bool) -> Self {
+        let supply_sat = rules.issued(overview.at.height).to_sat_unsigned();
+        let blocks = YEAR_S.div_ceil(overview.slot_s.max(1));
+        let in_a_year = rules.issued(Height(overview.at.height.0.saturating_add(blocks)));
+        let annual_sat = in_a_year.to_sat_unsigned().saturating_sub(supply_sat);
         Self {
-            supply_sat: rules.issued(overview.at.height).to_sat_unsigned(),
+            supply_sat,
+            mean_subsidy_sat: annual_sat as f64 / f64::from(blocks),
             subsidy_sat: rules.subsidy(overview.at.height.next()).to_sat_unsigned(),
             counted_s: overview.counted_slots * u64::from(overview.slot_s),
             is_shared,
@@ -42,7 +50,8 @@ impl Emission {
         stake_sat: u128,
         commission_percent: u8,
     ) -> Option<f64> {
-        let annual_sat = self.rewards_sat(sealed) as f64 * YEAR_S / self.counted_s as f64;
+        let annual_sat =
+            self.mean_subsidy_sat * sealed as f64 * f64::from(YEAR_S) / self.counted_s as f64;
         let percent = annual_sat / stake_sat as f64 * (100.0 - f64::from(commission_percent));
         percent
             .is_finite()
@@ -59,6 +68,7 @@ mod tests {
         let day = Emission {
             supply_sat: 0,
             subsidy_sat: 50,
+            mean_subsidy_sat: 50.0,
             counted_s: 86_400,
             is_shared: true,
         };
