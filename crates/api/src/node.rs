@@ -23,6 +23,7 @@ pub mod status;
 pub mod transaction;
 pub mod validator;
 mod validator_details;
+mod validator_history;
 
 pub use block::{
     BlockBody, BlockTransactions, FinalityProof, HeaderBody, SubmitBlock, SubmitStatus,
@@ -58,6 +59,7 @@ pub use validator::{
     DelegateStatus, StakeTotals, Turn, ValidatorBody, ValidatorPage, ValidatorsQuery,
 };
 pub use validator_details::{KeyState, ValidatorDetails};
+pub use validator_history::{MissedSlots, ValidatorHistory};
 #[expect(deprecated, reason = "programs may still use the former names")]
 pub use {finality::CheckpointPlace, validator::ValidatorStanding};
 

@@ -2,6 +2,7 @@
 
 mod connections;
 mod inspection;
+mod stake;
 mod steps;
 
 use std::time::Duration;

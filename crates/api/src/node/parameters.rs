@@ -12,6 +12,9 @@ pub struct ChainParameters {
     /// The first height with the stake amendment: 0 under stake rules version 3, absent if it is not adopted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amendment_height: Option<u32>,
+    /// Whether blocks pay delegators, which they do from stake rules version 2 on; absent without stake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shares_rewards: Option<bool>,
     /// The hardest target of a development network, whose miners keep the block time by waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardest_bits: Option<crate::hex::BitsHex>,

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{DelegateStatus, ValidatorBody};
+use super::{DelegateStatus, ValidatorBody, ValidatorHistory};
 use crate::AmountSat;
 
 /// A validator or candidate, with its state and rewards.
@@ -30,8 +30,11 @@ pub struct ValidatorDetails {
     pub owner_proven: Option<bool>,
     /// The subsidy of its blocks among the counted slots, at the present subsidy and without fees.
     pub rewards_sat: Option<AmountSat>,
-    /// What delegated stake earns in a year after commission, in percent: an extrapolation of `rewards_sat`.
+    /// What delegated stake earns in a year after commission, in percent: an extrapolation of its recent blocks, with halvings.
     pub yield_percent: Option<f64>,
+    /// Its totals over the whole chain; only explorers report them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history: Option<ValidatorHistory>,
 }
 
 impl ValidatorDetails {
@@ -48,6 +51,7 @@ impl ValidatorDetails {
             owner_proven: None,
             rewards_sat: None,
             yield_percent: None,
+            history: None,
         }
     }
 

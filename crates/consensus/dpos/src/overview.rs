@@ -58,6 +58,7 @@ impl DelegatedStake {
             counted_slots: self.recent.counted(self.chain.slot()),
             bonded_sat: tally.voting_sat(),
             turns,
+            missed: self.recent.missed(),
             validators,
         }
     }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use synod_seal::{DelegateHash, Epoch, SealKey, Slot};
 
+use crate::validators::Turn;
+
 /// The slots over which turns are counted.
 pub const COUNTED_SLOTS: u64 = 1024;
 /// Turns that are remembered beyond those that are counted, so that a branch can be left.
@@ -113,6 +115,18 @@ impl RecentTurns {
             }
         }
         counts
+    }
+
+    /// Lists the remembered slots without a block, the oldest first.
+    #[must_use]
+    pub fn missed(&self) -> Vec<Turn> {
+        let missed = self.turns.iter().filter(|turn| !turn.has_block);
+        missed
+            .map(|turn| Turn {
+                slot: turn.slot,
+                delegate: turn.delegate,
+            })
+            .collect()
     }
 
     /// Returns the number of items in memory.

@@ -33,6 +33,8 @@ pub struct ValidatorOverview {
     pub bonded_sat: u128,
     /// Whose the next slots are, as far as it is decided, the nearest first.
     pub turns: Vec<Turn>,
+    /// Whose the recent slots without a block were, the oldest first.
+    pub missed: Vec<Turn>,
     /// Every validator that is registered, has a seat or was proven guilty; the greatest amounts
     /// first, of equal ones the smaller hash.
     pub validators: Vec<ValidatorSummary>,

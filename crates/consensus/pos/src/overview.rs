@@ -74,6 +74,7 @@ impl ProofOfStake {
             counted_slots: self.recent.counted(state.slot),
             bonded_sat: bonds.values().map(|it| it.amount).sum(),
             turns,
+            missed: self.recent.missed(),
             validators,
         }
     }

@@ -1,6 +1,7 @@
 //! Validators.
 
 mod list;
+mod missed;
 mod rewards;
 
 use synod_service::{ApiError, routes};
@@ -11,7 +12,9 @@ use crate::stake::SlotSchedule;
 use crate::state::AppState;
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
-    OpenApiRouter::new().routes(routes!(list::list_validators))
+    OpenApiRouter::new()
+        .routes(routes!(list::list_validators))
+        .routes(routes!(missed::list_missed_slots))
 }
 
 /// Returns the slot schedule of the engine.

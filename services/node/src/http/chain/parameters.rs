@@ -34,5 +34,6 @@ pub(crate) async fn get_parameters(
     parameters.hardest_bits = hardest.map(|bits| bits.0.into());
     let stake = state.spec.consensus.engine.settings().stake();
     parameters.amendment_height = stake.and_then(StakeSettings::amended_from);
+    parameters.shares_rewards = stake.map(|stake| !stake.has_legacy_rules());
     response::json(&headers, &parameters)
 }

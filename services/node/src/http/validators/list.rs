@@ -150,7 +150,7 @@ fn body(
         seats: overview.seats,
         counted_slots: overview.counted_slots,
         totals: totals(overview, emission.supply_sat),
-        turns: turns(overview),
+        turns: turns(overview, &overview.turns),
         next_cursor: last.map(|last| last.body.delegate.to_string()),
         validators,
     })
@@ -169,9 +169,8 @@ fn totals(overview: &ValidatorOverview, supply_sat: u64) -> StakeTotals {
     }
 }
 
-fn turns(overview: &ValidatorOverview) -> Vec<Turn> {
-    let turns = overview.turns.iter();
-    let turns = turns.map(|turn| {
+pub(super) fn turns(overview: &ValidatorOverview, turns: &[synod_engine::Turn]) -> Vec<Turn> {
+    let turns = turns.iter().map(|turn| {
         let since = turn.slot.0.saturating_mul(overview.slot_s.into());
         let time = since.saturating_add(overview.start_time.into());
         Turn {
