@@ -18,6 +18,7 @@ pub mod names;
 pub mod node;
 pub mod pool;
 pub mod snapshot;
+pub mod stake;
 pub mod statistics;
 pub mod store;
 pub mod text;

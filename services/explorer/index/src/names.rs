@@ -34,6 +34,8 @@ pub struct Names {
     file: HashMap<String, NamedRef>,
     given: ArcSwap<HashMap<String, NamedRef>>,
     wallets: ArcSwap<Vec<Arc<NamedWallet>>>,
+    /// The names of those wallets, by the hash of the key that owns their stake.
+    stake_owners: ArcSwap<HashMap<String, String>>,
 }
 
 impl Names {
@@ -87,6 +89,21 @@ impl Names {
         found
             .map(|label| label.name.clone())
             .or_else(|| Some(self.wallet_with_address(&key)?.name.clone()))
+            .or_else(|| self.stake_owners.load().get(what).cloned())
+    }
+
+    /// Replaces the wallet names of stake owners.
+    pub fn set_stake_owners(&self, owners: HashMap<String, String>) {
+        self.stake_owners.store(Arc::new(owners));
+    }
+
+    /// Finds the hash of the key that owns a named wallet's stake.
+    pub fn stake_owner(&self, wallet: &str) -> Option<String> {
+        let owners = self.stake_owners.load();
+        let (owner, _) = owners
+            .iter()
+            .find(|(_, name)| name.eq_ignore_ascii_case(wallet))?;
+        Some(owner.clone())
     }
 
     /// Replaces the named wallets. An address without a label of its own has the name of its wallet.

@@ -1,5 +1,7 @@
 //! The explorer's client of its node, in ledger types.
 
+mod stake;
+
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -10,6 +10,7 @@ use synod_primitives::{
     Block, BlockHash, Header, OutPoint, Script, Transaction, Txid, Work, sha256,
 };
 
+use crate::stake::events::stake_transactions;
 use crate::store::{
     BlockPayload, FeeRates, HashPrefix, ScriptStats, SpentOutput, StoreError, TxNumber,
     UnspentOutput,
@@ -105,6 +106,8 @@ pub(crate) struct Batch {
     pub spent: Vec<SpentOutput>,
     /// What its transactions write to key-value stores, in chain order.
     pub payloads: Vec<BlockPayload>,
+    /// The transactions that concern stake, in chain order.
+    pub stake: Vec<(TxNumber, Transaction)>,
     output_index: HashMap<OutPoint, usize>,
     outside: Vec<ExternalSpend>,
     touched: Vec<HistoryRow>,
@@ -119,6 +122,7 @@ impl Batch {
             output_sat += self.push_transaction(transaction, number);
             self.payloads.extend(BlockPayload::of(transaction, number));
         }
+        self.stake.extend(stake_transactions(block, stamp.height));
         self.blocks.push(BlockRow {
             height: stamp.height,
             hash: block.hash(),

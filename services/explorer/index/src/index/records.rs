@@ -1,7 +1,8 @@
-//! Async access to stored user data: names and webhooks.
+//! Async access to what is stored beside the chain: names, webhooks and missed slots.
 
 use std::sync::{Mutex, PoisonError, Weak};
 
+use synod_api::node::MissedSlots;
 use synod_webhooks::{Attempt, Outcome};
 
 use crate::store::{NamedRef, Role, ScanResult, StoreError, Subscription, Tip, Webhook, Writer};
@@ -39,6 +40,12 @@ impl Records {
     /// Sets names; an empty name removes one.
     pub async fn give_names(&self, names: Vec<NamedRef>) -> Result<(), StoreError> {
         self.write(move |writer| writer.give_names(&names)).await
+    }
+
+    /// Stores whose the empty slots were, as the node reports them.
+    pub async fn attribute_slots(&self, report: MissedSlots) -> Result<(), StoreError> {
+        self.write(move |writer| writer.attribute_slots(&report))
+            .await
     }
 
     /// Tries to take a role among the explorers of a database, or gives it up; returns whether this one has it.

@@ -60,6 +60,7 @@ impl WriteTx<'_> {
         }
         self.insert_dropped(reorg, &dropped)?;
         self.undo_payloads(fork.height)?;
+        self.undo_stake(fork.height + 1)?;
         for part in &mut self.parts {
             part.last_height = part.last_height.min(fork.height);
         }

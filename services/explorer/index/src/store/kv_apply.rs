@@ -199,7 +199,7 @@ impl WriteTx<'_> {
     }
 
     /// Applies the next payloads in blocks that an earlier release indexed; returns whether there were any.
-    pub(crate) fn apply_backlog(&self) -> Result<bool, StoreError> {
+    pub(crate) fn apply_payload_backlog(&self) -> Result<bool, StoreError> {
         let sql = "SELECT id, txid, fee_sat, raw FROM kv_backlog CROSS JOIN transactions
                    WHERE transactions.id = kv_backlog.tx_id ORDER BY kv_backlog.tx_id LIMIT 256";
         let found = self.tx.rows(sql, &[], stored)?;

@@ -62,6 +62,11 @@ static SCHEMA: Schema = Schema::new(
             "blocks with payments",
             include_str!("../../../../../migrations/explorer/0009_blocks_with_payments.sql"),
         ),
+        (
+            10,
+            "stake",
+            include_str!("../../../../../migrations/explorer/0010_stake.sql"),
+        ),
     ],
 );
 

@@ -41,6 +41,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../migrations/explorer-postgres/0003_webhook_outbox.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0004_key_value_stores.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0005_blocks_with_payments.sql"),
+    include_str!("../../../../../migrations/explorer-postgres/0006_stake.sql"),
 ];
 
 /// A database server and the readers' connections to it.

@@ -34,6 +34,7 @@ impl WriteTx<'_> {
         self.write_unspent(part, &batch)?;
         self.write_history(part, &batch.take_history())?;
         self.note_recent(part, &batch);
+        self.write_stake(&batch.stake)?;
         self.apply_payloads(batch.payloads)
     }
 

@@ -19,7 +19,7 @@ const KEEP_REPLACED: &str = "DO $$ DECLARE number int := 1; kept text; BEGIN
         number := number + 1;
     END LOOP;
     FOREACH kept IN ARRAY '{meta, blocks, transactions, stale_blocks, reorgs, dropped_transactions,
-                            left_transactions, left_inputs, audits, mempool_history}'::text[] LOOP
+                            left_transactions, left_inputs, audits, mempool_history, stake_misses}'::text[] LOOP
         EXECUTE format('CREATE TABLE replaced_%s_%s AS TABLE %s', number, kept, kept);
     END LOOP;
 END $$";
@@ -163,6 +163,7 @@ impl Writer {
             );
         }
         tx.drop_legacy_tables()?;
+        tx.clear_stake()?;
         tx.tx.run_script(
             "DELETE FROM meta; DELETE FROM parts; DELETE FROM blocks; DELETE FROM transactions;
              DELETE FROM tx_keys; DELETE FROM outputs; DELETE FROM spends; DELETE FROM unspent;
@@ -254,6 +255,14 @@ impl WriteTx<'_> {
                 work: Work::from_be_bytes(bytes_column(row, "blocks", "chainwork")?),
             })
         })
+    }
+
+    /// Derives some records or stake from blocks that an earlier release indexed; false when nothing is left.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) fn apply_backlog(&self) -> Result<bool, StoreError> {
+        Ok(self.apply_payload_backlog()? || self.apply_stake_backlog()?)
     }
 
     /// Finds the part that has the rows of a block.

@@ -27,7 +27,8 @@ async fn records_in_blocks_that_an_earlier_release_indexed_are_found_and_exporte
         .await
         .expect("a clean stop");
     let sqlite = format!("{DROP} DELETE FROM _sqlx_migrations WHERE version = 8");
-    let postgres = format!("{DROP} DELETE FROM schema_steps WHERE step >= 4");
+    let postgres = format!("{DROP} DELETE FROM schema_steps WHERE step >= 4;
+        DROP TABLE stake_blocks, stake_rewards, stake_earnings, stake_outputs, stake_events, stake_gaps, stake_misses, stake_backlog;");
     execute(data.path(), [&sqlite, &postgres]).await;
 
     for reindex in [false, true] {

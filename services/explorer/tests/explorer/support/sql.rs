@@ -17,6 +17,7 @@ pub(crate) const WEBHOOKS_BEFORE_OUTBOX: [&str; 2] = [
      CREATE TABLE webhooks (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, url TEXT NOT NULL,
          subject TEXT NOT NULL, secret TEXT NOT NULL);
      DROP TABLE kv_writes, kv_stores, kv_versions, kv_keys, kv_backlog;
+     DROP TABLE stake_blocks, stake_rewards, stake_earnings, stake_outputs, stake_events, stake_gaps, stake_misses, stake_backlog;
      DELETE FROM schema_steps WHERE step >= 3",
 ];
 
