@@ -191,6 +191,7 @@ fn spawn_tasks(
         tokio::spawn(consensus_health::watch(explorer.clone())),
         tokio::spawn(fees::refresh(explorer.clone())),
         tokio::spawn(crate::pages::restore_wallet_names(explorer.clone())),
+        tokio::spawn(crate::stake::record_missed_slots(explorer.clone())),
         tokio::spawn(webhooks::run(explorer.clone(), config.handle.clone())),
     ];
     if config.database.is_some() {

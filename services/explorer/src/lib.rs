@@ -30,6 +30,7 @@ mod proxy;
 mod readiness;
 mod settings;
 mod shared_database;
+mod stake;
 mod webhooks;
 
 pub use app::{Listeners, openapi, run};

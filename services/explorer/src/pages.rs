@@ -155,6 +155,7 @@ fn consensus_routes() -> Router<Explorer> {
         .route("/validators", get(erase(stake::validators)))
         .route("/validators.csv", get(erase(stake::validators_table)))
         .route("/validator/{delegate}", get(erase(stake::validator)))
+        .route("/owner/{owner}", get(erase(stake::owner)))
         .route("/finality", get(erase(stake::finality)))
         .route("/slots.csv", get(erase(stake::slots_table)))
         .route("/finality.csv", get(erase(stake::finality_table)))

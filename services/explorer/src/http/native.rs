@@ -8,6 +8,7 @@ pub(crate) mod reorgs;
 mod reward_outputs;
 mod rewards;
 pub(crate) mod stake;
+mod stake_history;
 mod webhook_deliveries;
 pub(crate) mod webhooks;
 
@@ -33,6 +34,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(webhook_deliveries::skip))
         .merge(crate::pages::json_routes())
         .merge(wallet_routes())
+        .merge(stake_history::routes())
 }
 
 /// The routes that wallets read beside the Esplora API.

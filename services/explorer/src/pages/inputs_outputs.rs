@@ -77,7 +77,7 @@ impl InputItem {
                 let is_coinbase = view.transaction.is_coinbase();
                 let who = match prevout {
                     _ if is_coinbase => html::badge("new", t.new_coins),
-                    Some(output) => owner_with_address(&output.script_pubkey, &explorer.names, t),
+                    Some(output) => holder(output, None, explorer, t),
                     None => html::text("?"),
                 };
                 let from = if is_coinbase {
@@ -187,7 +187,7 @@ impl OutputItem {
                 }
                 Self {
                     index,
-                    who: owner_with_address(&output.script_pubkey, &explorer.names, t),
+                    who: holder(output, Some(view.transaction.is_coinbase()), explorer, t),
                     value: html::amount(output.value.sat()),
                     state: output_state(view, script, spend.as_ref(), t),
                     note,
@@ -196,6 +196,12 @@ impl OutputItem {
             })
             .collect()
     }
+}
+
+/// Names the stake that an output holds, or else its address.
+fn holder(output: &TxOut, is_coinbase: Option<bool>, explorer: &Explorer, t: &Texts) -> Html {
+    super::stake::operation::name_output(output, is_coinbase, explorer, t)
+        .unwrap_or_else(|| owner_with_address(&output.script_pubkey, &explorer.names, t))
 }
 
 /// Names the type of a locking script, and for stake its validator. Without stake rules such a script means nothing.
@@ -219,7 +225,12 @@ pub(super) fn type_facts(script: &[u8], explorer: &Explorer, t: &Texts) -> Vec<F
             super::stake::delegate_link(program.delegate, &explorer.names),
         )
     };
-    vec![fact(t.script_type, kind), rich(t.stake, stake)]
+    let owner = super::stake::owner_link(program.owner, &explorer.names);
+    vec![
+        fact(t.script_type, kind),
+        rich(t.stake, stake),
+        rich(t.stake_owner, owner),
+    ]
 }
 
 #[derive(Template)]

@@ -1,9 +1,12 @@
-//! Pages about validators, finality and evidence. Each queries the node, since the index holds no staking state.
+//! Pages about validators, owners of stake, finality and evidence.
 
 mod evidence;
 mod finality;
+mod lists;
 pub(super) mod operation;
+mod owner;
 mod step;
+mod tables;
 mod validator;
 mod validators;
 
@@ -17,15 +20,17 @@ use synod_seal::DelegateHash;
 
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
+pub(super) use self::owner::owner;
 pub(super) use self::step::{fetch_roster, step};
 pub(super) use self::validator::{page_of, validator};
 pub(super) use self::validators::{slots_table, table as validators_table, validators};
-use super::failure::error_page;
+use super::failure::{error_page, not_found_page};
 use super::html::{self, Html};
 use super::page::Visit;
 use super::texts::Texts;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
+use crate::stake::HistoryError;
 
 /// What a page about stake could not be made for.
 enum StakeError {
@@ -62,6 +67,22 @@ fn node_unreachable_page(explorer: &Explorer, visit: &Visit) -> Response {
     error_page(explorer, visit, refusal)
 }
 
+fn history_error_page(explorer: &Explorer, visit: &Visit, error: HistoryError) -> Response {
+    let t = visit.language.texts();
+    let text = match error {
+        HistoryError::NoStake => t.no_validators,
+        HistoryError::UnknownValidator => t.no_such_validator,
+        HistoryError::Failed(refusal) => return error_page(explorer, visit, refusal),
+    };
+    not_found_page(explorer, visit, t.not_found, text)
+}
+
+/// A link to the page of a stake owner.
+pub(super) fn owner_link(owner: impl std::fmt::Display, names: &Names) -> Html {
+    let hash = owner.to_string();
+    html::named_link("owner", &hash, names.of(&hash).as_deref())
+}
+
 /// A validator by its name, or by its hash where it has none, with a link to its page.
 fn validator_link(delegate: KeyHashHex, name: Option<&str>) -> Html {
     html::named_link("validator", &delegate.to_string(), name)
@@ -94,12 +115,15 @@ struct CompactAmount<'a> {
 
 /// Satoshis as coins, without trailing zeros, for narrow layouts.
 fn compact(sat: u64) -> Html {
-    let coins = text::coins(i64::try_from(sat).unwrap_or(i64::MAX));
-    let shown = coins.trim_end_matches('0').trim_end_matches('.');
     Html::of(&CompactAmount {
         sats: text::grouped(sat),
-        coins: shown,
+        coins: &trimmed_coins(sat),
     })
+}
+
+fn trimmed_coins(sat: u64) -> String {
+    let coins = text::coins(i64::try_from(sat).unwrap_or(i64::MAX));
+    coins.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
 /// A share in percent with one decimal.

@@ -32,6 +32,7 @@ mod general;
 mod lists;
 mod network;
 mod records;
+mod stake;
 
 pub(crate) use general::Texts;
 

@@ -47,6 +47,7 @@ struct WalletPage {
     query: String,
     /// `None` for a descriptor or key that the visitor entered.
     name: Option<String>,
+    stake_owner: Option<String>,
     history: Vec<TxRow>,
     confirmed: Html,
     pending: Option<Html>,
@@ -142,6 +143,7 @@ fn show(
             .names
             .wallet(&asked.q)
             .map(|wallet| wallet.name.clone()),
+        stake_owner: explorer.names.stake_owner(&asked.q),
         history,
         confirmed: html::amount(sum(|it| it.sums.confirmed_sat())),
         pending: (pending != 0).then(|| html::change(pending)),

@@ -201,7 +201,8 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
         "Last vote for epoch",
         "Commission",
         "12.25 %",
-        "Rewards, without fees",
+        "Rewards",
+        "To delegators",
         &"22".repeat(32),
     ] {
         assert!(one.contains(part), "{part}");

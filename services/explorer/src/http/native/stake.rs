@@ -22,7 +22,8 @@ synod_service::problems! {
 
 /// List validators
 ///
-/// As reported by the explorer's node; 404 under an engine without validators.
+/// As reported by the explorer's node, with each one's `history` from the index. A validator that has registered no name
+/// has the one that it was given in this explorer. 404 under an engine without validators.
 #[utoipa::path(
     get,
     path = "/v1/validators",
@@ -38,8 +39,17 @@ pub(crate) async fn validators(
     State(explorer): State<Explorer>,
     Query(query): Query<ValidatorsQuery>,
 ) -> Result<Json<ValidatorPage<ValidatorDetails>>, ApiError> {
-    let found = explorer.node.validators(&query).await;
-    found.map(Json).map_err(refusal)
+    let mut page = explorer.node.validators(&query).await.map_err(refusal)?;
+    for ValidatorDetails { body, .. } in &mut page.validators {
+        if body.name.is_none() {
+            body.name = explorer.names.of(&body.delegate.to_string());
+        }
+    }
+    // Wallets need the list even while the index is unavailable.
+    if let Err(error) = crate::stake::add_histories(&explorer, &mut page).await {
+        tracing::debug!(%error, "cannot read the history of the validators");
+    }
+    Ok(Json(page))
 }
 
 /// Get the members of a permissioned network

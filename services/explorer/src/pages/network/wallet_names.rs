@@ -42,5 +42,31 @@ pub(super) async fn load(explorer: &Explorer, client: &WalletClient) -> anyhow::
         wallets.push(derived.map_err(anyhow::Error::msg)?);
     }
     explorer.names.set_wallets(wallets);
+    name_stake_owners(explorer, client).await;
     Ok(())
+}
+
+async fn name_stake_owners(explorer: &Explorer, client: &WalletClient) {
+    explorer.first_catch_up().await;
+    if !explorer
+        .follower
+        .network()
+        .is_some_and(|network| network.has_validators())
+    {
+        return;
+    }
+    let mut owners = Vec::new();
+    for (wallet, name) in ACCOUNTS {
+        match client.stake_report(wallet).await {
+            Ok(report) => owners.extend(
+                report
+                    .owner
+                    .map(|owner| (owner.to_string(), name.to_owned())),
+            ),
+            Err(error) => tracing::debug!(%error, wallet, "cannot read the stake of a demo wallet"),
+        }
+    }
+    explorer
+        .names
+        .set_stake_owners(owners.into_iter().collect());
 }

@@ -7,14 +7,17 @@ use futures_util::future::try_join_all;
 use synod_api::node::ValidatorsQuery;
 use synod_api::wallet::{
     BalanceBody, PaymentDirection, WalletPayment, WalletPaymentState, WalletStakeOutput,
+    WalletStakeReport,
 };
-use synod_api::{AmountSat, ClientError, WalletClient};
+use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
+use synod_primitives::Txid;
 use tokio::time::timeout;
 
 use crate::console::Console;
 use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
 use crate::pages::page::Page;
+use crate::pages::stake::operation;
 
 /// The names in the wallet service and on the page. No other wallet is shown or used.
 pub(super) const ACCOUNTS: [(&str, &str); 3] = [
@@ -49,6 +52,8 @@ pub(super) struct Account {
     /// The part of it that others have paid and no block has yet.
     pub(super) incoming: Option<Html>,
     pub(super) stakes: Vec<Stake>,
+    /// What its stake has earned, as a link to the owner's page.
+    pub(super) rewards: Option<Html>,
 }
 
 pub(super) struct Stake {
@@ -81,10 +86,33 @@ struct Report {
     balance: BalanceBody,
     payments: Vec<WalletPayment>,
     stake: Vec<WalletStakeOutput>,
+    rewards: Option<Html>,
 }
 
 fn coins(amount: AmountSat) -> Html {
     html::amount(amount.to_sat().cast_signed())
+}
+
+fn rewards_link(report: &WalletStakeReport, page: &Page) -> Option<Html> {
+    let earned = report.stake.earned_sat;
+    let owner = report.owner.filter(|_| earned > AmountSat::ZERO)?;
+    let words = html::labeled(page.t.staking.rewards, coins(earned));
+    Some(html::linked(&format!("/owner/{owner}"), words))
+}
+
+/// Returns whether a transaction creates or spends stake; `None` if the index does not have it.
+async fn moves_stake(explorer: &Explorer, txid: HashHex) -> Option<bool> {
+    let mut snapshot = explorer.snapshots.take().await.ok()?;
+    let view = snapshot
+        .tx(Txid::from_bytes(txid.to_internal()))
+        .await
+        .ok()??;
+    let mut outputs = view
+        .prevouts
+        .iter()
+        .flatten()
+        .chain(view.transaction.outputs());
+    Some(outputs.any(|output| operation::program(output).is_some()))
 }
 
 impl Report {
@@ -102,7 +130,7 @@ impl Report {
         payments.retain(|it| matches!(it.state, Unsent | Pending | Confirmed));
         // The balance is shown even if the stake cannot be read.
         let stake = match page.has_validators {
-            true => wallets.stake(wallet).await.ok(),
+            true => wallets.stake_report(wallet).await.ok(),
             false => None,
         };
         Ok(Self {
@@ -110,7 +138,8 @@ impl Report {
             name,
             balance,
             payments,
-            stake: stake.map(|it| it.stake).unwrap_or_default(),
+            rewards: stake.as_ref().and_then(|report| rewards_link(report, page)),
+            stake: stake.map(|it| it.stake.stake).unwrap_or_default(),
         })
     }
 
@@ -140,6 +169,7 @@ impl DemoWallets {
                 };
             }
         };
+        let payments = describe_payments(explorer, &reports, page).await;
         let account = |report: &Report| {
             let incoming = report.balance.untrusted_pending_sat;
             let stakes = report.stake.iter().take(MAX_STAKES);
@@ -148,12 +178,13 @@ impl DemoWallets {
                 name: report.name,
                 balance: coins(report.balance.total_sat),
                 incoming: (incoming > AmountSat::ZERO).then(|| coins(incoming)),
+                rewards: report.rewards.clone(),
                 stakes: stakes.map(|it| Stake::of(it, explorer, page)).collect(),
             }
         };
         Self {
             accounts: reports.iter().map(account).collect(),
-            payments: newest_payments(&reports, page),
+            payments,
             validators,
             is_unavailable: false,
         }
@@ -176,8 +207,23 @@ async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
     named
 }
 
+async fn describe_payments(explorer: &Explorer, reports: &[Report], page: &Page) -> Vec<Payment> {
+    let mut payments = Vec::new();
+    for (report, found) in newest_payments(reports) {
+        let mut payment = Payment::of(found, report, reports, page);
+        if page.has_validators
+            && found.direction == PaymentDirection::Internal
+            && moves_stake(explorer, found.txid).await == Some(true)
+        {
+            payment.title = format!("{} · {}", report.name, page.t.stake);
+        }
+        payments.push(payment);
+    }
+    payments
+}
+
 /// Lists a payment between two demo wallets once, as its payer has it.
-fn newest_payments(reports: &[Report], page: &Page) -> Vec<Payment> {
+fn newest_payments(reports: &[Report]) -> Vec<(&Report, &WalletPayment)> {
     let all = reports
         .iter()
         .flat_map(|report| report.payments.iter().map(move |it| (report, it)));
@@ -189,10 +235,8 @@ fn newest_payments(reports: &[Report], page: &Page) -> Vec<Payment> {
     };
     let mut newest: Vec<_> = all.filter(|(_, it)| !is_listed_by_payer(it)).collect();
     newest.sort_by_key(|(_, it)| Reverse((it.height.unwrap_or(u32::MAX), it.created_at)));
-    let newest = newest.into_iter().take(MAX_PAYMENTS);
+    newest.truncate(MAX_PAYMENTS);
     newest
-        .map(|(report, it)| Payment::of(it, report, reports, page))
-        .collect()
 }
 
 impl Stake {
@@ -243,7 +287,6 @@ impl Payment {
         let title = match payment.direction {
             PaymentDirection::Incoming => format!("→ {name}"),
             PaymentDirection::Outgoing => format!("{name} → {}", payee.map_or("…", |it| it.name)),
-            PaymentDirection::Internal if page.has_validators => format!("{name} · {}", t.stake),
             PaymentDirection::Internal => format!("{name} → {name}"),
         };
         let (last_step, is_settled) = if page.has_validators || page.has_members {

@@ -4,19 +4,15 @@ use std::collections::BTreeSet;
 
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::names::Names;
+use synod_explorer_index::stake::accused;
+use synod_explorer_index::stake::tag::{REDELEGATE, RENEW, SLASH, UNBOND, WITHDRAW};
 use synod_primitives::{TxOut, Witness};
-use synod_seal::{DelegateHash, Evidence, StakeKind, StakeProgram};
+use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
-use super::delegate_link;
+use super::{delegate_link, owner_link};
+use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
 use crate::pages::texts::Texts;
-
-// The last witness item of a stake input. The ledger requires the same one in all stake inputs of a transaction.
-const UNBOND: &[u8] = &[0];
-const REDELEGATE: &[u8] = &[1];
-const SLASH: &[u8] = &[2];
-const WITHDRAW: &[u8] = &[3];
-const RENEW: &[u8] = &[4];
 
 /// The stake that an output holds.
 pub(crate) fn program(output: &TxOut) -> Option<StakeProgram> {
@@ -51,10 +47,31 @@ pub(crate) fn describe(view: &TxView, names: &Names, t: &Texts) -> Vec<Html> {
     phrases.into_iter().flatten().collect()
 }
 
-fn accused(witness: &Witness) -> Option<DelegateHash> {
-    let mut items = witness.iter();
-    let evidence = Evidence::decode(items.next()?, items.next()?).ok()?;
-    Some(evidence.accused()?.delegate_hash())
+/// Says whose stake an output is, and with which validator; `None` if it holds none, or the network has no stake.
+/// `is_coinbase` is about the transaction that created it, which an input does not show.
+pub(crate) fn name_output(
+    output: &TxOut,
+    is_coinbase: Option<bool>,
+    explorer: &Explorer,
+    t: &Texts,
+) -> Option<Html> {
+    let stake = program(output)?;
+    explorer
+        .follower
+        .network()
+        .filter(|network| network.has_validators())?;
+    let pattern = match stake.kind {
+        StakeKind::Bonded => t.staking.bonded_output,
+        _ if stake.delegate != DelegateHash::ZERO => t.staking.unbonding_output,
+        _ if is_coinbase == Some(true) => t.staking.reward_output,
+        _ if is_coinbase == Some(false) => t.staking.remainder_output,
+        StakeKind::Unbonding => t.staking.locked_output,
+    };
+    let values = [
+        ("owner", owner_link(stake.owner, &explorer.names)),
+        ("validator", delegate_link(stake.delegate, &explorer.names)),
+    ];
+    Some(html::sentence(pattern, &values))
 }
 
 /// Fills in the sum and the validators of the stake among `outputs`; `None` if there is none.

@@ -5,12 +5,13 @@ use synod_api::node::{EpochVotes, ValidatorsQuery};
 use synod_explorer_index::text;
 use synod_seal::Seal;
 
-use super::validators::{PAGE, ValidatorPage, named_validators, roster, turns};
+use super::validators::{PAGE, roster, turns};
 use crate::http::state::Explorer;
 use crate::pages::html;
 use crate::pages::parts::{Fact, fact, rich};
 use crate::pages::proposers::{self, Proposers, Roster, Schedule};
 use crate::pages::texts::Texts;
+use crate::stake::{ValidatorPage, named_validators};
 
 const FIRST_PAGE: ValidatorsQuery = ValidatorsQuery {
     cursor: None,

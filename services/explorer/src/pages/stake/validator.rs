@@ -5,25 +5,25 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::KeyHashHex;
-use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{ValidatorBody, ValidatorDetails, ValidatorsQuery};
+use synod_api::node::{ValidatorBody, ValidatorDetails};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::stake::Staker;
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 
-use super::validators::{
-    SlotRow, ValidatorPage, amount, commission, named_validators, rate, standing, turns,
-};
-use super::{StakeError, has_validators, node_unreachable_page, percent};
+use super::lists::{ListQuery, Sections};
+use super::tables::Tables;
+use super::validators::{SlotRow, amount, annual_yield, commission, standing, uptime};
+use super::{has_validators, history_error_page, owner_link, percent};
 use crate::http::state::Explorer;
-use crate::pages::failure::not_found_page;
+use crate::pages::failure::{PageQuery, not_found_page};
 use crate::pages::html::{self, Html};
 use crate::pages::inputs_outputs::output_link;
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::parts::{Fact, fact, mono, rich};
 use crate::pages::texts::Texts;
+use crate::stake::{History, HistoryError, ValidatorReport, commission_rules, find_validator};
 
-/// Pages of the node's list that are looked through for one validator.
-const MAX_PAGES: usize = 20;
 /// Slots to come that are listed.
 const TURNS: usize = 16;
 
@@ -33,10 +33,14 @@ const TURNS: usize = 16;
 struct ValidatorView {
     page: Page,
     title: String,
-    delegate: String,
+    delegate: KeyHashHex,
     standing: Html,
+    is_offline: bool,
+    is_overview: bool,
     stake: Vec<Fact>,
     work: Vec<Fact>,
+    unattributed: Option<String>,
+    sections: Vec<Html>,
     turns: Vec<SlotRow>,
 }
 
@@ -45,25 +49,19 @@ pub(crate) async fn validator(
     State(explorer): State<Explorer>,
     visit: Visit,
     Path(delegate): Path<String>,
+    PageQuery(query): PageQuery<ListQuery>,
 ) -> Response {
     let t = visit.language.texts();
-    let wanted = delegate.parse::<KeyHashHex>().ok();
-    let Some(wanted) = wanted.filter(|_| has_validators(&explorer)) else {
-        return not_found_page(&explorer, &visit, t.not_found, t.no_validators);
+    let Ok(delegate) = delegate.parse::<KeyHashHex>() else {
+        return not_found_page(&explorer, &visit, t.not_found, t.no_such_validator);
     };
-    match find(&explorer, |it| it.delegate == wanted).await {
-        Ok(Some((found, body))) => respond(
-            StatusCode::OK,
-            &ValidatorView::of(&explorer, &visit, &found, &body),
-        ),
-        Ok(None) => not_found_page(&explorer, &visit, t.not_found, t.no_such_validator),
-        Err(StakeError::NoStake) => not_found_page(&explorer, &visit, t.not_found, t.no_validators),
-        Err(StakeError::NodeUnreachable) => node_unreachable_page(&explorer, &visit),
+    match load(&explorer, &visit, delegate, query).await {
+        Ok(view) => respond(StatusCode::OK, &view),
+        Err(error) => history_error_page(&explorer, &visit, error),
     }
 }
 
-/// Finds the page of a validator by its hash, its sealing key or its name; `None` also where the
-/// node is unreachable.
+/// Finds the page of a validator by its hash, its sealing key or its name, or that of an owner by its hash.
 pub(crate) async fn page_of(explorer: &Explorer, query: &str) -> Option<String> {
     if !has_validators(explorer) {
         return None;
@@ -73,70 +71,121 @@ pub(crate) async fn page_of(explorer: &Explorer, query: &str) -> Option<String> 
             || it.delegate.to_string() == query
             || it.key.is_some_and(|key| key.to_string() == query)
     };
-    let (_, found) = find(explorer, is_wanted).await.ok()??;
-    Some(format!("/validator/{}", found.body.delegate))
-}
-
-/// Looks through the node's list; returns the page with the validator.
-async fn find(
-    explorer: &Explorer,
-    is_wanted: impl Fn(&ValidatorBody) -> bool,
-) -> Result<Option<(ValidatorPage, ValidatorDetails)>, StakeError> {
-    let mut query = ValidatorsQuery {
-        cursor: None,
-        limit: Some(MAX_VALIDATORS_PAGE),
-    };
-    for _ in 0..MAX_PAGES {
-        let page = named_validators(explorer, &query).await?;
-        let body = page.validators.iter().find(|it| is_wanted(&it.body));
-        if let Some(body) = body.cloned() {
-            return Ok(Some((page, body)));
-        }
-        query.cursor = page.next_cursor;
-        if query.cursor.is_none() {
-            break;
+    let listed = find_validator(explorer, is_wanted).await.ok();
+    if let Some(found) = listed.and_then(|mut page| page.validators.pop()) {
+        return Some(format!("/validator/{}", found.body.delegate));
+    }
+    let key: KeyHashHex = query.parse().ok()?;
+    let mut reader = explorer.snapshot().await.ok()?.reader;
+    for (kind, staker) in [
+        ("validator", Staker::Validator(key)),
+        ("owner", Staker::Owner(key)),
+    ] {
+        if reader.has_staked(staker).await.ok()? {
+            return Some(format!("/{kind}/{key}"));
         }
     }
-    Ok(None)
+    None
+}
+
+async fn load(
+    explorer: &Explorer,
+    visit: &Visit,
+    delegate: KeyHashHex,
+    query: ListQuery,
+) -> Result<ValidatorView, HistoryError> {
+    let (t, staker) = (visit.language.texts(), Staker::Validator(delegate));
+    let rules = commission_rules(explorer).await?;
+    let (mut history, report) = History::of_validator(explorer, delegate).await?;
+    let (mut sections, tables) = (Sections::new(staker, query, t), Tables::new(explorer, t));
+    let (reader, window) = (&mut history.snapshot.reader, sections.window);
+    if sections.shows("slashings") && report.slashed_sat > 0 {
+        let page = reader.slashings(delegate, window).await?;
+        sections.add("slashings", tables.slashings(page));
+    }
+    if sections.is_overview() {
+        sections.add_income(&reader.income(staker).await?);
+    }
+    if sections.shows("delegators") {
+        let page = sections.cut(reader.delegators(delegate, history.terms).await?);
+        sections.add("delegators", tables.delegators(page));
+    }
+    if sections.shows("commissions") {
+        let page = sections.cut(reader.commissions(delegate, rules).await?);
+        sections.add(
+            "commissions",
+            tables.commissions(page, history.snapshot.tip.height),
+        );
+    }
+    if sections.shows("blocks") {
+        let page = reader.validator_blocks(delegate, window).await?;
+        sections.add("blocks", tables.blocks(page));
+    }
+    if sections.shows("missed-slots") {
+        let page = reader.missed_slots(delegate, window).await?;
+        sections.add("missed-slots", tables.missed_slots(page));
+    }
+    if sections.shows("events") {
+        let page = reader.stake_events(staker, window).await?;
+        sections.add("events", tables.events(page, staker));
+    }
+    Ok(ValidatorView::new(explorer, visit, &report, sections))
 }
 
 impl ValidatorView {
-    fn of(
+    fn new(
         explorer: &Explorer,
         visit: &Visit,
-        found: &ValidatorPage,
-        details: &ValidatorDetails,
+        report: &ValidatorReport,
+        sections: Sections,
     ) -> Self {
-        let body = &details.body;
         let (t, now) = (visit.language.texts(), explorer.clock.now());
-        let name = body.name.clone();
-        let title = name.unwrap_or_else(|| t.validator.to_owned());
-        let own = ValidatorPage {
-            turns: found
-                .turns
-                .iter()
-                .filter(|turn| turn.delegate == body.delegate)
-                .copied()
-                .collect(),
-            ..found.clone()
+        let name = report.name.as_deref();
+        let title = name.unwrap_or(t.validator).to_owned();
+        let (badge, mut stake) = match &report.current {
+            Some(details) => (
+                standing(details.state(), report.history.is_online, t),
+                stake_facts(report, details, &explorer.names, t),
+            ),
+            None => (html::badge("quiet", t.staking.unregistered), Vec::new()),
         };
+        stake.push(rich(t.staking.lost, amount(report.slashed_sat)));
+        let unknown = report.unattributed_slots;
         Self {
+            is_overview: sections.is_overview(),
             page: Page::new(explorer, visit, title.clone())
                 .in_section("validators")
-                .api("/v1/validators".to_owned()),
+                .api(sections.json),
             title,
-            delegate: body.delegate.to_string(),
-            standing: standing(details.state(), t),
-            stake: stake_facts(found, details, t),
-            work: work_facts(found, details, t),
-            turns: turns(&own, TURNS, now, t),
+            delegate: report.delegate,
+            standing: badge,
+            is_offline: report.history.is_online == Some(false),
+            stake,
+            work: work_facts(report, t),
+            unattributed: (unknown > 0).then(|| {
+                t.staking
+                    .unattributed
+                    .replace("{count}", &text::grouped(unknown))
+            }),
+            sections: sections.rendered,
+            turns: report
+                .turns
+                .iter()
+                .take(TURNS)
+                .map(|turn| SlotRow::new(turn, name, now, t))
+                .collect(),
         }
     }
 }
 
-fn stake_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> Vec<Fact> {
+fn stake_facts(
+    report: &ValidatorReport,
+    details: &ValidatorDetails,
+    names: &Names,
+    t: &Texts,
+) -> Vec<Fact> {
     let body = &details.body;
-    let active = found.totals.active_sat.to_sat();
+    let active = report.total_active_sat;
     let mut facts = vec![
         fact(t.rank, body.rank),
         rich(t.bond, amount(body.bond_sat.to_sat())),
@@ -144,7 +193,7 @@ fn stake_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> 
         rich(t.voting_weight, amount(body.active_sat.to_sat())),
         fact(t.weight_share, percent(body.active_sat.to_sat(), active)),
         fact(t.commission, commission(details, t)),
-        fact(t.annual_yield, rate(details.yield_percent)),
+        fact(t.annual_yield, annual_yield(details, &report.history)),
     ];
     if let Some(is_proven) = details.owner_proven {
         let words = if is_proven {
@@ -163,30 +212,38 @@ fn stake_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> 
         facts.push(rich(t.since_block, html::height_link(height)));
     }
     if let Some(owner) = body.owner {
-        facts.push(mono(t.stake_owner, owner));
-    }
-    if let Some(key) = body.key {
-        facts.push(mono(t.sealing_key, key));
+        facts.push(rich(t.stake_owner, owner_link(owner, names)));
     }
     facts
 }
 
-fn work_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> Vec<Fact> {
-    let body = &details.body;
-    let counted = text::grouped(found.counted_slots);
+fn work_facts(report: &ValidatorReport, t: &Texts) -> Vec<Fact> {
+    let (history, words) = (&report.history, &t.staking);
     let mut facts = vec![
-        fact(t.sealed, text::grouped(body.sealed)),
-        fact(t.missed, text::grouped(body.missed)),
-        fact(t.slots_counted, counted),
+        fact(words.uptime, uptime(history)),
+        fact(t.sealed, text::grouped(history.blocks)),
+        fact(t.missed, text::grouped(history.missed_slots)),
     ];
-    facts.extend(
-        details
-            .rewards_sat
-            .map(|sat| rich(t.recent_rewards, amount(sat.to_sat()))),
-    );
+    if history.missed_in_a_row > 0 {
+        facts.push(fact(
+            words.missed_in_a_row,
+            text::grouped(history.missed_in_a_row),
+        ));
+    }
+    facts.extend([
+        rich(words.rewards, amount(history.rewards_sat)),
+        rich(
+            words.to_validator,
+            amount(history.rewards_sat - history.shared_sat),
+        ),
+        rich(words.to_delegators, amount(history.shared_sat)),
+    ]);
+    let Some(ValidatorDetails { body, .. }) = &report.current else {
+        return facts;
+    };
     let numbers = [
         (t.seat, body.seat.map(u64::from)),
-        (t.last_slot, body.last_slot),
+        (t.last_slot, history.last_slot),
         (t.last_vote, body.last_vote_epoch),
         (t.next_slot, body.next_slot),
         (t.jailed_until, body.benched_until),
@@ -194,5 +251,6 @@ fn work_facts(found: &ValidatorPage, details: &ValidatorDetails, t: &Texts) -> V
     for (name, number) in numbers {
         facts.extend(number.map(|number| fact(name, text::grouped(number))));
     }
+    facts.extend(body.key.map(|key| mono(t.sealing_key, key)));
     facts
 }

@@ -5,8 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_api::ClientError;
-use synod_api::node::{KeyState, ValidatorDetails, ValidatorsQuery};
+use synod_api::node::{KeyState, Turn, ValidatorDetails, ValidatorHistory, ValidatorsQuery};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::text;
 
@@ -22,8 +21,7 @@ use crate::pages::preferences::encode;
 use crate::pages::proposers::{self, Roster};
 use crate::pages::table::{Table, coins, plain, untrusted};
 use crate::pages::texts::Texts;
-
-pub(super) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
+use crate::stake::{ValidatorPage, add_histories, named_validators};
 
 /// Validators on one page.
 pub(super) const PAGE: u32 = 50;
@@ -48,7 +46,8 @@ struct Row {
     share: u64,
     sealed: String,
     missed: String,
-    last: String,
+    uptime: String,
+    rewards: Html,
 }
 
 /// A slot to come.
@@ -68,7 +67,6 @@ struct Summary {
     turnout: String,
     slot: String,
     epoch: String,
-    counted: Html,
     final_height: Option<String>,
 }
 
@@ -104,7 +102,7 @@ pub(crate) async fn validators(
         Err(StakeError::NoStake)
     };
     match page {
-        Ok(found) => match slots(&explorer, &found, visit.language.texts()).await {
+        Ok(mut found) => match read_index(&explorer, &mut found, visit.language.texts()).await {
             Ok(slots) => respond(StatusCode::OK, &full(&explorer, &visit, &found, slots)),
             Err(error) => error_page(&explorer, &visit, error),
         },
@@ -113,12 +111,13 @@ pub(crate) async fn validators(
     }
 }
 
-/// Draws the last slots.
-async fn slots(
+/// Adds the validators' totals, and draws the last slots.
+async fn read_index(
     explorer: &Explorer,
-    found: &ValidatorPage,
+    found: &mut ValidatorPage,
     t: &Texts,
 ) -> Result<Html, ExploreError> {
+    add_histories(explorer, found).await?;
     let seals = explorer
         .snapshot()
         .await?
@@ -162,7 +161,7 @@ fn full(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, slots: Html) 
     Validators {
         page: frame(explorer, visit, true),
         has_validators: true,
-        summary: Summary::of(explorer, found, t),
+        summary: Summary::of(explorer, found),
         rows: rows.map(|it| Row::of(it, active, t)).collect(),
         turns: turns(found, TURNS, now, t),
         slots,
@@ -171,8 +170,7 @@ fn full(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, slots: Html) 
 }
 
 impl Summary {
-    fn of(explorer: &Explorer, found: &ValidatorPage, t: &Texts) -> Self {
-        let counted = html::text(&text::grouped(found.counted_slots));
+    fn of(explorer: &Explorer, found: &ValidatorPage) -> Self {
         let (totals, last) = (&found.totals, explorer.follower.final_height());
         Self {
             engine: found.engine.clone(),
@@ -182,7 +180,6 @@ impl Summary {
             turnout: percent(u64::from(totals.turnout_ppm), 1_000_000),
             slot: text::grouped(found.slot),
             epoch: text::grouped(found.epoch),
-            counted: html::sentence(t.counted_slots, &[("count", counted)]),
             final_height: last.map(|height| text::grouped(u64::from(height))),
         }
     }
@@ -226,6 +223,10 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
         "state",
         "commission_percent",
         "yield_percent",
+        "is_online",
+        "total_blocks",
+        "total_missed",
+        "total_rewards_btc",
     ];
     let mut table = Table::new(&columns);
     let mut query = ValidatorsQuery {
@@ -233,9 +234,13 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
         limit: Some(PAGE),
     };
     loop {
-        let found = named_validators(explorer, &query).await?;
+        let mut found = named_validators(explorer, &query).await?;
+        add_histories(explorer, &mut found)
+            .await
+            .map_err(|_| StakeError::NodeUnreachable)?;
         for details in &found.validators {
             let it = &details.body;
+            let history = details.history.clone().unwrap_or_default();
             let btc = |sat: u64| coins(i64::try_from(sat).unwrap_or(i64::MAX));
             table.row(&[
                 plain(it.rank),
@@ -250,6 +255,10 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
                 plain(details.state().name()),
                 details.commission_percent.map(plain).unwrap_or_default(),
                 details.yield_percent.map(plain).unwrap_or_default(),
+                history.is_online.map(plain).unwrap_or_default(),
+                plain(history.blocks),
+                plain(history.missed_slots),
+                btc(history.rewards_sat),
             ]);
         }
         query.cursor = found.next_cursor;
@@ -257,20 +266,6 @@ async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
             return Ok(table);
         }
     }
-}
-
-/// Reads validators from the node; a name that the operator has given goes before their own.
-pub(super) async fn named_validators(
-    explorer: &Explorer,
-    query: &ValidatorsQuery,
-) -> Result<ValidatorPage, ClientError> {
-    let mut page = explorer.node.validators(query).await?;
-    for ValidatorDetails { body, .. } in &mut page.validators {
-        if let Some(name) = explorer.names.of(&body.delegate.to_string()) {
-            body.name = Some(name);
-        }
-    }
-    Ok(page)
 }
 
 /// The next slots, each with whose it is.
@@ -284,12 +279,35 @@ pub(super) fn turns(found: &ValidatorPage, limit: usize, now: i64, t: &Texts) ->
     };
     let turns = found.turns.iter().take(limit);
     turns
-        .map(|turn| SlotRow {
+        .map(|turn| SlotRow::new(turn, name(turn.delegate), now, t))
+        .collect()
+}
+
+impl SlotRow {
+    pub(super) fn new(turn: &Turn, name: Option<&str>, now: i64, t: &Texts) -> Self {
+        Self {
             slot: text::grouped(turn.slot),
             when: slot_time(i64::from(turn.time), now, t),
-            whose: validator_link(turn.delegate, name(turn.delegate)),
-        })
-        .collect()
+            whose: validator_link(turn.delegate, name),
+        }
+    }
+}
+
+/// The share of its slots that a validator has sealed.
+pub(super) fn uptime(history: &ValidatorHistory) -> String {
+    match history.blocks + history.missed_slots {
+        0 => "–".to_owned(),
+        slots => percent(history.blocks, slots),
+    }
+}
+
+/// The estimated yield; the past blocks of an offline validator predict none.
+pub(super) fn annual_yield(details: &ValidatorDetails, history: &ValidatorHistory) -> String {
+    rate(
+        details
+            .yield_percent
+            .filter(|_| history.is_online != Some(false)),
+    )
 }
 
 /// Satoshis of the wire as coins.
@@ -315,8 +333,9 @@ pub(super) fn commission(details: &ValidatorDetails, t: &Texts) -> String {
 }
 
 /// A badge with a validator's status.
-pub(super) fn standing(standing: KeyState, t: &Texts) -> Html {
+pub(super) fn standing(standing: KeyState, is_online: Option<bool>, t: &Texts) -> Html {
     let (class, words) = match standing {
+        _ if is_online == Some(false) => ("stale", t.staking.offline),
         KeyState::Pending => ("pending", t.standing_pending),
         KeyState::Active => ("ok", t.standing_active),
         KeyState::Standby => ("quiet", t.standing_standby),
@@ -326,7 +345,10 @@ pub(super) fn standing(standing: KeyState, t: &Texts) -> Html {
         KeyState::Excluded => ("stale", t.standing_excluded),
         other => ("quiet", other.name()),
     };
-    html::badge(class, words)
+    match is_online {
+        Some(true) => html::badge(class, &format!("{words} · {}", t.staking.online)),
+        _ => html::badge(class, words),
+    }
 }
 
 impl Row {
@@ -335,19 +357,20 @@ impl Row {
         let stake = body.bond_sat.to_sat();
         let stake = stake.saturating_add(body.delegated_sat.to_sat());
         let weight = body.active_sat.to_sat();
-        let last = body.last_slot.map_or_else(|| "–".to_owned(), text::grouped);
+        let history = details.history.clone().unwrap_or_default();
         Self {
             rank: body.rank,
             whose: validator_link(body.delegate, body.name.as_deref()),
-            standing: standing(details.state(), t),
+            standing: standing(details.state(), history.is_online, t),
             commission: commission(details, t),
-            annual_yield: rate(details.yield_percent),
+            annual_yield: annual_yield(details, &history),
             stake: compact(stake),
             weight: percent(weight, active),
             share: share(weight, active),
-            sealed: text::grouped(body.sealed),
-            missed: text::grouped(body.missed),
-            last,
+            sealed: text::grouped(history.blocks),
+            missed: text::grouped(history.missed_slots),
+            uptime: uptime(&history),
+            rewards: amount(history.rewards_sat),
         }
     }
 }

@@ -3,9 +3,10 @@
 use super::lists::ListTexts;
 use super::network::NetworkTexts;
 use super::records::RecordTexts;
+use super::stake::StakeTexts;
 
 catalogue! {
-    Texts { lists: ListTexts, network_page: NetworkTexts, records: RecordTexts }
+    Texts { lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, staking: StakeTexts }
     // The language as HTML names it.
     lang: "en", "zh-Hans";
     explorer: "Explorer", "区块浏览器";
@@ -430,8 +431,6 @@ catalogue! {
     next_slot: "Next slot", "下一时隙";
     next_slots: "Next slots", "接下来的时隙";
     no_turns: "No slots are assigned yet.", "目前尚无已确定的时隙。";
-    slots_counted: "Slots counted", "统计的时隙数";
-    counted_slots: "Sealed and missed: of the {count} slots up to the latest block", "出块与错过数：统计截至最新区块的 {count} 个时隙";
     sealing: "Sealing", "出块";
     seal: "Seal", "区块签名";
     proposer: "Proposer", "出块者";
@@ -452,7 +451,6 @@ catalogue! {
     ownership_proven: "Proven", "已证明";
     ownership_unproven: "Not proven", "未证明";
     annual_yield: "Annual yield", "年化收益率";
-    recent_rewards: "Rewards, without fees", "奖励（不含手续费）";
     stake_reward: "Delegator's reward, or remainder of slashed stake", "委托奖励，或罚没后的剩余质押";
     standing_pending: "Pending", "待生效";
     standing_active: "Active", "活跃";

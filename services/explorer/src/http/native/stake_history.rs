@@ -1,0 +1,124 @@
+//! The history of stake: the routes of one validator and of one owner.
+
+mod owner;
+mod validator;
+
+use serde::Serialize;
+use synod_api::problem::code;
+use synod_explorer_index::stake::{
+    CommissionChange, Delegator, DelegatorReward, IncomePeriod, MissedSlot, OwnedStake, StakeEvent,
+    ValidatorBlock, Window,
+};
+use synod_service::page::PageQuery;
+use synod_service::{ApiError, routes};
+use utoipa::ToSchema;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::http::state::Explorer;
+use crate::stake::HistoryError;
+
+const DEFAULT_LIMIT: usize = 50;
+
+synod_service::problems! {
+    /// Why there is no validator to show.
+    ValidatorProblem {
+        /// This network's engine has no stake
+        NoStake = 404 => code::NOT_FOUND,
+        /// No stake has ever named this key
+        Unknown = 404 => "validator-not-found",
+    }
+}
+
+pub(super) fn routes() -> OpenApiRouter<Explorer> {
+    OpenApiRouter::new()
+        .routes(routes!(validator::show))
+        .routes(routes!(validator::blocks))
+        .routes(routes!(validator::missed_slots))
+        .routes(routes!(validator::income))
+        .routes(routes!(validator::commissions))
+        .routes(routes!(validator::delegators))
+        .routes(routes!(validator::slashings))
+        .routes(routes!(validator::events))
+        .routes(routes!(owner::show))
+        .routes(routes!(owner::outputs))
+        .routes(routes!(owner::rewards))
+        .routes(routes!(owner::income))
+        .routes(routes!(owner::events))
+}
+
+fn window(query: &PageQuery) -> Result<Window, ApiError> {
+    Ok(Window {
+        cursor: query.parse_cursor()?,
+        limit: query.limit.unwrap_or(DEFAULT_LIMIT),
+    })
+}
+
+impl From<HistoryError> for ApiError {
+    fn from(error: HistoryError) -> Self {
+        match error {
+            HistoryError::NoStake => {
+                ValidatorProblem::NoStake.error("This network's consensus engine has no stake.")
+            }
+            HistoryError::UnknownValidator => ValidatorProblem::Unknown
+                .error("No validator has this key hash.")
+                .with_hint("Use a `delegate` of GET /v1/validators."),
+            HistoryError::Failed(refusal) => refusal.into(),
+        }
+    }
+}
+
+/// A page of blocks.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ValidatorBlockPage {
+    /// The blocks.
+    items: Vec<ValidatorBlock>,
+}
+
+/// A page of missed slots.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct MissedSlotPage {
+    /// The missed slots.
+    items: Vec<MissedSlot>,
+}
+
+/// A page of periods.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct IncomePage {
+    /// The periods.
+    items: Vec<IncomePeriod>,
+}
+
+/// A page of commissions.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct CommissionPage {
+    /// The commissions.
+    items: Vec<CommissionChange>,
+}
+
+/// A page of delegators.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct DelegatorPage {
+    /// The delegators.
+    items: Vec<Delegator>,
+}
+
+/// A page of stake operations.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct StakeEventPage {
+    /// The stake operations.
+    items: Vec<StakeEvent>,
+}
+
+/// A page of stake outputs.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct OwnedStakePage {
+    /// The stake outputs.
+    items: Vec<OwnedStake>,
+}
+
+/// A page of rewards.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct DelegatorRewardPage {
+    /// The rewards.
+    items: Vec<DelegatorReward>,
+}

@@ -1,0 +1,108 @@
+//! `GET /owner/{owner}`.
+
+use askama::Template;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use synod_api::KeyHashHex;
+use synod_explorer_index::stake::Staker;
+
+use super::history_error_page;
+use super::lists::{ListQuery, Sections};
+use super::tables::Tables;
+use super::validators::amount;
+use crate::http::state::Explorer;
+use crate::pages::failure::{PageQuery, not_found_page};
+use crate::pages::html::Html;
+use crate::pages::page::{Page, Visit, respond};
+use crate::pages::parts::{Fact, rich};
+use crate::stake::{History, HistoryError, OwnerReport};
+
+#[derive(Template)]
+#[template(path = "owner.html")]
+struct OwnerView {
+    page: Page,
+    title: String,
+    owner: KeyHashHex,
+    is_overview: bool,
+    stake: Vec<Fact>,
+    rewards: Vec<Fact>,
+    sections: Vec<Html>,
+}
+
+/// Shows an owner's stake, rewards and release dates.
+pub(crate) async fn owner(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    Path(owner): Path<String>,
+    PageQuery(query): PageQuery<ListQuery>,
+) -> Response {
+    let t = visit.language.texts();
+    let Ok(owner) = owner.parse::<KeyHashHex>() else {
+        return not_found_page(&explorer, &visit, t.not_found, t.staking.no_such_owner);
+    };
+    match load(&explorer, &visit, owner, query).await {
+        Ok(view) => respond(StatusCode::OK, &view),
+        Err(error) => history_error_page(&explorer, &visit, error),
+    }
+}
+
+async fn load(
+    explorer: &Explorer,
+    visit: &Visit,
+    owner: KeyHashHex,
+    query: ListQuery,
+) -> Result<OwnerView, HistoryError> {
+    let (t, staker) = (visit.language.texts(), Staker::Owner(owner));
+    let mut history = History::open(explorer).await?;
+    let report = history.owner(explorer, owner).await?;
+    let (mut sections, tables) = (Sections::new(staker, query, t), Tables::new(explorer, t));
+    let (reader, terms, window) = (&mut history.snapshot.reader, history.terms, sections.window);
+    if sections.shows("outputs") {
+        let page = sections.cut(reader.owned_stake(owner, terms).await?);
+        sections.add("outputs", tables.outputs(page, terms.unbonding_blocks));
+    }
+    if sections.is_overview() {
+        sections.add_income(&reader.income(staker).await?);
+    }
+    if sections.shows("rewards") {
+        let page = reader
+            .delegator_rewards(owner, history.reward_blocks, window)
+            .await?;
+        sections.add("rewards", tables.rewards(page));
+    }
+    if sections.shows("events") {
+        let page = reader.stake_events(staker, window).await?;
+        sections.add("events", tables.events(page, staker));
+    }
+    Ok(OwnerView::new(explorer, visit, report, sections))
+}
+
+impl OwnerView {
+    fn new(explorer: &Explorer, visit: &Visit, report: OwnerReport, sections: Sections) -> Self {
+        let t = visit.language.texts();
+        let (words, totals) = (&t.staking, report.totals);
+        let title = report.name.unwrap_or_else(|| words.owner.to_owned());
+        Self {
+            is_overview: sections.is_overview(),
+            page: Page::new(explorer, visit, title.clone())
+                .in_section("validators")
+                .api(sections.json),
+            title,
+            owner: report.owner,
+            stake: vec![
+                rich(t.bonded, amount(totals.bonded_sat)),
+                rich(t.standing_unbonding, amount(totals.unbonding_sat)),
+                rich(words.withdrawable, amount(totals.released_sat)),
+                rich(words.lost, amount(totals.slashed_sat)),
+            ],
+            rewards: vec![
+                rich(words.earned, amount(totals.rewards_sat)),
+                rich(words.locked, amount(totals.locked_rewards_sat)),
+                rich(words.withdrawable, amount(totals.released_rewards_sat)),
+                rich(words.withdrawn, amount(totals.withdrawn_rewards_sat)),
+            ],
+            sections: sections.rendered,
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! The texts about the history of validators and owners.
+
+catalogue! {
+    StakeTexts {}
+    online: "Online", "在线";
+    offline: "Offline", "离线";
+    offline_text: "This validator has stopped signing. Its delegators earn nothing until it returns.", "该验证者已停止签名。在其恢复之前，委托人没有收益。";
+    unregistered: "Not registered", "未注册";
+    rewards: "Rewards", "奖励";
+    to_delegators: "To delegators", "分给委托人";
+    to_validator: "To the validator", "归验证者";
+    uptime: "Uptime", "出块率";
+    missed_in_a_row: "Missed in a row", "连续错过";
+    unattributed: "Empty slots of this chain whose validator is unknown: {count}. They are not counted as missed.", "本链有 {count} 个空时隙无法确定所属验证者，未计入错过数。";
+    choosing: "Uptime is the share of its slots that a validator has sealed. Rewards include fees and the delegators' shares. The yield is an estimate from its recent blocks, after commission; over few blocks it is mostly luck.", "出块率是验证者在其时隙中实际出块的比例。奖励含手续费和委托人的份额。收益率根据近期区块估算，已扣除佣金；区块较少时主要取决于运气。";
+    income: "Income over time", "收入趋势";
+    total_income: "Total so far", "累计";
+    income_per_period: "Per {count} blocks", "每 {count} 个区块";
+    missed_slots: "Missed slots", "错过的时隙";
+    next_block: "Next block", "下一区块";
+    commissions: "Commission changes", "佣金变更";
+    declared_in: "Declared in", "声明区块";
+    applies_from: "Applies from", "生效区块";
+    announced: "Announced", "已预告";
+    replaced: "Replaced earlier", "生效前已被取代";
+    delegators: "Delegators", "委托人";
+    slashings: "Slashings", "罚没记录";
+    lost: "Lost to slashing", "罚没损失";
+    operations: "Stake operations", "质押操作";
+    kind: "Kind", "类型";
+    amount: "Amount", "金额";
+    none: "None.", "暂无。";
+    more: "More", "更多";
+    overview: "Overview", "概览";
+    owner: "Stake owner", "质押所有者";
+    no_such_owner: "An owner is named by the hash of its key: 40 hexadecimal digits.", "所有者以其密钥的哈希表示：40 位十六进制数字。";
+    owner_text: "These are rewards for delegated stake. A validator's own share and commission go to its payout address, and are on its page. Release dates assume that no slot is missed.", "此处为委托质押的奖励。验证者自身的份额和佣金支付到其收款地址，见验证者页面。解锁时间按不错过任何时隙估算。";
+    stake_and_rewards: "Stake and rewards", "质押与奖励";
+    outputs: "Stake and release dates", "质押及解锁时间";
+    reward_list: "Rewards by block", "各区块的奖励";
+    earned: "Earned", "累计获得";
+    locked: "Still locked", "仍锁定";
+    withdrawable: "Withdrawable", "可提取";
+    withdrawn: "Withdrawn", "已提取";
+    release: "Release", "解锁";
+    released: "Released", "已解锁";
+    release_block: "Block {height}", "区块 {height}";
+    release_date: "Block {height}, about {time}", "区块 {height}，约 {time}";
+    after_unbonding: "{count} blocks after unbonding", "解除质押后 {count} 个区块";
+    any_time: "At any time", "随时";
+    delegation: "Delegation", "委托";
+    vote: "Vote", "投票";
+    remainder: "Left after slashing", "罚没后剩余";
+    withdrawal: "Withdrawal", "提取";
+    renewal: "Renewal", "续期";
+    moved_out: "Redelegated away", "转出委托";
+    moved_in: "Redelegated in", "转入委托";
+    unbonding: "Unbonding", "解除质押";
+    slashing: "Slashing", "罚没";
+    bonded_output: "Stake of {owner} with {validator}", "{owner} 在 {validator} 的质押";
+    unbonding_output: "Stake of {owner}, unbonding from {validator}", "{owner} 正从 {validator} 解除的质押";
+    reward_output: "Reward of {owner}", "{owner} 的奖励";
+    remainder_output: "Remaining stake of {owner}", "{owner} 的剩余质押";
+    locked_output: "Reward or remaining stake of {owner}", "{owner} 的奖励或剩余质押";
+}

@@ -1,0 +1,294 @@
+//! Joins the index's history of stake with the node's present state, for both the pages and the `/v1` routes.
+
+mod online;
+
+use axum::http::StatusCode;
+use futures_util::future::BoxFuture;
+use serde::Serialize;
+use synod_api::node::validator::MAX_VALIDATORS_PAGE;
+use synod_api::node::{
+    StakeTerms, Turn, ValidatorBody, ValidatorDetails, ValidatorHistory, ValidatorsQuery,
+};
+use synod_api::{ClientError, HashHex, KeyHashHex};
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
+use utoipa::ToSchema;
+
+use self::online::Observation;
+use crate::http::reply::Refusal;
+use crate::http::state::Explorer;
+
+pub(crate) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
+
+/// Pages of the node's list that are searched for one validator.
+const MAX_PAGES: usize = 20;
+
+/// Why the history cannot be shown.
+pub(crate) enum HistoryError {
+    NoStake,
+    UnknownValidator,
+    Failed(Refusal),
+}
+
+impl<E: Into<ExploreError>> From<E> for HistoryError {
+    fn from(error: E) -> Self {
+        let error: ExploreError = error.into();
+        Self::Failed(error.into())
+    }
+}
+
+fn node_unreachable() -> HistoryError {
+    HistoryError::Failed(Refusal {
+        status: StatusCode::SERVICE_UNAVAILABLE,
+        text: "the node is unreachable".to_owned(),
+    })
+}
+
+/// A validator's present state and its totals.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ValidatorReport {
+    /// The hash of its sealing key.
+    pub(crate) delegate: KeyHashHex,
+    /// Its name in this explorer, or else the one that it has registered.
+    pub(crate) name: Option<String>,
+    /// Its state as the node reports it; null if it is not registered.
+    pub(crate) current: Option<ValidatorDetails>,
+    /// Its totals.
+    pub(crate) history: ValidatorHistory,
+    /// What its owner and delegators lost to slashing.
+    pub(crate) slashed_sat: u64,
+    /// The empty slots of the whole chain whose validator is unknown, and which therefore count for none.
+    pub(crate) unattributed_slots: u64,
+    /// The weight of all active validators.
+    pub(crate) total_active_sat: u64,
+    /// Its next slots.
+    pub(crate) turns: Vec<Turn>,
+}
+
+/// An owner of stake.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct OwnerReport {
+    /// The hash of its key.
+    pub(crate) owner: KeyHashHex,
+    /// Its name in this explorer.
+    pub(crate) name: Option<String>,
+    /// Its stake and rewards.
+    pub(crate) totals: OwnerTotals,
+}
+
+/// One state of the index of a network with stake.
+pub(crate) struct History {
+    pub(crate) snapshot: Snapshot,
+    pub(crate) terms: StakeTerms,
+    /// For how many blocks a reward is locked: it unbonds, and it is in a coinbase.
+    pub(crate) reward_blocks: u32,
+}
+
+impl History {
+    pub(crate) fn open(explorer: &Explorer) -> BoxFuture<'_, Result<Self, HistoryError>> {
+        Box::pin(async move {
+            let snapshot = attributed_snapshot(explorer).await?;
+            let network = explorer.follower.network().ok_or_else(node_unreachable)?;
+            let terms = network.stake.ok_or(HistoryError::NoStake)?;
+            Ok(Self {
+                snapshot,
+                terms,
+                reward_blocks: terms
+                    .unbonding_blocks
+                    .max(network.coinbase_maturity.unwrap_or(0)),
+            })
+        })
+    }
+
+    pub(crate) async fn owner(
+        &mut self,
+        explorer: &Explorer,
+        owner: KeyHashHex,
+    ) -> Result<OwnerReport, HistoryError> {
+        Ok(OwnerReport {
+            owner,
+            name: explorer.names.of(&owner.to_string()),
+            totals: self
+                .snapshot
+                .owner_totals(owner, self.terms, self.reward_blocks)
+                .await?,
+        })
+    }
+
+    /// Opens the history and reports on a validator. The node is asked first, so that no connection waits for it.
+    pub(crate) async fn of_validator(
+        explorer: &Explorer,
+        delegate: KeyHashHex,
+    ) -> Result<(Self, ValidatorReport), HistoryError> {
+        let found = find_validator(explorer, |body| body.delegate == delegate).await;
+        let mut opened = Self::open(explorer).await?;
+        let mut page = found.map_err(|_| node_unreachable())?;
+        let (reader, staker) = (&mut opened.snapshot.reader, Staker::Validator(delegate));
+        let current = page.validators.pop();
+        if current.is_none() && !reader.has_staked(staker).await? {
+            return Err(HistoryError::UnknownValidator);
+        }
+        let observation = Observation::new(explorer, &page, reader.sealed_range().await?.slot);
+        let mut history = reader
+            .validator_histories(&[delegate])
+            .await?
+            .remove(&delegate)
+            .unwrap_or_default();
+        history.is_online = current
+            .as_ref()
+            .and_then(|details| observation.is_online(details, &history));
+        page.turns.retain(|turn| turn.delegate == delegate);
+        let registered_name = current
+            .as_ref()
+            .and_then(|details| details.body.name.clone());
+        let report = ValidatorReport {
+            delegate,
+            name: explorer.names.of(&delegate.to_string()).or(registered_name),
+            current,
+            history,
+            slashed_sat: reader.slashed_sat(staker).await?,
+            unattributed_slots: reader.unattributed_slots().await?,
+            total_active_sat: page.totals.active_sat.to_sat(),
+            turns: page.turns,
+        };
+        Ok((opened, report))
+    }
+}
+
+/// Asks the node for the rules of commissions, since a restart can change the height of the amendment.
+pub(crate) async fn commission_rules(explorer: &Explorer) -> Result<CommissionRules, HistoryError> {
+    explorer.follower.catch_up().await;
+    let network = explorer.follower.network().ok_or_else(node_unreachable)?;
+    let terms = network.stake.ok_or(HistoryError::NoStake)?;
+    let parameters = explorer
+        .node
+        .parameters()
+        .await
+        .map_err(|_| node_unreachable())?;
+    Ok(CommissionRules {
+        chain_id: HashHex::parse(&network.chain_id)
+            .expect("it was formatted from a hash")
+            .to_bytes(),
+        terms,
+        amendment_height: parameters.amendment_height,
+        shares_rewards: parameters.shares_rewards.unwrap_or(true),
+    })
+}
+
+/// Reads validators from the node; a name that the operator has given goes before their own.
+pub(crate) async fn named_validators(
+    explorer: &Explorer,
+    query: &ValidatorsQuery,
+) -> Result<ValidatorPage, ClientError> {
+    let mut page = explorer.node.validators(query).await?;
+    for ValidatorDetails { body, .. } in &mut page.validators {
+        if let Some(name) = explorer.names.of(&body.delegate.to_string()) {
+            body.name = Some(name);
+        }
+    }
+    Ok(page)
+}
+
+/// Searches the node's list; returns a page with only the first match, or with no validator.
+pub(crate) async fn find_validator(
+    explorer: &Explorer,
+    is_wanted: impl Fn(&ValidatorBody) -> bool,
+) -> Result<ValidatorPage, ClientError> {
+    let mut query = ValidatorsQuery {
+        cursor: None,
+        limit: Some(MAX_VALIDATORS_PAGE),
+    };
+    let mut pages = 0;
+    loop {
+        let mut page = named_validators(explorer, &query).await?;
+        page.validators.retain(|details| is_wanted(&details.body));
+        page.validators.truncate(1);
+        query.cursor = page.next_cursor.take();
+        pages += 1;
+        if !page.validators.is_empty() || query.cursor.is_none() || pages == MAX_PAGES {
+            return Ok(page);
+        }
+    }
+}
+
+/// Gives each validator of a page its totals.
+pub(crate) async fn add_histories(
+    explorer: &Explorer,
+    page: &mut ValidatorPage,
+) -> Result<(), ExploreError> {
+    let mut reader = attributed_snapshot(explorer).await?.reader;
+    let delegates: Vec<KeyHashHex> = page
+        .validators
+        .iter()
+        .map(|details| details.body.delegate)
+        .collect();
+    let mut histories = reader.validator_histories(&delegates).await?;
+    let tip_slot = reader.sealed_range().await?.slot;
+    let observation = Observation::new(explorer, page, tip_slot);
+    for details in &mut page.validators {
+        let mut history = histories.remove(&details.body.delegate).unwrap_or_default();
+        history.is_online = observation.is_online(details, &history);
+        details.history = Some(history);
+    }
+    Ok(())
+}
+
+/// Takes a snapshot after asking the node whose the new empty slots were.
+fn attributed_snapshot(explorer: &Explorer) -> BoxFuture<'_, Result<Snapshot, ExploreError>> {
+    Box::pin(async move {
+        let mut snapshot = explorer.snapshot().await?;
+        if !snapshot.reader.has_pending_gaps().await? {
+            return Ok(snapshot);
+        }
+        drop(snapshot);
+        attribute_slots(explorer).await;
+        Ok(explorer.snapshots.take().await?)
+    })
+}
+
+/// After a failure the slots stay pending.
+async fn attribute_slots(explorer: &Explorer) {
+    let Some(report) = explorer.node.missed_slots().await else {
+        return;
+    };
+    explorer.follower.catch_up().await;
+    if let Err(error) = explorer.records.attribute_slots(report).await {
+        tracing::debug!(%error, "cannot store missed slots");
+    }
+}
+
+/// Stores missed slots until shutdown, before the node forgets them.
+pub(crate) async fn record_missed_slots(explorer: Explorer) {
+    let recording = async {
+        explorer.first_catch_up().await;
+        if !explorer
+            .follower
+            .network()
+            .is_some_and(|network| network.has_validators())
+        {
+            return;
+        }
+        let (mut changes, mut checked) = (explorer.snapshots.changes(), None);
+        loop {
+            let tip = explorer.snapshots.pool().tip;
+            if std::mem::replace(&mut checked, tip) != tip && has_pending_gaps(&explorer).await {
+                attribute_slots(&explorer).await;
+            }
+            if changes.changed().await.is_err() {
+                return;
+            }
+        }
+    };
+    tokio::select! {
+        () = explorer.shutdown.stopping() => {}
+        () = recording => {}
+    }
+}
+
+async fn has_pending_gaps(explorer: &Explorer) -> bool {
+    match explorer.store.begin().await {
+        Ok(mut reader) => reader.has_pending_gaps().await.unwrap_or(false),
+        Err(_) => false,
+    }
+}
