@@ -179,6 +179,12 @@ fn restore<K: Ord, V>(map: &mut BTreeMap<K, V>, replaced: Vec<(K, Option<V>)>) {
 }
 
 impl StakeTable {
+    /// Returns whether the amendment applied to the table's last block.
+    #[must_use]
+    pub fn is_amended(&self) -> bool {
+        self.history.is_some()
+    }
+
     /// Returns the history of an output that a move has created under the amendment.
     #[must_use]
     pub fn moved(&self, outpoint: &OutPoint) -> Option<&MovedStake> {

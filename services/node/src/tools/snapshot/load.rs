@@ -5,12 +5,13 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use synod_chainspec::{ChainSpec, genesis_block};
-use synod_engine::FinalBlock;
+use synod_engine::{FinalBlock, Input, Millis, STATE_RECORD};
 use synod_ledger::{Coin, MuHash};
 use synod_node_core::{
     Batch, ChainChange, CoinsFlush, Durability, EngineStart, engine_of, genesis_batch,
 };
 use synod_primitives::{BlockHash, OutPoint};
+use synod_seal::StakeTable;
 use synod_sqlite::{
     DATABASE_FILE, Options, SNAPSHOT_DIRECTORY, SPEC_RECORD, Store, StoreChanges,
     TransactionsFlush, install_rebuilt,
@@ -53,6 +54,9 @@ pub async fn run(config: &NodeConfig, file: &Path) -> Result<FileHeader> {
         );
     }
     check_trust(&spec, &head)?;
+    if let Some(state) = reader.engine_state() {
+        check_amendment(&spec, &head, state)?;
+    }
     let database = config.data.join(DATABASE_FILE);
     if database.metadata().is_ok_and(|it| it.len() > 0) {
         bail!(
@@ -89,6 +93,32 @@ fn check_trust(spec: &ChainSpec, head: &FileHeader) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Fails unless the spec and the snapshot agree on whether its block has the stake amendment, which the chain id does not cover.
+fn check_amendment(spec: &ChainSpec, head: &FileHeader, state: &Bytes) -> Result<()> {
+    let Some(stake) = spec.consensus.engine.settings().stake() else {
+        return Ok(());
+    };
+    let mut engine = engine_of(spec)?;
+    let records = vec![synod_engine::Record {
+        key: STATE_RECORD,
+        value: state.clone(),
+    }];
+    engine.handle(Millis(clock::now_ms()), Input::Restart { records });
+    let is_amended = engine.stake_table().is_some_and(StakeTable::is_amended);
+    let height = head.height.0;
+    match stake.amended_from().filter(|from| *from <= height) {
+        None if is_amended => bail!(
+            "the snapshot at height {height} has the stake amendment, but the chain spec does not adopt it by then; \
+             set the network's amendment_height in the chain spec"
+        ),
+        Some(from) if !is_amended => bail!(
+            "the snapshot at height {height} lacks the stake amendment, which the chain spec adopts at {from}; \
+             correct amendment_height, or use a snapshot of a node that has adopted it"
+        ),
+        _ => Ok(()),
+    }
 }
 
 /// Builds the new database and checks all of it.
