@@ -60,6 +60,23 @@ impl BlockTree {
         at
     }
 
+    /// Returns the height of the last stored block on the branch that ends at `id`.
+    #[must_use]
+    pub fn stored_height(&self, id: EntryId) -> Height {
+        let mut stored = self.entry(self.fork_point(id)).record.height.0;
+        let mut missing = self.entry(id).record.height.0 + 1;
+        while stored + 1 < missing {
+            let middle = stored.midpoint(missing);
+            let entry = self.entry(self.ancestor(id, Height(middle)));
+            if entry.record.status.has_block() {
+                stored = middle;
+            } else {
+                missing = middle;
+            }
+        }
+        Height(stored)
+    }
+
     /// Returns the entries above `base` up to `id`, lowest first.
     #[must_use]
     pub fn path(&self, base: EntryId, id: EntryId) -> Vec<EntryId> {

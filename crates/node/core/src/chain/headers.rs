@@ -99,8 +99,7 @@ impl Chain {
         {
             return Vec::new();
         }
-        let fork = self.tree.entry(self.tree.fork_point(id)).record.height.0;
-        (fork + 1..=end.height.0)
+        (self.tree.stored_height(id).0 + 1..=end.height.0)
             .map(|height| self.tree.ancestor(id, Height(height)))
             .map(|id| &self.tree.entry(id).record)
             .filter(|record| !record.status.has_block())

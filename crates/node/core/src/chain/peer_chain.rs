@@ -57,7 +57,7 @@ impl Chain {
                 || self.engine().is_worth_fetching(&candidate, &active))
     }
 
-    /// Returns the progress, which grows with the headers up to `best` and each block that is connected towards it; `None`
+    /// Returns the progress, which grows with the headers up to `best` and each block that is obtained towards it; `None`
     /// unless those headers show that this node is behind.
     ///
     /// Security: where headers cost no work, anyone can make a longer fork. Only an extension of the tip counts there,
@@ -69,13 +69,14 @@ impl Chain {
         let is_behind = theirs.chainwork > own.chainwork
             && !theirs.status.is_failed()
             && (self.engine().follows_work() || self.tree.fork_point(id) == tip);
-        let step = if self.engine().follows_work() {
-            1
+        let (step, reached) = if self.engine().follows_work() {
+            // Before a deep reorganization the tip stays while the other branch is downloaded.
+            (1, self.tree.stored_height(id))
         } else {
-            HEADERS_PER_STEP
+            (HEADERS_PER_STEP, own.height)
         };
         is_behind.then(|| Progress {
-            steps: u64::from(theirs.height.0.div_ceil(step)) + u64::from(own.height.0),
+            steps: u64::from(theirs.height.0.div_ceil(step)) + u64::from(reached.0),
             height: theirs.height,
         })
     }

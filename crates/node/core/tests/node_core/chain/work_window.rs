@@ -164,3 +164,27 @@ fn headers_far_above_the_tip_wait_for_blocks() {
         MAX_HEADERS_WITHOUT_BLOCK
     );
 }
+
+#[test]
+fn each_stored_block_of_a_better_branch_is_sync_progress() {
+    let spec = regtest();
+    let own = extend(&spec, &[], 1, 10);
+    let better = extend(&spec, &own[..2], 2, 13);
+    let (mut node, _disk) = node_with(&spec, &own);
+    let headers: Vec<_> = better
+        .iter()
+        .map(|block| (*block.header(), Bytes::new()))
+        .collect();
+    node.chain_mut()
+        .insert_headers(&headers, NOW)
+        .expect("valid");
+    let hashes: Vec<_> = better.iter().map(Block::hash).collect();
+    let mut steps = 0;
+    for next in 2..13 {
+        assert_eq!(node.chain().missing_blocks(hashes[12], 100), hashes[next..]);
+        let progress = node.chain().sync_progress(hashes[12]).expect("behind");
+        assert!(progress.steps > steps, "before block {next}");
+        steps = progress.steps;
+        give(&mut node, &better[next..=next]);
+    }
+}
