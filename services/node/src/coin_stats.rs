@@ -21,7 +21,7 @@ use tokio::task::spawn_blocking;
 
 use crate::atomic_file::AtomicFile;
 use accumulator::{Accumulator, ENCODED_SIZE};
-use blocks::{corrupt, load_block, with_undo};
+use blocks::{corrupt, load_stale, with_undo};
 
 /// The last blocks whose statistics are kept, so that nodes with different tips can be compared.
 pub const MAX_RECENT_BLOCKS: usize = 1_000;
@@ -213,14 +213,20 @@ impl CoinStatsIndex {
             Some(at) => at,
             None => Accumulator::scan(&self.reader).await?,
         };
-        self.remember(&at);
+        self.restart_at(&at);
+        let mut has_rescanned = false;
         loop {
             *accumulator = Some(at.clone());
             if self.reader.active_hash(at.height).await? != Some(at.hash) {
-                let (block, undo) = load_block(&self.reader, at.hash).await?;
-                self.cache().remove(&at.height);
-                at = off_runtime(move || at.disconnect(&block, &undo).map(|()| at)).await?;
-                self.remember(&at);
+                at = match self.rewind(at).await {
+                    // The abandoned branch may be pruned or damaged, and the coins table may have left it.
+                    Err(StoreError::Corrupt { .. }) if !has_rescanned => {
+                        has_rescanned = true;
+                        Accumulator::scan(&self.reader).await?
+                    }
+                    rewound => rewound?,
+                };
+                self.restart_at(&at);
                 continue;
             }
             let next = at.height.next();
@@ -239,6 +245,24 @@ impl CoinStatsIndex {
             }
         }
         Ok((at.height, at.hash))
+    }
+
+    /// Disconnects one step of the blocks that have left the active chain.
+    async fn rewind(&self, mut at: Accumulator) -> Result<Accumulator, StoreError> {
+        let blocks = load_stale(&self.reader, at.hash).await?;
+        off_runtime(move || {
+            for (block, undo) in &blocks {
+                at.disconnect(block, undo)?;
+            }
+            Ok(at)
+        })
+        .await
+    }
+
+    /// Remembers a state and forgets those above it, which would otherwise displace it from a full cache.
+    fn restart_at(&self, at: &Accumulator) {
+        self.cache().retain(|height, _| *height <= at.height);
+        self.remember(at);
     }
 
     fn cache(&self) -> MutexGuard<'_, BTreeMap<Height, CachedStats>> {

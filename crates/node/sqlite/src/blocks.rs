@@ -280,6 +280,44 @@ pub(crate) async fn load_active(
     Ok(found)
 }
 
+/// Reads a block and its ancestors as far as they are stored and not active, until `limit` or `max_bytes` is reached.
+pub(crate) async fn load_stale(
+    connection: &mut SqliteConnection,
+    mut hash: BlockHash,
+    limit: u32,
+    max_bytes: usize,
+) -> Result<Vec<(BlockHash, Bytes)>, StoreError> {
+    let mut rows = sqlx::query(STALE_BLOCKS)
+        .bind(hash.as_bytes().to_vec())
+        .bind(i64::from(limit))
+        .fetch(connection);
+    let (mut found, mut read) = (Vec::new(), 0);
+    let mut assembly = BlockAssembler::new(hash);
+    while read < max_bytes
+        && let Some(row) = rows.try_next().await?
+    {
+        assembly.push(&row, 0)?;
+        if assembly.bytes.len() < assembly.block_size as usize {
+            continue;
+        }
+        let raw = assembly.finish()?.unwrap_or_default();
+        let header = Header::decode(raw.first_chunk().expect("its hash was checked"));
+        read += raw.len();
+        found.push((hash, Bytes::from(raw)));
+        hash = header.previous_block_hash;
+        assembly = BlockAssembler::new(hash);
+    }
+    Ok(found)
+}
+
+/// Bytes 5 to 36 of a header are its parent's hash. The join yields the parts in order, which their checksums confirm;
+/// `ORDER BY` would hold all of them in memory.
+const STALE_BLOCKS: &str = "WITH RECURSIVE branch (id, parent) AS (SELECT NULL, ? UNION ALL \
+     SELECT h.id, substr(h.header, 5, 32) FROM branch b CROSS JOIN headers h ON h.hash = b.parent \
+     WHERE h.id IS NOT (SELECT header_id FROM active_chain WHERE height = h.height) LIMIT ? + 1) \
+     SELECT p.id, p.block_size, p.bytes, p.checksum FROM branch b \
+     CROSS JOIN block_parts p ON p.id >= b.id * 1024 AND p.id < (b.id + 1) * 1024";
+
 const ACTIVE_BLOCKS: &str = "SELECT a.height, h.hash, a.checksum, \
      p.id, p.block_size, p.bytes, p.checksum FROM active_chain a \
      CROSS JOIN headers h ON h.id = a.header_id \

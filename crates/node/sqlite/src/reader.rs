@@ -330,6 +330,22 @@ impl Reader {
         Ok(found)
     }
 
+    /// Reads a branch from the block `end` down to the active chain or to a pruned block: at most `limit` blocks, and
+    /// no further one after `max_bytes`.
+    ///
+    /// # Errors
+    /// The database failed, or a block is damaged.
+    pub async fn stale_blocks(
+        &self,
+        end: BlockHash,
+        limit: u32,
+        max_bytes: usize,
+    ) -> Result<Vec<(BlockHash, Bytes)>, StoreError> {
+        let mut connection = self.pool.acquire().await?;
+        self.damage
+            .observe(blocks::load_stale(&mut connection, end, limit, max_bytes).await)
+    }
+
     /// Reads at most `limit` stored blocks of all branches after the cursor `after`, in header
     /// insertion order, each with its cursor. A corrupt block is returned as an error in its place,
     /// so that the others can be salvaged.

@@ -5,11 +5,29 @@ use synod_ledger::BlockUndo;
 use synod_primitives::{Block, BlockHash};
 use synod_sqlite::{ActiveBlock, Reader, StoreError};
 
-/// Reads a block and the coins that it spent.
-pub(super) async fn load_block(
+use super::{MAX_BLOCKS_PER_STEP, MAX_BYTES_PER_STEP};
+
+/// Reads a block that has left the active chain, and one step of its ancestors that have too.
+pub(super) async fn load_stale(
     reader: &Reader,
-    hash: BlockHash,
-) -> Result<(Block, BlockUndo), StoreError> {
+    end: BlockHash,
+) -> Result<Vec<(Block, BlockUndo)>, StoreError> {
+    let mut decoded = Vec::new();
+    for (hash, raw) in reader
+        .stale_blocks(end, MAX_BLOCKS_PER_STEP, MAX_BYTES_PER_STEP)
+        .await?
+    {
+        decoded.push(decode(reader, hash, &raw).await?);
+    }
+    if decoded.is_empty() {
+        // It is active again, or this reports it as missing.
+        decoded.push(load_block(reader, end).await?);
+    }
+    Ok(decoded)
+}
+
+/// Reads a block and the coins that it spent.
+async fn load_block(reader: &Reader, hash: BlockHash) -> Result<(Block, BlockUndo), StoreError> {
     let missing = || corrupt("blocks", &hash, &"block data is missing");
     let raw = reader.block(hash).await?.ok_or_else(missing)?;
     decode(reader, hash, &raw).await
