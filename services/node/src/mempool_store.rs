@@ -72,6 +72,11 @@ impl MempoolStore {
         restore::restore(node, parts, now)
     }
 
+    /// Returns whether nothing was accepted since the last save.
+    pub(crate) fn is_journal_empty(&self) -> bool {
+        self.journal.end() == 0
+    }
+
     /// Waits until the journal is so long that the mempool should be saved.
     pub(crate) async fn save_is_urgent(&self) {
         self.journal.is_long().await;

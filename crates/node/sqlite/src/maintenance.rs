@@ -73,9 +73,7 @@ impl Maintenance {
     /// # Errors
     /// The database failed. [`StoreError::DiskFull`] leaves the log as it is.
     pub async fn checkpoint(&mut self) -> Result<CheckpointReport, StoreError> {
-        let mark = Arc::clone(&self.mark);
-        let synced = tokio::task::spawn_blocking(move || mark.sync_data()).await;
-        synced.map_err(|error| StoreError::Failed(error.to_string()))??;
+        self.sync_mark().await?;
         let mut report = self
             .run_checkpoint("PRAGMA wal_checkpoint(PASSIVE)")
             .await?;
@@ -85,6 +83,24 @@ impl Maintenance {
                 .await?;
         }
         Ok(report)
+    }
+
+    /// Runs a checkpoint if the log has at least `min_bytes`; otherwise only syncs the log and the mark, as a checkpoint would.
+    ///
+    /// # Errors
+    /// As [`Maintenance::checkpoint`].
+    pub async fn checkpoint_above(&mut self, min_bytes: u64) -> Result<(), StoreError> {
+        if length(&self.log_path())? >= min_bytes {
+            return self.checkpoint().await.map(drop);
+        }
+        self.write_back().await?;
+        self.sync_mark().await
+    }
+
+    async fn sync_mark(&self) -> Result<(), StoreError> {
+        let mark = Arc::clone(&self.mark);
+        let synced = tokio::task::spawn_blocking(move || mark.sync_data()).await;
+        Ok(synced.map_err(|error| StoreError::Failed(error.to_string()))??)
     }
 
     /// Flushes deferred commits to disk in the background, so that the next synced commit has less

@@ -18,16 +18,22 @@ pub(super) async fn run(
 ) {
     let mut ticks = interval(every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut saved_generation = None;
+    let mut saved_size = None;
     loop {
         tokio::select! {
             () = shutdown.stopping() => return,
             _ = ticks.tick() => {}
             () = store.save_is_urgent() => {}
         }
-        let generation = read(chain.mempool()).generation();
-        if saved_generation != Some(generation) && store.save(&chain).await {
-            saved_generation = Some(generation);
+        let (generation, size) = {
+            let mempool = read(chain.mempool());
+            let size = (mempool.len(), mempool.fee_deltas().len());
+            (mempool.generation(), size)
+        };
+        // Every addition is in the journal, and without one a removal changes the size.
+        let has_changed = saved_size != Some(size) || !store.is_journal_empty();
+        if has_changed && store.save(&chain).await {
+            saved_size = (read(chain.mempool()).generation() == generation).then_some(size);
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::state::AppState;
 /// How long the tip has to stay before its coins are counted: a bulk import moves it all the time.
 const QUIET_TIME: Duration = Duration::from_millis(250);
 /// The shortest time between two saves.
-const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+const SAVE_INTERVAL: Duration = Duration::from_secs(300);
 
 /// Updates the statistics after new blocks until shutdown, then saves them.
 pub(super) async fn run(state: AppState) {
