@@ -7,7 +7,7 @@ pub struct Options {
     pub read_connections: u32,
     /// The writer's page cache. What it writes comes sorted, so it meets a page once.
     pub writer_cache: u64,
-    /// Each reader's page cache.
+    /// Each reader's page cache, which every commit invalidates.
     pub reader_cache: u64,
     /// How much of the file is mapped into memory.
     pub mapped: u64,
@@ -28,7 +28,7 @@ impl Default for Options {
         Self {
             read_connections: 4,
             writer_cache: 16 << 20,
-            reader_cache: 8 << 20,
+            reader_cache: 4 << 20,
             mapped: 2 << 30,
             log_limit: 64 << 20,
             size_limit: u64::MAX,
