@@ -11,7 +11,11 @@ use super::{Explorer, ExplorerError};
 const MAX_SPENDER_LOOKUPS: usize = 25;
 
 /// The reject reasons of nodes, each with what to do about it.
-const ADVICE: [(&[&str], &str); 11] = [
+const ADVICE: [(&[&str], &str); 12] = [
+    (
+        &["bad-stake-registration"],
+        "a network with stake rules version 1 has no commissions, since proposers keep all rewards: leave the commission at 0; on any network, bond at least the minimum",
+    ),
     (
         &["bad-stake-key-owned"],
         "another wallet owns this key: delegate to it, or add a proof that you hold it",
