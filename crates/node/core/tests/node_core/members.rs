@@ -4,6 +4,7 @@ mod agreement;
 mod changes;
 mod cost;
 mod faults;
+mod invalid_blocks;
 mod messages;
 mod read_barrier;
 mod restarts;
