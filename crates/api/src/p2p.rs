@@ -83,6 +83,27 @@ pub struct Handshake {
     pub time: u64,
 }
 
+/// The response to a handshake.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct HandshakeResponse {
+    /// The node's identity and tip.
+    #[serde(flatten)]
+    pub handshake: Handshake,
+    /// The `amendment_height` of the node's chain spec, which the chain id does not cover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amendment_height: Option<u32>,
+}
+
+impl From<Handshake> for HandshakeResponse {
+    fn from(handshake: Handshake) -> Self {
+        Self {
+            handshake,
+            amendment_height: None,
+        }
+    }
+}
+
 /// The identity of a node in a permissioned network: `GET /p2p/v1/member`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MemberHello {
