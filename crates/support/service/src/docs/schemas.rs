@@ -6,7 +6,7 @@ use utoipa::Number;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::schema::{AdditionalProperties, ArrayItems, SchemaType};
 use utoipa::openapi::{
-    Content, KnownFormat, Object, OpenApi, PathItem, RefOr, Schema, SchemaFormat, Type,
+    Components, Content, KnownFormat, Object, OpenApi, PathItem, RefOr, Schema, SchemaFormat, Type,
 };
 
 /// The media type of raw bytes.
@@ -21,6 +21,28 @@ pub(super) fn correct(document: &mut OpenApi) {
     schemas.for_each(correct_schema);
     let paths = document.paths.paths.values_mut();
     paths.flat_map(operations).for_each(correct_operation);
+    if let Some(components) = &mut document.components {
+        open_extended(components);
+    }
+}
+
+/// Allows other fields in the schemas that `allOf` extends; otherwise the extension's own fields would be invalid.
+fn open_extended(components: &mut Components) {
+    let mut extended = Vec::new();
+    for schema in components.schemas.values() {
+        if let RefOr::T(Schema::AllOf(all)) = schema {
+            extended.extend(all.items.iter().filter_map(|part| match part {
+                RefOr::Ref(it) => it.ref_location.rsplit('/').next().map(str::to_owned),
+                RefOr::T(_) => None,
+            }));
+        }
+    }
+    for name in extended {
+        if let Some(RefOr::T(Schema::Object(object))) = components.schemas.get_mut(&name) {
+            let others = &mut object.additional_properties;
+            others.take_if(|it| matches!(**it, AdditionalProperties::FreeForm(false)));
+        }
+    }
 }
 
 pub(super) fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
