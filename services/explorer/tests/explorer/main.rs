@@ -24,6 +24,7 @@ mod records;
 mod reorganizations;
 mod sealed;
 mod shared;
+mod stake_history;
 mod support;
 mod sync;
 mod taproot_coins;

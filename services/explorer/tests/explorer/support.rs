@@ -5,6 +5,7 @@ pub(crate) mod channels;
 mod crawl;
 mod database;
 mod fake_node;
+mod fake_slots;
 mod fake_template;
 mod sql;
 

@@ -3,8 +3,8 @@
 
 use synod_fixtures::{BlockBuilder, output, solve};
 use synod_primitives::{
-    Block, BlockHash, CompactTarget, Header, Height, OutPoint, Script, Transaction, TxIn, Txid,
-    Witness,
+    Block, BlockHash, CompactTarget, Header, Height, OutPoint, Script, Transaction, TxIn, TxOut,
+    Txid, Witness,
 };
 use synod_seal::Seal;
 
@@ -95,13 +95,26 @@ impl Chain {
 
     /// Mines a block with a seal where sealed networks have it.
     pub(crate) fn mine_sealed(&mut self, seal: &Seal) -> BlockHash {
+        self.mine_sealed_with(seal, Vec::new(), Vec::new())
+    }
+
+    /// The same with more coinbase outputs, and with transactions.
+    pub(crate) fn mine_sealed_with(
+        &mut self,
+        seal: &Seal,
+        outputs: Vec<TxOut>,
+        transactions: Vec<Transaction>,
+    ) -> BlockHash {
         let seal = seal.encode();
         let mut commitment = vec![0x6a, 0x24, 0xaa, 0x21, 0xa9, 0xed];
         commitment.extend([0; 32]);
         commitment.extend([0x4c, u8::try_from(seal.len()).expect("a short seal")]);
         commitment.extend(seal);
-        let mut builder = self.next_block(p2wpkh(1), b"sealed");
-        builder.coinbase_outputs = vec![output(0, Script::new(commitment))];
+        let mut builder = self.next_block(p2wpkh(1), b"sealed").with_all(transactions);
+        builder.coinbase_outputs = outputs;
+        builder
+            .coinbase_outputs
+            .push(output(0, Script::new(commitment)));
         self.append(&builder)
     }
 

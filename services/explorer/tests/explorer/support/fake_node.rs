@@ -121,6 +121,7 @@ impl FakeNode {
             .route("/v1/transactions/test", post(test))
             .route("/v1/mining/template", get(super::fake_template::template))
             .route("/v1/validators", get(validators))
+            .route("/v1/missed-slots", get(super::fake_slots::missed_slots))
             .route("/v1/finality", get(finality))
             .route("/v1/evidence", get(evidence))
             .route("/v1/members", get(members))
