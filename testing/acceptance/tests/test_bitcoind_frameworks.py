@@ -12,6 +12,7 @@ import sys
 
 import pytest
 
+from drop_in import LOGIN, bitcoind
 from network import PATIENCE_S, program
 
 SCRIPTS = pathlib.Path(__file__).parent / "frameworks"
@@ -59,3 +60,10 @@ def test_core_lightnings_fixture_reorganizes(build, tmp_path):
     options = ["--noconftest", "-p", "no:cacheprovider", "-p", "pyln.testing.fixtures"]
     variables = {"PATH": f"{build}/src:{os.environ['PATH']}", "TEST_DIR": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     run_python("-m", "pytest", *options, SCRIPTS / "pyln_reorg.py", **variables)
+
+
+@pytest.mark.skipif("SYNOD_SPECTER" not in os.environ, reason="set SYNOD_SPECTER to a Python 3.10 with cryptoadvance.specter 2.1.11")
+def test_specter_receives_pays_and_bumps(tmp_path):
+    with bitcoind(tmp_path, *LOGIN.split(), "-keypool=20") as node:
+        command = [os.environ["SYNOD_SPECTER"], SCRIPTS / "specter_wallets.py", tmp_path / "specter", str(node.port)]
+        subprocess.run(command, env={"HOME": str(tmp_path), "PATH": os.environ["PATH"]}, check=True, timeout=PATIENCE_S)

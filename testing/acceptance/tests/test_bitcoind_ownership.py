@@ -1,0 +1,94 @@
+"""REST shows a JSON-RPC wallet's account truthfully, and each payment and lock has one owner."""
+
+import pytest
+
+from drop_in import bitcoind
+from network import SOMEBODY
+from test_bitcoind_wallet import coins, funded, mine, miner, refused, sat, spend, wallet_service
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with bitcoind(tmp_path_factory.mktemp("ownership"), "-fallbackfee=0.0001", "-keypool=5") as node:
+        miner(node)
+        yield node
+
+
+def rest(wallet, method, path, body=None):
+    return wallet_service(wallet, method, f"wallets/{wallet.getwalletinfo()['walletname']}/{path}", body)
+
+
+def shown(wallet, txid):
+    payment = rest(wallet, "GET", f"payments/{txid}").json
+    return payment["direction"], payment["amount_sat"], payment["state"]
+
+
+def reload(wallet):
+    name = wallet.getwalletinfo()["walletname"]
+    wallet.unloadwallet()
+    wallet.loadwallet(name)
+
+
+def with_coins(node, *kinds):
+    wallet = funded(node)
+    node.wallet("miner").sendmany("", {wallet.getnewaddress("", kind): 1 for kind in kinds})
+    mine(node)
+    return wallet
+
+
+def test_a_payment_from_a_taproot_coin_stays_outside_the_account(node):
+    wallet = with_coins(node, "bech32m")
+    wallet.sendtoaddress(SOMEBODY, 0.1)
+    assert (rest(wallet, "GET", "payments").json["items"], rest(wallet, "GET", "balance").json["total_sat"]) == ([], 0)
+
+
+@pytest.mark.parametrize(("kinds", "change"), [("bech32m", "bech32"), ("bech32", "bech32m"), ("bech32 legacy", "p2sh-segwit")])
+def test_a_payment_that_crosses_the_account_has_its_true_amount(node, kinds, change):
+    wallet = with_coins(node, *kinds.split())
+    txid = wallet.send({SOMEBODY: 0.1}, inputs=coins(wallet), change_type=change)["txid"]
+    assert shown(wallet, txid) == ("outgoing", sat(0.1), "pending")
+    mine(node)
+    reload(wallet)
+    assert shown(wallet, txid) == ("outgoing", sat(0.1), "confirmed")
+
+
+def test_change_of_a_raw_transaction_is_not_a_deposit(node):
+    wallet = with_coins(node, "bech32m")
+    txid = spend(wallet, coins(wallet), {SOMEBODY: 0.1, wallet.getrawchangeaddress(): 0.8999})
+    assert shown(wallet, txid) == ("outgoing", sat(0.1), "pending")
+
+
+def test_a_payment_that_waits_for_its_lock_time_holds_its_coins_and_is_sent(node):
+    wallet = funded(node, 1)
+    txid = wallet.send({SOMEBODY: 0.1}, locktime=node.getblockcount() + 1)["txid"]
+    assert shown(wallet, txid) == ("outgoing", sat(0.1), "unsent")
+    assert rest(wallet, "GET", "balance").json["spendable_sat"] == 0
+    mine(node)
+    assert shown(wallet, txid)[2] == "pending"
+    assert txid in node.getrawmempool()
+
+
+def test_a_payment_that_is_abandoned_over_rest_is_not_sent_again(node):
+    wallet = funded(node, 1)
+    txid = wallet.send({SOMEBODY: 0.1}, locktime=node.getblockcount() + 1)["txid"]
+    assert rest(wallet, "DELETE", f"payments/{txid}").status == 204
+    mine(node)
+    reload(wallet)
+    assert txid not in node.getrawmempool()
+    assert (wallet.getbalance(), wallet.gettransaction(txid)["details"][0]["abandoned"]) == (1, True)
+
+
+def test_the_coin_of_a_psbt_is_not_reported_as_unlocked(node):
+    wallet = funded(node, 1)
+    held = coins(wallet)
+    assert rest(wallet, "POST", "psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 100_000}]}).status == 201
+    assert wallet.listlockunspent() == held
+    with refused("-4 A PSBT"):
+        wallet.lockunspent(True, held)
+
+
+def test_the_sync_returns_only_the_labels_that_it_names(node):
+    wallet = node.new_wallet("labels")
+    rent, food = wallet.getnewaddress("rent"), wallet.getnewaddress("food")
+    for query, expected in [("", {rent: "rent", food: "food"}), ("?labels=", {}), (f"?labels={SOMEBODY},{rent}", {rent: "rent"})]:
+        assert wallet_service(node, "POST", f"test-wallets/labels/sync{query}", {"receiving": 0, "change": 0}).json["labels"] == expected
