@@ -3,6 +3,7 @@
 //! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
 
 pub(crate) mod accounts;
+mod batch;
 mod change_set;
 mod checkpoint;
 mod conflicts;
@@ -55,6 +56,7 @@ use synod_wallet_core::{
 };
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
+use self::batch::Batch;
 pub use self::{
     accounts::AccountFilter,
     contracts::StoredSpend,
@@ -296,7 +298,7 @@ impl Store {
     /// # Errors
     /// When SQLite fails; nothing is stored then.
     pub async fn save(&self, changes: Option<&ChangeSet>) -> Result<i64, StoreError> {
-        self.write(async |connection| save_changes(connection, changes).await)
+        self.write(async |_| change_set::statements(changes, &[]))
             .await
     }
 
@@ -317,50 +319,58 @@ impl Store {
         now: u64,
     ) -> Result<Option<i64>, StoreError> {
         let now = row::signed("wallet", "synced_at", now)?;
-        if changes.is_none() && arrived.is_empty() && self.position().await? == position {
-            let update = sqlx::query(
-                "UPDATE wallet SET synced_at = ?1 WHERE abs(coalesce(synced_at, 0) - ?1) >= ?2",
-            );
-            update
-                .bind(now)
-                .bind(SYNC_TIME_INTERVAL)
-                .execute(&mut *self.connection().await?)
-                .await?;
+        if changes.is_none() && arrived.is_empty() && self.touch_at(position, now).await? {
             self.checked_at.store(now.unsigned_abs(), Ordering::Relaxed);
             return Ok(None);
         }
         let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Settlement::Accepted)));
         let revision = self.write(async |connection| {
-            payment_list::append_all(connection, order).await?;
-            if let Some(changes) = changes {
-                change_set::save(connection, changes, order).await?;
-            }
-            delivery::end_deliveries(connection, &accepted).await?;
-            let update = "UPDATE wallet SET synced_at = ?, synced_height = ?, watched_external = ?, \
-                 watched_internal = ?, coinbase_maturity = ? WHERE id = 1";
-            sqlx::query(update)
-                .bind(now)
-                .bind(position.height)
-                .bind(position.external)
-                .bind(position.internal)
-                .bind(position.coinbase_maturity)
-                .execute(connection)
-                .await?;
-            Ok(())
+            let mut batch = change_set::statements(changes, order)?;
+            delivery::end_deliveries(connection, &mut batch, &accepted).await?;
+            batch
+                .add("UPDATE wallet SET synced_at = ")
+                .push_bind(now)
+                .push(", synced_height = ")
+                .push_bind(position.height)
+                .push(", watched_external = ")
+                .push_bind(position.external)
+                .push(", watched_internal = ")
+                .push_bind(position.internal)
+                .push(", coinbase_maturity = ")
+                .push_bind(position.coinbase_maturity);
+            Ok(batch)
         });
         revision.await.map(Some)
     }
 
-    /// Runs a writing transaction that awaits nothing but the database; returns the new revision.
-    async fn write<F>(&self, work: F) -> Result<i64, StoreError>
+    /// Returns whether the wallet is synced to this position, and if so renews an old time of its last sync.
+    async fn touch_at(&self, position: SyncPosition, now: i64) -> Result<bool, StoreError> {
+        let query = "UPDATE wallet SET synced_at = ?5 WHERE abs(coalesce(synced_at, 0) - ?5) >= ?6 \
+             AND (synced_height, watched_external, watched_internal, coinbase_maturity) IS (?1, ?2, ?3, ?4); \
+             SELECT (synced_height, watched_external, watched_internal, coinbase_maturity) IS (?1, ?2, ?3, ?4) FROM wallet";
+        Ok(sqlx::query_scalar(query)
+            .bind(position.height)
+            .bind(position.external)
+            .bind(position.internal)
+            .bind(position.coinbase_maturity)
+            .bind(now)
+            .bind(SYNC_TIME_INTERVAL)
+            .fetch_one(&mut *self.connection().await?)
+            .await?)
+    }
+
+    /// Runs a writing transaction that awaits nothing but the database; returns the new revision. `work` may return its last
+    /// statements as a [`Batch`].
+    async fn write<F, T>(&self, work: F) -> Result<i64, StoreError>
     where
-        F: AsyncFnOnce(&mut SqliteConnection) -> Result<(), StoreError>,
+        F: AsyncFnOnce(&mut SqliteConnection) -> Result<T, StoreError>,
+        T: Into<Batch>,
     {
         let written = self.write_unversioned(async |connection| {
-            work(connection).await?;
-            let raise = "UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision";
-            let row = sqlx::query(raise).fetch_one(connection).await?;
-            Ok(row.try_get("revision")?)
+            let mut batch: Batch = work(connection).await?.into();
+            batch.add("UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision");
+            let row = batch.run(connection).await?.pop();
+            Ok(row.ok_or(sqlx::Error::RowNotFound)?.try_get("revision")?)
         });
         let revision = written.await?;
         // The commit is durable, so this must not fail the operation. The next write tries again.
@@ -398,10 +408,9 @@ async fn save_changes(
     connection: &mut SqliteConnection,
     changes: Option<&ChangeSet>,
 ) -> Result<(), StoreError> {
-    match changes {
-        Some(changes) => change_set::save(connection, changes, &[]).await,
-        None => Ok(()),
-    }
+    let mut batch = change_set::statements(changes, &[])?;
+    batch.run(connection).await?;
+    Ok(())
 }
 
 /// Makes the file with mode 0600 before SQLite does with the system's default.

@@ -1,10 +1,11 @@
 //! BDK's change sets as rows.
 
-use std::{collections::BTreeMap, sync::Arc};
-
-use sqlx::{
-    QueryBuilder, Row, Sqlite, SqliteConnection, query_builder::Separated, sqlite::SqliteRow,
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    sync::Arc,
 };
+
+use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_wallet_core::{
     NETWORK,
     bdk_wallet::chain::{BlockId, ConfirmationBlockTime, DescriptorId},
@@ -19,13 +20,11 @@ use synod_wallet_core::{
 
 use super::{
     StoreError,
+    batch::{Batch, Bind, Template},
     row::{hash, signed, unsigned},
 };
 
 type Connection = SqliteConnection;
-
-/// The most rows of one `INSERT`.
-const ROWS_PER_INSERT: usize = 128;
 
 /// The queries that select a part of the history.
 pub(super) struct Queries {
@@ -124,7 +123,7 @@ async fn load_scripts(
     Ok(())
 }
 
-async fn save_scripts(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
+fn save_scripts(batch: &mut Batch, changes: &ChangeSet) {
     let scripts = changes.indexer.spk_cache.iter().flat_map(|(id, scripts)| {
         let id = id.0.to_byte_array();
         scripts
@@ -136,35 +135,23 @@ async fn save_scripts(connection: &mut Connection, changes: &ChangeSet) -> Resul
         " ON CONFLICT (descriptor_id, number) DO NOTHING",
     );
     let scripts = Vec::from_iter(scripts);
-    insert_all(
-        connection,
-        statement,
-        &scripts,
-        |row, (id, number, script)| {
-            row.push_bind(id.as_slice())
-                .push_bind(*number)
-                .push_bind(script.as_bytes());
-        },
-    )
-    .await
+    batch.add_rows(statement, &scripts, |row, (id, number, script)| {
+        row.push_bind(id.as_slice())
+            .push_bind(*number)
+            .push_bind(script.as_bytes());
+    });
 }
 
-/// Inserts or deletes rows by a statement, given as its parts before and after `VALUES`.
-///
-/// Speed: each statement is a round trip to the database's thread, so many rows share one.
+/// Inserts or deletes rows, many in each statement.
 pub(super) async fn insert_all<T: Sync>(
     connection: &mut Connection,
-    (insert, on_conflict): (&'static str, &'static str),
+    statement: Template,
     rows: &[T],
-    bind: fn(&mut Separated<'_, Sqlite, &'static str>, &T),
+    bind: Bind<T>,
 ) -> Result<(), StoreError> {
-    for rows in rows.chunks(ROWS_PER_INSERT) {
-        let mut query = QueryBuilder::new(insert);
-        query.push_values(rows, |mut row, values| bind(&mut row, values));
-        // Statements of every length would crowd the others out of the cache.
-        let query = query.push(on_conflict).build().persistent(rows.len() <= 2);
-        query.execute(&mut *connection).await?;
-    }
+    let mut batch = Batch::default();
+    batch.add_rows(statement, rows, bind);
+    batch.run(connection).await?;
     Ok(())
 }
 
@@ -273,73 +260,95 @@ async fn load_anchors(
     Ok(())
 }
 
-/// Stores a change set; `listed` are transactions that the list of payments is known to have.
-pub(super) async fn save(
-    connection: &mut Connection,
-    changes: &ChangeSet,
-    listed: &[Txid],
-) -> Result<(), StoreError> {
-    save_blocks(connection, changes).await?;
-    save_transactions(connection, changes).await?;
-    super::payment_list::append_changes(connection, changes, listed).await?;
-    save_outputs(connection, changes).await?;
-    save_anchors(connection, changes).await?;
-    save_scripts(connection, changes).await?;
-    for (id, index) in &changes.indexer.last_revealed {
-        // Correctness: the index never decreases, whichever process writes last.
-        let upsert = "INSERT INTO revealed (descriptor_id, last_index) VALUES (?, ?) \
-             ON CONFLICT (descriptor_id) DO UPDATE SET last_index = max(last_index, excluded.last_index)";
-        sqlx::query(upsert)
-            .bind(id.0.to_byte_array().to_vec())
-            .bind(*index)
-            .execute(&mut *connection)
-            .await?;
+/// Returns the statements that store a change set. The transactions in `order` are the first that are added to the list of payments.
+pub(super) fn statements(changes: Option<&ChangeSet>, order: &[Txid]) -> Result<Batch, StoreError> {
+    let mut batch = Batch::default();
+    save_order(&mut batch, order);
+    if let Some(changes) = changes {
+        save_blocks(&mut batch, changes);
+        save_transactions(&mut batch, changes);
+        save_times(&mut batch, changes)?;
+        super::labels::inherit_from_drafts(&mut batch, changes);
+        save_order(&mut batch, &unlisted(changes, order));
+        save_outputs(&mut batch, changes)?;
+        save_anchors(&mut batch, changes)?;
+        save_scripts(&mut batch, changes);
+        save_revealed(&mut batch, changes);
     }
-    Ok(())
+    Ok(batch)
 }
 
-async fn save_blocks(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
-    let mut added = Vec::new();
+/// Returns the new transactions other than `listed`, in the order of their blocks.
+fn unlisted(changes: &ChangeSet, listed: &[Txid]) -> Vec<Txid> {
+    let anchors = changes.tx_graph.anchors.iter();
+    let heights: HashMap<Txid, u32> = anchors
+        .map(|(at, txid)| (*txid, at.block_id.height))
+        .collect();
+    let txids = changes.tx_graph.txs.iter().map(|it| it.compute_txid());
+    let listed: HashSet<&Txid> = listed.iter().collect();
+    let mut txids: Vec<Txid> = txids.filter(|txid| !listed.contains(txid)).collect();
+    txids.sort_by_key(|txid| heights.get(txid).copied().unwrap_or(u32::MAX));
+    txids
+}
+
+fn save_order(batch: &mut Batch, txids: &[Txid]) {
+    let statement = (
+        "INSERT INTO payment_list (txid) ",
+        " ON CONFLICT (txid) DO NOTHING",
+    );
+    batch.add_rows(statement, txids, |row, txid| {
+        row.push_bind(txid.as_byte_array().as_slice());
+    });
+}
+
+fn save_revealed(batch: &mut Batch, changes: &ChangeSet) {
+    // Correctness: the index never decreases, whichever process writes last.
+    let statement = (
+        "INSERT INTO revealed (descriptor_id, last_index) ",
+        " ON CONFLICT (descriptor_id) DO UPDATE SET last_index = max(last_index, excluded.last_index)",
+    );
+    let revealed = Vec::from_iter(&changes.indexer.last_revealed);
+    batch.add_rows(statement, &revealed, |row, (id, index)| {
+        row.push_bind(id.0.to_byte_array().to_vec())
+            .push_bind(**index);
+    });
+}
+
+fn save_blocks(batch: &mut Batch, changes: &ChangeSet) {
+    let (mut added, mut removed) = (Vec::new(), Vec::new());
     for (height, block) in &changes.local_chain.blocks {
         match block {
             Some(block) => added.push((*height, block.to_byte_array())),
-            None => {
-                sqlx::query("DELETE FROM blocks WHERE height = ?")
-                    .bind(*height)
-                    .execute(&mut *connection)
-                    .await?;
-            }
+            None => removed.push(*height),
         }
     }
+    let statement = ("DELETE FROM blocks WHERE height IN (", ")");
+    batch.add_rows(statement, &removed, |row, height| {
+        row.push_bind(*height);
+    });
     let statement = (
         "INSERT INTO blocks (height, hash) ",
         " ON CONFLICT (height) DO UPDATE SET hash = excluded.hash",
     );
-    insert_all(connection, statement, &added, |row, (height, hash)| {
+    batch.add_rows(statement, &added, |row, (height, hash)| {
         row.push_bind(*height).push_bind(hash.as_slice());
-    })
-    .await
+    });
 }
 
-async fn save_transactions(
-    connection: &mut Connection,
-    changes: &ChangeSet,
-) -> Result<(), StoreError> {
+fn save_transactions(batch: &mut Batch, changes: &ChangeSet) {
     let statement = (
         "INSERT INTO transactions (txid, raw) ",
         " ON CONFLICT (txid) DO UPDATE SET raw = excluded.raw",
     );
     let transactions = Vec::from_iter(changes.tx_graph.txs.iter().cloned());
-    insert_all(connection, statement, &transactions, |row, transaction| {
+    batch.add_rows(statement, &transactions, |row, transaction| {
         let txid = transaction.compute_txid().to_byte_array().to_vec();
         row.push_bind(txid)
             .push_bind(serialize(transaction.as_ref()));
-    })
-    .await?;
-    save_times(connection, changes).await
+    });
 }
 
-async fn save_times(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
+fn save_times(batch: &mut Batch, changes: &ChangeSet) -> Result<(), StoreError> {
     let graph = &changes.tx_graph;
     let columns = [&graph.first_seen, &graph.last_seen, &graph.last_evicted];
     let mut rows: BTreeMap<Txid, [Option<i64>; 3]> = BTreeMap::new();
@@ -358,31 +367,35 @@ async fn save_times(connection: &mut Connection, changes: &ChangeSet) -> Result<
          last_evicted = coalesce(max(last_evicted, excluded.last_evicted), last_evicted, excluded.last_evicted)",
     );
     let rows = Vec::from_iter(rows);
-    insert_all(connection, statement, &rows, |row, (txid, times)| {
+    batch.add_rows(statement, &rows, |row, (txid, times)| {
         row.push_bind(txid.as_byte_array().as_slice());
         for time in times {
             row.push_bind(*time);
         }
-    })
-    .await
-}
-
-async fn save_outputs(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
-    for (outpoint, output) in &changes.tx_graph.txouts {
-        let upsert = "INSERT INTO outputs (txid, vout, value_sat, script) VALUES (?, ?, ?, ?) \
-             ON CONFLICT (txid, vout) DO NOTHING";
-        sqlx::query(upsert)
-            .bind(outpoint.txid.to_byte_array().to_vec())
-            .bind(outpoint.vout)
-            .bind(signed("outputs", "value_sat", output.value.to_sat())?)
-            .bind(output.script_pubkey.to_bytes())
-            .execute(&mut *connection)
-            .await?;
-    }
+    });
     Ok(())
 }
 
-async fn save_anchors(connection: &mut Connection, changes: &ChangeSet) -> Result<(), StoreError> {
+fn save_outputs(batch: &mut Batch, changes: &ChangeSet) -> Result<(), StoreError> {
+    let mut outputs = Vec::new();
+    for (outpoint, output) in &changes.tx_graph.txouts {
+        let value = signed("outputs", "value_sat", output.value.to_sat())?;
+        outputs.push((outpoint, value, &output.script_pubkey));
+    }
+    let statement = (
+        "INSERT INTO outputs (txid, vout, value_sat, script) ",
+        " ON CONFLICT (txid, vout) DO NOTHING",
+    );
+    batch.add_rows(statement, &outputs, |row, (outpoint, value, script)| {
+        row.push_bind(outpoint.txid.to_byte_array().to_vec())
+            .push_bind(outpoint.vout)
+            .push_bind(*value)
+            .push_bind(script.to_bytes());
+    });
+    Ok(())
+}
+
+fn save_anchors(batch: &mut Batch, changes: &ChangeSet) -> Result<(), StoreError> {
     let mut anchors = Vec::new();
     for (anchor, txid) in &changes.tx_graph.anchors {
         let time = signed("anchors", "block_time", anchor.confirmation_time)?;
@@ -392,16 +405,11 @@ async fn save_anchors(connection: &mut Connection, changes: &ChangeSet) -> Resul
         "INSERT INTO anchors (txid, block_hash, height, block_time) ",
         " ON CONFLICT (txid, block_hash) DO NOTHING",
     );
-    insert_all(
-        connection,
-        statement,
-        &anchors,
-        |row, (txid, block, time)| {
-            row.push_bind(txid.to_byte_array().to_vec())
-                .push_bind(block.hash.to_byte_array().to_vec())
-                .push_bind(block.height)
-                .push_bind(*time);
-        },
-    )
-    .await
+    batch.add_rows(statement, &anchors, |row, (txid, block, time)| {
+        row.push_bind(txid.to_byte_array().to_vec())
+            .push_bind(block.hash.to_byte_array().to_vec())
+            .push_bind(block.height)
+            .push_bind(*time);
+    });
+    Ok(())
 }

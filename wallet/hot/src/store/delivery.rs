@@ -7,7 +7,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    PaymentRow, PaymentState, Store, StoreError,
+    Batch, PaymentRow, PaymentState, Store, StoreError, change_set,
     conflicts::record_loss,
     payments::{read, select},
     row::signed,
@@ -45,8 +45,9 @@ impl Store {
         changes: Option<&ChangeSet>,
     ) -> Result<i64, StoreError> {
         self.write(async |connection| {
-            save_changes(connection, changes).await?;
-            end_deliveries(connection, settlements).await
+            let mut batch = change_set::statements(changes, &[])?;
+            end_deliveries(connection, &mut batch, settlements).await?;
+            Ok(batch)
         })
         .await
     }
@@ -117,12 +118,12 @@ impl Store {
     }
 }
 
+/// Adds the statements that end deliveries to a batch, whose rest the caller runs.
 pub(super) async fn end_deliveries(
     connection: &mut SqliteConnection,
+    batch: &mut Batch,
     settlements: &[(Txid, Settlement<'_>)],
 ) -> Result<(), StoreError> {
-    let end = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ? AND state = 'signed'); \
-         UPDATE payments SET state = ?, error = ? WHERE txid = ? AND state IN ('signed', 'broadcast')";
     for &(txid, settlement) in settlements {
         let (state, error) = match settlement {
             Settlement::Accepted => (PaymentState::Broadcast, None),
@@ -132,14 +133,19 @@ pub(super) async fn end_deliveries(
             Settlement::Abandoned => (PaymentState::Released, None),
         };
         let key = txid.to_byte_array().to_vec();
-        sqlx::query(end)
-            .bind(&key)
-            .bind(state.as_str())
-            .bind(error)
-            .bind(&key)
-            .execute(&mut *connection)
-            .await?;
+        batch
+            .add("DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ")
+            .push_bind(key.as_slice())
+            .push(" AND state = 'signed')");
+        batch
+            .add("UPDATE payments SET state = ")
+            .push_bind(state.as_str())
+            .push(", error = ")
+            .push_bind(error)
+            .push(" WHERE state IN ('signed', 'broadcast') AND txid = ")
+            .push_bind(key);
         if settlement == Settlement::Lost {
+            batch.run(connection).await?;
             record_loss(connection, txid, LOST).await?;
         }
     }

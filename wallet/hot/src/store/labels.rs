@@ -9,7 +9,7 @@ use synod_wallet_core::{
     wallet::ChangeSet,
 };
 
-use super::{Store, StoreError};
+use super::{Batch, Store, StoreError};
 
 /// Most labels of a wallet.
 pub const MAX_LABELS: i64 = 200_000;
@@ -22,10 +22,7 @@ pub(crate) enum OnExisting {
 }
 
 /// Gives new transactions the labels of their PSBTs, where signing has changed the txid.
-pub(super) async fn inherit_from_drafts(
-    connection: &mut SqliteConnection,
-    changes: &ChangeSet,
-) -> Result<(), StoreError> {
+pub(super) fn inherit_from_drafts(batch: &mut Batch, changes: &ChangeSet) {
     for signed in &changes.tx_graph.txs {
         if signed.is_coinbase() || signed.input.iter().all(|input| input.script_sig.is_empty()) {
             continue;
@@ -34,30 +31,22 @@ pub(super) async fn inherit_from_drafts(
         for input in &mut unsigned.input {
             input.script_sig = ScriptBuf::new();
         }
-        sqlx::query("UPDATE OR IGNORE labels SET reference = ? WHERE kind = ? AND reference = ?")
-            .bind(signed.compute_txid().to_string())
-            .bind(LabelKind::Tx.as_str())
-            .bind(unsigned.compute_txid().to_string())
-            .execute(&mut *connection)
-            .await?;
+        batch
+            .add("UPDATE OR IGNORE labels SET reference = ")
+            .push_bind(signed.compute_txid().to_string())
+            .push(" WHERE kind = 'tx' AND reference = ")
+            .push_bind(unsigned.compute_txid().to_string());
     }
-    Ok(())
 }
 
 /// Labels a payment that is being stored. Neither an invalid label nor [`MAX_LABELS`] stops the payment.
-pub(super) async fn label_payment(
-    connection: &mut SqliteConnection,
-    txid: Txid,
-    label: &str,
-) -> Result<(), StoreError> {
-    let upsert = "INSERT OR IGNORE INTO labels (kind, reference, label) VALUES ('tx', ?, ?) \
-         ON CONFLICT (kind, reference) DO UPDATE SET label = excluded.label";
-    sqlx::query(upsert)
-        .bind(txid.to_string())
-        .bind(label)
-        .execute(connection)
-        .await?;
-    Ok(())
+pub(super) fn label_payment(batch: &mut Batch, txid: Txid, label: &str) {
+    batch
+        .add("INSERT OR IGNORE INTO labels (kind, reference, label) VALUES ('tx', ")
+        .push_bind(txid.to_string())
+        .push(", ")
+        .push_bind(label)
+        .push(") ON CONFLICT (kind, reference) DO UPDATE SET label = excluded.label");
 }
 
 /// Labels a new address, in the transaction that stores it.

@@ -1,20 +1,14 @@
 //! The order in which the wallet learned of its transactions and drafts.
 
-use std::collections::{HashMap, HashSet};
-
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
-use synod_wallet_core::{
-    bitcoin::{
-        Transaction, Txid,
-        consensus::{deserialize, serialize},
-        hashes::Hash,
-    },
-    wallet::ChangeSet,
+use synod_wallet_core::bitcoin::{
+    Transaction, Txid,
+    consensus::{deserialize, serialize},
+    hashes::Hash,
 };
 
 use super::{
     Store, StoreError,
-    change_set::insert_all,
     row::{hash, txid_list},
 };
 
@@ -62,39 +56,6 @@ impl Store {
         let row = row.fetch_optional(&mut *self.connection().await?).await?;
         row.as_ref().map(read).transpose()
     }
-}
-
-/// Appends the new transactions of a change set other than `listed`, in the order of their blocks.
-pub(super) async fn append_changes(
-    connection: &mut SqliteConnection,
-    changes: &ChangeSet,
-    listed: &[Txid],
-) -> Result<(), StoreError> {
-    super::labels::inherit_from_drafts(connection, changes).await?;
-    let anchors = changes.tx_graph.anchors.iter();
-    let heights: HashMap<Txid, u32> = anchors
-        .map(|(at, txid)| (*txid, at.block_id.height))
-        .collect();
-    let txids = changes.tx_graph.txs.iter().map(|it| it.compute_txid());
-    let listed: HashSet<&Txid> = listed.iter().collect();
-    let mut txids: Vec<Txid> = txids.filter(|txid| !listed.contains(txid)).collect();
-    txids.sort_by_key(|txid| heights.get(txid).copied().unwrap_or(u32::MAX));
-    append_all(connection, &txids).await
-}
-
-/// Appends the transactions that are not listed.
-pub(super) async fn append_all(
-    connection: &mut SqliteConnection,
-    txids: &[Txid],
-) -> Result<(), StoreError> {
-    let statement = (
-        "INSERT INTO payment_list (txid) ",
-        " ON CONFLICT (txid) DO NOTHING",
-    );
-    insert_all(connection, statement, txids, |row, txid| {
-        row.push_bind(txid.as_byte_array().as_slice());
-    })
-    .await
 }
 
 /// Appends an entry, unless it is listed.

@@ -11,7 +11,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    Store, StoreError, StoredResponse, payment_list,
+    Batch, Store, StoreError, StoredResponse, change_set, payment_list,
     row::{hash, signed, unsigned},
     save_changes,
 };
@@ -155,7 +155,6 @@ impl Store {
         let mut id = 0;
         let revision = self
             .write(async |connection| {
-                save_changes(connection, changes).await?;
                 // Correctness: the request may have been cancelled while this retry was built.
                 if let Some(request_id) = &draft.request_id
                     && super::accounts::is_request_cancelled(connection, request_id).await?
@@ -168,19 +167,20 @@ impl Store {
                 if let Some(psbt) = &draft.unsigned {
                     super::responses::insert_psbt(connection, id, &encode_base64(psbt)).await?;
                 }
+                let mut batch = change_set::statements(changes, &[])?;
                 if !is_listed {
+                    batch.run(connection).await?;
                     let unsigned = draft.unsigned.as_ref().map(|psbt| &psbt.unsigned_tx);
                     payment_list::append(connection, draft.txid, unsigned).await?;
                 }
                 if let Some(label) = &draft.label {
-                    super::labels::label_payment(connection, draft.txid, label).await?;
+                    super::labels::label_payment(&mut batch, draft.txid, label);
                 }
-                for coin in &draft.coins {
-                    hold(connection, id, *coin).await?;
-                }
-                Ok(())
+                hold(&mut batch, id, &draft.coins);
+                Ok(batch)
             })
-            .await?;
+            .await
+            .map_err(explain_held)?;
         Ok((id, revision))
     }
 
@@ -350,26 +350,26 @@ async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result
     Ok(row.try_get("id")?)
 }
 
-async fn hold(
-    connection: &mut SqliteConnection,
-    payment: i64,
-    coin: OutPoint,
-) -> Result<(), StoreError> {
-    let insert = "INSERT INTO reservations (txid, vout, payment) VALUES (?, ?, ?)";
-    let txid = coin.txid.to_byte_array().to_vec();
-    let held = sqlx::query(insert)
-        .bind(txid)
-        .bind(coin.vout)
-        .bind(payment)
-        .execute(connection)
-        .await;
-    held.map(|_| ()).map_err(|e| {
-        if is_unique(&e) {
+fn hold(batch: &mut Batch, payment: i64, coins: &[OutPoint]) {
+    let statement = ("INSERT INTO reservations (txid, vout, payment) ", "");
+    let rows = Vec::from_iter(coins.iter().map(|coin| (*coin, payment)));
+    batch.add_rows(statement, &rows, |row, (coin, payment)| {
+        row.push_bind(coin.txid.to_byte_array().to_vec())
+            .push_bind(coin.vout)
+            .push_bind(*payment);
+    });
+}
+
+/// Recognizes the failure of [`hold`] among those of its batch.
+fn explain_held(error: StoreError) -> StoreError {
+    match error {
+        StoreError::Sql(error)
+            if is_unique(&error) && error.to_string().contains("reservations.") =>
+        {
             StoreError::Reserved
-        } else {
-            e.into()
         }
-    })
+        error => error,
+    }
 }
 
 fn is_unique(error: &sqlx::Error) -> bool {

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 
 use synod_wallet_core::{bitcoin::Txid, wallet::ChangeSet};
 
-use super::{
-    PaymentRow, Settlement, Store, StoreError, delivery::end_deliveries, row, save_changes,
-};
+use super::{PaymentRow, Settlement, Store, StoreError, change_set, delivery::end_deliveries, row};
 
 /// The stored error of such a payment. [`PaymentRow::is_undone`] compares it, so it must not change.
 const UNDONE: &str = "undone by a snapshot revert";
@@ -45,8 +43,9 @@ impl Store {
              UPDATE payments SET request_id = NULL, retried_request_id = NULL WHERE request_id = ?1 OR retried_request_id = ?1; \
              DELETE FROM cancelled_requests WHERE request_id = ?1";
         self.write(async |connection| {
-            save_changes(connection, changes).await?;
-            end_deliveries(connection, &settlements).await?;
+            let mut batch = change_set::statements(changes, &[])?;
+            end_deliveries(connection, &mut batch, &settlements).await?;
+            batch.run(connection).await?;
             for id in request_ids {
                 sqlx::query(free).bind(id).execute(&mut *connection).await?;
             }

@@ -362,7 +362,7 @@ async fn a_dropped_write_is_rolled_back_before_the_next_use() {
             .execute(connection)
             .await?;
         written.notify_one();
-        std::future::pending().await
+        std::future::pending::<Result<(), StoreError>>().await
     });
     tokio::select! {
         result = write => panic!("the write ended: {result:?}"),
@@ -380,4 +380,30 @@ async fn closing_a_store_closes_its_clones() {
         store.revision().await.map_err(|e| e.code()),
         Err("wallet-database")
     );
+}
+
+#[tokio::test]
+async fn a_batch_that_fails_or_is_dropped_stores_nothing() {
+    let (_directory, store) = store().await;
+    let changes = change_sets().remove(0);
+    let failed = store.write(async |_| {
+        let mut batch = change_set::statements(Some(&changes), &[])?;
+        batch.add("INSERT INTO wallet SELECT * FROM wallet");
+        Ok(batch)
+    });
+    assert!(failed.await.is_err());
+    let has_run = tokio::sync::Notify::new();
+    let dropped = store.write(async |connection| {
+        let mut batch = change_set::statements(Some(&changes), &[])?;
+        batch.run(connection).await?;
+        has_run.notify_one();
+        std::future::pending::<()>().await;
+        Ok(batch)
+    });
+    tokio::select! {
+        result = dropped => panic!("the write ended: {result:?}"),
+        () = has_run.notified() => {}
+    }
+    assert!(store.load(&descriptors(1)).await.expect("read").is_none());
+    assert_eq!(store.save(Some(&changes)).await.expect("saved"), 1);
 }
