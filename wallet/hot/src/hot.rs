@@ -67,6 +67,7 @@ pub use self::{
     attempts::{Intent, append_fee_rate},
     coins::{HeldCoin, Holds},
     consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
+    feed::FeedStatus,
     labels::Labels,
     networks::NetworkSource,
     observer::Interest,

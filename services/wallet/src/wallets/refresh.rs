@@ -6,10 +6,10 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::wallet::{ChainChange, LOOKAHEAD, Wallet, WalletError};
+use synod_wallet_core::wallet::{ChainChange, LOOKAHEAD, WalletError};
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::{HotError, SyncScope},
+    hot::{FeedStatus, HotError, SyncScope},
 };
 
 use super::{OpenWallet, WalletsError};
@@ -53,15 +53,18 @@ impl OpenWallet {
                 return Ok(());
             }
             let began = Instant::now();
-            if !self.follow_feed(explorer, &mut state).await? {
-                *state = SyncState::default();
-                self.sync(explorer).await?;
-                state.is_following = true;
-            }
-            let revision = self.hot.revision().await?;
-            if !state.is_finished || state.revision != revision {
-                (state.is_finished, state.revision) = (false, revision);
-                let is_delivered = self.hot.finish_sync(explorer).await?;
+            let status = match self.follow_feed(explorer, &mut state).await? {
+                Some(status) => status,
+                None => {
+                    *state = SyncState::default();
+                    self.sync(explorer).await?;
+                    state.is_following = true;
+                    self.hot.feed_status().await?
+                }
+            };
+            if !state.is_finished || state.revision != status.revision {
+                (state.is_finished, state.revision) = (false, status.revision);
+                let is_delivered = status.is_finished || self.hot.finish_sync(explorer).await?;
                 state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
             }
             state.refreshed_at = Some(began);
@@ -89,24 +92,25 @@ impl OpenWallet {
         }
     }
 
-    /// Applies the feed's changes; returns whether the wallet is up to date then.
+    /// Applies the feed's changes; returns `None` if the wallet still needs a sync.
     async fn follow_feed(
         &self,
         explorer: &Explorer,
         state: &mut SyncState,
-    ) -> Result<bool, HotError> {
-        let unverified = self.hot.read_recent(Wallet::unverified).await?;
+    ) -> Result<Option<FeedStatus>, HotError> {
+        let mut status = self.hot.feed_status().await?;
+        let unverified = status.unverified.clone();
         // The second pass checks the scripts that payments of the first one brought into the lookahead.
         for is_first in [true, false] {
             let Some(position) = self.feed.position(self.hot.name()).await else {
-                return Ok(false);
+                return Ok(None);
             };
-            let new_scripts = self.hot.query_new_scripts(explorer).await?;
+            let new_scripts = status.query_new_scripts(explorer).await?;
             if !is_first && new_scripts.is_none() {
                 break;
             }
             let Some(changes) = self.feed.read(explorer, &position).await? else {
-                return Ok(false);
+                return Ok(None);
             };
             if !state.is_finished && !changes.is_empty() {
                 // A dropped request may have applied a change without reporting it.
@@ -114,25 +118,21 @@ impl OpenWallet {
             }
             state.is_finished &= changes.is_empty();
             if !self.apply(explorer, &changes).await? {
-                return Ok(false);
+                return Ok(None);
             }
             if let Some((asked, response)) = new_scripts
                 && !self.hot.accept_new_scripts(&asked, response).await?
             {
-                return Ok(false);
+                return Ok(None);
             }
+            status = self.hot.feed_status().await?;
             if changes.is_empty() {
                 break;
             }
         }
         // Correctness: the feed was read after these were accepted, so the mempool may have lost one that it did not report.
-        let is_verified = unverified.is_empty()
-            || self
-                .hot
-                .read_recent(Wallet::unverified)
-                .await?
-                .is_disjoint(&unverified);
-        Ok(state.is_following && is_verified)
+        let is_verified = status.unverified.is_disjoint(&unverified);
+        Ok((state.is_following && is_verified).then_some(status))
     }
 
     /// Applies changes and publishes the events of each; returns `false` at one that the wallet does not precede.

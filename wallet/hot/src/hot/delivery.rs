@@ -28,6 +28,30 @@ enum Delivery {
     Failed(String),
 }
 
+/// A payment that has just been stored, before its first submission.
+pub(super) struct StoredPayment {
+    pub(super) paid: Paid,
+    /// The result of [`is_unobstructed`] under the lock that stored it.
+    pub(super) is_unobstructed: bool,
+}
+
+/// Returns whether a transaction can be submitted: it has no conflict, and the network has its ancestors.
+pub(super) fn is_unobstructed(wallet: &Wallet, transaction: &Transaction) -> bool {
+    wallet.obstacle(transaction).is_none() && undelivered_parent(wallet, transaction).is_none()
+}
+
+fn undelivered_parent(wallet: &Wallet, transaction: &Transaction) -> Option<Txid> {
+    let mut parents = transaction.input.iter().map(|it| it.previous_output.txid);
+    parents.find(|txid| wallet.is_undelivered(*txid))
+}
+
+/// Which submission of a transaction is made.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Submission {
+    First { is_unobstructed: bool },
+    Repeated,
+}
+
 /// Returns whether a node that rejects a transaction for this reason may keep it as an orphan.
 pub(super) fn is_missing_inputs(reason: &str) -> bool {
     reason.contains("missingorspent") || reason.contains("missing-inputs")
@@ -40,14 +64,19 @@ impl HotWallet {
         &self,
         _turn: Turn<'_>,
         explorer: Option<&Explorer>,
-        mut paid: Paid,
+        stored: StoredPayment,
         deadline: impl Future<Output = ()>,
     ) -> Result<Paid, HotError> {
+        let StoredPayment {
+            mut paid,
+            is_unobstructed,
+        } = stored;
+        let first = Submission::First { is_unobstructed };
         let Some(explorer) = explorer else {
             return Ok(paid);
         };
         let delivery = tokio::select! {
-            delivery = self.deliver(explorer, &paid.transaction, true) => delivery,
+            delivery = self.deliver(explorer, &paid.transaction, first) => delivery,
             () = deadline => Err(explorer.timed_out().into()),
         };
         paid.unsent = match delivery {
@@ -90,13 +119,23 @@ impl HotWallet {
         explorer: Option<&Explorer>,
     ) -> Result<Turn<'_>, HotError> {
         let turn = self.turn().await?;
-        if let Some(explorer) = explorer {
-            match self.deliver_backlog(&turn, explorer).await {
-                Ok(()) | Err(HotError::Explorer(_)) => {}
-                Err(error) => return Err(error),
-            }
-        }
+        self.deliver_earlier(&turn, explorer).await?;
         Ok(turn)
+    }
+
+    /// As [`Self::deliver_backlog`], before a spend, which goes on without a reachable explorer.
+    pub(super) async fn deliver_earlier(
+        &self,
+        turn: &Turn<'_>,
+        explorer: Option<&Explorer>,
+    ) -> Result<(), HotError> {
+        let Some(explorer) = explorer else {
+            return Ok(());
+        };
+        match self.deliver_backlog(turn, explorer).await {
+            Err(HotError::Explorer(_)) => Ok(()),
+            result => result,
+        }
     }
 
     /// Submits every transaction that the network lacks, parents first. Stops when the explorer is unreachable.
@@ -111,8 +150,9 @@ impl HotWallet {
             if self
                 .read_recent(|wallet| wallet.is_undelivered(txid))
                 .await?
-                && let Delivery::Deferred(reason) =
-                    self.deliver(explorer, &transaction, false).await?
+                && let Delivery::Deferred(reason) = self
+                    .deliver(explorer, &transaction, Submission::Repeated)
+                    .await?
             {
                 tracing::debug!(wallet = self.name, %txid, reason, "payment deferred");
                 let remedy = if self.read_recent(|wallet| wallet.is_unsent(txid)).await? {
@@ -130,10 +170,17 @@ impl HotWallet {
         &'a self,
         explorer: &'a Explorer,
         transaction: &'a Transaction,
-        is_first: bool,
+        submission: Submission,
     ) -> BoxFuture<'a, Result<Delivery, HotError>> {
         Box::pin(async move {
-            let delivery = match self.check_ancestors(explorer, transaction).await? {
+            let obstructed = match submission {
+                Submission::First {
+                    is_unobstructed: true,
+                } => None,
+                _ => self.check_ancestors(explorer, transaction).await?,
+            };
+            let is_first = submission != Submission::Repeated;
+            let delivery = match obstructed {
                 Some(delivery) => delivery,
                 None => self.broadcast(explorer, transaction, is_first).await?,
             };
@@ -161,11 +208,7 @@ impl HotWallet {
     ) -> Result<Option<Delivery>, HotError> {
         let mut locked = self.lock_recent().await?;
         let wallet = &locked.state.wallet;
-        let parent = transaction
-            .input
-            .iter()
-            .map(|input| input.previous_output.txid)
-            .find(|txid| wallet.is_undelivered(*txid));
+        let parent = undelivered_parent(wallet, transaction);
         let ancestor = match wallet.obstacle(transaction) {
             None => return Ok(parent.map(Delivery::Waiting)),
             Some(Obstacle::Conflict(winner)) => {

@@ -10,6 +10,36 @@ use synod_wallet_core::{
 use super::{HotError, HotWallet, LockedWallet, now_unix};
 use crate::{explorer::Explorer, store::WebhookStore};
 
+/// What a follower of the feed has left to do for a wallet, as read under one lock.
+#[derive(Debug)]
+pub struct FeedStatus {
+    /// The query for the scripts that were derived since the last sync.
+    new_scripts: Option<NewScripts>,
+    /// See [`Wallet::unverified`](synod_wallet_core::wallet::Wallet::unverified).
+    pub unverified: BTreeSet<Txid>,
+    /// Whether [`HotWallet::finish_sync`] has nothing to do.
+    pub is_finished: bool,
+    /// See [`HotWallet::revision`].
+    pub revision: i64,
+}
+
+impl FeedStatus {
+    /// Requests the history of the new scripts, if there are any.
+    ///
+    /// # Errors
+    /// When the request fails.
+    pub async fn query_new_scripts(
+        &mut self,
+        explorer: &Explorer,
+    ) -> Result<Option<(NewScripts, ScriptUpdate)>, HotError> {
+        let Some(asked) = self.new_scripts.take() else {
+            return Ok(None);
+        };
+        let response = explorer.script_update(&asked.query).await?;
+        Ok(response.map(|(update, _)| (asked, update)))
+    }
+}
+
 /// # Errors
 /// When the database or a request to the explorer fails.
 impl HotWallet {
@@ -68,19 +98,21 @@ impl HotWallet {
         self.lock().await
     }
 
-    /// Requests the history of the scripts that were derived since the last sync, if there are any.
-    pub async fn query_new_scripts(
-        &self,
-        explorer: &Explorer,
-    ) -> Result<Option<(NewScripts, ScriptUpdate)>, HotError> {
-        let Some(asked) = self.lock_recent().await?.state.wallet.new_scripts() else {
-            return Ok(None);
-        };
-        let response = explorer.script_update(&asked.query).await?;
-        Ok(response.map(|(update, _)| (asked, update)))
+    /// Returns what is left to do.
+    pub async fn feed_status(&self) -> Result<FeedStatus, HotError> {
+        let mut locked = self.lock_recent().await?;
+        let new_scripts = locked.state.wallet.new_scripts();
+        let wallet = &locked.state.wallet;
+        Ok(FeedStatus {
+            new_scripts,
+            unverified: wallet.unverified(),
+            is_finished: locked.state.examined_height == Some(wallet.height())
+                && !locked.has_payment_work(),
+            revision: locked.state.revision,
+        })
     }
 
-    /// Marks those scripts as synced, after the changes up to the response were applied; `false` if the wallet needs a sync.
+    /// Marks new scripts as synced, after the changes up to the response were applied; `false` if the wallet needs a sync.
     pub async fn accept_new_scripts(
         &self,
         asked: &NewScripts,

@@ -70,6 +70,11 @@ impl LockedWallet<'_> {
         &mut self.state.wallet
     }
 
+    /// Returns whether a payment may have to be released, looked up or delivered.
+    pub(super) fn has_payment_work(&self) -> bool {
+        self.has_open_payments || !self.state.wallet.undelivered().is_empty()
+    }
+
     /// Records that the last commit has reserved coins and released none, so that the others are not read again.
     pub(super) fn reserved(&mut self, coins: &[OutPoint]) {
         if self.state.held_revision == Some(self.state.revision - 1) {

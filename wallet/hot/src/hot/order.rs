@@ -11,6 +11,7 @@ use synod_wallet_core::{
 use super::{
     Extent, HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
     attempts::{RequestOutcome, exposed},
+    delivery::{StoredPayment, is_unobstructed},
     now_unix,
     payment_id::continued_by,
     replay::{batch_response, draft_response},
@@ -181,21 +182,12 @@ impl Ready<'_> {
         } = self;
         let fee_sat = preview.review.fee_sat;
         let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
-        let paid = wallet
+        let mut stored = wallet
             .store_signed(locked, preview.intent, preview.label, transaction)
             .await?;
-        wallet
-            .deliver_new(
-                turn,
-                explorer,
-                Paid {
-                    fee_sat,
-                    payment_id: preview.payment_id.unwrap_or(paid.txid),
-                    ..paid
-                },
-                deadline,
-            )
-            .await
+        stored.paid.fee_sat = fee_sat;
+        stored.paid.payment_id = preview.payment_id.unwrap_or(stored.paid.txid);
+        wallet.deliver_new(turn, explorer, stored, deadline).await
     }
 }
 
@@ -220,10 +212,14 @@ impl HotWallet {
         order: &'w Order,
     ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
         Box::pin(async move {
-            let turn = self.begin_spend(explorer).await?;
-            let locked = self
-                .lock_for_request(order.extent(), order.request_id.as_deref())
-                .await?;
+            let turn = self.turn().await?;
+            let (extent, id) = (order.extent(), order.request_id.as_deref());
+            let mut locked = self.lock_for_request(extent, id).await?;
+            if !locked.state.wallet.undelivered().is_empty() {
+                drop(locked);
+                self.deliver_earlier(&turn, explorer).await?;
+                locked = self.lock_for_request(extent, id).await?;
+            }
             let earlier = match self
                 .find_earlier(&locked.state.wallet, &order.intent())
                 .await?
@@ -418,7 +414,7 @@ impl HotWallet {
         intent: Intent,
         label: Option<String>,
         transaction: Transaction,
-    ) -> Result<Paid, HotError> {
+    ) -> Result<StoredPayment, HotError> {
         self.unsettle(&locked, &transaction).await?;
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
         let signed = NewPayment {
@@ -450,7 +446,8 @@ impl HotWallet {
                     }
                     error => error,
                 })?;
-        Ok(Paid {
+        locked.reserved(&signed.coins);
+        let paid = Paid {
             payment,
             payment_id: txid,
             txid,
@@ -458,6 +455,10 @@ impl HotWallet {
             fee_sat: None,
             is_repeat: false,
             unsent: Some(ExplorerError::Offline),
+        };
+        Ok(StoredPayment {
+            is_unobstructed: is_unobstructed(&locked.state.wallet, &paid.transaction),
+            paid,
         })
     }
 

@@ -111,7 +111,7 @@ impl HotWallet {
         Box::pin(async move {
             let mut locked = self.lock_recent().await?;
             self.settle_history(&mut locked).await?;
-            if !locked.has_open_payments && locked.state.wallet.undelivered().is_empty() {
+            if !locked.has_payment_work() {
                 return Ok(true);
             }
             drop(locked);
