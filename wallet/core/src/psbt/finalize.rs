@@ -14,6 +14,11 @@ use super::{PsbtError, restore::restore_redeem_script, stake::finalize_stake};
 /// [`PsbtError::Incomplete`] with the inputs that lack signatures or whose signatures do not verify.
 pub fn finalize(mut psbt: Psbt) -> Result<(Psbt, Transaction), PsbtError> {
     let secp = Secp256k1::verification_only();
+    // Security: miniscript does not run an input that arrives finalized until it extracts the transaction.
+    let has_final_input = psbt
+        .inputs
+        .iter()
+        .any(|input| input.final_script_sig.is_some() || input.final_script_witness.is_some());
     let mut has_stake = false;
     let mut missing = Vec::new();
     for index in 0..psbt.inputs.len() {
@@ -36,7 +41,7 @@ pub fn finalize(mut psbt: Psbt) -> Result<(Psbt, Transaction), PsbtError> {
     let malformed = |e: String| PsbtError::Malformed(e);
     // Correctness: miniscript's extraction runs every input once more and knows no stake; here
     // each input was run, or its signature verified, just above.
-    let transaction = if has_stake {
+    let transaction = if has_stake || !has_final_input {
         psbt.clone().extract_tx_unchecked_fee_rate()
     } else {
         psbt.extract(&secp).map_err(|e| malformed(e.to_string()))?

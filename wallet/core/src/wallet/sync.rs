@@ -504,8 +504,11 @@ impl Wallet {
             let end = self.scripts_end(keychain, gap);
             // Correctness: a scan with a larger gap has marked more scripts as synced. Only derived ones are queried.
             let last = end.max(self.watched(keychain)) - 1;
-            let changes = self.graph.index.lookahead_to_target(keychain, last);
-            self.record(changes);
+            // Speed: BDK creates a secp256k1 context even if it has nothing to derive.
+            if self.graph.index.spk_at_index(keychain, last).is_none() {
+                let changes = self.graph.index.lookahead_to_target(keychain, last);
+                self.record(changes);
+            }
             ends.insert(keychain, end);
         }
         ends
