@@ -17,6 +17,10 @@ pub struct ChainChanges {
     pub state: String,
     /// Whether later changes did not fit into this response.
     pub has_more: bool,
+    /// With `fees=true`: the fee rate for confirmation within six blocks, in sat/vB. Absent while there is no estimate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<f64>)]
+    pub fee_rate_sat_vb: Option<serde_json::Number>,
 }
 
 /// The difference between two consecutive states of the explorer.

@@ -36,7 +36,7 @@ pub use dev::{DevClock, DevDecide, DevForward, DevHash, DevMine, DevMined, DevTi
 pub use duty::{
     CheckpointBody, Duties, DutiesAnswer, DutiesQuery, DutiesTip, SealDuty, SignedVote, VoteDuty,
 };
-pub use event::{Event, EventKind, NewestEvent, RemovalReason, Topic};
+pub use event::{Event, EventKind, NewestEvent, NewestEventWithFees, RemovalReason, Topic};
 pub use evidence::{
     Contradiction, EvidenceBody, EvidenceKind, EvidencePage, EvidenceStatus, SubmitEvidence,
     SubmittedEvidence,

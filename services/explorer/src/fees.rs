@@ -56,6 +56,20 @@ impl FeeCache {
 }
 
 impl Explorer {
+    /// Waits until the index has what the node had accepted, and returns fee estimates. Where those are not cached, one
+    /// request to the node serves both.
+    pub(crate) async fn catch_up_with_fees(&self) -> Option<FeeEstimates> {
+        let is_uncached = self.fees.0.lock().await.max_age.is_zero();
+        if is_uncached
+            && self.follower.is_connected()
+            && let Some(newest) = self.node.newest_event_with_fees().await
+        {
+            self.follower.catch_up_to(newest.id).await;
+            return newest.fees;
+        }
+        tokio::join!(self.follower.catch_up(), self.fees.fetch(&self.node)).1
+    }
+
     /// Returns the node's fee estimates; while it is unreachable, the last ones.
     ///
     /// # Errors

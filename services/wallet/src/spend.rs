@@ -28,6 +28,11 @@ impl<'a> Spend<'a> {
         }
     }
 
+    /// Syncs and pays through another client, such as that of [`Explorer::expecting_fee_rate`].
+    pub(crate) fn with_explorer(self, explorer: &'a Explorer) -> Self {
+        Self { explorer, ..self }
+    }
+
     /// Returns the payment of a repeated request, or else syncs the wallet and pays the order.
     pub(crate) fn pay(
         self,

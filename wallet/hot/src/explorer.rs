@@ -100,6 +100,8 @@ pub struct Explorer {
     timeout: Duration,
     /// Whether the explorer has the batch sync routes, once that is known.
     has_batch_sync: Arc<OnceLock<bool>>,
+    /// See [`Self::expecting_fee_rate`].
+    feed_fee_rate: Option<Arc<OnceLock<FeeRate>>>,
 }
 
 impl Explorer {
@@ -115,7 +117,18 @@ impl Explorer {
             )?,
             timeout,
             has_batch_sync: Arc::default(),
+            feed_fee_rate: None,
         })
+    }
+
+    /// Returns a client for one payment. If that needs an estimate, reading the change feed also fetches the result of
+    /// [`Self::fee_rate`].
+    #[must_use]
+    pub fn expecting_fee_rate(&self, is_needed: bool) -> Self {
+        Self {
+            feed_fee_rate: is_needed.then(Arc::default),
+            ..self.clone()
+        }
     }
 
     /// Returns the timeout of each request.
@@ -175,11 +188,12 @@ impl Explorer {
     /// # Errors
     /// See [`ExplorerError`].
     pub async fn fee_rate(&self) -> Result<FeeRate, ExplorerError> {
+        if let Some(rate) = self.feed_fee_rate.as_deref().and_then(OnceLock::get) {
+            return Ok(*rate);
+        }
         let estimates = self.http.get("/fee-estimates").await?.json()?;
         let estimate = esplora_client::convert_fee_rate(FEE_TARGET_BLOCKS, estimates);
-        Ok(estimate
-            .map_or(FeeRate::BROADCAST_MIN, fee_rate_of)
-            .max(FeeRate::BROADCAST_MIN))
+        Ok(estimate.map_or(FeeRate::BROADCAST_MIN, |rate| fee_rate_of(rate.into())))
     }
 
     /// Returns a script's transactions with the heights of their blocks, the newest first; no more
@@ -288,10 +302,12 @@ fn script_path(script: &Script) -> String {
     format!("/scripthash/{}", sha256::Hash::hash(script.as_bytes()))
 }
 
-/// Turns an estimate in sat/vB into a fee rate, rounded up; nonsense counts as none.
-fn fee_rate_of(sat_per_vb: f32) -> FeeRate {
+/// Turns an estimate in sat/vB into a fee rate, rounded up, and at least the relay minimum.
+fn fee_rate_of(sat_per_vb: f64) -> FeeRate {
     let text = format!("{:.3}", sat_per_vb.max(0.0));
-    synod_wallet_core::amount::parse_fee_rate(&text).unwrap_or(FeeRate::BROADCAST_MIN)
+    synod_wallet_core::amount::parse_fee_rate(&text)
+        .unwrap_or(FeeRate::BROADCAST_MIN)
+        .max(FeeRate::BROADCAST_MIN)
 }
 
 #[cfg(test)]
@@ -323,7 +339,7 @@ mod tests {
     #[test]
     fn fee_estimates_convert_to_rates_and_invalid_ones_fall_back_to_the_minimum() {
         assert_eq!(fee_rate_of(1.5).to_sat_per_kwu(), 375);
-        assert_eq!(fee_rate_of(f32::NAN), FeeRate::BROADCAST_MIN);
+        assert_eq!(fee_rate_of(f64::NAN), FeeRate::BROADCAST_MIN);
         assert_eq!(fee_rate_of(-3.0), FeeRate::BROADCAST_MIN);
     }
 }

@@ -2,6 +2,7 @@
 
 mod connections;
 mod inspection;
+mod newest_event;
 mod stake;
 mod steps;
 
@@ -19,10 +20,10 @@ use crate::node::{
     AddPeer, BlockBody, ChainStatus, ChainTip, ChainTips, ChangeMembers, DevClock, DevHash,
     DevMine, DevMined, DevTime, Duties, DutiesAnswer, DutiesQuery, EvidencePage, FeeEstimates,
     FinalityProof, FinalityStatus, HeaderPage, MemberHistory, MemberStatus, MempoolEntry,
-    MempoolPage, MempoolStatus, NewestEvent, OutputBody, PackageResult, PeerBody, SignedVote,
-    StateDigest, SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence,
-    Template, TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails,
-    ValidatorPage, ValidatorsQuery, mining,
+    MempoolPage, MempoolStatus, OutputBody, PackageResult, PeerBody, SignedVote, StateDigest,
+    SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence, Template,
+    TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails, ValidatorPage,
+    ValidatorsQuery, mining,
 };
 
 /// A client of the node's routes.
@@ -437,13 +438,6 @@ impl NodeClient {
     #[must_use]
     pub fn events(&self, topics: &[Topic], last_event_id: Option<u64>) -> EventStream {
         EventStream::new(self.http.clone(), topics, last_event_id)
-    }
-
-    /// Reads `GET /v1/events/newest`, which comes when all that the node did before has its events.
-    pub async fn newest_event(&self) -> Result<NewestEvent, ClientError> {
-        self.http
-            .json(self.http.get(&["v1", "events", "newest"], &[]))
-            .await
     }
 
     /// Mines at once by `POST /dev/v1/mine`.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::BlockRef;
+use super::{BlockRef, FeeEstimates};
 use crate::{AmountSat, HashHex};
 
 /// One event; its id is the SSE id that `Last-Event-ID` resumes from.
@@ -22,6 +22,19 @@ pub struct NewestEvent {
     /// Its id. The events up to it cover everything that the node had acknowledged or shown at the time
     /// of the request.
     pub id: u64,
+}
+
+/// The newest event, with fee estimates on request: `GET /v1/events/newest`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[schema(as = NewestEvent)]
+#[non_exhaustive]
+pub struct NewestEventWithFees {
+    /// Its id. The events up to it cover everything that the node had acknowledged or shown at the time
+    /// of the request.
+    pub id: u64,
+    /// With `fees=true`: the estimates of `GET /v1/fees`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fees: Option<FeeEstimates>,
 }
 
 /// The type of a node event, with its data.

@@ -239,6 +239,13 @@ impl Node {
         fees.await.ok()?.ok()
     }
 
+    /// As [`Self::fees_soon`], with the id of the newest event.
+    pub async fn newest_event_with_fees(&self) -> Option<synod_api::node::NewestEventWithFees> {
+        let client = self.client();
+        let newest = tokio::time::timeout(PAGE_TIMEOUT, client.newest_event_with_fees());
+        newest.await.ok()?.ok()
+    }
+
     /// Lists the ids of the mempool, parents before children.
     pub async fn mempool(&self) -> Result<Vec<Txid>, NodeError> {
         let mut entries = Vec::new();

@@ -17,6 +17,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(stream_events))
         .routes(routes!(newest::newest_event))
+        .layer(axum::Extension(super::fees::Estimator::default()))
 }
 
 /// Streams events of the chain and the mempool.

@@ -8,7 +8,7 @@ use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::AppState;
-use estimator::Estimator;
+pub(super) use estimator::Estimator;
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()

@@ -7,7 +7,7 @@ use synod_wallet_core::{
     wallet::ChainChange,
 };
 
-use super::{Explorer, ExplorerError, batch_sync::escape};
+use super::{Explorer, ExplorerError, batch_sync::escape, fee_rate_of};
 
 /// The response to a request for changes.
 #[derive(Debug)]
@@ -32,12 +32,26 @@ impl Explorer {
     /// See [`ExplorerError`].
     pub async fn changes(&self, after: &str) -> Result<FeedPage, ExplorerError> {
         let path = format!("/changes?after={}", escape(after));
-        let response = self.http.send(&path, None).await?;
+        let fees = if self.feed_fee_rate.is_some() {
+            "&fees=true"
+        } else {
+            ""
+        };
+        let mut response = self.http.send(&format!("{path}{fees}"), None).await?;
+        // Explorers up to 0.4 refuse the parameter.
+        if matches!(response.status, 400 | 422) && !fees.is_empty() {
+            response = self.http.send(&path, None).await?;
+        }
         let page: changes::ChainChanges = match response.status {
             404 | 405 => return Ok(FeedPage::Unsupported),
             410 => return Ok(FeedPage::Gone),
             _ => response.json()?,
         };
+        if let Some(kept) = &self.feed_fee_rate
+            && let Some(rate) = page.fee_rate_sat_vb.and_then(|rate| rate.as_f64())
+        {
+            kept.get_or_init(|| fee_rate_of(rate));
+        }
         Ok(FeedPage::Changes {
             changes: page
                 .changes

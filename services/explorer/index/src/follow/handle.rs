@@ -225,8 +225,7 @@ impl FollowerHandle {
     /// It waits for no node that is away or of an earlier release, for no index that lacks many
     /// blocks, and never for long: what is there is shown then.
     pub async fn catch_up(&self) {
-        let mut progress = self.shared.progress.subscribe();
-        if !progress.borrow().can_be_awaited() {
+        if !self.shared.progress.borrow().can_be_awaited() {
             return;
         }
         let Ok(newest) = timeout(self.catch_up_timeout, self.shared.newest_event()).await else {
@@ -234,13 +233,19 @@ impl FollowerHandle {
             return;
         };
         if let Some(id) = newest {
-            let seen = progress.wait_for(|progress| {
-                let is_same_node = progress.node_id == self.shared.query.node.id();
-                (is_same_node && progress.event_id >= id) || !progress.can_be_awaited()
-            });
-            if timeout(self.catch_up_timeout, seen).await.is_err() {
-                tracing::debug!("stopped waiting for the index");
-            }
+            self.catch_up_to(id).await;
+        }
+    }
+
+    /// As [`Self::catch_up`], for a caller that has read the id of the node's newest event itself.
+    pub async fn catch_up_to(&self, id: u64) {
+        let mut progress = self.shared.progress.subscribe();
+        let seen = progress.wait_for(|progress| {
+            let is_same_node = progress.node_id == self.shared.query.node.id();
+            (is_same_node && progress.event_id >= id) || !progress.can_be_awaited()
+        });
+        if timeout(self.catch_up_timeout, seen).await.is_err() {
+            tracing::debug!("stopped waiting for the index");
         }
     }
 

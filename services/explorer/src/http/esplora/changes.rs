@@ -5,6 +5,8 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::IntoResponse;
+use serde::Deserialize;
+use serde_json::Number;
 use synod_api::changes::{ChainChange, ChainChanges, ChangeBlock};
 use synod_api::node::BlockRef;
 use synod_api::sync::{StateQuery, SyncBlock};
@@ -14,12 +16,29 @@ use synod_explorer_index::pool::PoolEntry;
 use synod_explorer_index::store::Tip;
 use synod_primitives::Transaction;
 use synod_service::{ApiError, Query};
+use utoipa::IntoParams;
 
-use super::state::await_state;
+use super::state::{await_state, current_state};
+use crate::fees::rate_within;
 use crate::http::state::Explorer;
 
 /// The size of changes after which a response ends.
 const PAGE_BYTES: usize = 1024 * 1024;
+/// The confirmation target of the reported fee rate, in blocks.
+const FEE_TARGET_BLOCKS: u32 = 6;
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ChangesQuery {
+    /// The state that the caller has: the response is sent as soon as there is another one.
+    after: Option<String>,
+    /// How long to wait for that in milliseconds, 60000 at most; then the same state is returned.
+    #[param(maximum = 60_000)]
+    wait_ms: Option<u64>,
+    /// Whether to add `fee_rate_sat_vb`, which saves a payer the request for `/fee-estimates`.
+    fees: Option<bool>,
+}
 
 synod_service::problems! {
     /// Why changes are not listed.
@@ -40,15 +59,28 @@ synod_service::problems! {
     path = "/changes",
     operation_id = "getChanges",
     tag = "synod",
-    params(StateQuery),
+    params(ChangesQuery),
     responses((status = 200, description = "The changes.", body = ChainChanges), FeedProblem),
 )]
 pub(crate) async fn changes(
     State(explorer): State<Explorer>,
-    Query(query): Query<StateQuery>,
+    Query(query): Query<ChangesQuery>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let current = await_state(&explorer, &query).await?;
-    let mut page = ChainChanges::default();
+    let ChangesQuery {
+        after,
+        wait_ms,
+        fees,
+    } = query;
+    let (query, mut page) = (StateQuery { after, wait_ms }, ChainChanges::default());
+    if wait_ms.is_some() || fees != Some(true) {
+        await_state(&explorer, &query).await?;
+    }
+    if fees == Some(true)
+        && let Some(estimates) = explorer.catch_up_with_fees().await
+    {
+        page.fee_rate_sat_vb = Number::from_f64(rate_within(&estimates, FEE_TARGET_BLOCKS));
+    }
+    let current = current_state(&explorer)?;
     page.state = query.after.unwrap_or(current);
     let entries = explorer.snapshots.feed_after(&page.state).ok_or_else(|| {
         FeedProblem::CursorGone

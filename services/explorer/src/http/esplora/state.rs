@@ -52,6 +52,10 @@ pub(super) async fn await_state(
         }
         _ => explorer.follower.catch_up().await,
     }
+    current_state(explorer)
+}
+
+pub(super) fn current_state(explorer: &Explorer) -> Result<String, ApiError> {
     let state = explorer.snapshots.state();
     Ok(state.ok_or(SnapshotError::Empty).map_err(Refusal::from)?)
 }

@@ -2,14 +2,25 @@
 
 use std::time::Duration;
 
+use axum::Extension;
 use axum::extract::State;
-use synod_api::node::NewestEvent;
-use synod_service::{ApiError, Json};
+use serde::Deserialize;
+use synod_api::node::NewestEventWithFees;
+use synod_service::{ApiError, Json, Query};
+use utoipa::IntoParams;
 
+use crate::http::fees::Estimator;
 use crate::state::AppState;
 
 /// How long to wait for events to be delivered, which takes milliseconds.
 const TIMEOUT: Duration = Duration::from_secs(20);
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct NewestQuery {
+    /// Whether to add the estimates of `GET /v1/fees`, which saves that request.
+    fees: Option<bool>,
+}
 
 /// Returns the id of the newest event.
 #[utoipa::path(
@@ -18,13 +29,16 @@ const TIMEOUT: Duration = Duration::from_secs(20);
     description = "The events up to this one cover everything that any response of the node has \
                    shown before this request. A client that has processed them is at least as up \
                    to date.",
+    params(NewestQuery),
     responses(
-        (status = 200, description = "The id", body = NewestEvent),
+        (status = 200, description = "The id", body = NewestEventWithFees),
     )
 )]
 pub(crate) async fn newest_event(
     State(state): State<AppState>,
-) -> Result<Json<NewestEvent>, ApiError> {
+    Extension(estimator): Extension<Estimator>,
+    Query(query): Query<NewestQuery>,
+) -> Result<Json<NewestEventWithFees>, ApiError> {
     let delivered = tokio::time::timeout(TIMEOUT, state.chain.events_delivered());
     tokio::select! {
         delivered = delivered => delivered.map_err(|_| ApiError::overloaded("Events are late."))?,
@@ -32,6 +46,10 @@ pub(crate) async fn newest_event(
             return Err(ApiError::unavailable("The node is stopping."));
         }
     }
-    let id = state.events.newest_id();
-    Ok(Json(NewestEvent { id }))
+    let mut newest = NewestEventWithFees::default();
+    newest.id = state.events.newest_id();
+    if query.fees == Some(true) {
+        newest.fees = Some(estimator.reported(&state).await?);
+    }
+    Ok(Json(newest))
 }

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use crate::clock;
 use crate::config::DevControl;
+use crate::http::dev::fees::fee_level;
 use crate::http::mempool::read;
 use crate::state::AppState;
 
@@ -31,7 +32,7 @@ const MAX_INLINE_ENTRIES: usize = 16;
 
 /// Computes estimates, and keeps them until the mempool changes.
 #[derive(Clone, Default)]
-pub(super) struct Estimator(Arc<Mutex<Option<Estimated>>>);
+pub(crate) struct Estimator(Arc<Mutex<Option<Estimated>>>);
 
 struct Estimated {
     generation: u64,
@@ -40,11 +41,20 @@ struct Estimated {
 }
 
 impl Estimator {
+    /// Returns the estimates, or the fee level that a test has set.
+    pub(crate) async fn reported(&self, state: &AppState) -> Result<FeeEstimates, ApiError> {
+        let mut fees = self.estimates(state).await?;
+        if let Some(level) = fee_level(state).await? {
+            fees.estimates.values_mut().for_each(|rate| *rate = level);
+        }
+        Ok(fees)
+    }
+
     /// Returns estimates that are at most a second old, or still up to date.
     ///
     /// # Errors
     /// The computation panicked.
-    pub(super) async fn estimates(&self, state: &AppState) -> Result<FeeEstimates, ApiError> {
+    async fn estimates(&self, state: &AppState) -> Result<FeeEstimates, ApiError> {
         let mut last = self.0.lock().await;
         let (generation, entries) = {
             let mempool = read(state);

@@ -8,7 +8,6 @@ use synod_api::node::FeeEstimates;
 use synod_service::ApiError;
 
 use super::estimator::Estimator;
-use crate::http::dev::fees::fee_level;
 use crate::http::render::response;
 use crate::state::AppState;
 
@@ -31,9 +30,6 @@ pub(crate) async fn get_fees(
     Extension(estimator): Extension<Estimator>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let mut fees = estimator.estimates(&state).await?;
-    if let Some(level) = fee_level(&state).await? {
-        fees.estimates.values_mut().for_each(|rate| *rate = level);
-    }
+    let fees: FeeEstimates = estimator.reported(&state).await?;
     response::json(&headers, &fees)
 }

@@ -98,6 +98,7 @@ pub(crate) async fn create(
     Json(body): Json<CreatePayment>,
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
+    let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
     let label = label(body.label)?;
     if json!(body.metadata).to_string().len() > MAX_METADATA_BYTES {
         let detail = format!("`metadata` has at most {MAX_METADATA_BYTES} bytes of JSON.");
@@ -136,6 +137,9 @@ pub(crate) async fn create(
         Ok(order)
     });
     Ok(paid_body(
-        &Spend::new(&state, &wallet, intent).pay(order).await?,
+        &Spend::new(&state, &wallet, intent)
+            .with_explorer(explorer)
+            .pay(order)
+            .await?,
     ))
 }
