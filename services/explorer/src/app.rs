@@ -124,6 +124,7 @@ async fn follow_and_serve(
         shutdown: shutdown.child(),
         records,
         webhook_positions: webhooks::FeedPositions::default(),
+        may_gain_webhooks: Arc::new(config.database.is_some().into()),
     };
     explorer.names.set_given(explorer.records.names().await?);
     let stop = explorer.shutdown.clone();
@@ -243,10 +244,11 @@ impl ServerContext {
         let stop = &self.config.handle.main_listener;
         stop.send_replace(explorer.shutdown.clone());
         let serving = stop.subscribe();
+        let attached = self.config.handle.attach(&explorer);
         let server = self.serve(listener, Self::main, &explorer);
         tokio::spawn(async move {
             let served = server.await;
-            drop(serving);
+            drop((attached, serving));
             served
         })
     }

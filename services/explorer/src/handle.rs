@@ -1,14 +1,17 @@
 //! The explorer as `synod up` controls it, across the restarts for snapshots.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 
+use synod_api::{AmountSat, HashHex};
 use synod_explorer_index::follow::Live;
 use synod_explorer_index::store::Webhook;
-use synod_service::{IdempotencyKeys, Shutdown};
+use synod_service::{ApiError, IdempotencyKeys, Shutdown};
 use synod_webhooks::UsedSequences;
 use tokio::sync::watch;
 
+use crate::http::native::faucet::checked_faucet;
+use crate::http::state::Explorer;
 use crate::monitor::Monitor;
 
 /// The state of an explorer that outlives one run. Clones share it.
@@ -20,6 +23,7 @@ pub struct ExplorerHandle {
     pub(crate) webhooks: Arc<WebhookControl>,
     /// Stops the main listener, which holds a receiver while it serves.
     pub(crate) main_listener: watch::Sender<Shutdown>,
+    running: watch::Sender<Weak<Explorer>>,
 }
 
 /// What the handle shares with the webhook scanner.
@@ -47,6 +51,54 @@ impl WebhookControl {
 }
 
 impl ExplorerHandle {
+    /// Gives the handle access to a run, until the result is dropped.
+    pub(crate) fn attach(&self, explorer: &Explorer) -> Arc<Explorer> {
+        let explorer = Arc::new(explorer.clone());
+        self.running.send_replace(Arc::downgrade(&explorer));
+        explorer
+    }
+
+    /// Returns the explorer if it runs and reaches its node.
+    fn connected(&self) -> Option<Arc<Explorer>> {
+        let running = self.running.borrow().upgrade();
+        running.filter(|it| it.follower.is_connected() && !it.shutdown.is_stopping())
+    }
+
+    /// Pays as `POST /faucet` does, for a caller that knows that the explorer's node runs. Returns `None`, with nothing paid,
+    /// unless the explorer is connected to it.
+    ///
+    /// # Errors
+    /// The faucet or its wallet refuses.
+    pub async fn pay_from_faucet(
+        &self,
+        address: &str,
+        amount: AmountSat,
+    ) -> Result<Option<HashHex>, ApiError> {
+        let Some(explorer) = self.connected() else {
+            return Ok(None);
+        };
+        // Like a request, the payment ends before the wallet service stops.
+        let _serving = self.main_listener.subscribe();
+        let faucet = checked_faucet(&explorer, address, amount)?;
+        Ok(Some(faucet.pay(address, amount).await?))
+    }
+
+    /// Waits until readers see a block as the tip, which may never happen; `false` unless the explorer is connected.
+    pub async fn wait_for_tip(&self, hash: HashHex) -> bool {
+        let Some(explorer) = self.connected() else {
+            return false;
+        };
+        let mut changes = explorer.snapshots.changes();
+        while explorer.snapshots.pool().tip.map(|tip| tip.hash.to_bytes())
+            != Some(hash.to_internal())
+        {
+            if changes.changed().await.is_err() {
+                return false;
+            }
+        }
+        true
+    }
+
     /// Stops the main listener and waits for its open requests, while the index and the other listeners go on.
     pub async fn stop_main_listener(&self) {
         self.main_listener.borrow().begin();

@@ -8,7 +8,8 @@ use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{FaucetPaid, FaucetPayment};
 use synod_api::payment_text::{BareNumber, PaymentText, PaymentTextError, parse_amount};
-use synod_api::{AmountSat, ExplorerClient, HashHex};
+use synod_api::{AmountSat, ClientError, ExplorerClient, HashHex};
+use synod_explorer::ExplorerHandle;
 use tokio::time::{sleep, timeout};
 
 use super::condition::Condition;
@@ -159,6 +160,7 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
 /// Executes the step that [`pay`] requests. With `has_faulty_links` the other nodes get the payment only by relay.
 pub(crate) async fn execute(
     args: &NetworkArgs,
+    explorer: &ExplorerHandle,
     mut request: FaucetPayment,
     has_faulty_links: bool,
 ) -> Result<FaucetPaid, Failure> {
@@ -167,7 +169,23 @@ pub(crate) async fn execute(
         .address;
     let network = RunningNetwork::find(args).await?.services;
     let first = network.first_node()?;
-    let paid = request_coins(&network.explorer, &request).await?;
+    // Unless all nodes run, the explorer's route finds out whether its own does.
+    let mut txid = None;
+    if network.nodes.len() == network.all_nodes.len() {
+        let paid = explorer.pay_from_faucet(&request.address, request.amount_sat);
+        txid = paid.await.map_err(|error| {
+            let problem = Box::new(error.problem().clone());
+            unpaid(&network.explorer, &ClientError::Problem(problem))
+        })?;
+    }
+    let paid = match txid {
+        Some(txid) => FaucetPaid {
+            txid,
+            address: request.address,
+            amount_sat: request.amount_sat,
+        },
+        None => request_coins(&network.explorer, &request).await?,
+    };
     let others = &network.nodes[1..];
     if !has_faulty_links
         && !others.is_empty()
@@ -195,15 +213,17 @@ async fn request_coins(
     let paid = explorer
         .faucet(&request.address, request.amount_sat)
         .await
-        .map_err(|error| {
-            let what = format!("the faucet at {} did not pay", explorer.root());
-            Failure::of_request(&what, &error)
-        })?;
+        .map_err(|error| unpaid(explorer, &error))?;
     Ok(FaucetPaid {
         txid: paid.txid,
         address: paid.address,
         amount_sat: paid.amount,
     })
+}
+
+fn unpaid(explorer: &ExplorerClient, error: &ClientError) -> Failure {
+    let what = format!("the faucet at {} did not pay", explorer.root());
+    Failure::of_request(&what, error)
 }
 
 /// Waits until a transaction is confirmed on a network, as `--wait` does.

@@ -10,8 +10,10 @@ use clap::Args;
 use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks};
-use synod_api::miner::MAX_MINE_BLOCKS;
+use synod_api::miner::{MAX_MINE_BLOCKS, MiningPolicy};
+use synod_api::node::MempoolEntry;
 use synod_api::{HashHex, MinerClient, NodeClient};
+use synod_explorer::ExplorerHandle;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -26,10 +28,12 @@ use crate::output::CommandOutput;
 const REQUEST_TIME: Duration = Duration::from_secs(2);
 /// The initial batch size at minimum difficulty.
 const FREE_BATCH: u32 = 128;
-/// From this many such blocks on, the node mines them in one commit; the miner needs several requests for each.
+/// From this many such blocks on, the node mines them even beside a miner that is not idle.
 const BULK_BLOCKS: u32 = 10;
 /// The timeout for all nodes and the explorer to have the last block.
 const SPREAD_LIMIT: Duration = Duration::from_secs(60);
+/// How long the explorer of this process is watched before the services are asked for the block.
+const WATCH_LIMIT: Duration = Duration::from_millis(500);
 /// The timeout for payments to get from the other nodes to the one that mines.
 const GATHER_LIMIT: Duration = Duration::from_secs(1);
 /// The timeout for the node that mines to get the blocks of the others.
@@ -79,6 +83,7 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
 /// Executes the step that [`run`] requests. If it is cancelled, the blocks so far stay.
 pub(crate) async fn execute(
     network: &NetworkArgs,
+    explorer: &ExplorerHandle,
     args: &MineNetworkBlocks,
     cancelled: &CancellationToken,
 ) -> Result<NetworkBlocks, Failure> {
@@ -86,13 +91,14 @@ pub(crate) async fn execute(
     let source = Source::of(&mut network.services, args).await?;
     quorum::require(
         network.services.clone(),
-        mine(&mut network, &source, args, cancelled),
+        mine(&mut network, explorer, &source, args, cancelled),
     )
     .await
 }
 
 async fn mine(
     network: &mut RunningNetwork,
+    explorer: &ExplorerHandle,
     source: &Source,
     args: &MineNetworkBlocks,
     cancelled: &CancellationToken,
@@ -106,7 +112,9 @@ async fn mine(
         gather_payments(network, node).await?;
     }
     let mut mined: Vec<HashHex> = Vec::new();
-    let is_free = matches!(source, Source::Node(..)) && has_free_blocks(&network.services).await;
+    let is_free = args.blocks > 1
+        && matches!(source, Source::Node(..))
+        && has_free_blocks(&network.services).await;
     let mut batch = if is_free { FREE_BATCH } else { 1 };
     while let Some(left) = args.blocks.checked_sub(count(&mined)).filter(|it| *it > 0) {
         let started = Instant::now();
@@ -126,7 +134,12 @@ async fn mine(
         };
     }
     if let Some(last) = mined.last() {
-        Condition::Block(*last).wait(network, SPREAD_LIMIT).await?;
+        // A block that the explorer shows is on the chain of the only node.
+        let is_shown = network.services.all_nodes.len() == 1
+            && timeout(WATCH_LIMIT, explorer.wait_for_tip(*last)).await == Ok(true);
+        if !is_shown {
+            Condition::Block(*last).wait(network, SPREAD_LIMIT).await?;
+        }
     }
     Ok(NetworkBlocks { blocks: mined })
 }
@@ -169,20 +182,19 @@ async fn has_free_blocks(network: &Services) -> bool {
     parameters.hardest_bits == Some(HARDEST_BITS.0.into())
 }
 
-/// Returns whether the first node can mine in the miner's place: the blocks are many and cost no work, the miner is not
-/// stopped, and its payout address stays the same for all of them.
-async fn is_bulk(network: &Services, miner: &MinerClient, blocks: u32) -> bool {
-    let (Ok(node), true) = (
-        network.first_node(),
-        blocks >= BULK_BLOCKS && has_free_blocks(network).await,
-    ) else {
-        return false;
-    };
-    let Ok((status, chain)) = tokio::try_join!(miner.status(), node.chain()) else {
-        return false;
-    };
+/// Returns the miner's payout address if the first node can mine in its place, which takes fewer requests: the blocks cost no
+/// work, the miner is not stopped, and its address stays the same for all of them.
+async fn payout_for_node(network: &Services, miner: &MinerClient, blocks: u32) -> Option<String> {
+    if !has_free_blocks(network).await {
+        return None;
+    }
+    let node = network.first_node().ok()?;
+    let (status, chain) = tokio::try_join!(miner.status(), node.chain()).ok()?;
     let has_switched = status.height > Some(FAUCET_BLOCKS);
-    status.running && (has_switched || chain.height + blocks <= FAUCET_BLOCKS)
+    let has_one_payout = has_switched || chain.height + blocks <= FAUCET_BLOCKS;
+    // A miner that mines by itself could compete for the same height.
+    let is_worthwhile = status.policy == MiningPolicy::Manual || blocks >= BULK_BLOCKS;
+    (status.running && has_one_payout && is_worthwhile).then_some(status.payout)
 }
 
 fn count(blocks: &[HashHex]) -> u32 {
@@ -223,8 +235,11 @@ impl Source {
         let is_whole = network.nodes.len() == network.all_nodes.len();
         let is_miners_node = network.nodes[0].name == network.all_nodes[0].name;
         let is_plain = named.is_none() && args.to.is_none() && is_whole && is_miners_node;
-        if is_plain && !is_bulk(network, &client, args.blocks).await {
-            return Ok(Self::Miner(client));
+        if is_plain {
+            return Ok(match payout_for_node(network, &client, args.blocks).await {
+                Some(payout) => Self::Node(network.first_node()?.clone(), payout),
+                None => Self::Miner(client),
+            });
         }
         let payout = match &args.to {
             Some(address) => address.clone(),
@@ -255,6 +270,9 @@ impl Source {
 /// Waits a moment until all nodes have the payments that one of them has now, as the miner does before its blocks.
 /// A transaction that a node's policy rejects never arrives.
 async fn gather_payments(network: &mut RunningNetwork, miner: &NodeClient) -> Result<(), Failure> {
+    if network.services.nodes.len() == 1 {
+        return Ok(());
+    }
     let known = mempool(miner).await?;
     let mut missing = Vec::new();
     let others = network.services.nodes.iter();
@@ -279,13 +297,20 @@ async fn gather_payments(network: &mut RunningNetwork, miner: &NodeClient) -> Re
 
 /// Reads the ids of all transactions in a mempool.
 pub(super) async fn mempool(node: &NodeClient) -> Result<HashSet<HashHex>, Failure> {
-    let (mut found, mut cursor) = (HashSet::new(), None);
+    let entries = mempool_entries(node).await?;
+    Ok(entries.iter().map(|entry| entry.txid).collect())
+}
+
+/// Reads a mempool, parents before children.
+pub(super) async fn mempool_entries(node: &NodeClient) -> Result<Vec<MempoolEntry>, Failure> {
+    let (mut found, mut cursor) = (Vec::<MempoolEntry>::new(), None);
     loop {
         let page = node.mempool_entries(cursor.as_deref(), MEMPOOL_PAGE).await;
         let page = page.map_err(|error| Failure::of_request("a mempool cannot be read", &error))?;
-        found.extend(page.items.iter().map(|entry| entry.txid));
+        found.extend(page.items);
         cursor = page.next_cursor;
         if cursor.is_none() {
+            found.sort_by_key(|entry| entry.ancestor_count);
             return Ok(found);
         }
     }

@@ -49,7 +49,7 @@ pub(super) async fn mine(
         false => CancellationToken::new(),
     };
     Ok(Json(
-        mine::execute(&state.network(), &request, &cancelled).await?,
+        mine::execute(&state.network(), state.explorer(), &request, &cancelled).await?,
     ))
 }
 

@@ -29,6 +29,12 @@ pub(super) async fn pay(
             .any(|node| node.delay_ms + node.drop_percent > 0)
     });
     Ok(Json(
-        faucet::execute(&state.network(), request, has_faulty_links).await?,
+        faucet::execute(
+            &state.network(),
+            state.explorer(),
+            request,
+            has_faulty_links,
+        )
+        .await?,
     ))
 }

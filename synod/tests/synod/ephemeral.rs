@@ -132,8 +132,7 @@ async fn bulk_mining_produces_the_same_blocks_as_the_miner() {
         "faucet bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk 1btc",
     );
     ask(here, "snapshot save paid");
-    ask(here, "mine 6");
-    let by_the_miner = ask(here, "mine 6")["blocks"][5].clone();
+    let by_the_miner = network.miner().mine(12).await.expect("it mines").blocks[11].to_string();
     ask(here, "snapshot revert paid");
     assert_eq!(ask(here, "mine 12")["blocks"][11], by_the_miner);
     let status = network.miner().status().await.expect("it runs");

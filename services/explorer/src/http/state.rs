@@ -1,6 +1,7 @@
 //! The state that handlers share.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use futures_util::future::BoxFuture;
 use synod_api::NodeClient;
@@ -47,6 +48,8 @@ pub(crate) struct Explorer {
     /// Writes what visitors ask for.
     pub(crate) records: Records,
     pub(crate) webhook_positions: FeedPositions,
+    /// Whether the database is shared, or a webhook was requested in this run. Until then one query shows that there is none.
+    pub(crate) may_gain_webhooks: Arc<AtomicBool>,
     pub(crate) editors: Editors,
     /// Set by [`crate::access::WithRole`].
     pub(crate) role: Role,

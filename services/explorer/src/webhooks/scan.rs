@@ -47,6 +47,7 @@ pub(super) async fn run(explorer: &Explorer, queued: &Notify, control: &WebhookC
         control,
         has_evicted: false,
         finalized: None,
+        found_none: false,
     };
     let mut log = FailureLog::default();
     let mut requests = control.requested.subscribe();
@@ -78,12 +79,17 @@ struct Scanner<'a> {
     has_evicted: bool,
     /// The last block of the index that was verified to be final.
     finalized: Option<Tip>,
+    /// Whether the database had no webhook when it was last read.
+    found_none: bool,
 }
 
 impl Scanner<'_> {
     async fn scan_all(&mut self, is_requested: bool) -> anyhow::Result<()> {
         let explorer = self.explorer;
-        if explorer.store.begin().await?.webhooks().await?.is_empty() {
+        if !self.found_none || explorer.may_gain_webhooks.load(Ordering::Relaxed) {
+            self.found_none = explorer.store.begin().await?.webhooks().await?.is_empty();
+        }
+        if self.found_none {
             return Ok(());
         }
         if is_requested {

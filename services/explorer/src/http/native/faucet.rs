@@ -9,6 +9,7 @@ use synod_primitives::Txid;
 use synod_script::{Address, AddressError};
 use synod_service::{ApiError, Json};
 
+use crate::faucet::Faucet;
 use crate::http::state::Explorer;
 
 synod_service::problems! {
@@ -62,22 +63,37 @@ pub(crate) async fn request_coins(
     address: &str,
     amount: AmountSat,
 ) -> Result<HashHex, ApiError> {
-    let faucet = explorer.faucet.as_ref().ok_or_else(|| {
-        FaucetProblem::NoFaucet
-            .error("This explorer has no faucet.")
-            .with_hint("`synod up` starts one; a standalone explorer needs --faucet-url.")
-    })?;
-    check(address, amount, faucet.max_amount())?;
+    let faucet = checked_faucet(explorer, address, amount)?;
     // The wallet would sign the payment, keep it, and send it whenever a node returns.
     if explorer.node.chain().await.is_err() {
         let detail = "No node is reachable, so the faucet has paid nothing.";
         return Err(ApiError::unavailable(detail).with_hint("Start a node and try again."));
     }
     let txid = faucet.pay(address, amount).await?;
+    show(explorer, txid).await;
+    Ok(txid)
+}
+
+/// Returns the faucet if it accepts a request.
+pub(crate) fn checked_faucet<'a>(
+    explorer: &'a Explorer,
+    address: &str,
+    amount: AmountSat,
+) -> Result<&'a dyn Faucet, ApiError> {
+    let faucet = explorer.faucet.as_deref().ok_or_else(|| {
+        FaucetProblem::NoFaucet
+            .error("This explorer has no faucet.")
+            .with_hint("`synod up` starts one; a standalone explorer needs --faucet-url.")
+    })?;
+    check(address, amount, faucet.max_amount())?;
+    Ok(faucet)
+}
+
+async fn show(explorer: &Explorer, txid: HashHex) {
     let id = Txid::from_bytes(txid.to_internal());
     // A wallet that broadcasts through this explorer has shown it already.
     if explorer.snapshots.pool().get(&id).is_some() {
-        return Ok(txid);
+        return;
     }
     match explorer.node.transactions(&[id]).await {
         Ok(transactions) => {
@@ -88,7 +104,6 @@ pub(crate) async fn request_coins(
         // The payment is made; the node's events will show it.
         Err(error) => tracing::warn!(%error, "the faucet's payment cannot be read yet"),
     }
-    Ok(txid)
 }
 
 fn check(address: &str, amount: AmountSat, most: AmountSat) -> Result<(), ApiError> {

@@ -1,5 +1,7 @@
 //! `/v1/webhooks`: subscriptions of other programs.
 
+use std::sync::atomic::Ordering;
+
 use axum::Json as Body;
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -183,6 +185,7 @@ pub(crate) async fn add(explorer: &Explorer, mut asked: AddBody) -> Result<Webho
         ),
         current => current.map_err(Refusal::from)?,
     };
+    explorer.may_gain_webhooks.store(true, Ordering::Relaxed);
     let added = explorer
         .records
         .add_webhook(subscription.clone(), tip, MAX_WEBHOOKS);
