@@ -152,6 +152,11 @@ export class Network {
   reorg(wanted: { depth: number; drop?: string[]; keepMempool?: boolean }): Promise<ReplacedBlocks>;
   /** Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id. */
   doubleSpend(txid: string, options?: { to?: string }): Promise<string>;
+  /** As `doubleSpend`, but returns the descendants that are lost with the payment instead of warning of them. */
+  doubleSpendWithReport(
+    txid: string,
+    options?: { to?: string },
+  ): Promise<{ txid: string; replaced_by: string; wallet: string; reorg: ReplacedBlocks | null; dropped: string[] }>;
   /** Removes a transaction and its descendants from all mempools, and returns their ids. */
   drop(txid: string): Promise<string[]>;
   /** Sets the rate in sat/vB that all fee estimates report; with null they follow the mempool again. */

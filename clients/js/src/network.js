@@ -192,9 +192,20 @@ class Network {
 
   /** Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id. */
   async doubleSpend(txid, options = {}) {
+    const report = await this.doubleSpendWithReport(txid, options);
+    if (report.dropped?.length) process.emitWarning(`the descendants of ${txid} are lost with it: ${report.dropped.join(', ')}`);
+    return report.replaced_by;
+  }
+
+  /**
+   * As `doubleSpend`, but returns the descendants that are lost with the payment instead of warning of them.
+   * @param {string} txid
+   * @param {{ to?: string }} options
+   */
+  async doubleSpendWithReport(txid, options = {}) {
     const { to } = checkOptions(options, 'to');
     const path = `transactions/${encodeURIComponent(txid)}/double-spend`;
-    return (await this.#control.request('POST', path, { to })).replaced_by;
+    return this.#control.request('POST', path, { to });
   }
 
   /** Removes a transaction and its descendants from all mempools, and returns their ids. */

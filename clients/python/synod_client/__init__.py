@@ -1,6 +1,7 @@
 """Brings up private Bitcoin-format networks in tests, and controls them."""
 
 from .answers import (
+    DoubleSpent,
     LoadReport,
     NetworkNode,
     NetworkSnapshot,
@@ -18,6 +19,7 @@ from .wallet import WALLET_PASSPHRASE, Wallet
 
 __all__ = [
     "ControlError",
+    "DoubleSpent",
     "EventStream",
     "Explorer",
     "Inbox",

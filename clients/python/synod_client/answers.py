@@ -54,6 +54,17 @@ class Reached:
 
 
 @dataclass(frozen=True)
+class DoubleSpent:
+    """The result of a double spend."""
+
+    txid: str
+    replaced_by: str
+    wallet: str
+    #: The payment's descendants, which are lost with it.
+    dropped: List[str]
+
+
+@dataclass(frozen=True)
 class ReplacedBlocks:
     """A branch that took the place of another."""
 

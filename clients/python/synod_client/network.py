@@ -7,10 +7,12 @@ import os
 import pathlib
 import shutil
 import subprocess
+import warnings
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Dict, Iterable, List, Optional, Type, Union
 
 from .answers import (
+    DoubleSpent,
     LoadReport,
     NetworkNode,
     NetworkSnapshot,
@@ -182,7 +184,14 @@ class Network:
 
     def double_spend(self, txid: str, to: Optional[str] = None) -> str:
         """Replaces a payment, by a reorganization if it is confirmed; returns the conflicting transaction's id."""
-        return str(self._control.request("POST", f"transactions/{txid}/double-spend", {"to": to})["replaced_by"])
+        report = self.double_spend_with_report(txid, to)
+        if report.dropped:
+            warnings.warn(f"the descendants of {txid} are lost with it: {', '.join(report.dropped)}", stacklevel=2)
+        return report.replaced_by
+
+    def double_spend_with_report(self, txid: str, to: Optional[str] = None) -> DoubleSpent:
+        """As `double_spend`, but returns the descendants that are lost with the payment instead of warning of them."""
+        return read(DoubleSpent, self._control.request("POST", f"transactions/{txid}/double-spend", {"to": to}))
 
     def drop(self, txid: str) -> List[str]:
         """Removes a transaction and its descendants from all mempools, and returns their ids."""

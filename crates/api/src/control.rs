@@ -12,8 +12,9 @@ pub use self::checks::{
     ClientVerdict, ClientsReport, RunScenario, ScenarioReport, ScenarioStep, StepReport,
 };
 pub use self::steps::{
-    AdvanceTime, DEFAULT_FILL_SAT_PER_VB, DoubleSpend, DoubleSpent, DroppedTransactions, FeeLevel,
-    FillMempool, FilledMempool, MAX_FILL_BLOCKS, MAX_STEP_SAT_PER_VB, SendLoadWithFee, StopNetwork,
+    AdvanceTime, DEFAULT_FILL_SAT_PER_VB, DoubleSpend, DoubleSpendReport, DoubleSpent,
+    DroppedTransactions, FeeLevel, FillMempool, FilledMempool, MAX_FILL_BLOCKS,
+    MAX_STEP_SAT_PER_VB, SendLoadWithFee, StopNetwork,
 };
 use crate::{AmountSat, HashHex};
 

@@ -85,6 +85,8 @@ pub struct Wallets {
     /// Passphrase attempts by wallet. Locked during an attempt, so that attempts run one at a time.
     attempts: Mutex<RateLimiter<String>>,
     listeners: Listeners,
+    /// See [`Self::keep_payments_independent`].
+    independent_payer: OnceLock<String>,
     feed: Arc<Feed>,
     pub(crate) webhooks: Arc<Webhooks>,
     /// Locked before `name_locks`.
@@ -104,10 +106,16 @@ impl Wallets {
             registry: Mutex::default(),
             attempts: Mutex::new(RateLimiter::new(PASSPHRASE_ATTEMPTS)),
             listeners: Listeners::default(),
+            independent_payer: OnceLock::new(),
             feed: Arc::default(),
             webhooks: Arc::default(),
             test_wallets: Mutex::default(),
         }
+    }
+
+    /// Makes one wallet, which is not open yet, avoid its recent change: a faucet's payments have nothing to do with each other.
+    pub fn keep_payments_independent(&self, name: &str) {
+        self.independent_payer.get_or_init(|| name.to_owned());
     }
 
     /// Returns the explorer.
@@ -313,6 +321,7 @@ impl Wallets {
             birthday: opening.birthday,
             wallet_kind: opening.wallet_kind,
             is_repeatable: opening.is_seeded(),
+            is_independent: self.independent_payer.get().is_some_and(|it| it == name),
             unlocked: match retained {
                 Some(retained) => retained.keys,
                 None => Arc::new(opening.unlocked.into()),

@@ -55,7 +55,7 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
                 .services
                 .control()?;
             let how = DoubleSpend { to: to.clone() };
-            let spent = control.double_spend(target.txid, &how).await;
+            let spent = control.double_spend_with_report(target.txid, &how).await;
             let spent = spent.map_err(|error| Failure::of_request("no double spend", &error))?;
             let place = spent
                 .reorg
@@ -64,7 +64,10 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
                     format!("block {} of a new branch", it.fork_height + 1)
                 });
             let text = format!("{} replaces {} in {place}", spent.replaced_by, spent.txid);
-            Ok(CommandOutput::new(json!(spent), text))
+            let dropped = Vec::from_iter(spent.dropped.iter().map(HashHex::to_string));
+            let warning = (!dropped.is_empty())
+                .then(|| format!("its descendants are lost with it: {}", dropped.join(", ")));
+            Ok(CommandOutput::new(json!(spent), text).warn(warning))
         }
         TxCommand::Drop(target) => {
             let path = format!("transactions/{}", target.txid);

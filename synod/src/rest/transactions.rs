@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use synod_api::HashHex;
-use synod_api::control::{DoubleSpend, DoubleSpent, DroppedTransactions};
+use synod_api::control::{DoubleSpend, DoubleSpendReport, DroppedTransactions};
 use synod_service::{ApiError, Json, Path};
 
 use super::problems::{ControlProblem, TransactionProblem};
@@ -15,17 +15,17 @@ use crate::control::tx;
     summary = "Double-spend a payment",
     description = "Spends the coins of a payment again, with the keys of the faucet or of an unlocked wallet of the wallet \
                    service. An unconfirmed payment is replaced in all mempools. A confirmed one is replaced by a \
-                   reorganization, unless its block is final.",
+                   reorganization, unless its block is final. `dropped` lists the descendants that are lost with it.",
     security(("bearer" = [])),
     params(("txid" = HashHex, Path, description = "The transaction's id", example = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b")),
     request_body = DoubleSpend,
-    responses((status = 200, description = "The conflicting transaction", body = DoubleSpent), TransactionProblem, ControlProblem)
+    responses((status = 200, description = "The conflicting transaction", body = DoubleSpendReport), TransactionProblem, ControlProblem)
 )]
 pub(super) async fn double_spend(
     State(state): State<ControlState>,
     Path(txid): Path<HashHex>,
     Json(request): Json<DoubleSpend>,
-) -> Result<Json<DoubleSpent>, ApiError> {
+) -> Result<Json<DoubleSpendReport>, ApiError> {
     let (network, wallets) = (state.network(), state.wallets()?);
     let spent = tx::double_spend::run(&network, &wallets, txid, request.to.as_deref());
     Ok(Json(spent.await?))

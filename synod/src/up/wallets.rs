@@ -50,6 +50,10 @@ impl WalletService {
             .allowed_origins
             .clone_from(&args.allowed_origin);
         let wallets = service::open_wallets(&config).await?;
+        // A seed gives the same transactions in every release, so there the faucet spends its largest coin.
+        if args.seed.is_none() {
+            wallets.keep_payments_independent(FAUCET_WALLET);
+        }
         Ok(Self { config, wallets })
     }
 

@@ -36,6 +36,38 @@ pub struct DoubleSpent {
     pub reorg: Option<ReplacedBlocks>,
 }
 
+/// The result of a double spend, with the other transactions that it has invalidated.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = DoubleSpent)]
+#[non_exhaustive]
+pub struct DoubleSpendReport {
+    /// The payment, which is now in no mempool and no block of the active chain.
+    pub txid: HashHex,
+    /// The conflicting transaction. It is confirmed if the payment was, and otherwise in all mempools.
+    pub replaced_by: HashHex,
+    /// The wallet that signed both.
+    pub wallet: String,
+    /// The reorganization, if the payment was confirmed.
+    pub reorg: Option<ReplacedBlocks>,
+    /// The payment's descendants, which are lost with it; parents before children.
+    #[serde(default)]
+    pub dropped: Vec<HashHex>,
+}
+
+impl DoubleSpendReport {
+    /// Reports a replacement in the mempool that has affected nothing else.
+    #[must_use]
+    pub fn new(txid: HashHex, replaced_by: HashHex, wallet: String) -> Self {
+        Self {
+            txid,
+            replaced_by,
+            wallet,
+            reorg: None,
+            dropped: Vec::new(),
+        }
+    }
+}
+
 /// The result of `DELETE /control/v1/transactions/{txid}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DroppedTransactions {

@@ -32,6 +32,8 @@ pub struct OpenWallet {
     pub(super) wallet_kind: WalletKind,
     /// Whether its payments leave nothing to chance.
     pub(super) is_repeatable: bool,
+    /// See [`Funding::is_independent`].
+    pub(super) is_independent: bool,
     pub(super) unlocked: KeySlot,
     pub(super) synced: Mutex<SyncState>,
     pub(super) feed: Arc<Feed>,
@@ -88,6 +90,7 @@ impl OpenWallet {
     /// Returns the order that builds a payment of this wallet.
     pub fn payment(&self, mut request: PayRequest) -> Order {
         request.funding.is_repeatable = self.is_repeatable;
+        request.funding.is_independent = self.is_independent;
         request.order()
     }
 

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use synod_api::control::DoubleSpent;
-use synod_api::{AmountSat, ClientError, HashHex};
+use synod_api::control::DoubleSpendReport;
+use synod_api::node::MempoolEntry;
+use synod_api::{AmountSat, ClientError, HashHex, NodeClient};
 use synod_primitives::Txid;
 use synod_wallet_core::NETWORK;
 use synod_wallet_core::bitcoin::address::NetworkUnchecked;
@@ -16,7 +17,7 @@ use crate::control::branch::Choice;
 use crate::control::condition::Condition;
 use crate::control::network::RunningNetwork;
 use crate::control::reorg::{self, Conflict, MAX_DEPTH, malformed};
-use crate::control::{NetworkArgs, produce};
+use crate::control::{NetworkArgs, mine, produce};
 use crate::failure::{Exit, Failure};
 
 /// The timeout for the conflicting transaction to reach all mempools.
@@ -31,7 +32,7 @@ pub(crate) async fn run(
     wallets: &Wallets,
     txid: HashHex,
     to: Option<&str>,
-) -> Result<DoubleSpent, Failure> {
+) -> Result<DoubleSpendReport, Failure> {
     let to = to.map(script_of).transpose()?;
     let mut network = RunningNetwork::find(args).await?;
     let node = network.services.first_node()?.clone();
@@ -62,12 +63,8 @@ pub(crate) async fn run(
     let transaction = synod_primitives::Transaction::decode(&serialize(&signed).into());
     let transaction = transaction.map_err(malformed)?;
     let replaced_by = HashHex::from_internal(transaction.txid().to_bytes());
-    let mut report = DoubleSpent {
-        txid,
-        replaced_by,
-        wallet,
-        reorg: None,
-    };
+    let mut report = DoubleSpendReport::new(txid, replaced_by, wallet);
+    let pending = mine::mempool_entries(&node).await?;
     if let Some(block) = found.block {
         let victim = Txid::from_bytes(txid.to_internal());
         let conflict = Conflict {
@@ -79,7 +76,7 @@ pub(crate) async fn run(
         let mut reorg =
             reorg::replace(&mut network, block.height - 1, choice, Some(conflict)).await?;
         // What was left out is the payment with its descendants, which can never return.
-        reorg.unconfirmed.clear();
+        report.dropped = std::mem::take(&mut reorg.unconfirmed);
         report.reorg = Some(reorg);
     } else {
         let sent = node.submit_transaction(transaction.raw().clone()).await;
@@ -90,7 +87,22 @@ pub(crate) async fn run(
         };
         everywhere.wait(&mut network, SPREAD_LIMIT).await?;
     }
+    report.dropped.extend(lost(&node, &pending).await?);
+    report.dropped.retain(|it| *it != txid);
     Ok(report)
+}
+
+/// Returns those of a mempool's earlier transactions that are now neither there nor in a block.
+async fn lost(node: &NodeClient, earlier: &[MempoolEntry]) -> Result<Vec<HashHex>, Failure> {
+    let (pending, mut lost) = (mine::mempool(node).await?, Vec::new());
+    for entry in earlier.iter().filter(|it| !pending.contains(&it.txid)) {
+        match node.transaction(entry.txid).await {
+            Ok(_) => {}
+            Err(error) if error.status() == Some(404) => lost.push(entry.txid),
+            Err(error) => return Err(reorg::unread(error)),
+        }
+    }
+    Ok(lost)
 }
 
 /// Signs the conflicting transaction; returns the name of the wallet that did.

@@ -121,6 +121,7 @@ impl PaymentArgs {
                 unconfirmed: self.funding.unconfirmed,
                 fee_from_amount: self.funding.fee_from_amount,
                 is_repeatable: false,
+                is_independent: false,
                 recovery_path: self.funding.recovery_path,
             },
             request_id: None,

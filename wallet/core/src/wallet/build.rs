@@ -342,6 +342,13 @@ impl Wallet {
         if !is_named {
             self.retain_economical(&mut coins, payment.fee_rate)?;
         }
+        if funding.is_independent
+            && !everything
+            && !is_named
+            && let Some(psbt) = self.build_independent(payment, &coins)
+        {
+            return Ok(psbt);
+        }
         if everything || is_named || coins.len() <= OFFERED {
             return self.build_from(payment, &coins);
         }
@@ -357,7 +364,11 @@ impl Wallet {
         }
     }
 
-    fn build_from(&self, payment: &Payment, coins: &[&Coin]) -> Result<Psbt, BuildError> {
+    pub(super) fn build_from(
+        &self,
+        payment: &Payment,
+        coins: &[&Coin],
+    ) -> Result<Psbt, BuildError> {
         let mut parts = Parts {
             required: Vec::new(),
             optional: Vec::new(),

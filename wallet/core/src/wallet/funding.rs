@@ -22,6 +22,11 @@ pub const MAX_NAMED_COINS: usize = 1000;
 /// The most confirmed coins that recipients pay for so that no unconfirmed one is spent.
 const MAX_PREFERRED_COINS: usize = 5;
 
+/// The depth from which no test reorganizes a coin's block.
+const SETTLED_DEPTH: u32 = 100;
+/// The most coins that a payment spends to stay independent.
+const MAX_INDEPENDENT_COINS: usize = 16;
+
 /// Which coins a payment takes, and who bears its fee.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Funding {
@@ -34,6 +39,8 @@ pub struct Funding {
     /// Whether the same coins and recipients always give the same transaction, as networks for tests want it. Else
     /// the order of outputs and the lock time are random, which hides what is change.
     pub is_repeatable: bool,
+    /// Whether to avoid the change of recent payments, so that replacing one of them does not invalidate this one.
+    pub is_independent: bool,
     /// The recovery path of a miniscript policy to spend through, numbered from the shortest timelock; `None` is the
     /// primary path.
     pub recovery_path: Option<NonZeroUsize>,
@@ -54,6 +61,18 @@ impl Wallet {
             .collect();
         coins.sort_by_key(|coin| (std::cmp::Reverse(coin.output.value), coin.outpoint));
         coins
+    }
+
+    /// Builds a payment from block rewards and settled coins, or else from confirmed ones; `None` if neither suffice. `coins`
+    /// has the largest first.
+    pub(super) fn build_independent(&self, payment: &Payment, coins: &[&Coin]) -> Option<Psbt> {
+        [SETTLED_DEPTH, 0].into_iter().find_map(|depth| {
+            let is_deep = |height: u32| self.height().saturating_sub(height) >= depth;
+            let mut coins = coins.to_vec();
+            coins.retain(|coin| coin.is_coinbase || coin.height.is_some_and(is_deep));
+            coins.truncate(MAX_INDEPENDENT_COINS);
+            self.build_from(payment, &coins).ok()
+        })
     }
 
     /// Returns the fee of spending one more coin of this wallet.

@@ -7,8 +7,8 @@ use reqwest::Method;
 use super::{ControlClient, LONG_WORK_TIMEOUT};
 use crate::client::SLOW_TIMEOUT;
 use crate::control::{
-    AdvanceTime, DoubleSpend, DoubleSpent, DroppedTransactions, FeeLevel, FillMempool,
-    FilledMempool, LoadReport, NetworkTime, SendLoadWithFee, StopNetwork,
+    AdvanceTime, DoubleSpend, DoubleSpendReport, DoubleSpent, DroppedTransactions, FeeLevel,
+    FillMempool, FilledMempool, LoadReport, NetworkTime, SendLoadWithFee, StopNetwork,
 };
 use crate::{ClientError, HashHex};
 
@@ -22,6 +22,21 @@ impl ControlClient {
         txid: HashHex,
         how: &DoubleSpend,
     ) -> Result<DoubleSpent, ClientError> {
+        let report = self.double_spend_with_report(txid, how).await?;
+        Ok(DoubleSpent {
+            txid: report.txid,
+            replaced_by: report.replaced_by,
+            wallet: report.wallet,
+            reorg: report.reorg,
+        })
+    }
+
+    /// As [`Self::double_spend`], and lists the descendants that are lost with the payment.
+    pub async fn double_spend_with_report(
+        &self,
+        txid: HashHex,
+        how: &DoubleSpend,
+    ) -> Result<DoubleSpendReport, ClientError> {
         let txid = txid.to_string();
         let path = ["control", "v1", "transactions", &txid, "double-spend"];
         let request = self.http.post(&path, how);
