@@ -3,7 +3,8 @@
 //! No key equivocates. All nodes invalidate the old blocks, and the validators seal the new branch
 //! in later slots, as they would after losing blocks in a partition.
 
-use futures_util::future::try_join_all;
+use bytes::Bytes;
+use futures_util::future::{join_all, try_join_all};
 use synod_api::control::ReplacedBlocks;
 use synod_api::node::TipStatus;
 use synod_api::{HashHex, NodeClient};
@@ -32,27 +33,39 @@ pub(super) async fn replace(
 ) -> Result<ReplacedBlocks, Failure> {
     let (first, nodes) = (network.first_node()?, network.clients());
     let height = check(network, fork).await?;
-    let mut replaced = Vec::new();
+    let (mut replaced, mut contents, mut pending) = (Vec::new(), Vec::new(), Vec::new());
     for height in fork + 1..=height {
         let raw = first.block_raw_at(height).await.map_err(unread)?;
         let block = Block::decode(&raw).map_err(malformed)?;
         replaced.push(HashHex::from_internal(block.hash().to_bytes()));
+        let mut kept = Vec::new();
         for payment in block.transactions().iter().skip(1) {
-            choice.keeps(payment);
+            if choice.keeps(payment) {
+                kept.push(payment.raw().clone());
+            } else if conflict.is_none() {
+                pending.push(payment.raw().clone());
+            }
         }
+        contents.push(kept);
     }
+    contents.push(Vec::new());
     // As under proof of work, what was unconfirmed stays so.
     produce::share_mempools(&nodes).await?;
     let unconfirmed = choice.left_out_ids();
     let mut held = unconfirmed.clone();
-    held.extend(mine::mempool(first).await?);
+    for entry in mine::mempool_entries(first).await? {
+        held.push(entry.txid);
+        // It may have been replaced meanwhile.
+        pending.extend(first.transaction_raw(entry.txid).await.ok());
+    }
     add_fee_deltas(&nodes, &held, HOLD_SAT).await?;
-    let blocks = seal_branch(network, &replaced, conflict).await;
+    let blocks = seal_branch(network, &replaced, &contents, conflict).await;
     let blocks = match (blocks, replaced.last()) {
         (Err(failure), Some(tip)) => Err(restore(&nodes, fork, *tip, failure).await),
         (blocks, _) => blocks,
     };
     add_fee_deltas(&nodes, &held, -HOLD_SAT).await?;
+    resubmit(&nodes, &pending).await;
     let blocks = blocks?;
     Ok(ReplacedBlocks {
         fork_height: fork,
@@ -97,9 +110,11 @@ async fn check(network: &Services, fork: u32) -> Result<u32, Failure> {
     Ok(tip)
 }
 
+/// Leaves the old blocks, and has one sealed for each list of transactions.
 async fn seal_branch(
     network: &Services,
     replaced: &[HashHex],
+    contents: &[Vec<Bytes>],
     conflict: Option<Conflict>,
 ) -> Result<Vec<HashHex>, Failure> {
     let (nodes, Some(lowest)) = (network.clients(), replaced.first()) else {
@@ -112,13 +127,29 @@ async fn seal_branch(
         let sent = try_join_all(nodes.iter().map(|it| it.submit_transaction(raw.clone()))).await;
         sent.map_err(|error| Failure::of_request("the double spend is rejected", &error))?;
     }
-    let count = u32::try_from(replaced.len() + 1).map_err(malformed)?;
+    let mut blocks = Vec::new();
+    for transactions in contents {
+        resubmit(&nodes, transactions).await;
+        blocks.extend(seal_block(network, &nodes).await?);
+    }
+    Ok(blocks)
+}
+
+async fn seal_block(network: &Services, nodes: &[NodeClient]) -> Result<Vec<HashHex>, Failure> {
     if !synod_registry::find(&network.endpoints.engine).is_some_and(|engine| engine.has_elections) {
-        return produce::blocks(&network.data, &nodes, count).await;
+        return produce::blocks(&network.data, nodes, 1).await;
     }
     let slots =
         u32::try_from(MAX_EMPTY_ROUNDS * network.endpoints.validators.len()).map_err(malformed)?;
-    produce::blocks_within(&network.data, &nodes, count, slots).await
+    produce::blocks_within(&network.data, nodes, 1, slots).await
+}
+
+/// Returns transactions to the mempools, which evict those whose lock time or coinbase input is premature on the shortened chain.
+async fn resubmit(nodes: &[NodeClient], transactions: &[Bytes]) {
+    for raw in transactions {
+        // A node refuses what it has mined again, and the descendants of a double-spent payment.
+        join_all(nodes.iter().map(|it| it.submit_transaction(raw.clone()))).await;
+    }
 }
 
 /// Returns to the old branch after the new one has failed; returns the failure to report.
