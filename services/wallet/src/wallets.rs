@@ -21,6 +21,7 @@ mod registry;
 mod reporter;
 pub(super) mod restart;
 mod subscriptions;
+mod summaries;
 mod test_wallets;
 pub(crate) mod tokens;
 mod unlocked;

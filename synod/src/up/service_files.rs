@@ -41,7 +41,8 @@ const WALLET_ENDINGS: [&str; 8] = [
     ".test.log",
     "test-wallets.json",
 ];
-const HIDDEN_WALLET_ENDINGS: [&str; 4] = [".lock", ".rename", ".delete", ".copy"];
+const HIDDEN_WALLET_ENDINGS: [&str; 5] =
+    [".summaries.json", ".lock", ".rename", ".delete", ".copy"];
 
 /// Lists what the services keep under a top-level folder, relative to the data directory or snapshot.
 ///

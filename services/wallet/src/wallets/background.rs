@@ -101,6 +101,9 @@ impl Wallets {
                 retry
             };
             let _ = tokio::time::timeout(pause, shutdown.stopping()).await;
+            if let Err(error) = self.save_summaries().await {
+                tracing::debug!(%error, "the summaries of closed wallets were not saved");
+            }
         }
     }
 

@@ -20,7 +20,7 @@ pub(super) type FileVersion = [Option<(u64, SystemTime)>; 4];
 /// The summary of a closed wallet.
 #[derive(Debug, Clone)]
 pub(super) struct ClosedWallet {
-    body: WalletBody,
+    pub(super) body: WalletBody,
     pub(super) work: Vec<Work>,
     pub(super) version: FileVersion,
     /// Whether it was found in the directory in this state, rather than closed by this service.
@@ -36,6 +36,9 @@ pub(super) enum Inspected {
 impl Wallets {
     /// Describes a wallet without opening it, and without counting that as a use.
     pub(crate) async fn describe(&self, name: &str) -> Result<WalletBody, ApiError> {
+        if let Some(body) = self.saved_summary(name).await {
+            return Ok(body);
+        }
         match self.inspect(name).await {
             Ok(Inspected::Open(wallet)) => wallet_body(&wallet).await,
             Ok(Inspected::Closed(closed)) => Ok(closed.body),

@@ -16,6 +16,7 @@ use synod_wallet_offline::{commands::read_public_wallet, home::WalletKind};
 use super::{
     OpenWallet, WalletAccess, Wallets, WalletsError,
     closed::ClosedWallet,
+    summaries::Summaries,
     unlocked::{KeySlot, current_keys},
 };
 
@@ -31,6 +32,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 pub(super) struct Registry {
     pub(super) open: BTreeMap<String, Entry>,
     pub(super) closed: BTreeMap<String, ClosedWallet>,
+    /// Read from their file when they are first needed.
+    pub(super) summaries: Option<Summaries>,
     pub(super) retained: BTreeMap<String, RetainedKeys>,
     /// By wallet and token id: the signal that ends the token's running requests.
     pub(super) grants: BTreeMap<String, BTreeMap<String, Shutdown>>,

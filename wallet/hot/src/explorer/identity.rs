@@ -91,7 +91,7 @@ impl Explorer {
     }
 
     /// Returns a hash of the URL, which is not stored because it may hold a password.
-    pub(crate) fn url_hash(&self) -> String {
+    pub fn url_hash(&self) -> String {
         short_hash(&self.http.url)
     }
 }
