@@ -245,6 +245,7 @@ impl From<BuildError> for Failure {
     fn from(error: BuildError) -> Self {
         let exit = match &error {
             BuildError::InsufficientFunds { .. }
+            | BuildError::StakeBelowFee
             | BuildError::NothingToSpend
             | BuildError::Unconfirmed { .. } => Exit::InsufficientFunds,
             BuildError::UnknownTransaction(_)

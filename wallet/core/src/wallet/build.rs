@@ -186,6 +186,11 @@ pub enum BuildError {
         /// The most that stake may lose, in satoshis.
         cap_sat: u64,
     },
+    /// The stake or rewards that are moved do not cover their own fee.
+    #[error(
+        "the stake or rewards are too small to pay the fee for moving them; use a lower fee rate, or wait until more can be moved together"
+    )]
+    StakeBelowFee,
     /// The builder refused for another reason.
     #[error("cannot build the payment: {0}")]
     Other(String),
@@ -195,7 +200,7 @@ impl BuildError {
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::InsufficientFunds { .. } => "insufficient-funds",
+            Self::InsufficientFunds { .. } | Self::StakeBelowFee => "insufficient-funds",
             Self::NothingToSpend => "nothing-to-spend",
             Self::Unconfirmed { cause, .. } => cause.code(),
             Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",

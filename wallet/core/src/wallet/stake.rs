@@ -322,7 +322,10 @@ impl Wallet {
             .ordering(TxOrdering::Untouched)
             .drain_to(to.unwrap_or(wallet_to_build.change));
         spend_stake(&mut builder, plan)?;
-        let psbt = builder.finish().map_err(create_error)?;
+        let psbt = match builder.finish().map_err(create_error) {
+            Err(BuildError::InsufficientFunds { .. }) => return Err(BuildError::StakeBelowFee),
+            built => built?,
+        };
         let fee = psbt.fee().map_err(|e| BuildError::Other(e.to_string()))?;
         if is_capped && fee.to_sat() > plan.terms.fee_cap_sat {
             return Err(BuildError::StakeFee {
