@@ -225,11 +225,14 @@ fn electrumx_indexes_the_chain_and_gives_the_same_responses() -> Result<()> {
     rpc.bump_fee(last)?;
     check("a replacement")?;
     let block = rpc.generate_to_address(1, miner)?.into_model()?.0[0];
-    pay()?;
+    let pending: Value = rpc.call("getrawtransaction", &[json!(pay()?)])?;
     check("a block")?;
     rpc.invalidate_block(block)?;
     for _ in 0..2 {
         rpc.call::<Value>("generateblock", &[json!(miner), json!([])])?;
     }
+    // Its lock time evicted this payment while the chain was shorter. The wallet would broadcast it again within
+    // seconds, between our responses and those of ElectrumX.
+    rpc.call::<Value>("sendrawtransaction", &[pending])?;
     check("a reorganization")
 }
