@@ -119,7 +119,7 @@ impl Node {
         Self { client, mempool }
     }
 
-    fn client(&self) -> NodeClient {
+    pub(crate) fn client(&self) -> NodeClient {
         self.client.borrow().clone()
     }
 

@@ -5,6 +5,8 @@ use std::cell::RefCell;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use synod_api::HashHex;
+use synod_api::node::frames;
 use synod_fixtures::output;
 use synod_primitives::{Block, Transaction, hex};
 
@@ -13,6 +15,7 @@ use crate::support::{Chain, FakeNode, Running, TIMEOUT, p2wpkh, pay, start};
 
 /// The documented limit of broadcasts in progress.
 const CAPACITY: usize = 128;
+const COINS: u32 = 2_000;
 
 /// Returns an explorer and independent payments that its node accepts.
 async fn with_payments(count: usize) -> (FakeNode, Running, Vec<Transaction>) {
@@ -38,11 +41,10 @@ async fn stall<'n>(node: &'n FakeNode, explorer: &Running) -> tokio::sync::Mutex
     gate
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn reads_see_new_blocks_while_64_clients_broadcast() {
-    const COINS: u32 = 2_000;
+/// Returns a node, its explorer, and a confirmed transaction with [`COINS`] outputs.
+async fn with_coins() -> (RealNode, Running, tempfile::TempDir, Transaction) {
     let node = RealNode::start().await;
-    let (explorer, _data) = explorer_of(&node.url, TIMEOUT).await;
+    let (explorer, data) = explorer_of(&node.url, TIMEOUT).await;
     let blocks = node.mine(101, &payout(1)).await;
     let raw = explorer.get(&format!("/api/block/{}/raw", blocks[0])).await;
     let block = Block::decode(&raw.bytes().await.expect("bytes")).expect("a block");
@@ -61,7 +63,67 @@ async fn reads_see_new_blocks_while_64_clients_broadcast() {
     );
     node.mine(1, &payout(2)).await;
     assert_eq!(explorer.text("/api/blocks/tip/height").await, "102");
+    (node, explorer, data, split)
+}
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mempool_is_read_in_bulk_across_the_size_limit_of_a_response() {
+    let (node, first, _data, split) = with_coins().await;
+    let http = first.client.clone();
+    first.stop().await.expect("a clean stop");
+    let mut txids = vec![HashHex::from_internal(split.txid().to_bytes())];
+    for vout in 0..14 {
+        let inputs = move_on(split.outpoint(vout), 0).inputs().to_vec();
+        let large = Transaction::new(2, inputs, vec![output(1_000, payout(1)); 2_000], 0);
+        let accepted = node.client.submit_transaction(large.raw().clone()).await;
+        txids.push(accepted.expect("accepted").txid);
+    }
+    // The first is confirmed, and 13 transactions of 86 kB reach 1 MiB.
+    let body = node.client.mempool_raw(&txids).await.expect("a response");
+    let items = frames::split(body).expect("whole items");
+    assert_eq!((items[0].len(), items.len()), (0, 14));
+    assert!(
+        node.client
+            .mempool_raw(&vec![txids[0]; 1_000])
+            .await
+            .is_ok()
+    );
+    let refused = node.client.mempool_raw(&vec![txids[0]; 1_001]).await;
+    assert_eq!(refused.expect_err("too many").status(), Some(400));
+
+    let single_reads = || async {
+        let response = http.get(format!("{}/metrics", node.url)).send().await;
+        let text = response.expect("metrics").text().await.expect("text");
+        assert!(text.contains("/v1/mempool/raw"));
+        let lines = text
+            .lines()
+            .filter(|line| line.contains("/v1/transactions/{txid}/raw"));
+        lines.collect::<String>()
+    };
+    let before = single_reads().await;
+    let (explorer, _data) = explorer_of(&node.url, TIMEOUT).await;
+    assert_eq!(explorer.json("/api/mempool").await["count"], 14);
+    assert_eq!(single_reads().await, before);
+    explorer.stop().await.expect("a clean stop");
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn a_node_without_the_bulk_route_is_read_one_transaction_at_a_time() {
+    let (node, first, payments) = with_payments(3).await;
+    first.stop().await.expect("a clean stop");
+    for payment in &payments {
+        node.add_to_mempool(payment);
+    }
+    let explorer = start(&node).await;
+    assert_eq!(explorer.json("/api/mempool").await["count"], 3);
+    assert!(node.requests("/v1/mempool/raw") > 0);
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reads_see_new_blocks_while_64_clients_broadcast() {
+    let (node, explorer, _data, split) = with_coins().await;
     let coins = RefCell::new(0..COINS);
     let next_coin = || coins.borrow_mut().next();
     let clients = (0..64).map(|_| async {

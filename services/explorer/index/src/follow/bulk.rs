@@ -13,7 +13,7 @@ pub(super) async fn read_mempool(
     node: &Node,
     mut txids: &[Txid],
 ) -> Result<Option<HashMap<Txid, Transaction>>, NodeError> {
-    let client = node.switches().borrow().clone();
+    let client = node.client();
     let name = |txid: &Txid| HashHex::from_internal(txid.to_bytes());
     let mut found = HashMap::new();
     while !txids.is_empty() {
