@@ -35,7 +35,7 @@ const PAYOUT: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub(crate) enum Benchmark {
-    /// Import of a block file, and the signature limit.
+    /// Import of a block file, and its signatures alone.
     Import,
     /// Throughput and latency of the node's routes.
     Rest,

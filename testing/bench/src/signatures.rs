@@ -1,4 +1,4 @@
-//! The signature limit of a machine: how fast it verifies the signatures of a chain when it does
+//! How fast a machine verifies the signatures of a chain when it does
 //! nothing else. It uses the verifier that this program was built with, not that of `--programs`.
 
 use std::collections::HashMap;

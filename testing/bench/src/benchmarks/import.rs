@@ -9,7 +9,7 @@ use crate::signatures;
 use crate::stats::Table;
 
 pub(super) const METHOD: &str = "`synod-node import` on all cores, every signature verified, until all blocks and undo data are synced to disk.\n\
-    The signature limit is the rate at which the same cores parse and batch-verify the same signatures and do nothing else.";
+    For comparison, a separate run on the same cores only parses and batch-verifies the same signatures.";
 
 pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -> Result<()> {
     for (row, kind) in [("P2WPKH", Kind::P2wpkh), ("P2TR", Kind::P2tr)] {
@@ -23,10 +23,9 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
                 .with_context(|| format!("no {name} in {report}"))
         };
         let rate = field("inputs_per_second")?;
-        let limit = signatures::per_second(&file, cores())?;
+        let alone = signatures::per_second(&file, cores())?;
         table.add(row, "inputs/s", rate);
-        table.add(row, "signature limit, inputs/s", limit);
-        table.add(row, "% of the limit", 100.0 * rate / limit);
+        table.add(row, "signatures alone, inputs/s", alone);
         table.add(row, "peak memory, MB", field("peak_rss_bytes")? / 1e6);
     }
     Ok(())
