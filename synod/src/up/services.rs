@@ -53,7 +53,7 @@ pub(super) struct Services {
     ended: FirstEnded,
     pub(super) wallets: Arc<Wallets>,
     /// The payout of blocks.
-    payout: Payout,
+    pub(super) payout: Payout,
 }
 
 impl Services {

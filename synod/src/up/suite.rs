@@ -227,7 +227,7 @@ impl Suite<'_> {
     ) -> Result<CheckedOrder, Failure> {
         let rewinds_keys = self.check(&operation, services).await?;
         let producers = match &operation {
-            SnapshotOperation::Save(_) => SavedProducers::of(services, None).await?,
+            SnapshotOperation::Save(_) => SavedProducers::of(services).await?,
             SnapshotOperation::Revert(name) => SavedProducers::load(self.data.path(), name)?,
         };
         Ok(CheckedOrder {

@@ -71,7 +71,10 @@ impl WalletService {
         let faucet = wallets
             .open_from_seed(FAUCET_WALLET, seed, ScriptKind::Wpkh)
             .await?;
-        let address = faucet.hot().unused_address().await?.address.to_string();
+        let address = match &network.memory.saved.payout {
+            Some(address) => address.clone(),
+            None => faucet.hot().unused_address().await?.address.to_string(),
+        };
         seeded_wallets::open(wallets, args, data, seed).await?;
         let is_reverted = network.memory.start == Start::AfterRevert;
         wallets.resume(&network.memory.wallets, is_reverted).await;

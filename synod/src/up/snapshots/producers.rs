@@ -27,9 +27,9 @@ pub(in crate::up) struct SavedProducers {
 
 impl SavedProducers {
     /// Reads the state of running services.
-    pub(in crate::up) async fn of(services: &Services, payout: Option<String>) -> Result<Self> {
+    pub(in crate::up) async fn of(services: &Services) -> Result<Self> {
         let mut saved = Self {
-            payout,
+            payout: Some(services.payout.address.clone()),
             ..Self::default()
         };
         for miner in &services.miners {

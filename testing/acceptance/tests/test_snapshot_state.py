@@ -1,0 +1,60 @@
+"""What a test has set up is the same after saving a snapshot, and after reverting to it."""
+
+import urllib.error
+import urllib.request
+
+import pytest
+from synod_client import Network
+from synod_client.service import Service
+
+PAYEE = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk"
+PRODUCER_FIELDS = {
+    "pow": ["running", "blocks_found", "last_block", "payout"],
+    "pos": ["phase", "sealed", "voted", "last_seal"],
+}
+
+
+def read(service, path, body=None):
+    with urllib.request.urlopen(service["url"] + path, body) as response:
+        return response.read().decode()
+
+
+@pytest.mark.parametrize("engine", PRODUCER_FIELDS)
+def test_a_save_and_a_revert_keep_the_mempool_the_payout_and_a_stopped_producer(tmp_path, engine):
+    with Network.up(tmp_path, "--test", "--engine", engine) as network:
+        ends = network.endpoints
+        node, wallets, producer = (
+            Service(end["url"], ends["control"]["token"])
+            for end in [ends["nodes"][0], ends["wallet"], ends["miner"] if engine == "pow" else ends["validators"][0]]
+        )
+        network.mine(2)
+        pending = [network.faucet(PAYEE, 10_000) for _ in range(5)]
+        dropped = pending.pop()
+        raw = read(ends["explorer"], f"/api/tx/{dropped}/hex").encode()
+        network.drop(dropped)
+        network.advance_time(3600)
+        producer.call("POST", "/v1/stop")
+
+        def observe():
+            status = producer.call("GET", "/v1/status")
+            with pytest.raises(urllib.error.HTTPError) as refused:
+                read(ends["explorer"], "/api/tx", raw)
+            assert b"txn-dropped" in refused.value.read()
+            return {
+                "producer": {field: status.get(field) for field in PRODUCER_FIELDS[engine]},
+                "entries": node.call("GET", "/v1/mempool/entries"),
+                "order": network.explorer.call("GET", "/api/mempool/recent"),
+                "first seen": network.explorer.call("GET", f"/api/v1/transaction-times?txId[]={pending[0]}"),
+                "addresses": wallets.call("GET", "/v1/wallets/faucet/addresses"),
+            }
+
+        before = observe()
+        network.save_snapshot("start")
+        assert observe() == before
+        producer.call("POST", "/v1/start")
+        network.mine()
+        network.revert("start")
+        assert observe() == before
+
+        # Validators read the last 64 blocks at their start, in one request each.
+        assert 'route="/v1/blocks/{hash}/raw"' not in read(ends["nodes"][0], "/metrics")
