@@ -37,7 +37,7 @@ def settle(deployment, customers):
 
 
 def restore_an_older_backup(customers):
-    """The backup lacks a customer, a deposit, a cancellation, a batch, a paid and an unpaid withdrawal, and the application's cursor."""
+    """The backup lacks customers, a deposit, a cancellation, a batch, a paid and an unpaid withdrawal, and the application's cursor."""
     customers.hot.configure_payouts(paused=True)
     refunded, _paid = customers.withdraw(), customers.withdraw()
     customers.back_up()
@@ -46,7 +46,9 @@ def restore_an_older_backup(customers):
     customers.cancellations.add(customers.hot.cancel_payout(refunded["id"])["amount_sat"])
     customers.flush()
     customers.withdraw()
+    unused = customers.exchange.deposit_address("erin")
     customers.restore()
+    assert customers.exchange.deposit_address("frank") != unused
     customers.hot.configure_payouts(paused=False)
     customers.back_up()
 

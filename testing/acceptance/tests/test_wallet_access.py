@@ -266,3 +266,29 @@ def test_a_closed_wallet_follows_the_reorganization_of_a_recent_payment(service,
     tip = get(f"{network.api}/blocks/tip/height").json
     # The list syncs no wallet.
     wait_for("a sync", lambda: ("shop", tip) in [(wallet["name"], wallet.get("height")) for wallet in service.ok("GET")["wallets"]])
+
+
+def test_the_key_of_a_restore_survives_a_crash(service):
+    body = {"backup": service.ok("POST /other/backup", PASSPHRASE)["backup"], **PASSPHRASE}
+    first = service.ok("POST /copy/restore", body, key="once")
+    service.process.kill()
+    service.start()
+    assert service.ok("POST /copy/restore", body, key="once") == first
+    assert [service.send("POST /copy/restore", body, key=key).json["code"] for key in ("other", None)] == ["wallet-exists"] * 2
+    assert service.send("POST /copy/restore", body | {"passphrase": "wrong"}, key="once").status == 409
+
+
+def test_the_key_of_a_finalized_psbt_survives_a_crash(service):
+    def finalize(psbt):
+        headers = bearer(service.operator) | {"Idempotency-Key": "once"}
+        return request("POST", f"http://{service.address}/v1/psbts/finalize", {"psbt": psbt, "broadcast": True}, headers).json
+
+    service.create_funded("shop")
+    drafts = [service.ok("POST /shop/psbts", {"recipients": [RECIPIENT | {"amount_sat": sat}]}) for sat in (10_000, 20_000)]
+    first, second = (service.ok("POST /shop/psbts/sign", {"psbt": draft["psbt"]}) for draft in drafts)
+    sent = finalize(first["psbt"])
+    service.ok(f"POST /shop/payments/{sent['txid']}/bump", {})
+    service.process.kill()
+    service.start()
+    assert finalize(first["psbt"]) == sent
+    assert finalize(second["psbt"])["code"] == "request-id-taken"

@@ -196,6 +196,65 @@ def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network
     assert [wallet.withdrawals(request_id=key)[0]["state"] for key in ("order", "later")] == ["suspended", "cancelled"]
 
 
+def test_a_restored_wallet_issues_no_address_that_a_customer_holds(network):
+    wallet = network.create_wallet("issuer", 10_000)
+    wallet.account_events()
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    wallet.new_address("alice")
+    restore(wallet, backup)
+    for body, code in [({}, "addresses-restored"), ({"min_index": 20_000}, "address-index"), ({}, "addresses-restored")]:
+        with pytest.raises(ControlError) as refusal:
+            wallet.call("POST", "/addresses", body)
+        assert refusal.value.code == code
+    # This one is beyond the scan of a restore.
+    network.faucet(wallet.call("POST", "/addresses", {"min_index": 600})["address"], 7_000)
+    network.mine()
+    restore(wallet, backup)
+    assert [wallet.call("POST", "/addresses", body)["index"] for body in ({"min_index": 601}, {"min_index": 5}, {})] == [601, 602, 603]
+    assert wallet.balance()["total_sat"] == 17_000
+
+
+def repeat_payment(wallet, key, amount_sat, **options):
+    body = {"recipients": [{"address": SOMEBODY, "amount_sat": amount_sat}], "metadata": {"order": key}, **options}
+    return wallet.call("POST", "/payments?restored=true", body, idempotency_key=key)["txid"]
+
+
+def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_payout(network):
+    wallet = network.create_wallet("direct", 1_000_000)
+    wallet.configure_payouts(paused=True)
+    payout = wallet.create_payout(SOMEBODY, 50_000)["id"]
+    with pytest.raises(ControlError):
+        wallet.pay(SOMEBODY, 70_000, fee_rate=0.01, idempotency_key="retried")
+    wallet.pay(SOMEBODY, 50_000)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    paid = {"retried": wallet.pay(SOMEBODY, 70_000, idempotency_key="retried"), "equal": wallet.bump(wallet.pay(SOMEBODY, 50_000))}
+    reduced = {"recipients": [{"address": SOMEBODY, "amount_sat": 60_000}], "fee_from_amount": True}
+    paid["reduced"] = wallet.call("POST", "/payments", reduced)["txid"]
+    restore(wallet, backup)
+    wallet.call("POST", "/unlock", PASSPHRASE)
+    wallet.account_events()
+    for key, amount_sat in [("retried", 70_000), ("equal", 50_000), ("reduced", 60_000)] * 2:
+        assert repeat_payment(wallet, key, amount_sat, fee_from_amount=key == "reduced") == paid[key]
+        assert [(it["txid"], it["metadata"]) for it in wallet.withdrawals(request_id=key)] == [(paid[key], {"order": key})]
+    assert repeat_payment(wallet, "unpaid", 50_000) not in paid.values()
+    wallet.call("PUT", "/payout-queue?reconciled=true")
+    assert (wallet.payout(payout)["state"], len(wallet.withdrawals())) == ("queued", 5)
+    with pytest.raises(ControlError) as refusal:
+        repeat_payment(wallet, "late", 50_000)
+    assert refusal.value.code == "not-restored"
+    wallet.call("DELETE", "?confirmed=true")
+
+
+def test_one_request_abandons_the_psbts_of_a_consolidation(network):
+    wallet = network.create_wallet("merged")
+    for _ in range(4):
+        network.faucet(wallet.new_address(), 50_000)
+    network.mine()
+    assert len(wallet.call("POST", "/coins/consolidate", {"psbt": True, "max_inputs": 2})["psbts"]) == 2
+    wallet.call("DELETE", "/coins/consolidate")
+    assert wallet.balance()["spendable_sat"] == 200_000
+
+
 def test_the_withdrawal_of_a_released_psbt_can_be_cancelled(network):
     wallet = network.create_wallet("released", 1_000_000)
     txid = wallet.call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}]})["txid"]

@@ -225,3 +225,15 @@ async fn a_consolidation_over_rest_is_neither_deposit_nor_withdrawal() {
     }
     running.stop().await;
 }
+
+#[test]
+fn one_command_abandons_all_psbts_of_a_consolidation_and_no_other() {
+    let program = HotProgram::funded(&[50_000; 7]);
+    program.ok(&["psbt", "create", "--to", &format!("{ELSEWHERE}:10000")]);
+    program.ok(&["consolidate", "--max-inputs=2", "-o", "merge.psbts"]);
+    assert_eq!(
+        program.ok(&["utxo", "release", "--consolidation"])["payments"],
+        json!([2, 3, 4])
+    );
+    assert_eq!(program.ok(&["balance"])["held_sat"], 50_000);
+}

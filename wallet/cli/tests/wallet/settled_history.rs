@@ -16,25 +16,29 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     explorer::Explorer,
-    history::csv,
-    hot::{AccountIndex, Accounts, AmendRequest, Amendment, HotWallet, PayRequest, SyncScope},
+    history::{Order, Selection, csv},
+    hot::{
+        AccountIndex, Accounts, AmendRequest, Amendment, HotWallet, PageRange, PayRequest,
+        PaymentFilter, SyncScope,
+    },
     store::{AccountFilter, Store},
 };
 
 use crate::{
+    consolidation::call,
     mock_explorer::MockExplorer,
     running::Running,
     support::{TestWallet, foreign, keys, open},
 };
 
-fn own(index: u32) -> Address {
+pub(crate) fn own(index: u32) -> Address {
     keys(1)
         .descriptors()
         .address_at(KeychainKind::External, index)
         .expect("an address")
 }
 
-fn request(id: &str, sat: Option<u64>) -> PayRequest {
+pub(crate) fn request(id: &str, sat: Option<u64>) -> PayRequest {
     PayRequest {
         recipients: vec![Recipient {
             address: foreign(2),
@@ -51,14 +55,14 @@ fn request(id: &str, sat: Option<u64>) -> PayRequest {
 }
 
 /// Adds enough history for a checkpoint, and gives it six confirmations.
-fn settle(mock: &MockExplorer, address: &Address) {
+pub(crate) fn settle(mock: &MockExplorer, address: &Address) {
     mock.fund_from_many(address, 400_000, 500);
     for _ in 0..5 {
         mock.mine();
     }
 }
 
-async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
+pub(crate) async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
     wallet
         .read_recent(Wallet::checkpoint_height)
         .await
@@ -82,7 +86,7 @@ async fn reference(wallet: &HotWallet, directory: &Path) -> HotWallet {
 }
 
 /// Returns what a wallet shows without its history, including the PSBT that spends all its coins.
-async fn present(wallet: &HotWallet) -> Value {
+pub(crate) async fn present(wallet: &HotWallet) -> Value {
     let mut psbts = Vec::new();
     for sat in [None, Some(1000)] {
         let preview = wallet.preview(&request("preview", sat)).await;
@@ -110,9 +114,29 @@ fn all<S>() -> AccountFilter<S> {
     }
 }
 
-/// Returns the export, deposits and withdrawals, without the times at which the wallet happened to sync.
+/// Returns the export, payments, deposits and withdrawals, without the times at which the wallet happened to sync.
 async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
-    let mut history = wallet.history().await.expect("a history");
+    let everything = PageRange {
+        from: None,
+        limit: 1000,
+    };
+    let mut payments = wallet
+        .list_payments(&PaymentFilter::default(), everything, None)
+        .await
+        .expect("payments")
+        .items;
+    for described in &mut payments {
+        described.payment.created_at = None;
+    }
+    let page = wallet.history_page(everything).await.expect("a page").items;
+    let oldest = Selection {
+        order: Order::Oldest,
+        ..Selection::default()
+    };
+    let (mut oldest, total) = oldest.read_first(wallet, 3).await.expect("a history");
+    oldest.retain(|entry| entry.height.is_some());
+    let mut history = Selection::default().read(wallet).await.expect("a history");
+    let confirmed = Vec::from_iter(history.iter().filter_map(|it| it.height.and(Some(it.txid))));
     history.sort_by_key(|entry| entry.txid);
     for entry in &mut history {
         entry.time = entry.height.and(entry.time);
@@ -125,6 +149,9 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         .await
         .expect("indexed");
     json!({
+        "payments": payments,
+        "page": Vec::from_iter(page.iter().map(|it| (it.txid, it.net_sat, it.confirmations))),
+        "order": (oldest, total, confirmed),
         "export": csv::text(&history, &wallet.labels_for(&history).await.expect("labels")),
         "deposits": accounts.deposits(&all()).await.expect("deposits"),
         "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
@@ -155,6 +182,9 @@ async fn compare(test: &TestWallet, scope: SyncScope, case: &str) -> Option<u32>
         past(&complete, &test.explorer).await,
         "{case}"
     );
+    // Reading the past has neither loaded all of it nor changed the coins.
+    assert_eq!(checkpoint(&reopened).await, height, "{case}");
+    assert_eq!(present(&reopened).await, present(&complete).await, "{case}");
     height
 }
 
@@ -380,7 +410,7 @@ async fn the_service_shows_a_balance_and_pays_without_loading_the_history() {
         ("addresses", json!({})),
         ("payments", payment),
     ] {
-        let (status, response) = crate::consolidation::call(&running, path, Some(body)).await;
+        let (status, response) = call(&running, path, Some(body)).await;
         assert!(status < 202, "{response}");
         running.client().balance("faucet").await.unwrap();
         assert_eq!(checkpoint(wallet.hot()).await, Some(2), "{path}");
