@@ -1,5 +1,6 @@
 //! The history as a table with one row per recipient.
 
+use rustix::termios::tcgetwinsize;
 use synod_wallet_core::{amount::format_btc, dates::utc, text::counted, wallet::TransactionState};
 use synod_wallet_hot::{history::statement::StatementRow, hot::Labels};
 use synod_wallet_offline::{commands::label::shown, output::table};
@@ -40,10 +41,58 @@ pub(super) fn text(
                 .unwrap_or_default(),
         ]
     });
-    let mut parts = vec![table([HEADER.map(str::to_owned)].into_iter().chain(lines))];
+    let lines = Vec::from_iter([HEADER.map(str::to_owned)].into_iter().chain(lines));
+    let columns = tcgetwinsize(std::io::stdout()).map_or(0, |size| size.ws_col.into());
+    let mut parts = vec![layout(&lines, columns)];
     // `bump`, `cancel` and `tx wait` need the whole txid.
     let unconfirmed = rows.iter().filter(|row| row.entry.height.is_none());
     parts.extend(unconfirmed.map(|row| format!("Unconfirmed: {}", row.entry.txid)));
     parts.dedup();
     parts.join("\n")
+}
+
+/// Puts address and label on a second line if the table is wider than the terminal; 0 columns mean no limit.
+fn layout(rows: &[[String; 7]], columns: usize) -> String {
+    let wide = table(rows.iter().cloned());
+    if columns == 0 || wide.lines().all(|line| line.chars().count() <= columns) {
+        return wide;
+    }
+    let narrow = table(
+        rows.iter()
+            .cloned()
+            .map(|[date, txid, _, amount, fee, state, _]| [date, txid, amount, fee, state]),
+    );
+    let entries = narrow.lines().zip(rows).enumerate().map(
+        |(at, (line, [_, _, address, .., label]))| match at {
+            0 => line.to_owned(),
+            _ => format!("{line}\n  {address}  {label}")
+                .trim_end()
+                .to_owned(),
+        },
+    );
+    Vec::from_iter(entries).join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_payment_fits_80_columns() {
+        let address = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
+        let row = [
+            &utc(1_800_000_000),
+            "3ec982c2",
+            address,
+            "-10.04000000 BTC",
+            "1410 sat",
+            "103 confirmations",
+            "May payroll",
+        ];
+        let rows = [HEADER, row].map(|cells| cells.map(str::to_owned));
+        let narrow = layout(&rows, 80);
+        assert!(narrow.lines().all(|line| line.len() <= 80), "{narrow}");
+        assert!(row.iter().all(|cell| narrow.contains(cell)), "{narrow}");
+        assert_eq!(layout(&rows, 200).lines().count(), 2);
+    }
 }
