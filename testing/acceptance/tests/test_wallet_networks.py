@@ -163,6 +163,28 @@ def test_a_network_takes_its_records_from_a_database_that_served_several(user):
     assert user.wallet("tx", "show", plain)["label"] == "Rent"
 
 
+@pytest.mark.parametrize("options", [[], ["--offline"]], ids=["online", "offline"])
+def test_a_payout_in_a_database_that_served_several_networks_is_paid_once(user, options):
+    user.up("first")
+    user.wallet("create", "alice")
+    user.fund()
+    request = ["payout", "add", "--to", f"{SOMEBODY}:10000", "--request-id", "w-1"]
+    first = user.wallet(*request)["id"]
+    user.wallet("payout", "flush")
+    bumped = user.wallet("bump", user.wallet("payout", "show", first)["txid"], "--fee-rate", 9)["txid"]
+    user.run("mine")
+    with contextlib.closing(sqlite3.connect(user.wallets / "alice.sqlite")) as database, database:
+        database.execute("UPDATE networks SET instance = 'another'")
+
+    repeated = user.wallet(*request, *options)["id"]
+    assert user.wallet("payout", "add", "--to", f"{SOMEBODY}:20000", *options)["id"] not in (first, repeated)
+    user.wallet("payout", "flush")
+    assert user.paid() == 30_000
+    shown = user.wallet("payout", "show", repeated)
+    assert (shown["state"], shown["txid"]) == ("confirmed", bumped)
+    assert options or repeated == first
+
+
 def test_what_a_revert_undid_stays_undone(user):
     user.up("project")
     user.wallet("create", "alice")

@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use futures_util::future::BoxFuture;
 use synod_wallet_core::descriptors::Descriptors;
 
-use super::{HotError, HotWallet, lock_file};
+use super::{HotError, HotWallet, SyncScope, lock_file};
 use crate::{
     explorer::{Explorer, identity::NetworkIdentity},
     store::{
@@ -55,23 +55,36 @@ impl HotWallet {
             let reported = source.reported().await;
             let path = Store::path(directory, name);
             let lock_path = directory.join(format!(".{name}.sqlite.lock"));
-            let _lock = lock_file(&lock_path).await?;
+            let lock = lock_file(&lock_path).await?;
             let main = Store::open(&path, descriptors, birthday).await?;
+            let is_online = matches!(reported, Reported::Identity(_));
             let key = match reported {
                 Reported::Identity(identity) => source.select(&main, Some(&identity)).await?,
                 Reported::Plain => String::new(),
                 Reported::Nothing => source.select(&main, None).await?,
             };
             let store = main.open_network(&path, &key, descriptors).await?;
-            Self::with_store(name, descriptors, store, lock_path).await
+            let wallet = Self::with_store(name, descriptors, store, lock_path).await?;
+            drop(lock);
+            if is_online && wallet.store.needs_first_sync().await? {
+                wallet
+                    .sync_scripts(source.explorer, SyncScope::Incremental)
+                    .await?;
+            }
+            Ok(wallet)
         })
     }
 
     /// Copies this network's records from the main database, in which earlier versions kept those of all networks.
-    pub(super) async fn inherit_records(&self) -> Result<(), HotError> {
+    pub(super) async fn inherit_records(&self, explorer: &Explorer) -> Result<(), HotError> {
         let Some(mut records) = self.store.records_to_inherit().await? else {
             return Ok(());
         };
+        for (request_id, parent) in std::mem::take(&mut records.spends) {
+            if explorer.status(parent).await?.is_some() {
+                records.spends.push((request_id, parent));
+            }
+        }
         let locked = self.lock().await?;
         records.retain_known(&locked.state.wallet);
         // The new revision makes the next operation reload the wallet.

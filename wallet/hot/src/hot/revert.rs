@@ -23,7 +23,7 @@ impl HotWallet {
             let shown = self.query_scripts(explorer, scope).await?;
             // Correctness: a query that waits while the network restarts gets its response from the reverted chain.
             self.follow_revert(explorer).await?;
-            self.inherit_records().await?;
+            self.inherit_records(explorer).await?;
             Ok(shown)
         })
     }

@@ -1,21 +1,60 @@
 //! The records of a further network that earlier versions stored in the main database (ADR 29).
 
+use std::collections::{HashMap, HashSet};
+
+use serde_json::json;
+use sqlx::Connection as _;
 use synod_wallet_core::{
-    bitcoin::{Txid, consensus::serialize, hashes::Hash as _},
+    bitcoin::{Txid, hashes::Hash as _},
     labels::Label,
+    psbt::decode,
     wallet::Wallet,
 };
 
 use super::{
-    OnExisting, PaymentRow, PaymentState, Store, StoreError,
+    BatchRequest, OnExisting, PaymentRow, PaymentState, Store, StoreError,
+    networks::Link,
     payments::{read, select},
-    row::signed,
 };
+
+/// Copies rows from the database `origin`. The parameter has the numbers and states of the payments, and the request ids
+/// of the contract spends. A payout that was queued again before the first sync joins the batch that has paid it.
+const COPY_SPENDS: &str = "
+    INSERT OR IGNORE INTO main.payments (id, request_id, retried_request_id, request, options, state, txid, raw, created_at)
+        SELECT old.id, request_id, retried_request_id, request, options, value ->> 1, txid, raw, created_at
+        FROM json_each(?1, '$.payments') JOIN origin.payments AS old ON old.id = value ->> 0;
+    INSERT OR IGNORE INTO main.payment_list (txid, draft)
+        SELECT txid, draft FROM origin.payment_list WHERE draft IS NOT NULL AND txid IN (SELECT txid FROM main.payments);
+    INSERT INTO main.payouts
+        SELECT * FROM origin.payouts WHERE attempt IN (SELECT id FROM main.payments JOIN origin.payments USING (id, txid))
+        ON CONFLICT (request_id) DO UPDATE SET stage = excluded.stage, batch = excluded.batch, attempt = excluded.attempt
+            WHERE stage = 'queued' AND address = excluded.address AND amount_sat = excluded.amount_sat
+        ON CONFLICT DO NOTHING;
+    INSERT OR IGNORE INTO main.contract_spends
+        SELECT * FROM origin.contract_spends WHERE request_id IN (SELECT value FROM json_each(?1, '$.spends'));
+    INSERT OR IGNORE INTO main.contract_transactions (txid, contract, branch)
+        SELECT txid, contract, branch FROM origin.contract_transactions;
+    UPDATE main.account_progress SET payment = 0, payout = 0";
+
+/// Whether `origin` has served this network.
+const SHARES_HISTORY: &str =
+    "SELECT EXISTS (SELECT 1 FROM main.transactions JOIN origin.transactions USING (txid))";
+
+/// Copies what earlier versions applied to every network that they served.
+const COPY_SETTINGS: &str = "
+    UPDATE main.payout_queue SET settings = (SELECT settings FROM origin.payout_queue) WHERE settings = '{}';
+    INSERT OR IGNORE INTO main.webhooks SELECT * FROM origin.webhooks WHERE topics = 'payment';
+    INSERT OR IGNORE INTO main.webhook_messages
+        SELECT * FROM origin.webhook_messages WHERE webhook_id IN (SELECT id FROM main.webhooks);
+    INSERT OR IGNORE INTO main.webhook_payments SELECT * FROM origin.webhook_payments
+        WHERE webhook_id IN (SELECT id FROM main.webhooks) AND txid IN (SELECT txid FROM main.transactions)";
 
 /// What a sync cannot recover.
 pub(crate) struct Records {
-    /// The payments with a request id. Their fee bumps are recognized by inputs and recipients.
+    /// Oldest first.
     payments: Vec<PaymentRow>,
+    /// The request ids of contract spends and sweeps, each with a transaction that it spends from.
+    pub(crate) spends: Vec<(String, Txid)>,
     labels: Vec<Label>,
     frozen: Vec<(Vec<u8>, u32)>,
 }
@@ -23,16 +62,18 @@ pub(crate) struct Records {
 impl Records {
     /// Keeps the records of the transactions that a synced wallet has, or has a replacement of.
     pub(crate) fn retain_known(&mut self, wallet: &Wallet) {
-        self.payments.retain_mut(|row| {
-            if wallet.is_canonical(row.txid) {
+        let known = self.known_payments(wallet);
+        self.payments.retain(|row| known.contains(&row.id));
+        let newest: HashMap<Txid, i64> = self.payments.iter().map(|it| (it.txid, it.id)).collect();
+        for row in &mut self.payments {
+            // The transaction of a request that was given up belongs to a later one that built it again.
+            let is_given_up = matches!(row.state, PaymentState::Failed | PaymentState::Released);
+            if !wallet.is_canonical(row.txid) {
+                row.state = PaymentState::Replaced;
+            } else if !is_given_up || newest[&row.txid] == row.id {
                 row.state = PaymentState::Broadcast;
-                return true;
             }
-            row.state = PaymentState::Replaced;
-            row.transaction
-                .as_ref()
-                .is_some_and(|it| !wallet.conflicts(it).is_empty())
-        });
+        }
         self.labels.retain(|label| {
             let txid = label.reference.split(':').next().unwrap_or_default();
             txid.parse::<Txid>().is_ok_and(|it| wallet.is_canonical(it))
@@ -40,53 +81,106 @@ impl Records {
         self.frozen
             .retain(|(txid, _)| Txid::from_slice(txid).is_ok_and(|it| wallet.is_canonical(it)));
     }
+
+    /// Returns the numbers of those payments. The attempts of a batch stay together.
+    fn known_payments(&self, wallet: &Wallet) -> HashSet<i64> {
+        let mut known = HashSet::new();
+        for row in &self.payments {
+            let batch = BatchRequest::parse(&row.request).unwrap_or_default();
+            let earlier = Vec::from_iter(batch.earlier.iter().map(|(id, _)| *id));
+            let transaction = row.transaction.as_ref();
+            if wallet.is_canonical(row.txid)
+                || transaction.is_some_and(|it| !wallet.conflicts(it).is_empty())
+                || earlier.iter().any(|id| known.contains(id))
+            {
+                known.insert(row.id);
+                known.extend(earlier);
+            }
+        }
+        known
+    }
 }
 
 impl Store {
-    /// Returns the records of the main database; `None` in that one, and after [`Self::inherit`].
-    pub(crate) async fn records_to_inherit(&self) -> Result<Option<Records>, StoreError> {
-        if self.link.is_none() {
+    /// Returns the link to the main database until [`Self::inherit`] has run.
+    async fn link_to_inherit_from(&self) -> Result<Option<&Link>, StoreError> {
+        let Some(link) = self.link.as_deref() else {
             return Ok(None);
-        }
+        };
         let query = sqlx::query_scalar("SELECT has_inherited FROM wallet");
         let has_inherited: bool = query.fetch_one(&mut *self.connection().await?).await?;
-        if has_inherited {
+        Ok((!has_inherited).then_some(link))
+    }
+
+    /// Returns whether records may be missing that commands read without a sync.
+    pub(crate) async fn needs_first_sync(&self) -> Result<bool, StoreError> {
+        if self.link_to_inherit_from().await?.is_none() {
+            return Ok(false);
+        }
+        let query = sqlx::query_scalar(
+            "SELECT EXISTS (SELECT 1 FROM payouts UNION ALL SELECT 1 FROM webhooks UNION ALL SELECT 1 FROM contract_spends)",
+        );
+        Ok(query
+            .fetch_one(&mut *self.main().connection().await?)
+            .await?)
+    }
+
+    /// Makes a new database number its payments and payouts after those of `main`, which keep their numbers when copied.
+    pub(super) async fn reserve_numbers(&self, main: &Self) -> Result<(), StoreError> {
+        let query = sqlx::query_as(
+            "SELECT name, seq FROM sqlite_sequence WHERE name IN ('payments', 'payouts')",
+        );
+        let used: Vec<(String, i64)> = query.fetch_all(&mut *main.connection().await?).await?;
+        let insert = "INSERT INTO sqlite_sequence SELECT ?1, ?2 WHERE ?1 NOT IN (SELECT name FROM sqlite_sequence)";
+        for (table, last) in used {
+            let query = sqlx::query(insert).bind(table).bind(last);
+            query.execute(&mut *self.connection().await?).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the records of the main database; `None` in that one, and after [`Self::inherit`].
+    pub(crate) async fn records_to_inherit(&self) -> Result<Option<Records>, StoreError> {
+        if self.link_to_inherit_from().await?.is_none() {
             return Ok(None);
         }
-        let labels = self.main().all_labels().await?;
-        let mut connection = self.main().connection().await?;
+        let main = self.main();
+        let mut connection = main.connection().await?;
         let query = sqlx::query_as("SELECT txid, vout FROM frozen");
         let frozen: Vec<(Vec<u8>, u32)> = query.fetch_all(&mut *connection).await?;
-        let query = select!("WHERE request_id IS NOT NULL ORDER BY id");
-        let rows = sqlx::query(query).fetch_all(&mut *connection).await?;
-        let payments = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+        let query = sqlx::query_as("SELECT request_id, psbt FROM contract_spends");
+        let spends: Vec<(String, Vec<u8>)> = query.fetch_all(&mut *connection).await?;
+        let spends = Vec::from_iter(spends.into_iter().filter_map(|(id, psbt)| {
+            let inputs = decode(&psbt).ok()?.unsigned_tx.input;
+            Some((id, inputs.first()?.previous_output.txid))
+        }));
+        let rows = sqlx::query(select!("ORDER BY id"))
+            .fetch_all(&mut *connection)
+            .await?;
+        drop(connection);
+        let mut payments = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+        for row in &mut payments {
+            if row.transaction.is_none() {
+                row.transaction = main.find_listed(row.txid).await?.and_then(|it| it.draft);
+            }
+        }
         Ok(Some(Records {
             payments,
-            labels,
+            spends,
+            labels: main.all_labels().await?,
             frozen,
         }))
     }
 
-    /// Adds the records that this database lacks.
+    /// Adds the records that this database lacks. An interrupted call can be repeated.
     pub(crate) async fn inherit(&self, records: &Records) -> Result<(), StoreError> {
+        let Some(link) = self.link_to_inherit_from().await? else {
+            return Ok(());
+        };
         self.put_own_labels(&records.labels, OnExisting::Keep)
             .await?;
-        let insert = "INSERT OR IGNORE INTO payments (request_id, request, options, state, txid, raw, created_at) \
-             VALUES (?, ?, ?, ?, ?, ?, ?)";
+        copy_rows(link, records).await?;
         self.write(async |connection| {
-            for row in &records.payments {
-                let raw: Option<Vec<u8>> = row.transaction.as_ref().map(serialize);
-                sqlx::query(insert)
-                    .bind(row.request_id.as_deref())
-                    .bind(&row.request)
-                    .bind(row.options.as_deref())
-                    .bind(row.state.as_str())
-                    .bind(row.txid.to_byte_array().to_vec())
-                    .bind(raw)
-                    .bind(signed("payments", "created_at", row.created_at)?)
-                    .execute(&mut *connection)
-                    .await?;
-            }
             for (txid, vout) in &records.frozen {
                 sqlx::query("INSERT OR IGNORE INTO frozen (txid, vout) VALUES (?, ?)")
                     .bind(txid)
@@ -102,4 +196,25 @@ impl Store {
         .await?;
         Ok(())
     }
+}
+
+async fn copy_rows(link: &Link, records: &Records) -> Result<(), sqlx::Error> {
+    let selection = json!({
+        "payments": Vec::from_iter(records.payments.iter().map(|row| (row.id, row.state))),
+        "spends": Vec::from_iter(records.spends.iter().map(|(id, _)| id)),
+    });
+    let mut connection = link.connect_to_both().await?;
+    let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
+    let copy = sqlx::query(COPY_SPENDS).bind(selection.to_string());
+    copy.execute(&mut *transaction).await?;
+    let shares_history: bool = sqlx::query_scalar(SHARES_HISTORY)
+        .fetch_one(&mut *transaction)
+        .await?;
+    if shares_history {
+        sqlx::query(COPY_SETTINGS)
+            .execute(&mut *transaction)
+            .await?;
+    }
+    transaction.commit().await?;
+    connection.close().await
 }

@@ -39,9 +39,21 @@ pub(crate) struct NetworkRow {
 #[derive(Debug)]
 pub(super) struct Link {
     main: Store,
+    main_path: PathBuf,
     key: String,
     /// The id of the receiving descriptor.
     receiving: Vec<u8>,
+}
+
+impl Link {
+    /// Opens another connection to the network's database, with the main one attached as `origin`.
+    pub(super) async fn connect_to_both(&self) -> Result<SqliteConnection, sqlx::Error> {
+        let mut connection = connect(&network_path(&self.main_path, &self.key)).await?;
+        let main = self.main_path.to_string_lossy().into_owned();
+        let attach = sqlx::query("ATTACH ? AS origin").bind(main);
+        attach.execute(&mut connection).await?;
+        Ok(connection)
+    }
 }
 
 /// Picks the network that was last used with an explorer, or else the last one of all.
@@ -86,6 +98,7 @@ impl Store {
         }
         let mut store = self.open_unlinked(path, key, descriptors).await?;
         if store.revision().await? == 0 {
+            store.reserve_numbers(self).await?;
             // The revealed addresses of a database are not loaded before it has a wallet.
             let changes = Wallet::create(descriptors)?.take_changes();
             store.save(changes.as_ref()).await?;
@@ -102,6 +115,7 @@ impl Store {
         let (main, key) = (self.clone(), key.to_owned());
         store.link = Some(Arc::new(Link {
             main,
+            main_path: path.to_owned(),
             key,
             receiving,
         }));
