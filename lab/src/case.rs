@@ -70,7 +70,7 @@ impl Case {
     /// Returns how many payments the run can make.
     pub(crate) fn coins(&self) -> u32 {
         let extra = self.plan.0.iter().map(|(_, step)| self.payments_of(step));
-        // Under the amendment, a jailed delegate needs a coin for the fee of each renewal.
+        // Under the amendment, a jailed delegate needs a coin for the fees of each registration's renewals.
         let renewals = if self.rules > Some(2) {
             4 * self.count()
         } else {

@@ -234,3 +234,17 @@ fn delegators_earn_their_share_of_the_stake_less_the_commission() {
         }
     }
 }
+
+#[test]
+fn a_remainder_below_the_minimum_is_not_liable() {
+    let run = "pos rules=3 seed=187: 0s delegate 0 20%; 11963ms unbond-half 0; 29558ms equivocate 0; \
+         36121ms unbond-half 0; 77022ms report 1; 131709ms pay 1,2,3";
+    assert_eq!(violation(run), None);
+}
+
+#[test]
+fn renewals_during_a_long_time_in_jail_do_not_conflict_with_payments() {
+    let run = "dpos rules=3 seed=774: 27562ms split 3/others; 126563ms split 1/others; 295524ms heal; \
+         296524ms pay 1,2,3; 355524ms pay 1,2,3";
+    assert_eq!(violation(run), None);
+}

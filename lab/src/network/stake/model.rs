@@ -52,6 +52,8 @@ impl<'a> StakeModel<'a> {
             for (vout, output) in (0..).zip(transaction.outputs()) {
                 if let Some(program) = StakeProgram::of_script(output.script_pubkey.as_bytes())
                     && program.delegate != DelegateHash::ZERO
+                    // Less than the minimum backs no key. It can only be the fee allowance of a complete unbonding.
+                    && (program.kind == StakeKind::Unbonding || output.value >= self.rules.min_delegation)
                 {
                     let holding = Holding {
                         output: output.clone(),

@@ -6,6 +6,7 @@ use synod_seal::{Anchor, DelegateHash, StakeCoin, StakeProgram};
 use synod_testkit::Owner;
 
 use super::{Network, output, owner};
+use crate::base_chain::FEE_SAT;
 use crate::plan::stake::StakeStep;
 
 impl Network {
@@ -44,9 +45,25 @@ impl Network {
             ),
             output(bond.program.script(), bond.amount.sat()),
         ];
-        let renewal = self.funded_move(outpoint, &bond, outputs, StakeTag::Renew)?;
+        let funding = self
+            .spend_change_of_renewal(outpoint)
+            .or_else(|| self.spare_payment())?;
+        let renewal = self.funded_move(outpoint, &bond, outputs, StakeTag::Renew, &funding)?;
         self.stake.renewals.insert(outpoint, renewal.clone());
         Some(renewal)
+    }
+
+    /// Spends the change of the renewal that created a registration, so that a long time in jail uses up no payment's coin.
+    fn spend_change_of_renewal(&self, registration: OutPoint) -> Option<Transaction> {
+        let mut renewals = self.stake.renewals.values();
+        let previous = renewals.find(|it| it.txid() == registration.txid)?;
+        let input = TxIn {
+            prevout: previous.outpoint(2),
+            ..previous.inputs()[1].clone()
+        };
+        let change = &previous.outputs()[2];
+        let rest = output(change.script_pubkey.clone(), change.value.sat() - FEE_SAT);
+        Some(Transaction::new(2, vec![input], vec![rest], 0))
     }
 
     /// Redelegates the largest delegation to a node's first key, or unbonds half of it.
@@ -75,7 +92,8 @@ impl Network {
                 StakeTag::Unbond,
             )
         };
-        let transaction = self.funded_move(outpoint, &coin, outputs, tag)?;
+        let funding = self.spare_payment()?;
+        let transaction = self.funded_move(outpoint, &coin, outputs, tag, &funding)?;
         self.send_stake(at, &transaction, 0)
     }
 
@@ -98,13 +116,13 @@ impl Network {
     }
 
     fn funded_move(
-        &mut self,
+        &self,
         outpoint: OutPoint,
         coin: &StakeCoin,
         mut outputs: Vec<TxOut>,
         tag: StakeTag,
+        funding: &Transaction,
     ) -> Option<Transaction> {
-        let funding = self.spare_payment()?;
         let (fee_input, change) = (&funding.inputs()[0], &funding.outputs()[0]);
         outputs.push(change.clone());
         let spent = [
