@@ -11,7 +11,6 @@ use synod_explorer::{
     WalletFaucet,
 };
 use synod_service::DataDir;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::group::Group;
@@ -23,20 +22,39 @@ use crate::layout::FAUCET_WALLET;
 /// The most that the faucet pays at once: ten coins.
 const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
 
-/// Starts the explorer, with listeners for its pages, the bare Esplora API and Electrum. It follows the node that
-/// `followed` names, and shows the tips of all nodes, whose URLs and tokens these are. Its faucet pays from the wallet service with this
-/// URL and token. Returns the handle for registering a Lightning node.
+/// What the explorer shows and uses of its network.
+pub(super) struct ExplorerContext<'a> {
+    pub(super) data: &'a DataDir,
+    pub(super) network: &'a Network,
+    /// The file of `--labels`.
+    pub(super) labels: Option<&'a Path>,
+    /// The nodes whose tips are shown.
+    pub(super) nodes: &'a [TokenEndpoint],
+    /// The wallet service that the faucet pays from.
+    pub(super) wallet: &'a TokenEndpoint,
+    /// Where block rewards go.
+    pub(super) payout: &'a Payout,
+}
+
+/// Starts the explorer, which follows the node that `followed` names. Returns the handle for registering a Lightning node.
 ///
 /// # Errors
 /// A URL, the token or the file of labels cannot be used.
 pub(super) fn start(
-    (data, network, labels): (&DataDir, &Network, Option<&Path>),
-    (nodes, followed): (&[TokenEndpoint], watch::Receiver<NodeClient>),
-    wallet: &TokenEndpoint,
-    (console, payout): (Console, &Payout),
-    (main, esplora, electrum): (TcpListener, TcpListener, TcpListener),
+    context: &ExplorerContext<'_>,
+    followed: watch::Receiver<NodeClient>,
+    console: Console,
+    listeners: Listeners,
     group: &mut Group,
 ) -> Result<Arc<OnceLock<String>>> {
+    let &ExplorerContext {
+        data,
+        network,
+        labels,
+        nodes,
+        wallet,
+        payout,
+    } = context;
     let wallets = WalletClient::new(&wallet.url)?.with_token(&wallet.token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
     let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
@@ -57,11 +75,6 @@ pub(super) fn start(
         .clone_from(&network.allowed_origins);
     config.names = Arc::new(names(network, labels, payout)?);
     config.console = Some(Arc::new(console));
-    let listeners = Listeners {
-        main,
-        esplora_root: Some(esplora),
-        electrum: Some(electrum),
-    };
     let (stop, lightning) = (group.stop.clone(), Arc::clone(&config.lightning));
     group.spawn(async move { Ok(synod_explorer::run(config, listeners, stop).await?) });
     Ok(lightning)

@@ -13,7 +13,7 @@ use synod_wallet_service::{SuspendedWallets, Wallets};
 use tokio::time::{sleep, timeout};
 
 use super::args::UpArgs;
-use super::explorer;
+use super::explorer::{self, ExplorerContext};
 use super::group::{FirstEnded, Group};
 use super::interfaces::Interfaces;
 use super::lightning::{self, LightningContext};
@@ -32,6 +32,12 @@ use crate::layout::FAUCET_WALLET;
 const RPC: &str = "JSON-RPC service";
 /// How long a snapshot waits for open JSON-RPC calls.
 const RPC_GRACE: Duration = Duration::from_millis(250);
+
+/// The sockets that the services listen on.
+pub(super) struct Sockets {
+    pub(super) listeners: Listeners,
+    pub(super) interfaces: Interfaces,
+}
 
 /// Running services; later ones depend on earlier ones.
 pub(super) struct Services {
@@ -65,7 +71,10 @@ impl Services {
         args: &UpArgs,
         data: &DataDir,
         network: &Network,
-        (listeners, interfaces): (Listeners, Interfaces),
+        Sockets {
+            listeners,
+            interfaces,
+        }: Sockets,
         shutdown: &Shutdown,
         operator: &Arc<Operator>,
     ) -> Result<Self> {
@@ -77,15 +86,7 @@ impl Services {
         let payout = service.open_seeded(args, data, network);
         let (payout, opened) = nodes::open(data, network, &listeners.nodes, payout).await?;
         let ended = FirstEnded::new();
-        let names = [
-            producers::name(network),
-            RPC,
-            "explorer's main listener",
-            "wallet service",
-            "explorer",
-            "node",
-        ];
-        let mut groups = names.map(|name| Group::new(name, &ended));
+        let mut groups = new_groups(network, &ended);
         let [
             producer_group,
             rpc_group,
@@ -99,14 +100,22 @@ impl Services {
             let nodes = nodes.await.context("nodes")?;
             tracing::debug!("opened the nodes");
             let wallet = service.start(data, listeners.wallet, wallet_group)?;
-            let shown_lightning = explorer::start(
-                (data, network, args.labels.as_deref()),
-                (&nodes.endpoints, nodes.control.node_for_explorer().await?),
-                &wallet,
-                (console, &payout),
-                (listeners.explorer, listeners.esplora, interfaces.electrum),
-                explorer_group,
-            )?;
+            let context = ExplorerContext {
+                data,
+                network,
+                labels: args.labels.as_deref(),
+                nodes: &nodes.endpoints,
+                wallet: &wallet,
+                payout: &payout,
+            };
+            let ports = synod_explorer::Listeners {
+                main: listeners.explorer,
+                esplora_root: Some(listeners.esplora),
+                electrum: Some(interfaces.electrum),
+            };
+            let followed = nodes.control.node_for_explorer().await?;
+            let shown_lightning =
+                explorer::start(&context, followed, console, ports, explorer_group)?;
             explorer::stop_main_listener_with(network, pages_group);
             let served = [&nodes.endpoints[0], &wallet];
             interfaces.rpc.start((data, shutdown), served, rpc_group)?;
@@ -337,4 +346,17 @@ async fn stop_groups(groups: &mut [Group], wallets: &Wallets) -> Result<Suspende
     };
     let (stopped, suspended) = tokio::join!(nodes.end(), closing);
     failure.and(stopped).map(|()| suspended)
+}
+
+/// Returns the groups of tasks, in the order in which they are stopped.
+fn new_groups(network: &Network, ended: &FirstEnded) -> [Group; 6] {
+    let names = [
+        producers::name(network),
+        RPC,
+        "explorer's main listener",
+        "wallet service",
+        "explorer",
+        "node",
+    ];
+    names.map(|name| Group::new(name, ended))
 }

@@ -20,7 +20,7 @@ use super::interfaces::Interfaces;
 use super::listeners::{Listeners, bind_node};
 use super::memory::Start;
 use super::network::Network;
-use super::services::Services;
+use super::services::{Services, Sockets};
 use super::snapshots::SavedProducers;
 use super::{remembered, seeded_wallets, snapshots};
 use crate::control::peers;
@@ -102,7 +102,10 @@ impl Suite<'_> {
     async fn start(&mut self, started: Instant) -> Result<Option<Services>> {
         let (args, data, network) = (self.args, self.data, &self.network);
         let is_first = network.memory.start == Start::First;
-        let bound = (self.listeners.duplicate()?, self.interfaces.duplicate()?);
+        let bound = Sockets {
+            listeners: self.listeners.duplicate()?,
+            interfaces: self.interfaces.duplicate()?,
+        };
         let services = Services::start(args, data, network, bound, self.shutdown, &self.operator);
         let mut services = services.await?;
         self.network.memory.wallets = SuspendedWallets::default();
