@@ -5,6 +5,18 @@
 //! service. Text that has exactly one form (hashes, amounts) is parsed at this edge and cannot
 //! hold anything else afterwards.
 //!
+//! ```
+//! use synod_api::faucet::FaucetRequest;
+//!
+//! let body = r#"{"address": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "amount_sat": 50000}"#;
+//! let request: FaucetRequest = serde_json::from_str(body)?;
+//! assert_eq!(request.amount.to_sat(), 50_000);
+//!
+//! // More than 21 million coins is not an amount.
+//! assert!(serde_json::from_str::<FaucetRequest>(&body.replace("50000", "2100000000000001")).is_err());
+//! # Ok::<(), serde_json::Error>(())
+//! ```
+//!
 //! May depend on: `synod-payment-text`. Must never know: ledger types, how a service works inside.
 
 pub mod amount;
