@@ -104,12 +104,29 @@ impl HotWallet {
                     .is_some_and(|original| is_bump(wallet, &original, &transaction))
         });
         let request = bumped.map_or(json!({"raw": txid}), |original| json!({"bump": original}));
+        // A lock by time is above every height; only the node knows whether it has passed.
+        let may_wait = transaction.is_lock_time_enabled()
+            && transaction.lock_time.to_consensus_u32() > wallet.height();
         let intent = Intent {
             request: request.to_string(),
             ..Intent::default()
         };
-        let paid = self.store_signed(locked, intent, None, transaction).await?;
-        self.deliver_new(turn, Some(explorer), paid, deadline).await
+        let stored = self.store_signed(locked, intent, None, transaction).await?;
+        if !may_wait {
+            return self
+                .deliver_new(turn, Some(explorer), stored, deadline)
+                .await;
+        }
+        // Unlike a first submission, this one keeps a refused payment.
+        tokio::select! {
+            result = self.deliver_backlog(&turn, explorer) => result?,
+            () = deadline => {}
+        }
+        let mut paid = stored.paid;
+        if self.read(|wallet| wallet.was_accepted(txid)).await? {
+            paid.unsent = None;
+        }
+        Ok(paid)
     }
 
     /// Funds a raw transaction and reserves its change address, but not its coins.
