@@ -56,6 +56,8 @@ pub struct PeerState {
     pub member: Option<MemberId>,
     /// Its latest handshake.
     pub handshake: Option<Handshake>,
+    /// The height at which it adopts the stake amendment; unknown for an inbound peer.
+    pub amendment_height: Option<u32>,
     /// Its height when the connection began.
     pub starting_height: Option<u32>,
     /// The bytes of all its handshakes.
@@ -190,6 +192,7 @@ impl<S> Peer<S> {
             is_connected: false,
             member: None,
             handshake: None,
+            amendment_height: None,
             starting_height: None,
             handshake_bytes: 0,
             round_trip: None,
