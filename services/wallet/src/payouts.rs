@@ -35,7 +35,8 @@ pub(crate) async fn describe_queue(
 ) -> Result<PayoutQueue, ApiError> {
     let mut queue = wallet
         .hot()
-        .describe_payout_queue(Some(state.wallets.explorer()))
+        .payouts()
+        .describe_queue(Some(state.wallets.explorer()))
         .await
         .map_err(of_hot)?;
     queue.locked = Some(!wallet.is_watch_only() && wallet.keys().is_err());
@@ -55,8 +56,13 @@ pub(crate) fn pay_batch<'a>(
         wallet.refresh(explorer).await?;
         let selected = timeout_at(deadline, async {
             match selection {
-                Selection::Queued => hot.next_batch(Some(explorer), wallet.funding()).await,
+                Selection::Queued => {
+                    hot.payouts()
+                        .next_batch(Some(explorer), wallet.funding())
+                        .await
+                }
                 Selection::Retry(payout) => hot
+                    .payouts()
                     .retry_batch(payout, Some(explorer), wallet.funding())
                     .await
                     .map(Some),

@@ -15,6 +15,7 @@ mod contracts;
 mod data;
 mod delivery;
 mod double_spend;
+mod exposure;
 mod feed;
 mod history;
 mod labels;
@@ -75,7 +76,7 @@ pub use self::{
     pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
     payment_filter::PaymentFilter,
-    payouts::{Batch, PayoutError, Remedy, Rescue},
+    payouts::{Batch, PayoutError, Payouts, Remedy, Rescue},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::SyncScope,
 };
@@ -184,7 +185,7 @@ pub struct HotWallet {
     /// Warnings that have not been shown to the user yet.
     notices: Mutex<Vec<String>>,
     turn: Mutex<()>,
-    payouts: payouts::Payouts,
+    payouts: payouts::Shared,
     /// The tracked payments that were found confirmed, each with the tip at that time.
     confirmed_at: Mutex<HashMap<Txid, BlockHash>>,
 }
@@ -228,7 +229,7 @@ impl HotWallet {
             state,
             notices: Mutex::default(),
             turn: Mutex::default(),
-            payouts: payouts::Payouts::default(),
+            payouts: payouts::Shared::default(),
             confirmed_at: Mutex::default(),
         })
     }

@@ -106,7 +106,7 @@ async fn check_queue(state: &AppState, name: String) -> Option<(String, Check)> 
     };
     let reason = error.problem().detail.as_str();
     tracing::debug!(wallet = name, reason, "payouts delayed");
-    if let Err(error) = wallet.hot().explain_payout_delay(reason).await {
+    if let Err(error) = wallet.hot().payouts().explain_delay(reason).await {
         tracing::warn!(wallet = name, %error, "the status of the payout queue was not stored");
     }
     Some((
@@ -120,7 +120,7 @@ async fn check_queue(state: &AppState, name: String) -> Option<(String, Check)> 
 
 /// Returns the time until the next batch may be due; `None` if batches are made only on request, or nothing is queued.
 async fn pay_if_due(state: &AppState, wallet: &OpenWallet) -> Result<Option<Duration>, ApiError> {
-    let queue = wallet.hot().payout_queue().await.map_err(of_hot)?;
+    let queue = wallet.hot().payouts().queue().await.map_err(of_hot)?;
     let Some(due_at) = queue.due_at.filter(|_| !wallet.is_watch_only()) else {
         return Ok(None);
     };

@@ -140,18 +140,24 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
     match command {
         PayoutCommand::Add(args) => add(&wallet, args).await,
         PayoutCommand::List(args) => list(hot, &wallet, args).await,
-        PayoutCommand::Show { id } => wallet.payout(id, explorer).await.map(show).map_err(failure),
+        PayoutCommand::Show { id } => wallet
+            .payouts()
+            .find(id, explorer)
+            .await
+            .map(show)
+            .map_err(failure),
         PayoutCommand::Cancel { id } => {
             if let Some(explorer) = explorer
-                && wallet.may_payout_be_paid(id).await.map_err(failure)?
+                && wallet.payouts().may_be_paid(id).await.map_err(failure)?
             {
                 wallet.refresh(explorer).await.map_err(failure)?;
                 hot.show_notices(&wallet).await;
             }
-            let cancelled = wallet.cancel_payout(id, explorer).await;
+            let cancelled = wallet.payouts().cancel(id, explorer).await;
             cancelled.map(show).map_err(failure)
         }
         PayoutCommand::Flush(args) => match wallet
+            .payouts()
             .next_batch(explorer, funding)
             .await
             .map_err(failure)?
@@ -161,6 +167,7 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
         },
         PayoutCommand::Retry { id, submit } => {
             let batch = wallet
+                .payouts()
                 .retry_batch(id, explorer, funding)
                 .await
                 .map_err(failure)?;
@@ -187,7 +194,7 @@ async fn add(wallet: &HotWallet, args: AddArgs) -> Result<Output, Failure> {
         label: (!label.is_empty()).then_some(label),
         metadata: args.metadata.into_iter().collect(),
     };
-    let payout = wallet.add_payout(request).await.map_err(failure)?;
+    let payout = wallet.payouts().enqueue(request).await.map_err(failure)?;
     Ok(Output::new(&payout, payout.id.to_string()).of_payment())
 }
 
@@ -201,7 +208,8 @@ async fn list(hot: &HotSession, wallet: &HotWallet, args: ListArgs) -> Result<Ou
     let (mut payouts, limit) = (Vec::new(), usize::from(args.limit));
     while payouts.len() < limit {
         let page = wallet
-            .list_payouts(filter.clone(), limit - payouts.len(), hot.network())
+            .payouts()
+            .list(filter.clone(), limit - payouts.len(), hot.network())
             .await
             .map_err(failure)?;
         payouts.extend(page.items);
@@ -244,30 +252,43 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
             (args.no_max_fee_rate || args.max_fee_rate.is_some()).then_some(args.max_fee_rate);
         settings.retry_failed =
             (args.retry_failed || args.no_retry_failed).then_some(args.retry_failed);
-        wallet.configure_payouts(settings).await.map_err(failure)?;
+        wallet
+            .payouts()
+            .configure(settings)
+            .await
+            .map_err(failure)?;
     }
     if args.restored {
-        wallet.begin_reconciliation().await.map_err(failure)?;
+        wallet
+            .payouts()
+            .begin_reconciliation()
+            .await
+            .map_err(failure)?;
     }
     if let Some(explorer) = hot.network()
         && (args.restored || args.reconciled)
-        && wallet.payout_queue().await.map_err(failure)?.restored
+        && wallet.payouts().queue().await.map_err(failure)?.restored
     {
         wallet.refresh(explorer).await.map_err(failure)?;
         hot.show_notices(wallet).await;
     }
     if args.reconciled {
-        if hot.network().is_none() && wallet.payout_queue().await.map_err(failure)?.restored {
+        if hot.network().is_none() && wallet.payouts().queue().await.map_err(failure)?.restored {
             return Err(Failure::new(
                 Exit::Refused,
                 "payouts-restored",
                 "the payouts that were paid after the backup cannot be found offline; repeat this without --offline",
             ));
         }
-        wallet.finish_reconciliation().await.map_err(failure)?;
+        wallet
+            .payouts()
+            .finish_reconciliation()
+            .await
+            .map_err(failure)?;
     }
     let queue = wallet
-        .describe_payout_queue(hot.network())
+        .payouts()
+        .describe_queue(hot.network())
         .await
         .map_err(failure)?;
     Ok(Output::new(&queue, format_queue(&queue)).warn_all(queue.error))

@@ -437,16 +437,22 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
     let test = TestWallet::new(&[900_000]).await;
     let (wallet, explorer) = (&test.wallet, Some(&test.explorer));
     for key in 0..2 {
-        wallet.add_payout(new_payout(key)).await.expect("queued");
+        wallet
+            .payouts()
+            .enqueue(new_payout(key))
+            .await
+            .expect("queued");
     }
     let batch = wallet
+        .payouts()
         .next_batch(explorer, Funding::default())
         .await
         .expect("selected")
         .expect("a batch");
     open(test.directory.path())
         .await
-        .cancel_payout(2, None)
+        .payouts()
+        .cancel(2, None)
         .await
         .expect("cancelled");
     let posted: Vec<Txid> = test.mock.chain().posted.clone();
@@ -457,7 +463,12 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
     test.sync().await;
     assert_eq!(test.mock.chain().posted, posted);
     assert_eq!(
-        wallet.payout(1, None).await.expect("a payout").state,
+        wallet
+            .payouts()
+            .find(1, None)
+            .await
+            .expect("a payout")
+            .state,
         State::Queued
     );
 }
@@ -465,7 +476,7 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_queue_refuses_new_payouts_but_not_repeated_ones() {
     let test = TestWallet::new(&[900_000]).await;
-    let add = |key| test.wallet.add_payout(new_payout(key));
+    let add = |key| test.wallet.payouts().enqueue(new_payout(key));
     for first in (0..MAX_QUEUED_PAYOUTS).step_by(100) {
         assert!(
             join_all((first..first + 100).map(add))

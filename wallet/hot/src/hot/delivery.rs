@@ -263,7 +263,7 @@ impl HotWallet {
         // A batch of payouts has no caller to retry it, so the same transaction is sent again.
         if is_first
             && !is_missing_inputs(&reason)
-            && !self.is_batch(transaction.compute_txid()).await?
+            && !self.payouts().is_batch(transaction.compute_txid()).await?
         {
             self.settle(
                 &mut self.lock_recent().await?,

@@ -5,7 +5,6 @@ mod batch;
 mod intake;
 mod reconcile;
 mod rescue;
-mod retry;
 mod selection;
 mod status;
 
@@ -18,12 +17,11 @@ use synod_wallet_core::{
 use synod_wallet_offline::exit::Exit;
 use tokio::sync::Mutex;
 
-pub(super) use self::retry::CONFLICT_CONFIRMATIONS;
 pub use self::{
     batch::Batch,
     rescue::{Remedy, Rescue},
 };
-use super::{HotError, HotWallet};
+use super::{HotError, HotWallet, exposure::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::{Explorer, ExplorerError},
     store::{MAX_QUEUED_PAYOUTS, PayoutRow},
@@ -128,31 +126,48 @@ impl PayoutError {
 
 /// What the callers in one process share.
 #[derive(Debug, Default)]
-pub(super) struct Payouts {
+pub(super) struct Shared {
     intake: intake::Intake,
     /// Held from the selection of a batch to its result, and taken before the turn. It only avoids wasted work: the database
     /// refuses a batch whose payouts have changed.
     batching: Mutex<()>,
 }
 
+/// The payouts of a wallet, and their queue.
+#[derive(Debug, Clone, Copy)]
+pub struct Payouts<'w> {
+    hot: &'w HotWallet,
+    shared: &'w Shared,
+}
+
+impl HotWallet {
+    /// Returns its payouts.
+    pub fn payouts(&self) -> Payouts<'_> {
+        Payouts {
+            hot: self,
+            shared: &self.payouts,
+        }
+    }
+}
+
 /// # Errors
 /// Each operation fails with a [`PayoutError`], or when the database fails.
-impl HotWallet {
+impl Payouts<'_> {
     /// Returns the length and the settings of the payout queue.
-    pub async fn payout_queue(&self) -> Result<PayoutQueue, HotError> {
-        let mut queue = self.store.payout_queue().await?;
+    pub async fn queue(self) -> Result<PayoutQueue, HotError> {
+        let mut queue = self.hot.store.payout_queue().await?;
         if queue.restored {
             (queue.due_at, queue.error) = (None, Some(PayoutError::Restored.to_string()));
         }
         Ok(queue)
     }
 
-    /// As [`Self::payout_queue`]; its error also covers the batches that are signed.
-    pub async fn describe_payout_queue(
-        &self,
+    /// As [`Self::queue`]; its error also covers the batches that are signed.
+    pub async fn describe_queue(
+        self,
         explorer: Option<&Explorer>,
     ) -> Result<PayoutQueue, HotError> {
-        let mut queue = self.payout_queue().await?;
+        let mut queue = self.queue().await?;
         if queue.error.is_none() {
             queue.error = self.batch_refusal().await?;
         }
@@ -163,14 +178,16 @@ impl HotWallet {
     }
 
     /// Returns why nodes refuse a signed batch, if they refuse any.
-    async fn batch_refusal(&self) -> Result<Option<String>, HotError> {
-        let locked = self.lock_recent().await?;
+    async fn batch_refusal(self) -> Result<Option<String>, HotError> {
+        let locked = self.hot.lock_recent().await?;
         let wallet = &locked.state.wallet;
         for transaction in wallet.undelivered() {
             let txid = transaction.compute_txid();
-            let stored = self.newest_row(txid).await?.and_then(|row| row.error);
+            let stored = self.hot.newest_row(txid).await?.and_then(|row| row.error);
             if let Some(reason) = wallet.refusal(txid).or(stored.as_deref())
-                && self.is_batch(self.payment_id(wallet, txid).await?).await?
+                && self
+                    .is_batch(self.hot.payment_id(wallet, txid).await?)
+                    .await?
             {
                 return Ok(Some(format!(
                     "the network does not accept batch {txid} yet: {reason}"
@@ -181,7 +198,7 @@ impl HotWallet {
     }
 
     /// Changes the given settings of the payout queue.
-    pub async fn configure_payouts(&self, settings: ConfigurePayouts) -> Result<(), HotError> {
+    pub async fn configure(self, settings: ConfigurePayouts) -> Result<(), HotError> {
         if let Some(size) = settings.batch_size
             && !(1..=MAX_RECIPIENTS).contains(&(size as usize))
         {
@@ -189,28 +206,24 @@ impl HotWallet {
         }
         configured_fee_rate(settings.fee_rate_sat_vb.flatten())?;
         configured_fee_rate(settings.max_fee_rate_sat_vb.flatten())?;
-        Ok(self.store.update_payout_settings(settings).await?)
+        Ok(self.hot.store.update_payout_settings(settings).await?)
     }
 
     /// Records why a due batch was not paid. The next batch clears it.
-    pub async fn explain_payout_delay(&self, reason: &str) -> Result<(), HotError> {
-        Ok(self.store.set_payout_error(Some(reason)).await?)
+    pub async fn explain_delay(self, reason: &str) -> Result<(), HotError> {
+        Ok(self.hot.store.set_payout_error(Some(reason)).await?)
     }
 
     /// Returns whether a payout is in a batch or a restored queue; then the wallet needs a sync before it is cancelled.
-    pub async fn may_payout_be_paid(&self, id: i64) -> Result<bool, HotError> {
-        Ok(self.payout_row(id).await?.attempt.is_some()
-            || self.store.is_payout_queue_restored().await?)
+    pub async fn may_be_paid(self, id: i64) -> Result<bool, HotError> {
+        Ok(self.row(id).await?.attempt.is_some()
+            || self.hot.store.is_payout_queue_restored().await?)
     }
 
     /// Cancels a payout that is queued, or whose batch can no longer confirm. Cancelling it again succeeds too.
-    pub async fn cancel_payout(
-        &self,
-        id: i64,
-        explorer: Option<&Explorer>,
-    ) -> Result<Payout, HotError> {
-        let _batching = self.payouts.batching.lock().await;
-        if explorer.is_none() && self.store.is_payout_queue_restored().await? {
+    pub async fn cancel(self, id: i64, explorer: Option<&Explorer>) -> Result<Payout, HotError> {
+        let _batching = self.shared.batching.lock().await;
+        if explorer.is_none() && self.hot.store.is_payout_queue_restored().await? {
             return Err(ExplorerError::Offline.into());
         }
         let row = self.recovered_row(id).await?;
@@ -221,24 +234,28 @@ impl HotWallet {
                 return Err(PayoutError::Batched(id).into());
             }
             self.check_unpaid(&[row], &status.transactions).await?;
-            let exposed = self.exposed_attempts(status.transactions, explorer).await?;
+            let exposed = self
+                .hot
+                .exposed_attempts(status.transactions, explorer)
+                .await?;
             if !exposed.is_empty() {
                 return Err(PayoutError::Batched(id).into());
             }
         }
-        self.store.cancel_payout(id, attempt).await?;
-        let payout = self.payout(id, None).await?;
+        self.hot.store.cancel_payout(id, attempt).await?;
+        let payout = self.find(id, None).await?;
         if payout.state != PayoutState::Cancelled {
             return Err(PayoutError::Batched(id).into());
         }
-        if self.payout_queue().await?.queued == 0 {
-            self.store.set_payout_error(None).await?;
+        if self.queue().await?.queued == 0 {
+            self.hot.store.set_payout_error(None).await?;
         }
         Ok(payout)
     }
 
-    async fn payout_row(&self, id: i64) -> Result<PayoutRow, HotError> {
+    async fn row(self, id: i64) -> Result<PayoutRow, HotError> {
         Ok(self
+            .hot
             .store
             .find_payout(id)
             .await?

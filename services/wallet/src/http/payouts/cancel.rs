@@ -31,12 +31,19 @@ pub(crate) async fn cancel(
 ) -> Result<Json<Payout>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let explorer = state.wallets.explorer();
-    if wallet.hot().may_payout_be_paid(id).await.map_err(of_hot)? {
+    if wallet
+        .hot()
+        .payouts()
+        .may_be_paid(id)
+        .await
+        .map_err(of_hot)?
+    {
         wallet.refresh(explorer).await?;
     }
     wallet
         .hot()
-        .cancel_payout(id, Some(explorer))
+        .payouts()
+        .cancel(id, Some(explorer))
         .await
         .map(Json)
         .map_err(of_hot)

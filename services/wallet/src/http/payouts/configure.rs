@@ -45,14 +45,17 @@ pub(crate) async fn configure(
 ) -> Result<Json<PayoutQueue>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let hot = wallet.hot();
-    hot.configure_payouts(settings).await.map_err(of_hot)?;
+    hot.payouts().configure(settings).await.map_err(of_hot)?;
     if query.restored == Some(true) {
-        hot.begin_reconciliation().await.map_err(of_hot)?;
+        hot.payouts().begin_reconciliation().await.map_err(of_hot)?;
         wallet.refresh(state.wallets.explorer()).await?;
     }
-    if query.reconciled == Some(true) && hot.payout_queue().await.map_err(of_hot)?.restored {
+    if query.reconciled == Some(true) && hot.payouts().queue().await.map_err(of_hot)?.restored {
         wallet.refresh(state.wallets.explorer()).await?;
-        hot.finish_reconciliation().await.map_err(of_hot)?;
+        hot.payouts()
+            .finish_reconciliation()
+            .await
+            .map_err(of_hot)?;
     }
     let queue = describe_queue(&state, &wallet).await?;
     state.payouts.wake(name).await;

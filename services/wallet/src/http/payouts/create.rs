@@ -54,7 +54,12 @@ pub(crate) async fn create(
         label: label(body.label)?,
         metadata: body.metadata,
     };
-    let payout = wallet.hot().add_payout(request).await.map_err(of_hot)?;
+    let payout = wallet
+        .hot()
+        .payouts()
+        .enqueue(request)
+        .await
+        .map_err(of_hot)?;
     state.payouts.wake(name).await;
     Ok((StatusCode::ACCEPTED, Json(payout)))
 }

@@ -64,7 +64,8 @@ pub(crate) async fn list(
     wallet.refresh(explorer).await?;
     wallet
         .hot()
-        .list_payouts(filter, page.limit.unwrap_or(PAGE), Some(explorer))
+        .payouts()
+        .list(filter, page.limit.unwrap_or(PAGE), Some(explorer))
         .await
         .map(Json)
         .map_err(of_hot)

@@ -32,7 +32,8 @@ pub(crate) async fn show(
     wallet.refresh(explorer).await?;
     wallet
         .hot()
-        .payout(id, Some(explorer))
+        .payouts()
+        .find(id, Some(explorer))
         .await
         .map(Json)
         .map_err(of_hot)

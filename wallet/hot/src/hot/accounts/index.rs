@@ -16,7 +16,7 @@ use synod_wallet_core::bitcoin::{OutPoint, Txid, hashes::Hash as _};
 
 use super::Accounts;
 use crate::{
-    hot::{HotError, now_unix, payouts::CONFLICT_CONFIRMATIONS},
+    hot::{HotError, exposure::CONFLICT_CONFIRMATIONS, now_unix},
     responses::{count, txid_hex},
     store::{
         accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
@@ -191,7 +191,7 @@ impl Update<'_> {
                 .filter(|entry| entry.kind == Kind::Payout)
                 .map(Entry::parse_id)
                 .collect::<Result<_, _>>()?;
-            let mut payouts = hot.describe_payouts(&ids, final_height).await?;
+            let mut payouts = hot.payouts().describe_all(&ids, final_height).await?;
             self.accounts.prefetch(&entries).await?;
             let txids = entries.iter().filter_map(Entry::txid).collect();
             self.load_marks(txids).await?;

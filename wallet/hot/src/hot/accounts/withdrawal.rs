@@ -101,7 +101,7 @@ impl<'a> Accounts<'a> {
             return Ok(None);
         }
         let id = self.hot.payment_id(wallet, txid).await?;
-        Ok((!self.hot.is_batch(id).await?).then_some(id))
+        Ok((!self.hot.payouts().is_batch(id).await?).then_some(id))
     }
 
     /// Returns the attempts of a withdrawal, oldest first.
@@ -164,7 +164,7 @@ impl<'a> Accounts<'a> {
             .await?;
         let store = &self.hot.store;
         for (_, output) in paid {
-            let spends = self.hot.lost_spends(output).await?;
+            let spends = self.hot.payouts().lost_spends(output).await?;
             for spend in spends {
                 if spend.batch.is_none() && store.is_listed_before(first.txid, spend.txid).await? {
                     return Ok(true);

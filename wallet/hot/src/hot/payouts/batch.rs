@@ -1,5 +1,7 @@
 //! The order that pays a batch.
 
+use std::collections::HashSet;
+
 use futures_util::future::BoxFuture;
 use serde_json::json;
 use synod_api::wallet::{PayoutSettings, PayoutState};
@@ -13,7 +15,7 @@ use tokio::sync::MutexGuard;
 use super::{PayoutError, configured_fee_rate, rescue::Rescue, selection::Selector};
 use crate::{
     explorer::Explorer,
-    hot::{HotError, HotWallet, Order},
+    hot::{HotError, Order, Payouts},
     store::{BatchRequest, PayoutRow},
 };
 
@@ -26,31 +28,32 @@ pub struct Batch<'w> {
     _batching: MutexGuard<'w, ()>,
 }
 
-impl HotWallet {
+impl<'w> Payouts<'w> {
     /// Selects the oldest queued payouts that the wallet can fund; `None` if the queue is empty. If it can fund none, the order
     /// fails with the reason.
     ///
     /// # Errors
     /// When the explorer or the database fails.
-    pub fn next_batch<'w>(
-        &'w self,
+    pub fn next_batch(
+        self,
         explorer: Option<&'w Explorer>,
         funding: Funding,
     ) -> BoxFuture<'w, Result<Option<Batch<'w>>, HotError>> {
         Box::pin(async move {
-            let batching = self.payouts.batching.lock().await;
+            let batching = self.shared.batching.lock().await;
             let oldest = self
+                .hot
                 .store
                 .queued_payouts(0, Amount::ZERO..=Amount::MAX_MONEY, 1)
                 .await?;
             if oldest.is_empty() {
                 return Ok(None);
             }
-            let settings = self.payout_queue().await?.settings;
+            let settings = self.queue().await?.settings;
             let terms = self.batch_terms(explorer, settings, funding).await?;
             // Without the turn, the change of a payment in flight would be missing from the budget.
-            let _turn = self.begin_spend(explorer).await?;
-            let mut selector = Selector::new(self, terms, settings.batch_size).await?;
+            let _turn = self.hot.begin_spend(explorer).await?;
+            let mut selector = Selector::new(self.hot, terms, settings.batch_size).await?;
             let payouts = selector.select().await?.unwrap_or(oldest);
             Ok(Some(Batch::new(
                 batching,
@@ -66,34 +69,37 @@ impl HotWallet {
     ///
     /// # Errors
     /// When the payout has not failed, or the explorer or the database fails.
-    pub fn retry_batch<'w>(
-        &'w self,
+    pub fn retry_batch(
+        self,
         payout: i64,
         explorer: Option<&'w Explorer>,
         funding: Funding,
     ) -> BoxFuture<'w, Result<Batch<'w>, HotError>> {
         Box::pin(async move {
-            let batching = self.payouts.batching.lock().await;
+            let batching = self.shared.batching.lock().await;
             let attempt = self
-                .payout_row(payout)
+                .row(payout)
                 .await?
                 .attempt
                 .ok_or(PayoutError::NotFailed(payout))?;
-            let settings = self.payout_queue().await?.settings;
+            let settings = self.queue().await?.settings;
             let mut terms = self.batch_terms(explorer, settings, funding).await?;
             if let Some(explorer) = explorer
-                && let Some(raised) = Rescue::new(self, explorer, settings).await?.fee_rate()
+                && let Some(raised) = Rescue::new(self.hot, explorer, settings).await?.fee_rate()
             {
                 terms.fee_rate = terms.fee_rate.max(raised);
             }
-            let payouts = self.store.batch_payouts(payout).await?;
+            let payouts = self.hot.store.batch_payouts(payout).await?;
             let status = self.batch_status(attempt).await?;
             // There are no payouts if another process has just cancelled this one.
             if payouts.is_empty() || status.state != PayoutState::Failed {
                 return Err(PayoutError::NotFailed(payout).into());
             }
             self.check_unpaid(&payouts, &status.transactions).await?;
-            let exposed = self.exposed_attempts(status.transactions, explorer).await?;
+            let exposed = self
+                .hot
+                .exposed_attempts(status.transactions, explorer)
+                .await?;
             Ok(Batch::new(
                 batching,
                 &terms,
@@ -104,9 +110,26 @@ impl HotWallet {
         })
     }
 
+    /// Fails if another program has replaced an attempt with a transaction that pays one of the recipients.
+    pub(super) async fn check_unpaid(
+        self,
+        payouts: &[PayoutRow],
+        attempts: &[Transaction],
+    ) -> Result<(), HotError> {
+        let scripts: HashSet<_> = payouts
+            .iter()
+            .map(|payout| payout.request.address.script_pubkey())
+            .collect();
+        match self.hot.find_partial_payment(&scripts, attempts).await? {
+            Some(txid) => Err(PayoutError::PartlyPaid(txid).into()),
+            None => Ok(()),
+        }
+    }
+
     /// Returns whether a transaction was stored as a batch.
-    pub(in crate::hot) async fn is_batch(&self, txid: Txid) -> Result<bool, HotError> {
+    pub(in crate::hot) async fn is_batch(self, txid: Txid) -> Result<bool, HotError> {
         Ok(self
+            .hot
             .newest_row(txid)
             .await?
             .is_some_and(|row| BatchRequest::parse(&row.request).is_some()))
@@ -114,12 +137,12 @@ impl HotWallet {
 
     /// Returns the payment of a batch without its recipients; fails if the queue may not pay.
     async fn batch_terms(
-        &self,
+        self,
         explorer: Option<&Explorer>,
         settings: PayoutSettings,
         funding: Funding,
     ) -> Result<Payment, HotError> {
-        if self.store.is_payout_queue_restored().await? {
+        if self.hot.store.is_payout_queue_restored().await? {
             return Err(PayoutError::Restored.into());
         }
         let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
@@ -128,7 +151,7 @@ impl HotWallet {
             (None, Some(explorer)) => explorer.fee_rate().await?.min(cap),
             (None, None) => FeeRate::BROADCAST_MIN,
         };
-        self.fetch_funding_ancestors(explorer, &funding).await?;
+        self.hot.fetch_funding_ancestors(explorer, &funding).await?;
         Ok(Payment {
             recipients: Vec::new(),
             fee_rate,

@@ -6,7 +6,7 @@ use tokio::sync::{Mutex, oneshot};
 
 use super::{MAX_METADATA_BYTES, PayoutError};
 use crate::{
-    hot::{HotError, HotWallet, now_unix},
+    hot::{HotError, Payouts, now_unix},
     store::{Admission, NewPayout},
 };
 
@@ -18,14 +18,14 @@ pub(super) struct Intake {
     writer: Mutex<()>,
 }
 
-impl HotWallet {
+impl Payouts<'_> {
     /// Queues a payout durably, or returns the one that its request id has created. This needs neither keys nor the explorer.
     ///
     /// # Errors
     /// When the payout is invalid, the queue is full, the request id belongs to another request, or the database fails.
-    pub async fn add_payout(&self, payout: NewPayout) -> Result<Payout, HotError> {
+    pub async fn enqueue(self, payout: NewPayout) -> Result<Payout, HotError> {
         check_payout(&payout)?;
-        let intake = &self.payouts.intake;
+        let intake = &self.shared.intake;
         let (sender, mut receiver) = oneshot::channel();
         intake.waiting.lock().await.push((payout, sender));
         let admission = tokio::select! {
@@ -37,21 +37,20 @@ impl HotWallet {
             }
         };
         match admission.map_err(|_| PayoutError::Undecided)? {
-            Admission::Stored(row) => self.describe_payout(*row, None).await,
+            Admission::Stored(row) => self.describe(*row, None).await,
             Admission::Unreconciled(id) => {
-                let _batching = self.payouts.batching.lock().await;
-                self.describe_payout(self.recovered_row(id).await?, None)
-                    .await
+                let _batching = self.shared.batching.lock().await;
+                self.describe(self.recovered_row(id).await?, None).await
             }
             Admission::RequestIdTaken => Err(HotError::RequestMismatch),
             Admission::QueueFull => Err(PayoutError::QueueFull.into()),
         }
     }
 
-    async fn store_waiting_payouts(&self) -> Result<(), HotError> {
-        let waiting = std::mem::take(&mut *self.payouts.intake.waiting.lock().await);
+    async fn store_waiting_payouts(self) -> Result<(), HotError> {
+        let waiting = std::mem::take(&mut *self.shared.intake.waiting.lock().await);
         let (payouts, senders): (Vec<_>, Vec<_>) = waiting.into_iter().unzip();
-        let admissions = self.store.insert_payouts(&payouts, now_unix()).await?;
+        let admissions = self.hot.store.insert_payouts(&payouts, now_unix()).await?;
         for (sender, admission) in senders.into_iter().zip(admissions) {
             // A caller that has timed out learns the result from its retry.
             let _ = sender.send(admission);

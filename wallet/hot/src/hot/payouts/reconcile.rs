@@ -14,7 +14,7 @@ use synod_wallet_core::{
 
 use super::status::BatchStatus;
 use crate::{
-    hot::{HotError, HotWallet},
+    hot::{HotError, Payouts},
     store::{BatchRequest, PayoutFilter, PayoutRow},
 };
 
@@ -32,39 +32,40 @@ pub(in crate::hot) struct LostSpend {
 
 /// # Errors
 /// When the database fails.
-impl HotWallet {
+impl Payouts<'_> {
     /// Stops the queue until it is reconciled, as restoring a backup with payouts does.
-    pub async fn begin_reconciliation(&self) -> Result<(), HotError> {
-        let _batching = self.payouts.batching.lock().await;
-        Ok(self.store.mark_payouts_restored().await?)
+    pub async fn begin_reconciliation(self) -> Result<(), HotError> {
+        let _batching = self.shared.batching.lock().await;
+        Ok(self.hot.store.mark_payouts_restored().await?)
     }
 
     /// Finds the paid payouts of a restored queue, and starts it. The caller has synced the wallet.
-    pub async fn finish_reconciliation(&self) -> Result<(), HotError> {
-        let _batching = self.payouts.batching.lock().await;
-        if !self.store.is_payout_queue_restored().await? {
+    pub async fn finish_reconciliation(self) -> Result<(), HotError> {
+        let _batching = self.shared.batching.lock().await;
+        if !self.hot.store.is_payout_queue_restored().await? {
             return Ok(());
         }
         // A transaction that becomes a batch no longer counts as the fee bump of another, whose payouts must then follow.
         if self.recover_all().await? {
             self.recover_all().await?;
         }
-        Ok(self.store.mark_payouts_reconciled().await?)
+        Ok(self.hot.store.mark_payouts_reconciled().await?)
     }
 
     /// Returns a payout; in a restored queue, after looking for its payment. The caller holds the batching lock.
-    pub(super) async fn recovered_row(&self, id: i64) -> Result<PayoutRow, HotError> {
-        if self.store.is_payout_queue_restored().await? {
-            self.recover_payout(&self.payout_row(id).await?).await?;
+    pub(super) async fn recovered_row(self, id: i64) -> Result<PayoutRow, HotError> {
+        if self.hot.store.is_payout_queue_restored().await? {
+            self.recover_payout(&self.row(id).await?).await?;
         }
-        self.payout_row(id).await
+        self.row(id).await
     }
 
     /// Returns whether any payout was found to be paid.
-    async fn recover_all(&self) -> Result<bool, HotError> {
+    async fn recover_all(self) -> Result<bool, HotError> {
         let (mut filter, mut unpaid) = (PayoutFilter::default(), Vec::new());
         loop {
-            let (rows, mut batches) = (self.store.payouts(&filter, PAGE).await?, HashMap::new());
+            let (rows, mut batches) =
+                (self.hot.store.payouts(&filter, PAGE).await?, HashMap::new());
             let Some(last) = rows.last() else { break };
             filter.before = Some(last.id);
             for row in rows {
@@ -92,7 +93,7 @@ impl HotWallet {
         payout: &'a PayoutRow,
     ) -> BoxFuture<'a, Result<bool, HotError>> {
         Box::pin(async move {
-            let _turn = self.turn().await?;
+            let _turn = self.hot.turn().await?;
             let Some(earlier) = self.replaceable_attempts(payout).await? else {
                 return Ok(false);
             };
@@ -105,7 +106,7 @@ impl HotWallet {
                 return Ok(false);
             }
             let mut claims = Vec::new();
-            for attempt in self.store.attempts_of_equal_payouts(payout.id).await? {
+            for attempt in self.hot.store.attempts_of_equal_payouts(payout.id).await? {
                 let transactions = self.batch_status(attempt).await?.transactions;
                 claims.extend(transactions.iter().map(Transaction::compute_txid));
             }
@@ -121,8 +122,9 @@ impl HotWallet {
             let Some(spend) = spends.iter().find(is_free).or_else(reduced) else {
                 return Ok(false);
             };
-            let mut locked = self.lock().await?;
+            let mut locked = self.hot.lock().await?;
             let revision = self
+                .hot
                 .store
                 .assign_recovered(payout, spend.txid, spend.batch, earlier)
                 .await?;
@@ -133,7 +135,7 @@ impl HotWallet {
 
     /// Returns the attempts of a payout if a lost spend can have paid it. A retry would have excluded them all.
     async fn replaceable_attempts(
-        &self,
+        self,
         payout: &PayoutRow,
     ) -> Result<Option<Vec<(i64, Txid)>>, HotError> {
         let Some(attempt) = payout.attempt else {
@@ -141,6 +143,7 @@ impl HotWallet {
         };
         let status = self.batch_status(attempt).await?;
         let is_excluded = self
+            .hot
             .read(|wallet| {
                 status
                     .transactions
@@ -153,11 +156,15 @@ impl HotWallet {
 
     /// Returns the lost spends that have an output, oldest first.
     pub(in crate::hot) async fn lost_spends(
-        &self,
+        self,
         output: &TxOut,
     ) -> Result<Vec<LostSpend>, HotError> {
-        let txids = self.store.find_since_backup(&output.script_pubkey).await?;
-        let locked = self.lock_about(&txids).await?;
+        let txids = self
+            .hot
+            .store
+            .find_since_backup(&output.script_pubkey)
+            .await?;
+        let locked = self.hot.lock_about(&txids).await?;
         let (wallet, mut spends) = (&locked.state.wallet, Vec::new());
         for txid in txids {
             let Some(transaction) = wallet
@@ -167,9 +174,10 @@ impl HotWallet {
             else {
                 continue;
             };
-            let own = self.requested_row(wallet, txid).await?;
+            let own = self.hot.requested_row(wallet, txid).await?;
             let first = self
-                .requested_row(wallet, self.payment_id(wallet, txid).await?)
+                .hot
+                .requested_row(wallet, self.hot.payment_id(wallet, txid).await?)
                 .await?;
             let batch = own
                 .iter()

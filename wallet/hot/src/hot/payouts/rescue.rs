@@ -9,7 +9,7 @@ use synod_wallet_core::{
     wallet::Wallet,
 };
 
-use super::configured_fee_rate;
+use super::{Payouts, configured_fee_rate};
 use crate::{
     explorer::Explorer,
     hot::{AmendRequest, Amendment, HotError, HotWallet},
@@ -73,10 +73,10 @@ impl<'w> Rescue<'w> {
 
     /// Returns the remedies for the batch of a payout, to be tried in order until one succeeds.
     pub async fn remedies(self, payout: i64) -> Result<Vec<Remedy>, HotError> {
-        let Some(attempt) = self.hot.payout_row(payout).await?.attempt else {
+        let Some(attempt) = self.hot.payouts().row(payout).await?.attempt else {
             return Ok(Vec::new());
         };
-        let status = self.hot.batch_status(attempt).await?;
+        let status = self.hot.payouts().batch_status(attempt).await?;
         match (status.state, self.fee_rate) {
             (PayoutState::Failed, _)
                 if self.retries && !self.hot.is_undone(status.txid).await? =>
@@ -102,6 +102,7 @@ impl<'w> Rescue<'w> {
             if is_child(wallet, txid)
                 || self
                     .hot
+                    .payouts()
                     .is_batch(self.hot.payment_id(wallet, txid).await?)
                     .await?
             {
@@ -129,10 +130,10 @@ impl<'w> Rescue<'w> {
     }
 }
 
-impl HotWallet {
+impl Payouts<'_> {
     /// Describes a batch that has missed a block, and that the cap keeps below the estimate.
     pub(super) async fn batch_at_cap(
-        &self,
+        self,
         explorer: &Explorer,
         settings: PayoutSettings,
     ) -> Result<Option<String>, HotError> {
@@ -143,11 +144,13 @@ impl HotWallet {
         let Some(estimate) = explorer.fee_rate().await.ok().filter(|rate| *rate > cap) else {
             return Ok(None);
         };
-        let locked = self.lock_recent().await?;
+        let locked = self.hot.lock_recent().await?;
         let wallet = &locked.state.wallet;
         let unconfirmed = Vec::from_iter(wallet.unconfirmed_txids());
         for txid in unconfirmed {
-            if self.is_batch(self.payment_id(wallet, txid).await?).await?
+            if self
+                .is_batch(self.hot.payment_id(wallet, txid).await?)
+                .await?
                 && stuck_chain(wallet, txid, estimate).is_some()
             {
                 return Ok(Some(format!(

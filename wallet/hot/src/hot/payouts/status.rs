@@ -11,7 +11,7 @@ use synod_wallet_core::{
 
 use crate::{
     explorer::Explorer,
-    hot::{HotError, HotWallet},
+    hot::{HotError, Payouts},
     responses::{amount, count, txid_hex},
     store::{BatchRequest, PaymentRow, PaymentState, PayoutFilter, PayoutRow, StoreError},
 };
@@ -33,30 +33,30 @@ pub(super) struct BatchStatus {
     error: Option<String>,
 }
 
-impl HotWallet {
+impl<'w> Payouts<'w> {
     /// Returns a payout. Without an explorer, finality is as it was last seen.
     ///
     /// # Errors
     /// When there is no such payout, or the database fails.
-    pub async fn payout(&self, id: i64, explorer: Option<&Explorer>) -> Result<Payout, HotError> {
-        self.describe_payout(self.payout_row(id).await?, explorer)
-            .await
+    pub async fn find(self, id: i64, explorer: Option<&Explorer>) -> Result<Payout, HotError> {
+        self.describe(self.row(id).await?, explorer).await
     }
 
     /// Lists up to `limit` payouts, newest first. The next cursor is a value for [`PayoutFilter::before`].
     ///
     /// # Errors
     /// When the database fails.
-    pub async fn list_payouts(
-        &self,
+    pub async fn list(
+        self,
         mut filter: PayoutFilter,
         limit: usize,
         explorer: Option<&Explorer>,
     ) -> Result<PayoutPage, HotError> {
-        let final_height = self.final_height(explorer).await?;
+        let final_height = self.hot.final_height(explorer).await?;
         let (mut page, mut batches, mut examined) = (PayoutPage::default(), HashMap::new(), 0);
         loop {
             let rows = self
+                .hot
                 .store
                 .payouts(&filter, count(limit.max(examined) + 1))
                 .await?;
@@ -82,13 +82,13 @@ impl HotWallet {
     }
 
     /// Describes some payouts, by id.
-    pub(in crate::hot) async fn describe_payouts(
-        &self,
+    pub(in crate::hot) async fn describe_all(
+        self,
         ids: &[i64],
         final_height: Option<u32>,
     ) -> Result<HashMap<i64, Payout>, HotError> {
         let (mut payouts, mut batches) = (HashMap::new(), HashMap::new());
-        for row in self.store.find_payouts(ids).await? {
+        for row in self.hot.store.find_payouts(ids).await? {
             let batch = self.cached_status(&row, &mut batches).await?;
             payouts.insert(row.id, payout_body(row, batch, final_height)?);
         }
@@ -97,7 +97,7 @@ impl HotWallet {
 
     /// Returns the status of a payout's batch, which is derived once for all its payouts.
     pub(super) async fn cached_status<'c>(
-        &self,
+        self,
         payout: &PayoutRow,
         cache: &'c mut HashMap<i64, BatchStatus>,
     ) -> Result<Option<&'c BatchStatus>, HotError> {
@@ -110,34 +110,31 @@ impl HotWallet {
         Ok(cache.get(&attempt))
     }
 
-    pub(super) async fn describe_payout(
-        &self,
+    pub(super) async fn describe(
+        self,
         row: PayoutRow,
         explorer: Option<&Explorer>,
     ) -> Result<Payout, HotError> {
         let Some(attempt) = row.attempt else {
             return Ok(payout_body(row, None, None)?);
         };
-        let final_height = self.final_height(explorer).await?;
+        let final_height = self.hot.final_height(explorer).await?;
         let batch = self.batch_status(attempt).await?;
         Ok(payout_body(row, Some(&batch), final_height)?)
     }
 
     /// Returns the status of the batch whose newest stored attempt has this number.
-    pub(super) fn batch_status(
-        &self,
-        attempt: i64,
-    ) -> BoxFuture<'_, Result<BatchStatus, HotError>> {
+    pub(super) fn batch_status(self, attempt: i64) -> BoxFuture<'w, Result<BatchStatus, HotError>> {
         Box::pin(async move {
             let attempts = self.attempts_up_to(attempt).await?;
             let txids = Vec::from_iter(attempts.iter().map(|(_, txid)| *txid));
-            let locked = self.lock_about(&txids).await?;
+            let locked = self.hot.lock_about(&txids).await?;
             let wallet = &locked.state.wallet;
             let newest = self.load_attempt(wallet, attempt).await?;
             let (mut rows, mut abandoned) = (Vec::new(), Vec::new());
             for &(number, txid) in &attempts {
                 // After an attempt was abandoned, another request can build the identical transaction, and then owns it.
-                let Some(owner) = self.newest_row(txid).await? else {
+                let Some(owner) = self.hot.newest_row(txid).await? else {
                     continue;
                 };
                 if owner.id == number {
@@ -147,7 +144,7 @@ impl HotWallet {
                     abandoned.extend(self.load_attempt(wallet, number).await?.transaction);
                 }
             }
-            let (paid, mut transactions) = self.resolve_attempts(wallet, &rows).await?;
+            let (paid, mut transactions) = self.hot.resolve_attempts(wallet, &rows).await?;
             transactions.extend(abandoned);
             let height = paid
                 .as_ref()
@@ -183,8 +180,8 @@ impl HotWallet {
     }
 
     /// Returns the numbers and txids of a stored attempt and of those before it, oldest first.
-    async fn attempts_up_to(&self, attempt: i64) -> Result<Vec<(i64, Txid)>, StoreError> {
-        let row = self.store.find_payment(attempt).await?;
+    async fn attempts_up_to(self, attempt: i64) -> Result<Vec<(i64, Txid)>, StoreError> {
+        let row = self.hot.store.find_payment(attempt).await?;
         let attempts = row.and_then(|row| {
             let mut attempts = BatchRequest::parse(&row.request)?.earlier;
             attempts.push((row.id, row.txid));
@@ -194,14 +191,16 @@ impl HotWallet {
     }
 
     /// Loads a payment; that of a PSBT gets the unsigned transaction, since it may have been signed elsewhere.
-    async fn load_attempt(&self, wallet: &Wallet, number: i64) -> Result<PaymentRow, StoreError> {
+    async fn load_attempt(self, wallet: &Wallet, number: i64) -> Result<PaymentRow, StoreError> {
         let mut row = self
+            .hot
             .store
             .find_payment(number)
             .await?
             .ok_or_else(|| broken("attempt"))?;
         if row.transaction.is_none() {
             row.transaction = self
+                .hot
                 .store
                 .find_listed(row.txid)
                 .await?

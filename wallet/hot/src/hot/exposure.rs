@@ -1,4 +1,4 @@
-//! The checks that keep a failed batch from being paid after its retry, or after a payout of it was cancelled.
+//! Whether the failed attempts of a withdrawal or batch can still pay its recipients, after a retry or a refund.
 
 use std::collections::HashSet;
 
@@ -7,35 +7,15 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::PayoutError;
-use crate::{
-    explorer::Explorer,
-    hot::{HotError, HotWallet, raw::is_raw},
-    store::PayoutRow,
-};
+use super::{HotError, HotWallet, raw::is_raw};
+use crate::explorer::Explorer;
 
 /// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
-pub(in crate::hot) const CONFLICT_CONFIRMATIONS: u32 = 6;
+pub(super) const CONFLICT_CONFIRMATIONS: u32 = 6;
 
 impl HotWallet {
-    /// Fails if another program has replaced an attempt with a transaction that pays one of the recipients.
-    pub(super) async fn check_unpaid(
-        &self,
-        payouts: &[PayoutRow],
-        attempts: &[Transaction],
-    ) -> Result<(), HotError> {
-        let scripts: HashSet<_> = payouts
-            .iter()
-            .map(|payout| payout.request.address.script_pubkey())
-            .collect();
-        match self.find_partial_payment(&scripts, attempts).await? {
-            Some(txid) => Err(PayoutError::PartlyPaid(txid).into()),
-            None => Ok(()),
-        }
-    }
-
     /// Finds a transaction from another program that has replaced an attempt, and pays one of some scripts.
-    pub(in crate::hot) async fn find_partial_payment(
+    pub(super) async fn find_partial_payment(
         &self,
         scripts: &HashSet<ScriptBuf>,
         attempts: &[Transaction],
@@ -76,7 +56,7 @@ impl HotWallet {
     }
 
     /// As [`Self::exposed_attempts`], with a final height that the caller knows.
-    pub(in crate::hot) async fn exposed_above(
+    pub(super) async fn exposed_above(
         &self,
         final_height: Option<u32>,
         attempts: Vec<Transaction>,
