@@ -133,8 +133,8 @@ async fn transactions_are_filtered_by_kind_and_inclusive_dates() {
         .collect();
     // Block 4 is dated 2011-02-02 23:56:42, so these are at 00:00:00 of February 3 to 6.
     chain.spacing_s = 198;
-    for tx in &all {
-        chain.mine(p2wpkh(1), vec![tx.clone()]);
+    for (slot, tx) in (2..).zip(&all) {
+        chain.mine_sealed_with(&seal(Mode::Pos, slot, 1), Vec::new(), vec![tx.clone()]);
         chain.spacing_s = 86_400;
     }
     assert_eq!(

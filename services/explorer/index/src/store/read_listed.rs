@@ -34,7 +34,12 @@ impl Reader {
             Some(TxKind::Payment) => {
                 select_spending!("AND NOT EXISTS (SELECT 1 FROM kv_writes WHERE tx_id = id)")
             }
-            Some(TxKind::Stake) => select_spending!(""),
+            // Stake that returns to the same validator is no event, and a withdrawal creates no stake output.
+Some(TxKind::Stake) => {
+                "SELECT tx_id FROM stake_events WHERE tx_id >= $1 AND tx_id < $2
+                 UNION SELECT tx_id FROM stake_outputs WHERE tx_id >= $1 AND tx_id < $2
+                 ORDER BY 1 DESC LIMIT $3"
+}
             Some(TxKind::Record) => {
                 "SELECT tx_id FROM kv_writes WHERE tx_id >= $1 AND tx_id < $2 ORDER BY tx_id DESC LIMIT $3"
             }
