@@ -24,6 +24,7 @@ use crate::clock;
 use crate::config::DevControl;
 use crate::http::chain::is_syncing;
 use crate::locks::lock;
+use crate::stake::amendment_mismatch;
 use crate::state::AppState;
 
 /// How many seconds a node may be without any of its configured peers.
@@ -51,11 +52,12 @@ pub(crate) enum Kind {
     CertificateExpired,
     CertificateExpiring,
     Damaged,
+    AmendmentMismatch,
 }
 
 impl Kind {
     /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 14] = [
+    pub(crate) const LABELS: [(Self, &str); 15] = [
         (Self::Conflict, "conflict"),
         (Self::MissingRecovery, "missing_recovery"),
         (Self::OutdatedPeer, "outdated_peer"),
@@ -70,6 +72,7 @@ impl Kind {
         (Self::Clock, "clock"),
         (Self::Damaged, "damaged"),
         (Self::FarBehind, "far_behind"),
+        (Self::AmendmentMismatch, "amendment_mismatch"),
     ];
 }
 
@@ -170,6 +173,10 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         (Kind::SyncStalled, sync::stall(state, &view)),
         (Kind::FarBehind, sync::far_behind(state, &view)),
         (Kind::Clock, sync::clock(state, &peers)),
+        (
+            Kind::AmendmentMismatch,
+            amendment_mismatch(&state.spec, view.height, &peers),
+        ),
     ];
     if let Some(members) = state.chain.members() {
         let conflict = members.conflict.as_ref().map(consensus::conflict);

@@ -26,7 +26,8 @@ use tokio::sync::{mpsc, watch};
 
 use crate::config::DevControl;
 
-pub(crate) use amendment::{check_amendment, rules_notices};
+pub use amendment::rules_notices;
+pub(crate) use amendment::{amendment_height, amendment_mismatch, check_amendment};
 pub(crate) use bootstrap::seal_bootstrap_paying;
 pub use bootstrap::{BootstrapError, seal_bootstrap};
 pub use engine_driver::EngineDriver;

@@ -2,12 +2,13 @@
 
 use anyhow::{Result, bail};
 use synod_chainspec::ChainSpec;
+use synod_gossip::PeerState;
 use synod_primitives::Height;
 
 use crate::monitor::consensus::legacy_rules;
 
 /// Returns the risks of a chain's stake rules, with their remedies.
-pub(crate) fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = String> {
+pub fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = String> {
     let engine = &spec.consensus.engine;
     let stake = engine
         .settings()
@@ -26,6 +27,42 @@ pub(crate) fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = String> {
     legacy_rules(spec).into_iter().chain(unamended)
 }
 
+/// Returns the height at which a chain with older rules adopts the amendment.
+pub(crate) fn amendment_height(spec: &ChainSpec) -> Option<u32> {
+    spec.consensus.engine.settings().stake()?.amendment_height
+}
+
+/// Returns a warning if an outbound peer has another amendment height.
+///
+/// Security: anyone can become a discovered peer, so those count only while this node's own adoption is pending.
+pub(crate) fn amendment_mismatch(
+    spec: &ChainSpec,
+    tip: Height,
+    peers: &[PeerState],
+) -> Option<String> {
+    let own = amendment_height(spec);
+    let is_pending = own.is_some_and(|height| height > tip.0);
+    let peer = peers
+        .iter()
+        .filter(|peer| peer.is_connected && !peer.is_inbound())
+        .filter(|peer| peer.is_configured() || is_pending)
+        .find(|peer| peer.amendment_height != own)?;
+    let describe = |height: Option<u32>| {
+        height.map_or_else(
+            || "no amendment_height".to_owned(),
+            |height| format!("amendment_height {height}"),
+        )
+    };
+    Some(format!(
+        "The peer {} has {} and this node has {}, so their chains can split from block {}; \
+         give both the same height in their chain specs",
+        peer.url.as_ref()?,
+        describe(peer.amendment_height),
+        describe(own),
+        own.into_iter().chain(peer.amendment_height).min()?,
+    ))
+}
+
 /// Checks that `spec` gives the blocks up to `tip` the rules that they were validated with.
 pub(crate) fn check_amendment(
     stored: Option<&ChainSpec>,
@@ -33,7 +70,7 @@ pub(crate) fn check_amendment(
     tip: Height,
 ) -> Result<()> {
     let reached = |spec: &ChainSpec| {
-        let height = spec.consensus.engine.settings().stake()?.amendment_height?;
+        let height = amendment_height(spec)?;
         (height.max(1) <= tip.0).then_some(height)
     };
     match (stored.and_then(reached), reached(spec)) {

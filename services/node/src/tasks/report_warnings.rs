@@ -60,6 +60,7 @@ fn fails(kind: Kind, has_progressed: bool) -> bool {
         | Kind::SyncStalled
         | Kind::Clock
         | Kind::Damaged
+        | Kind::AmendmentMismatch
         | Kind::Isolated
         | Kind::CertificateExpiring => false,
     }

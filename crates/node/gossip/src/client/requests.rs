@@ -9,8 +9,8 @@ use synod_api::HashHex;
 use synod_api::node::BlockRef;
 use synod_api::p2p::{
     Addresses, Announcement, BlockTransactionsRequest, BlocksRequest, CompactAnswer, Handshake,
-    HeadersRequest, MAX_ADDRESSES, MAX_JSON_BYTES, MessagesTaken, Posted, TransactionRequests,
-    TransactionsRequest,
+    HandshakeResponse, HeadersRequest, MAX_ADDRESSES, MAX_JSON_BYTES, MessagesTaken, Posted,
+    TransactionRequests, TransactionsRequest,
 };
 use synod_primitives::{BlockHash, Header, Txid, Wtxid};
 
@@ -30,7 +30,7 @@ impl PeerClient {
     ///
     /// # Errors
     /// The peer does not respond, or refuses this node, for example because it is on another chain.
-    pub async fn handshake(&self, ours: &Handshake) -> Result<Handshake, ClientError> {
+    pub async fn handshake(&self, ours: &Handshake) -> Result<HandshakeResponse, ClientError> {
         let body = self
             .send(self.post_json("handshake", ours)?, JSON, MAX_JSON_BYTES)
             .await?;

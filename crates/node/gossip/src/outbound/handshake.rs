@@ -35,7 +35,8 @@ impl<N: NodeBackend> Session<N> {
     pub(super) async fn handshake(&mut self) -> Result<NodeIdHex, SessionError> {
         self.shown_marks = self.context.registry.session_marks(&self.url);
         let started = Instant::now();
-        let theirs = self.client.handshake(&self.own_handshake()).await?;
+        let response = self.client.handshake(&self.own_handshake()).await?;
+        let theirs = response.handshake;
         let session = self.check_handshake(&theirs)?;
         let round_trip = started.elapsed();
         let latency = u64::try_from(round_trip.as_millis()).unwrap_or(u64::MAX);
@@ -50,6 +51,7 @@ impl<N: NodeBackend> Session<N> {
             state.last_error = None;
             state.logged_error = None;
             state.round_trip = Some(round_trip);
+            state.amendment_height = response.amendment_height;
             state.record_handshake(theirs);
             state
                 .claim

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use synod_api::hex::NodeIdHex;
-use synod_api::p2p::{Handshake, PROTOCOL_VERSION};
+use synod_api::p2p::{Handshake, HandshakeResponse, PROTOCOL_VERSION};
 use synod_api::{HashHex, NumberHex};
 use synod_gossip::{HandshakeError, NodeIdentity};
 use synod_service::{ApiError, Json};
@@ -11,6 +11,7 @@ use super::member_auth::RequestMember;
 use super::session::{SessionToken, SourceAddress};
 use crate::clock;
 use crate::http::problems::HandshakeProblem;
+use crate::stake::amendment_height;
 use crate::state::AppState;
 
 /// Handles a handshake: refuses peers on another chain, and connects back to those that listen.
@@ -23,7 +24,7 @@ use crate::state::AppState;
                    session.",
     request_body = Handshake,
     responses(
-        (status = 200, description = "The handshake of this node", body = Handshake),
+        (status = 200, description = "The handshake of this node", body = HandshakeResponse),
         HandshakeProblem,
     )
 )]
@@ -33,7 +34,7 @@ pub(crate) async fn handshake(
     SessionToken(known): SessionToken,
     RequestMember(member): RequestMember,
     Json(theirs): Json<Handshake>,
-) -> Result<Json<Handshake>, ApiError> {
+) -> Result<Json<HandshakeResponse>, ApiError> {
     if let Some(height) = state.monitor.check_recoveries(address, &theirs) {
         return Err(HandshakeProblem::MissingRecovery.error(format!(
             "The network was recovered at height {height}; get the chain spec with that recovery."
@@ -51,7 +52,9 @@ pub(crate) async fn handshake(
     if let Some(member) = member {
         state.peers.registry().set_member(accepted.id, member);
     }
-    Ok(Json(own_handshake(&state, accepted.session)))
+    let mut response = HandshakeResponse::from(own_handshake(&state, accepted.session));
+    response.amendment_height = amendment_height(&state.spec);
+    Ok(Json(response))
 }
 
 fn refusal(error: HandshakeError, identity: &NodeIdentity) -> ApiError {
