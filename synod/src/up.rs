@@ -108,6 +108,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     snapshots::finish_revert(data.path())?;
     restore_clock(data.path())?;
     let network = Network::open(data, &args)?;
+    screen::warn_of_older_rules(&network.spec, &args);
     let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;

@@ -2,11 +2,23 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use std::io::Write as _;
 
 use synod_api::endpoints::{AllEndpoints, CompatEndpoints};
+use synod_chainspec::ChainSpec;
 
 use super::args::UpArgs;
 use crate::layout::{DEFAULT_DATA, ENDPOINTS_FILE};
+
+/// Prints what the nodes log about older stake rules, since the terminal shows only errors by default.
+pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
+    if args.ci || args.json {
+        return;
+    }
+    for notice in synod_node::stake::rules_notices(spec) {
+        let _ = writeln!(std::io::stderr(), "warning: {notice}");
+    }
+}
 
 /// Returns the table of endpoints and what to do next. `link` authorizes a browser to operate the network.
 pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: bool) -> String {

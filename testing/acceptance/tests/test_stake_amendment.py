@@ -145,6 +145,40 @@ def check_amended_rules(stakers, engine, wallets):
     assert {name: stakers.status(name)["slashed_sat"] for name in wallets} == {name: COIN if name in liable else 0 for name in wallets}
 
 
+def test_synod_up_and_the_wallet_explain_rules_version_1(tmp_path):
+    options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1"]
+    network = network_with(tmp_path, {"rules_version": 1}, *options, wallets=["bob=11btc"])
+    try:
+        stakers = Stakers(network)
+        stakers.send("bob", "bond", delegate=stakers.key["key"], anchor=stakers.key["anchor"], amount_sat=10 * COIN)
+        with pytest.raises(AssertionError, match="rules version 1 has no commissions"):
+            stakers.send("bob", "renew", commission_percent=5)
+    finally:
+        assert network.stop() == 0
+    log = tmp_path / "terminal.log"
+    up = Process([program("synod"), "up", "--ports", "auto", "--data", tmp_path / "data"], log)
+    try:
+        assert up.line(), log.read_text()
+    finally:
+        up.stop()
+    assert log.read_text().count("`amendment_height = HEIGHT` under [dpos]") == 1
+
+
+def test_rewards_below_their_fee_are_not_reported_as_a_lack_of_coins(tmp_path):
+    options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1"]
+    network = network_with(tmp_path, {"unbonding_blocks": UNBONDING}, *options, wallets=["bob=201btc"])
+    try:
+        stakers = Stakers(network)
+        [validator] = get(f"{network.node()}/v1/validators").json["validators"]
+        stakers.send("bob", "delegate", delegate=validator["delegate"], amount_sat=200 * COIN)
+        stakers.mine(UNBONDING + 15)
+        with pytest.raises(AssertionError, match="too small to pay the fee"):
+            stakers.send("bob", "withdraw", fee_rate_sat_vb=50)
+        stakers.send("bob", "withdraw", fee_rate_sat_vb=1)
+    finally:
+        assert network.stop() == 0
+
+
 def test_a_proof_takes_a_key_back_and_the_displaced_wallet_is_notified(tmp_path):
     options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1"]
     network = Network(tmp_path, *options, "--wallet=bob=11btc", "--wallet=eve=11btc")
