@@ -80,7 +80,7 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         Some(address) => Some(bind(address).await.context("cannot listen for peers")?),
         None => None,
     };
-    let (mut node, reader, maintenance) = open_node(config, &spec).await?;
+    let (mut node, reader, maintenance) = open_with(config, &spec, unmapped()).await?;
     if let Some(version) = config.block_version {
         node.set_block_version(version);
     }
@@ -157,16 +157,31 @@ pub async fn open_node(
     config: &NodeConfig,
     spec: &ChainSpec,
 ) -> Result<(Node, Reader, Maintenance)> {
-    let mut options = Options {
-        accept_older: config.accept_older,
-        ..Options::default()
+    let options = if spec.consensus.engine.kind().is_sealed() {
+        unmapped()
+    } else {
+        Options::default()
     };
+    open_with(config, spec, options).await
+}
+
+/// Returns the options of a node that serves. Mapped pages count as resident memory, once for each connection, so
+/// that would grow with the file.
+fn unmapped() -> Options {
+    Options {
+        mapped: 0,
+        ..Options::default()
+    }
+}
+
+async fn open_with(
+    config: &NodeConfig,
+    spec: &ChainSpec,
+    mut options: Options,
+) -> Result<(Node, Reader, Maintenance)> {
+    options.accept_older = config.accept_older;
     if spec.consensus.engine.kind().has_members || config.dev_control != DevControl::Off {
         options.page_size = SMALL_PAGE_SIZE;
-    }
-    if spec.consensus.engine.kind().is_sealed() {
-        // Mapped pages count as resident memory, which would then grow with the file.
-        options.mapped = 0;
     }
     let Store {
         writer,
