@@ -2,9 +2,9 @@
 
 use std::net::TcpListener;
 
-use reqwest::{Method, Url};
+use reqwest::{Client, Method, Url};
 use serde_json::{Value, json};
-use synod_api::endpoints::EndpointsFile;
+use synod_api::endpoints::{EndpointsFile, TokenEndpoint};
 
 use crate::documents::{Operation, operations};
 use crate::support::TIMEOUT;
@@ -32,13 +32,75 @@ const NEED_OWN_DATA: &[&str] = &[
     // It would end the network.
     "post /control/v1/stop",
 ];
-/// What the explorer has only under other engines.
-const OF_OTHER_ENGINES: [&str; 4] = [
+/// The prefixes of paths whose objects need another engine, a Lightning node, a peer's id or a stored message.
+/// `test_api_responses.py` creates all but the Lightning node.
+const ABSENT: &[&str] = &[
     "/v1/evidence",
     "/v1/finality",
+    "/v1/blocks/{hash}/finality",
     "/v1/members",
     "/v1/validators",
+    "/v1/owners/",
+    "/api/v1/lightning/channels/{id}",
+    "/api/v1/lightning/nodes/{public_key}",
+    "/v1/peers/",
+    "/v1/webhooks/{id}/deliveries/{sequence}",
 ];
+
+/// A network with the store and the record that the examples name, and the objects whose ids they cannot know.
+struct Objects {
+    client: Client,
+    control: TokenEndpoint,
+    /// The transaction that wrote the record, and its block.
+    write: Value,
+    block: Value,
+}
+
+impl Objects {
+    async fn create(control: TokenEndpoint, wallet_url: &str) -> Self {
+        let client = synod_api::client::http_builder().timeout(TIMEOUT * 3);
+        let mut objects = Self {
+            client: client.build().expect("a client"),
+            control,
+            write: Value::Null,
+            block: Value::Null,
+        };
+        let mine = format!("{}/control/v1/mine", objects.control.url);
+        let store = json!({"store": "registry", "wait": "pending"});
+        let record = json!({"put": [{"key": "acme", "value": "Acme Ltd"}], "wait": "pending"});
+        for (path, body) in [("stores", store), ("stores/registry/records", record)] {
+            let url = format!("{wallet_url}/v1/wallets/faucet/{path}");
+            objects.write = objects.post(&url, &body).await["version"].take();
+            objects.block = objects.post(&mine, &json!({})).await["blocks"][0].take();
+        }
+        objects
+    }
+
+    async fn post(&self, url: &str, body: &Value) -> Value {
+        let request = self.client.post(url).bearer_auth(&self.control.token);
+        let response = request.json(body).send().await.expect(url);
+        let response = response.error_for_status().expect(url);
+        response.json().await.expect("JSON")
+    }
+
+    /// Puts a real id into a path for which block 0 and its transaction, the examples, do not qualify.
+    async fn fill(&self, path: &str) -> String {
+        let is_pending = path.contains("/mempool/") || path.starts_with("/control/");
+        let (name, id) = if path.contains("/audit") {
+            ("{hash}", self.block.clone())
+        } else if path.starts_with("/v1/writes/") {
+            ("{txid}", self.write.clone())
+        } else if is_pending && path.contains("{txid}") {
+            let faucet = format!("{}/control/v1/faucet", self.control.url);
+            let address = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+            let payment = json!({"address": address, "amount_sat": 100_000});
+            ("{txid}", self.post(&faucet, &payment).await["txid"].take())
+        } else {
+            return path.to_owned();
+        };
+        path.replace(name, id.as_str().expect("an id"))
+    }
+}
 
 /// Returns the example that a schema, parameter or media type states.
 fn stated(value: &Value) -> Option<&Value> {
@@ -72,8 +134,8 @@ fn sample<'a>(operation: &Operation<'a>, schema: &'a Value) -> Value {
 }
 
 /// Fills in the required parameters, and the optional ones that have an example.
-fn url(root: &str, operation: &Operation<'_>) -> Url {
-    let (mut path, mut query) = (operation.path.to_owned(), Vec::new());
+fn url(root: &str, mut path: String, operation: &Operation<'_>) -> Url {
+    let mut query = Vec::new();
     let text = |value: &Value| value.as_str().map_or(value.to_string(), str::to_owned);
     for parameter in operation.parameters() {
         let name = text(&parameter["name"]);
@@ -105,17 +167,14 @@ fn body(operation: &Operation<'_>) -> Option<Value> {
 
 /// Returns whether a valid request failed only because its resource does not exist in this network.
 fn is_absent(operation: &Operation<'_>, status: u16, text: &str) -> bool {
-    let names_resource = operation.path.contains('{') || OF_OTHER_ENGINES.contains(&operation.path);
-    (status == 404 && names_resource) || (status == 409 && text.contains("\"engine-without-"))
+    let is_listed = ABSENT.iter().any(|it| operation.path.starts_with(it));
+    (status == 404 && is_listed) || (status == 409 && text.contains("\"engine-without-"))
 }
 
 /// Sends the examples of a service in the order of a reader who creates things, looks at them and removes
 /// them. Returns those that failed.
-async fn try_out(root: &str, token: &str, receiver: &str) -> Vec<String> {
-    let client = synod_api::client::http_builder()
-        .timeout(TIMEOUT * 3)
-        .build()
-        .expect("a client");
+async fn try_out(root: &str, objects: &Objects, receiver: &str) -> Vec<String> {
+    let (client, token) = (&objects.client, &objects.control.token);
     let document = client.get(format!("{root}/openapi.json")).send().await;
     let document: Value = document.expect("a response").json().await.expect("JSON");
     let mut all = operations(&document);
@@ -132,7 +191,8 @@ async fn try_out(root: &str, token: &str, receiver: &str) -> Vec<String> {
             continue;
         }
         let method = Method::from_bytes(operation.method.to_uppercase().as_bytes());
-        let mut request = client.request(method.expect("a method"), url(root, &operation));
+        let url = url(root, objects.fill(operation.path).await, &operation);
+        let mut request = client.request(method.expect("a method"), url);
         if let Some(mut body) = body(&operation) {
             // A webhook must not call whatever listens on the example's port.
             if let Some(url) = body.get_mut("url") {
@@ -165,22 +225,23 @@ async fn every_example_runs_as_given() {
     let _stop = StopAtEnd(folder.path());
     ask(
         folder.path(),
-        "up --detach --ports auto --preset regtest --nodes 2 --mine manual",
+        "up --detach --ports auto --preset regtest --nodes 2 --mine manual --max-data-bytes 100000",
     );
     let all = std::fs::read_to_string(data.join("endpoints.json")).expect("the endpoints");
     let all = EndpointsFile::parse("endpoints.json", &all).expect("the endpoints");
     let receiver = TcpListener::bind("127.0.0.1:0").expect("a port");
     let receiver_url = format!("http://{}", receiver.local_addr().expect("an address"));
     let (control, miner) = (all.control.expect("control"), all.miner.expect("a miner"));
+    let objects = Objects::create(control, &all.wallet.url).await;
     let mut failed = Vec::new();
     // The examples of the miner stop it, so they come last.
     for root in [
         &all.nodes[0].url,
         &all.explorer.url,
-        &control.url,
+        &objects.control.url,
         &miner.url,
     ] {
-        failed.extend(try_out(root, &control.token, &receiver_url).await);
+        failed.extend(try_out(root, &objects, &receiver_url).await);
     }
     assert!(failed.is_empty(), "{}", failed.join("\n"));
 }
