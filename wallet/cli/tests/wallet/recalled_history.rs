@@ -56,8 +56,13 @@ async fn the_service_keeps_accounts_without_loading_the_history() {
         column(&running, "account-events", "/deposit/state").await,
         ["settled"; 3]
     );
+    running.mock.pay(&address, &[7000]);
+    assert_eq!(
+        column(&running, "payments?state=pending", "/amount_sat").await,
+        [7000]
+    );
     let labels = column(&running, "history", "/label").await;
-    assert_eq!(labels.iter().filter(|it| **it == "alice").count(), 2);
+    assert_eq!(labels.iter().filter(|it| **it == "alice").count(), 3);
     running.stop().await;
 }
 

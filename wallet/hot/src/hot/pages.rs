@@ -48,7 +48,7 @@ impl HotWallet {
 
     /// Returns a page of the history.
     pub async fn history_page(&self, range: PageRange) -> Result<ListPage<HistoryEntry>, HotError> {
-        let mut pager = Pager::new(range);
+        let mut pager = Pager::new(range, true);
         while let Some(batch) = pager.next_batch(&self.store).await? {
             let txids = Vec::from_iter(batch.iter().map(|listed| listed.txid));
             let mut entries = self.find_history_entries(&txids).await?;
@@ -59,16 +59,17 @@ impl HotWallet {
         Ok(pager.page)
     }
 
-    /// Returns a page of the entries for which `select` returns an item.
+    /// Returns a page of the entries for which `select` returns an item. Unless it `wants_confirmed`, it may not see those.
     pub(super) async fn page<T>(
         &self,
         range: PageRange,
+        wants_confirmed: bool,
         select: impl Fn(&Wallet, Listed) -> Option<T>,
     ) -> Result<ListPage<T>, HotError> {
-        let mut pager = Pager::new(range);
+        let mut pager = Pager::new(range, wants_confirmed);
         while let Some(mut batch) = pager.next_batch(&self.store).await? {
             let txids = Vec::from_iter(batch.iter().map(|listed| listed.txid));
-            let is_search = pager.skipped > MAX_SKIPPED;
+            let is_search = wants_confirmed && pager.skipped > MAX_SKIPPED;
             let portions = if is_search {
                 vec![txids]
             } else {
@@ -98,10 +99,11 @@ struct Pager<T> {
     from: i64,
     limit: usize,
     skipped: usize,
+    wants_confirmed: bool,
 }
 
 impl<T> Pager<T> {
-    fn new(range: PageRange) -> Self {
+    fn new(range: PageRange, wants_confirmed: bool) -> Self {
         Self {
             page: ListPage {
                 items: Vec::new(),
@@ -110,6 +112,7 @@ impl<T> Pager<T> {
             from: range.from.unwrap_or(i64::MAX),
             limit: range.limit,
             skipped: 0,
+            wants_confirmed,
         }
     }
 
@@ -118,7 +121,11 @@ impl<T> Pager<T> {
         if self.page.next.is_some() {
             return Ok(None);
         }
-        let batch = store.payment_list(self.from, BATCH).await?;
+        let batch = if self.wants_confirmed {
+            store.payment_list(self.from, BATCH).await?
+        } else {
+            store.unsettled_list(self.from, BATCH).await?
+        };
         Ok((!batch.is_empty()).then_some(batch))
     }
 

@@ -115,7 +115,8 @@ impl HotWallet {
         let owner = self.descriptors.stake_owner().ok();
         let select = |wallet: &Wallet, listed| filter.preselect(wallet, listed, owner.as_ref());
         if filter.request_id.is_none() && filter.payment_id.is_none() {
-            return self.page(range, select).await;
+            let wants_confirmed = filter.state.is_none_or(|state| state == State::Confirmed);
+            return self.page(range, wants_confirmed, select).await;
         }
         let locked = self.lock_attempts(filter).await?;
         let wallet = &locked.state.wallet;

@@ -40,6 +40,22 @@ impl Store {
         rows.iter().map(read).collect()
     }
 
+    /// As [`Self::payment_list`], without the settled transactions that are confirmed.
+    pub(crate) async fn unsettled_list(
+        &self,
+        from: i64,
+        limit: u32,
+    ) -> Result<Vec<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list LEFT JOIN checkpoint_transactions USING (txid) \
+             WHERE position <= ? AND location IS NOT 'block' ORDER BY position DESC LIMIT ?";
+        let rows = sqlx::query(query)
+            .bind(from)
+            .bind(limit)
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
+        rows.iter().map(read).collect()
+    }
+
     /// Returns the entries of some transactions.
     pub(crate) async fn find_all_listed(&self, txids: &[Txid]) -> Result<Vec<Listed>, StoreError> {
         let query = "SELECT position, txid, draft FROM payment_list WHERE txid IN (SELECT unhex(value) FROM json_each(?))";
