@@ -22,6 +22,11 @@ fix:
     SYNOD_UPDATE_REFERENCE=1 testing/acceptance/run.sh tests/test_reference.py
     testing/acceptance/.venv/bin/python clients/generate.py
 
+# Records the missing examples of the OpenAPI documents, and again those of the given operation ids.
+examples IDS="1":
+    cargo build
+    SYNOD_UPDATE_EXAMPLES={{IDS}} testing/acceptance/run.sh tests/test_api_responses.py -n 0
+
 # Brings up a network: three nodes, miner, explorer, wallet.
 up *ARGS:
     cargo run -- up {{ARGS}}

@@ -1,8 +1,10 @@
 """The OpenAPI documents are valid, and clients that openapi-python-client generates from them work."""
 
 import importlib
+import io
 import json
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -30,10 +32,15 @@ class GeneratedClient:
         done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=PATIENCE_S)
         assert done.returncode == 0, done.stdout + done.stderr
         self.report = done.stdout + done.stderr
+        # It may only warn of media types that it lacks, such as that of `/metrics`.
+        assert not re.search("not be generated|Unable to|removal of|Could not find", self.report), self.report
         importlib.invalidate_caches()
         package = importlib.import_module(self.package)
         self.models = importlib.import_module(f"{self.package}.models")
         self.client = package.AuthenticatedClient(endpoint["url"], endpoint.get("token", "none"), raise_on_unexpected_status=True)
+
+    def file(self, text):
+        return importlib.import_module(f"{self.package}.types").File(io.BytesIO(text.encode()))
 
     def __call__(self, operation, *path, **parameters):
         found = list((self.folder / self.package / "api").glob(f"*/{operation}.py"))
@@ -76,6 +83,11 @@ def test_a_payment_is_made_and_seen_through_generated_clients(generate, start):
     assert len(node("get_headers", from_=1, limit=2).items) == 2
     assert explorer("get_tx", txid).status.block_hash == block
     assert [entry.txid for entry in wallet("list_history", "shop").items] == [txid]
+    assert explorer("list_reorgs").items == []
+    pending = control("pay_from_faucet", body=control.models.FaucetPayment(address=address, amount_sat=60_000)).txid
+    assert explorer("broadcast_tx", body=explorer.file(explorer("get_tx_hex", pending))) == pending
+    wallet("import_labels", "shop", body=wallet.file(json.dumps({"type": "tx", "ref": txid, "label": "order 17"})))
+    assert "order 17" in [entry.label for entry in wallet("list_history", "shop").items]
     wallet("delete_wallet", "shop", confirmed=True)
 
 

@@ -1,0 +1,65 @@
+"""The OpenAPI documents have what a reader of /docs needs. openapi/README.md says where to add what is missing."""
+
+import json
+import re
+import subprocess
+
+import outside
+import pytest
+from api_client import BYTES, operations
+from network import PATIENCE_S, ROOT, program
+from test_browser import find_chromium, reason
+
+DOCUMENTS = sorted((ROOT / "openapi").glob("*.json"))
+each_document = pytest.mark.parametrize("file", DOCUMENTS, ids=lambda it: it.stem)
+
+
+def run_node(*arguments):
+    done = subprocess.run(["node", *arguments], cwd=outside.NODE, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert done.returncode == 0, done.stderr
+
+
+def selects(selector, operation):
+    return selector in operation["path"] if selector.startswith("/") else selector in (operation["operationId"], *operation["tags"])
+
+
+@each_document
+def test_every_required_parameter_body_and_response_has_an_example(file):
+    missing = []
+    for name, operation in operations(json.loads(file.read_text())).items():
+        parts = {it["name"]: it for it in operation.get("parameters", []) if it.get("required")}
+        successes = {status: it for status, it in operation["responses"].items() if status < "300"}
+        for place, body in {"request": operation.get("requestBody", {}), **successes}.items():
+            parts |= {f"{place} {kind}": it for kind, it in body.get("content", {}).items() if kind != BYTES}
+        missing += [f"{name}: {place}" for place, it in parts.items() if "example" not in it]
+    assert not missing, "\n".join(missing)
+
+
+@each_document
+def test_the_guide_places_every_operation_and_names_no_other(file):
+    document = json.loads(file.read_text())
+    known = operations(document)
+    guide = (file.parent / "guides" / f"{file.stem}.toml").read_text()
+    selectors = re.findall(r'"(.+?)"', "".join(re.findall(r"^operations = \[(.*?)\]", guide, re.S | re.M)))
+    assert [it for it in selectors if not any(selects(it, operation) for operation in known.values())] == []
+    assert json.loads((file.parent / "examples" / file.name).read_text()).keys() <= known.keys()
+    placed = [it for section in document["x-sections"] for it in section["operations"]]
+    assert [name for name, operation in known.items() if not any(selects(it, operation) for it in placed)] == []
+
+
+def test_the_guides_name_only_error_codes_of_the_programs():
+    sources = [it for folder in ("crates", "services", "synod", "wallet") for it in (ROOT / folder).rglob("*.rs") if "src" in it.parts]
+    literals = {word for it in sources for word in re.findall(r'"([a-z-]+)"', it.read_text())}
+    guides = "".join(it.read_text() for it in (ROOT / "openapi/guides").iterdir())
+    errors = "".join(re.findall(r'^errors\.\d+ = "+([^"]+)', guides, re.M))
+    assert set(re.findall(r"`([a-z]+-[a-z-]+)`", errors)) - literals == set()
+
+
+@pytest.mark.skipif(bool(outside.missing_node()), reason=outside.missing_node() or "")
+def test_redocly_finds_no_problem():
+    run_node("lint_openapi.js", *DOCUMENTS)
+
+
+@pytest.mark.skipif(bool(reason), reason=reason)
+def test_a_reader_filters_the_operations_and_executes_an_example():
+    run_node("api_reference.js", program("synod"), find_chromium())
