@@ -72,8 +72,6 @@ pub struct Config {
     pub access: AccessPolicy,
     /// Limits of the listener.
     pub limits: Limits,
-    /// Kept by a program that restarts the service within its process.
-    pub idempotency_keys: synod_service::IdempotencyKeys,
 }
 
 impl Config {
@@ -93,7 +91,6 @@ impl Config {
                 ..AccessPolicy::default()
             },
             limits: Limits::default(),
-            idempotency_keys: synod_service::IdempotencyKeys::default(),
         }
     }
 }
@@ -271,7 +268,6 @@ fn router(
             .routes(auth::protect(routes, &token, &state.wallets))
             .streams(auth::protect(streams, &token, &state.wallets))
             .access(config.access.clone())
-            .idempotency_keys(&config.idempotency_keys)
             .health(&health)
             .metrics(&metrics)
     })

@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
-use super::memory::{ServiceMemory, Start};
+use super::memory::Start;
 use super::network::Network;
 use super::{payout, seeded_wallets, token};
 use crate::layout::FAUCET_WALLET;
@@ -33,15 +33,9 @@ impl WalletService {
     ///
     /// # Errors
     /// The directory cannot be used, or a password is wrong.
-    pub(super) async fn open(
-        args: &UpArgs,
-        data: &DataDir,
-        memory: &ServiceMemory,
-        esplora_url: &str,
-    ) -> Result<Self> {
+    pub(super) async fn open(args: &UpArgs, data: &DataDir, esplora_url: &str) -> Result<Self> {
         let folder = data.join("wallet");
         let mut config = Config::new(folder.join("wallets"), folder);
-        config.idempotency_keys = memory.idempotency_keys(&config.data_dir);
         config.explorer = esplora_url.to_owned();
         config.sync_interval = SYNC_INTERVAL;
         config.unlock.clone_from(&args.unlock);
