@@ -46,13 +46,12 @@ mod sync;
 mod tracking;
 
 use std::{
-    collections::HashMap,
     path::{Path, PathBuf},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use synod_wallet_core::{
-    bitcoin::{BlockHash, Psbt, Txid},
+    bitcoin::{Psbt, Txid},
     descriptors::Descriptors,
     keystore::KeystoreError,
     wallet::{Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress},
@@ -68,6 +67,7 @@ pub use self::{
     attempts::{Intent, append_fee_rate},
     coins::{HeldCoin, Holds},
     consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
+    delivery::Deliveries,
     feed::FeedStatus,
     labels::Labels,
     networks::NetworkSource,
@@ -186,8 +186,7 @@ pub struct HotWallet {
     notices: Mutex<Vec<String>>,
     turn: Mutex<()>,
     payouts: payouts::Shared,
-    /// The tracked payments that were found confirmed, each with the tip at that time.
-    confirmed_at: Mutex<HashMap<Txid, BlockHash>>,
+    confirmed_at: tracking::ConfirmedAt,
 }
 
 impl HotWallet {

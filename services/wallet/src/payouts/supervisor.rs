@@ -183,7 +183,11 @@ async fn apply(
                 .await?;
             return Ok(());
         }
-        Remedy::Rebuild(txid) => hot.give_up(txid, Some(explorer)).await.map_err(of_hot)?,
+        Remedy::Rebuild(txid) => hot
+            .deliveries()
+            .give_up(txid, Some(explorer))
+            .await
+            .map_err(of_hot)?,
         Remedy::Retry => {}
     }
     pay_batch(state, wallet, Selection::Retry(payout), None)

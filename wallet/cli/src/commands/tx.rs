@@ -167,7 +167,11 @@ async fn give_up(hot: &HotSession, txid: Txid) -> Result<Output, Failure> {
             .hint("--yes abandons it anyway; if it has reached the network, it stays paid"));
     }
     let wallet = hot.wallet().await?;
-    wallet.give_up(txid, hot.network()).await.map_err(failure)?;
+    wallet
+        .deliveries()
+        .give_up(txid, hot.network())
+        .await
+        .map_err(failure)?;
     let text = "The payment was abandoned and its coins were released.";
     Ok(Output::new(json!({"dropped": txid}), text))
 }
@@ -197,7 +201,7 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
             wallet = hot.wallet().await.ok();
         }
         if let Some(wallet) = &wallet {
-            wallet.record_broadcast(transaction).await;
+            wallet.deliveries().record_broadcast(transaction).await;
         }
         txids.push(transaction.compute_txid().to_string());
     }

@@ -252,6 +252,7 @@ async fn the_retry_of_an_abandoned_payment_waits_until_that_cannot_confirm() {
         .await
         .expect("stored");
     test.wallet
+        .deliveries()
         .give_up(stored.txid, None)
         .await
         .expect("abandoned");

@@ -163,13 +163,17 @@ async fn an_unsent_payment_is_listed_and_can_be_abandoned() {
     check(wallet).await;
     check(&open(test.directory.path()).await).await;
     // The explorer must be asked whether it has arrived.
-    let silent = wallet.give_up(kept.txid, Some(&test.explorer)).await;
+    let silent = wallet
+        .deliveries()
+        .give_up(kept.txid, Some(&test.explorer))
+        .await;
     assert_eq!(
         silent.map_err(|error| error.code()),
         Err("explorer-unreachable")
     );
     test.mock.chain().broken = None;
     wallet
+        .deliveries()
         .give_up(kept.txid, Some(&test.explorer))
         .await
         .expect("given up");
@@ -180,7 +184,10 @@ async fn an_unsent_payment_is_listed_and_can_be_abandoned() {
     test.mock.chain().silent_posts = true;
     let arrived = pay_online(&test, 300_000).await;
     test.mock.chain().silent_posts = false;
-    let late = wallet.give_up(arrived.txid, Some(&test.explorer)).await;
+    let late = wallet
+        .deliveries()
+        .give_up(arrived.txid, Some(&test.explorer))
+        .await;
     assert_eq!(late.map_err(|error| error.code()), Err("payment-sent"));
     assert_eq!(test.states().await[0], PaymentState::Broadcast);
 }

@@ -11,7 +11,7 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet, Paid, Turn, now_unix};
+use super::{HotError, HotWallet, LockedWallet, Paid, Turn, now_unix, tracking::ConfirmedAt};
 use crate::{
     explorer::{Explorer, ExplorerError},
     store::Settlement,
@@ -57,11 +57,38 @@ pub(super) fn is_missing_inputs(reason: &str) -> bool {
     reason.contains("missingorspent") || reason.contains("missing-inputs")
 }
 
+/// The transactions that a wallet has to bring to the network.
+#[derive(Debug, Clone, Copy)]
+pub struct Deliveries<'w> {
+    pub(super) hot: &'w HotWallet,
+    pub(super) confirmed_at: &'w ConfirmedAt,
+}
+
 impl HotWallet {
+    /// Returns its deliveries.
+    pub fn deliveries(&self) -> Deliveries<'_> {
+        Deliveries {
+            hot: self,
+            confirmed_at: &self.confirmed_at,
+        }
+    }
+
+    /// Takes the turn and delivers earlier payments, so that their change can be spent.
+    pub(super) async fn begin_spend(
+        &self,
+        explorer: Option<&Explorer>,
+    ) -> Result<Turn<'_>, HotError> {
+        let turn = self.turn().await?;
+        self.deliveries().deliver_earlier(&turn, explorer).await?;
+        Ok(turn)
+    }
+}
+
+impl Deliveries<'_> {
     /// Submits a payment that was stored in this turn, and waits for the result until `deadline` ends. Fails only if the
     /// payment will not be sent.
     pub(super) async fn deliver_new(
-        &self,
+        self,
         _turn: Turn<'_>,
         explorer: Option<&Explorer>,
         stored: StoredPayment,
@@ -92,10 +119,10 @@ impl HotWallet {
 
     /// Stores a transaction that was signed elsewhere and has just been accepted, if it spends the wallet's coins. It is then
     /// sent again even if the mempool loses it before the next sync. An error is only logged, because the payment is made.
-    pub async fn record_broadcast(&self, transaction: &Transaction) {
+    pub async fn record_broadcast(self, transaction: &Transaction) {
         let txid = transaction.compute_txid();
         let stored = async {
-            let mut locked = self.lock_recent().await?;
+            let mut locked = self.hot.lock_recent().await?;
             let wallet = &locked.state.wallet;
             if wallet.transaction(txid).is_some()
                 || !wallet.spends_own_coins(transaction)
@@ -106,26 +133,16 @@ impl HotWallet {
             locked
                 .edit()
                 .apply_unconfirmed(transaction.clone(), now_unix());
-            self.save(&mut locked).await
+            self.hot.save(&mut locked).await
         };
         if let Err(error) = stored.await {
-            tracing::warn!(wallet = self.name, %txid, %error, "the result of a broadcast was not stored");
+            tracing::warn!(wallet = self.hot.name, %txid, %error, "the result of a broadcast was not stored");
         }
-    }
-
-    /// Takes the turn and delivers earlier payments, so that their change can be spent.
-    pub(super) async fn begin_spend(
-        &self,
-        explorer: Option<&Explorer>,
-    ) -> Result<Turn<'_>, HotError> {
-        let turn = self.turn().await?;
-        self.deliver_earlier(&turn, explorer).await?;
-        Ok(turn)
     }
 
     /// As [`Self::deliver_backlog`], before a spend, which goes on without a reachable explorer.
     pub(super) async fn deliver_earlier(
-        &self,
+        self,
         turn: &Turn<'_>,
         explorer: Option<&Explorer>,
     ) -> Result<(), HotError> {
@@ -140,27 +157,32 @@ impl HotWallet {
 
     /// Submits every transaction that the network lacks, parents first. Stops when the explorer is unreachable.
     pub(super) async fn deliver_backlog(
-        &self,
+        self,
         _turn: &Turn<'_>,
         explorer: &Explorer,
     ) -> Result<(), HotError> {
-        for transaction in self.read_recent(Wallet::undelivered).await? {
+        for transaction in self.hot.read_recent(Wallet::undelivered).await? {
             let txid = transaction.compute_txid();
             // An earlier step may have replaced it, or failed it with its parent.
             if self
+                .hot
                 .read_recent(|wallet| wallet.is_undelivered(txid))
                 .await?
                 && let Delivery::Deferred(reason) = self
                     .deliver(explorer, &transaction, Submission::Repeated)
                     .await?
             {
-                tracing::debug!(wallet = self.name, %txid, reason, "payment deferred");
-                let remedy = if self.read_recent(|wallet| wallet.is_unsent(txid)).await? {
+                tracing::debug!(wallet = self.hot.name, %txid, reason, "payment deferred");
+                let remedy = if self
+                    .hot
+                    .read_recent(|wallet| wallet.is_unsent(txid))
+                    .await?
+                {
                     format!("`synod-wallet tx drop {txid}` abandons it")
                 } else {
                     format!("`synod-wallet cancel {txid}` cancels it")
                 };
-                self.add_notice(format!("the network does not accept payment {txid} yet: {reason}; each sync tries again, and {remedy}")).await;
+                self.hot.add_notice(format!("the network does not accept payment {txid} yet: {reason}; each sync tries again, and {remedy}")).await;
             }
         }
         Ok(())
@@ -190,23 +212,24 @@ impl HotWallet {
                 Delivery::Accepted | Delivery::Failed(_) => return Ok(delivery),
             };
             let txid = transaction.compute_txid();
-            self.lock_recent()
+            self.hot
+                .lock_recent()
                 .await?
                 .state
                 .wallet
                 .set_refusal(txid, &reason);
-            self.store.explain_unsent(txid, &reason).await?;
+            self.hot.store.explain_unsent(txid, &reason).await?;
             Ok(delivery)
         })
     }
 
     /// Returns the result for a transaction that cannot be submitted now.
     async fn check_ancestors(
-        &self,
+        self,
         explorer: &Explorer,
         transaction: &Transaction,
     ) -> Result<Option<Delivery>, HotError> {
-        let mut locked = self.lock_recent().await?;
+        let mut locked = self.hot.lock_recent().await?;
         let wallet = &locked.state.wallet;
         let parent = undelivered_parent(wallet, transaction);
         let ancestor = match wallet.obstacle(transaction) {
@@ -228,7 +251,7 @@ impl HotWallet {
         Ok(Some(match parent {
             Some(parent) => Delivery::Waiting(parent),
             None if self.foreign_conflict(explorer, &ancestor).await?.is_some() => {
-                self.exclude(self.lock_recent().await?, transaction, None)
+                self.exclude(self.hot.lock_recent().await?, transaction, None)
                     .await?
             }
             None => Delivery::Deferred(waits_for(ancestor.compute_txid())),
@@ -236,7 +259,7 @@ impl HotWallet {
     }
 
     async fn broadcast(
-        &self,
+        self,
         explorer: &Explorer,
         transaction: &Transaction,
         is_first: bool,
@@ -245,7 +268,7 @@ impl HotWallet {
             Ok(()) => {
                 let stored = async {
                     self.settle(
-                        &mut self.lock_recent().await?,
+                        &mut self.hot.lock_recent().await?,
                         transaction,
                         Settlement::Accepted,
                     )
@@ -253,7 +276,7 @@ impl HotWallet {
                 };
                 // After an error the payment stays unsent, so the next sync records the result.
                 if let Err(error) = stored.await {
-                    tracing::warn!(wallet = self.name, %error, "the result of a broadcast was not stored");
+                    tracing::warn!(wallet = self.hot.name, %error, "the result of a broadcast was not stored");
                 }
                 return Ok(Delivery::Accepted);
             }
@@ -263,10 +286,14 @@ impl HotWallet {
         // A batch of payouts has no caller to retry it, so the same transaction is sent again.
         if is_first
             && !is_missing_inputs(&reason)
-            && !self.payouts().is_batch(transaction.compute_txid()).await?
+            && !self
+                .hot
+                .payouts()
+                .is_batch(transaction.compute_txid())
+                .await?
         {
             self.settle(
-                &mut self.lock_recent().await?,
+                &mut self.hot.lock_recent().await?,
                 transaction,
                 Settlement::Rejected(&reason),
             )
@@ -275,7 +302,7 @@ impl HotWallet {
         }
         match self.foreign_conflict(explorer, transaction).await? {
             Some(winner) => {
-                self.exclude(self.lock_recent().await?, transaction, Some(winner))
+                self.exclude(self.hot.lock_recent().await?, transaction, Some(winner))
                     .await
             }
             None => Ok(Delivery::Deferred(reason)),
@@ -284,12 +311,15 @@ impl HotWallet {
 
     /// Looks up a conflict that syncs cannot see.
     pub(super) async fn foreign_conflict(
-        &self,
+        self,
         explorer: &Explorer,
         transaction: &Transaction,
     ) -> Result<Option<Txid>, HotError> {
         let inputs = self
-            .read(|wallet| wallet.foreign_inputs(transaction))
+            .hot
+            .read_about(&[transaction.compute_txid()], |wallet| {
+                wallet.foreign_inputs(transaction)
+            })
             .await?;
         Ok(explorer
             .find_conflict(transaction.compute_txid(), &inputs)
@@ -298,7 +328,7 @@ impl HotWallet {
 
     /// Ends the delivery of a transaction that cannot confirm; `winner` is the conflicting one, if there is any.
     async fn exclude(
-        &self,
+        self,
         mut locked: LockedWallet<'_>,
         transaction: &Transaction,
         winner: Option<Txid>,
@@ -310,7 +340,7 @@ impl HotWallet {
         let settlement = if winner.is_some_and(is_attempt) {
             Settlement::Replaced
         } else {
-            tracing::warn!(wallet = self.name, txid = %transaction.compute_txid(), "payment lost");
+            tracing::warn!(wallet = self.hot.name, txid = %transaction.compute_txid(), "payment lost");
             Settlement::Lost
         };
         self.settle(&mut locked, transaction, settlement).await?;
@@ -321,7 +351,7 @@ impl HotWallet {
 
     /// Stores the end of a delivery. Unless the transaction was accepted, its descendants are lost.
     async fn settle(
-        &self,
+        self,
         locked: &mut LockedWallet<'_>,
         transaction: &Transaction,
         settlement: Settlement<'_>,
@@ -346,19 +376,23 @@ impl HotWallet {
             || !wallet.is_undelivered(txid)
         {
             // A sync has found a later state while the response was in flight.
-            return self.save(locked).await;
+            return self.hot.save(locked).await;
         } else {
             wallet.apply_unconfirmed(transaction.clone(), now_unix());
         }
-        let changes = self.take_changes(locked).await?;
-        let revision = self.store.settle(&settlements, changes.as_ref()).await?;
+        let changes = self.hot.take_changes(locked).await?;
+        let revision = self
+            .hot
+            .store
+            .settle(&settlements, changes.as_ref())
+            .await?;
         locked.committed(Some(revision));
         Ok(())
     }
 
     /// Makes a transaction that has left the network an unsent payment again.
     pub(super) async fn requeue(
-        &self,
+        self,
         locked: &mut LockedWallet<'_>,
         transaction: &Transaction,
     ) -> Result<(), HotError> {
@@ -368,8 +402,9 @@ impl HotWallet {
         }
         locked.edit().mark_evicted(txid, now_unix());
         locked.edit().apply_unsent(transaction.clone());
-        let changes = self.take_changes(locked).await?;
+        let changes = self.hot.take_changes(locked).await?;
         let revision = self
+            .hot
             .store
             .requeue(transaction, changes.as_ref(), now_unix())
             .await?;
@@ -378,9 +413,9 @@ impl HotWallet {
     }
 
     /// Fails the payments whose coins a recreated network does not have.
-    pub(super) async fn fail_stranded(&self) -> Result<(), HotError> {
-        let _turn = self.turn().await?;
-        let mut locked = self.lock().await?;
+    pub(super) async fn fail_stranded(self) -> Result<(), HotError> {
+        let _turn = self.hot.turn().await?;
+        let mut locked = self.hot.lock().await?;
         for transaction in locked.state.wallet.undelivered() {
             let wallet = &locked.state.wallet;
             if wallet.is_undelivered(transaction.compute_txid())
@@ -399,10 +434,11 @@ impl HotWallet {
     /// # Errors
     /// [`HotError::NotFound`] when there is no such payment, [`HotError::AlreadySent`] when the network has it, or when the
     /// explorer is unreachable.
-    pub async fn give_up(&self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
-        let _turn = self.turn().await?;
+    pub async fn give_up(self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
+        let _turn = self.hot.turn().await?;
         let not_found = || HotError::NotFound(format!("unsent payment {txid}"));
         let (transaction, was_unsent) = self
+            .hot
             .read(|wallet| {
                 let transaction = wallet.transaction(txid)?;
                 let may_be_evicted = explorer.is_some()
@@ -417,7 +453,7 @@ impl HotWallet {
             Some(explorer) => explorer.status(txid).await?.is_some(),
             None => false,
         };
-        let mut locked = self.lock().await?;
+        let mut locked = self.hot.lock().await?;
         let wallet = &locked.state.wallet;
         if !was_unsent && (is_known || !wallet.is_unconfirmed(txid)) {
             return Err(not_found());

@@ -100,7 +100,11 @@ impl HotWallet {
         deposit: &Transaction,
         explorer: &Explorer,
     ) -> Result<Option<u32>, HotError> {
-        let Some(winner) = self.foreign_conflict(explorer, deposit).await? else {
+        let Some(winner) = self
+            .deliveries()
+            .foreign_conflict(explorer, deposit)
+            .await?
+        else {
             return Ok(None);
         };
         let status = explorer.status(winner).await?;

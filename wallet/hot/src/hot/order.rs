@@ -187,7 +187,10 @@ impl Ready<'_> {
             .await?;
         stored.paid.fee_sat = fee_sat;
         stored.paid.payment_id = preview.payment_id.unwrap_or(stored.paid.txid);
-        wallet.deliver_new(turn, explorer, stored, deadline).await
+        wallet
+            .deliveries()
+            .deliver_new(turn, explorer, stored, deadline)
+            .await
     }
 }
 
@@ -217,7 +220,7 @@ impl HotWallet {
             let mut locked = self.lock_for_request(extent, id).await?;
             if !locked.state.wallet.undelivered().is_empty() {
                 drop(locked);
-                self.deliver_earlier(&turn, explorer).await?;
+                self.deliveries().deliver_earlier(&turn, explorer).await?;
                 locked = self.lock_for_request(extent, id).await?;
             }
             let earlier = match self

@@ -217,7 +217,9 @@ impl HotWallet {
         let paid = self
             .store_signed(self.lock().await?, Intent::default(), None, transaction)
             .await?;
-        self.deliver_new(turn, Some(explorer), paid, deadline).await
+        self.deliveries()
+            .deliver_new(turn, Some(explorer), paid, deadline)
+            .await
     }
 
     /// Makes a PSBT to be signed elsewhere; its coins are held for a day.

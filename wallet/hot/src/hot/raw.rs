@@ -114,12 +114,13 @@ impl HotWallet {
         let stored = self.store_signed(locked, intent, None, transaction).await?;
         if !may_wait {
             return self
+                .deliveries()
                 .deliver_new(turn, Some(explorer), stored, deadline)
                 .await;
         }
         // Unlike a first submission, this one keeps a refused payment.
         tokio::select! {
-            result = self.deliver_backlog(&turn, explorer) => result?,
+            result = self.deliveries().deliver_backlog(&turn, explorer) => result?,
             () = deadline => {}
         }
         let mut paid = stored.paid;

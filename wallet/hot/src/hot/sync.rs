@@ -37,8 +37,8 @@ impl HotWallet {
         Box::pin(async move {
             let shown = self.sync_scripts(explorer, scope).await?;
             if matches!(scope, SyncScope::NewNetwork(_)) {
-                self.check_tracked(explorer).await?;
-                self.fail_stranded().await?;
+                self.deliveries().check_tracked(explorer).await?;
+                self.deliveries().fail_stranded().await?;
             }
             let is_done = self.finish_sync(explorer).await?;
             Ok(shown.filter(|_| is_done))
@@ -194,7 +194,7 @@ impl HotWallet {
     /// Delivers what the network lacks. Returns `false` if a spend has the turn: reads do not wait for it, and each spend
     /// begins with the same delivery.
     async fn redeliver(&self, explorer: &Explorer) -> Result<bool, HotError> {
-        self.check_tracked(explorer).await?;
+        self.deliveries().check_tracked(explorer).await?;
         if self
             .read_recent(|wallet| wallet.undelivered().is_empty())
             .await?
@@ -204,7 +204,7 @@ impl HotWallet {
         let Some(turn) = self.try_turn()? else {
             return Ok(false);
         };
-        self.deliver_backlog(&turn, explorer).await?;
+        self.deliveries().deliver_backlog(&turn, explorer).await?;
         Ok(true)
     }
 

@@ -1,12 +1,15 @@
 //! Detects the loss of payments that spend none of the wallet's coins: unbondings, withdrawals, sweeps and contract spends.
 //! A sync either does not see them, or takes them for incoming payments.
 
+use std::collections::HashMap;
+
 use synod_wallet_core::{
-    bitcoin::Transaction,
+    bitcoin::{BlockHash, Transaction, Txid},
     wallet::{Conflicts, Wallet},
 };
+use tokio::sync::Mutex;
 
-use super::{HotError, HotWallet};
+use super::{Deliveries, HotError};
 use crate::{
     explorer::Explorer,
     store::{PaymentRow, PaymentState},
@@ -15,15 +18,18 @@ use crate::{
 /// The depth at which a payment is no longer checked.
 const SETTLED_DEPTH: u32 = 100;
 
-impl HotWallet {
+/// The tracked payments that were found confirmed, each with the tip at that time.
+pub(super) type ConfirmedAt = Mutex<HashMap<Txid, BlockHash>>;
+
+impl Deliveries<'_> {
     /// Queues the tracked payments that have left the network for delivery. A confirmed one is looked up once per block.
-    pub(super) async fn check_tracked(&self, explorer: &Explorer) -> Result<(), HotError> {
-        let payments = self.store.tracked_payments().await?;
+    pub(super) async fn check_tracked(self, explorer: &Explorer) -> Result<(), HotError> {
+        let payments = self.hot.store.tracked_payments().await?;
         if payments.is_empty() {
             return Ok(());
         }
         let mut confirmed = self.confirmed_at.lock().await;
-        let tip = self.read_recent(Wallet::tip).await?;
+        let tip = self.hot.read_recent(Wallet::tip).await?;
         confirmed.retain(|_, checked| *checked == tip.hash);
         for payment in &payments {
             if confirmed.contains_key(&payment.txid) {
@@ -33,6 +39,7 @@ impl HotWallet {
                 continue;
             };
             let mut height = self
+                .hot
                 .read_recent(|wallet| wallet.progress(payment.txid, transaction).height)
                 .await?;
             if height.is_none() {
@@ -44,7 +51,7 @@ impl HotWallet {
             let Some(height) = height else { continue };
             confirmed.insert(payment.txid, tip.hash);
             if tip.height.saturating_sub(height) >= SETTLED_DEPTH {
-                self.store.stop_tracking(payment.id).await?;
+                self.hot.store.stop_tracking(payment.id).await?;
             }
         }
         Ok(())
@@ -52,14 +59,14 @@ impl HotWallet {
 
     /// Queues a payment that the network lacks, unless it was replaced.
     async fn recover(
-        &self,
+        self,
         explorer: &Explorer,
         payment: &PaymentRow,
         transaction: &Transaction,
     ) -> Result<(), HotError> {
         let winner = self.foreign_conflict(explorer, transaction).await?;
-        let mut locked = self.lock().await?;
-        let current = self.store.find_payment(payment.id).await?;
+        let mut locked = self.hot.lock().await?;
+        let current = self.hot.store.find_payment(payment.id).await?;
         if current.is_none_or(|row| row.state != PaymentState::Broadcast) {
             return Ok(());
         }
@@ -71,7 +78,7 @@ impl HotWallet {
             replacing: vec![winner],
             orphaned: Vec::new(),
         };
-        let revision = self.store.record_conflicts(&conflicts).await?;
+        let revision = self.hot.store.record_conflicts(&conflicts).await?;
         locked.committed(Some(revision));
         Ok(())
     }

@@ -85,7 +85,11 @@ async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), Ap
             .round(Work::Draft(input.previous_output))
             .await;
         while let Some(wallet) = round.next().await {
-            wallet.hot().record_broadcast(transaction).await;
+            wallet
+                .hot()
+                .deliveries()
+                .record_broadcast(transaction)
+                .await;
         }
     }
     Ok(())
