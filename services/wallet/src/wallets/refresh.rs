@@ -41,35 +41,46 @@ impl OpenWallet {
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<(), WalletsError>> {
         Box::pin(async move {
-            let requested = Instant::now();
-            let mut state = self.synced.lock().await;
-            if self.needs_sync.swap(false, Ordering::Relaxed) {
-                (state.refreshed_at, state.is_finished) = (None, false);
-            }
-            // Callers that have waited together share one refresh.
-            if state.refreshed_at.is_some_and(|at| {
-                at > requested || (explorer.is_plain() && at.elapsed() < SYNC_AGE)
-            }) {
-                return Ok(());
-            }
-            let began = Instant::now();
-            let status = match self.follow_feed(explorer, &mut state).await? {
-                Some(status) => status,
-                None => {
-                    *state = SyncState::default();
-                    self.sync(explorer).await?;
-                    state.is_following = true;
-                    self.hot.feed_status().await?
+            match self.catch_up(explorer).await {
+                // It was unloaded, renamed or deleted meanwhile, which closed its database.
+                Err(_) if self.closed.is_stopping() => {
+                    Err(WalletsError::NotFound(self.hot.name().to_owned()))
                 }
-            };
-            if !state.is_finished || state.revision != status.revision {
-                (state.is_finished, state.revision) = (false, status.revision);
-                let is_delivered = status.is_finished || self.hot.finish_sync(explorer).await?;
-                state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
+                result => result,
             }
-            state.refreshed_at = Some(began);
-            Ok(())
         })
+    }
+
+    async fn catch_up(&self, explorer: &Explorer) -> Result<(), WalletsError> {
+        let requested = Instant::now();
+        let mut state = self.synced.lock().await;
+        if self.needs_sync.swap(false, Ordering::Relaxed) {
+            (state.refreshed_at, state.is_finished) = (None, false);
+        }
+        // Callers that have waited together share one refresh.
+        if state
+            .refreshed_at
+            .is_some_and(|at| at > requested || (explorer.is_plain() && at.elapsed() < SYNC_AGE))
+        {
+            return Ok(());
+        }
+        let began = Instant::now();
+        let status = match self.follow_feed(explorer, &mut state).await? {
+            Some(status) => status,
+            None => {
+                *state = SyncState::default();
+                self.sync(explorer).await?;
+                state.is_following = true;
+                self.hot.feed_status().await?
+            }
+        };
+        if !state.is_finished || state.revision != status.revision {
+            (state.is_finished, state.revision) = (false, status.revision);
+            let is_delivered = status.is_finished || self.hot.finish_sync(explorer).await?;
+            state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
+        }
+        state.refreshed_at = Some(began);
+        Ok(())
     }
 
     /// Reads the history of all addresses again, until `gap` in a row are unused.
