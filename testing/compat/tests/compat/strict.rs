@@ -291,6 +291,7 @@ fn peers(c: &mut Checker) {
         std::thread::sleep(Duration::from_millis(20));
     }
     typed!(c, GetAddedNodeInfo, "getaddednodeinfo", []);
+    typed!(c, GetPeerInfo, "getpeerinfo", []);
     typed!(c, GetNetTotals, "getnettotals", []);
     typed!(c, (), "ping", []);
     typed!(c, (), "addnode", [address, "remove"]);
@@ -349,6 +350,15 @@ fn wallet(c: &mut Checker, address: &Value, txid: &Value) {
     let coins = json!([{ "txid": coin["txid"], "vout": coin["vout"] }]);
     typed!(c, LockUnspent, "lockunspent", [false, coins]);
     model!(c, ListLockUnspent, "listlockunspent", []);
+    typed!(c, GetReceivedByLabel, "getreceivedbylabel", [""]);
+    typed!(c, ListReceivedByAddress, "listreceivedbyaddress", []);
+    typed!(c, ListReceivedByLabel, "listreceivedbylabel", []);
+    typed!(c, GetUnconfirmedBalance, "getunconfirmedbalance", []);
+    typed!(c, SetTxFee, "settxfee", [0]);
+    typed!(c, (), "keypoolrefill", []);
+    let backup = c.node.workdir().join("wallet.bak");
+    typed!(c, (), "backupwallet", [backup]);
+    typed!(c, RestoreWallet, "restorewallet", ["restored", backup]);
     typed!(c, CreateWallet, "createwallet", ["other"]);
     typed!(c, ListWallets, "listwallets", []);
     typed!(c, ListWalletDir, "listwalletdir", []);
