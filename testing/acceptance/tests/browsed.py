@@ -148,8 +148,10 @@ class Sealed:
     def pages(self):
         height = get(f"{self.network.api}/blocks/tip/height").text
         (delegate, *_) = re.findall(r"/validator/(\w+)", get(f"{self.url}/validators").text)
+        owner = get(f"{self.url}/v1/validators").json["validators"][0]["owner"]
         return [page(path) for path in (
-            "/", "/validators", "/validators?lang=zh", f"/validator/{delegate}", "/finality", "/evidence", f"/block/{height}",
+            "/", "/validators", "/validators?lang=zh", f"/validator/{delegate}", f"/owner/{owner}",
+            "/finality", "/evidence", f"/block/{height}",
         )] + [operated(self.network)]
 
     def stop(self):
