@@ -34,7 +34,7 @@ impl<'s> Progress<'s> {
     pub(crate) fn of(explorer: &'s Explorer, snapshot: &'s Snapshot, t: &'static Texts) -> Self {
         Self {
             snapshot,
-            final_height: explorer.follower.final_height(),
+            final_height: snapshot.pool.final_height,
             is_halted: explorer.consensus_health().is_halted(),
             explorer,
             t,

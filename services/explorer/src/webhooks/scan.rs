@@ -124,7 +124,7 @@ impl Scanner<'_> {
     ///
     /// Correctness: the node's final height is known before the index has followed it to another branch.
     async fn final_height(&mut self, snapshot: &mut Snapshot) -> anyhow::Result<Option<u32>> {
-        let Some(height) = self.explorer.follower.final_height() else {
+        let Some(height) = self.explorer.follower.highest_final_height() else {
             return Ok(None);
         };
         let indexed = snapshot.pool.final_height.unwrap_or(0);

@@ -103,3 +103,34 @@ async fn a_recovery_is_followed_once_another_branch_is_final_or_a_quorum_confirm
         explorer.stop().await.expect("a clean stop");
     }
 }
+
+#[tokio::test]
+async fn a_block_is_not_final_because_the_node_finalized_its_height_on_another_branch() {
+    let (node, _) = with_final_payment().await;
+    let explorer = start(&node).await;
+    let losing = node.chain();
+    let mut winning = losing.fork_at(4);
+    winning.mine_many(2, &p2wpkh(9));
+    // The explorer learns of the other branch, but cannot fetch it.
+    node.set_range_blocks(None);
+    node.set_pruned(true);
+    node.set_chain_silently(winning.clone());
+    node.set_stake(stake("pos", &[], 6));
+    node.set_chain(winning.clone());
+    let has_failed = |_| async { explorer.get("/health/ready").await.status() == 503 };
+    explorer.wait_until("the failure", has_failed).await;
+    let txid = losing.coinbase(5).txid();
+    for path in [
+        format!("/v1/transactions/{txid}"),
+        "/v1/blocks/5".to_owned(),
+    ] {
+        assert_eq!(explorer.json(&path).await["is_final"], false, "{path}");
+    }
+    let page = explorer.text(&format!("/tx/{txid}")).await;
+    assert!(!page.contains("✓ Final"), "{page}");
+
+    node.set_pruned(false);
+    explorer.wait_tip(&winning.tip().hash().to_string()).await;
+    assert_eq!(explorer.json("/v1/blocks/5").await["is_final"], true);
+    explorer.stop().await.expect("a clean stop");
+}

@@ -272,8 +272,14 @@ impl FollowerHandle {
         self.shared.progress.subscribe()
     }
 
-    /// The height of the last final block of the node or the index, whichever is greater; `None` where none is final.
+    /// The height up to which the indexed chain is final; `None` under an engine without finality.
     pub fn final_height(&self) -> Option<u32> {
+        let genesis = self.shared.final_height.load().is_some().then_some(0);
+        self.snapshots.pool().final_height.or(genesis)
+    }
+
+    /// The final height of the node or the index, whichever is greater. The node's may be on a branch that the index lacks.
+    pub fn highest_final_height(&self) -> Option<u32> {
         let reported = self.shared.final_height.load().as_deref().copied();
         reported.max(self.snapshots.pool().final_height)
     }

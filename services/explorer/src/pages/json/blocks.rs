@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 use super::read_error;
 use crate::http::state::Explorer;
 use crate::pages::block;
-use crate::pages::parts::{ROWS, is_final};
+use crate::pages::parts::ROWS;
 use crate::pages::proposers::{Roster, fetch_roster, proposer_id, proposer_name};
 
 synod_service::problems! {
@@ -106,6 +106,8 @@ pub(crate) struct BlockSeal {
 pub(super) struct Coinbases<'e> {
     explorer: &'e Explorer,
     roster: Roster,
+    /// Correctness: it is the snapshot's, since the index may have switched branches meanwhile.
+    final_height: Option<u32>,
     by_height: HashMap<u32, Transaction>,
 }
 
@@ -129,8 +131,13 @@ impl<'e> Coinbases<'e> {
         Ok(Self {
             explorer,
             roster,
+            final_height: snapshot.pool.final_height,
             by_height,
         })
+    }
+
+    pub(super) fn is_final(&self, height: u32) -> bool {
+        Some(height) <= self.final_height
     }
 
     pub(super) fn proposer_at(&self, height: u32) -> Option<BlockProposer> {
@@ -165,8 +172,7 @@ impl<'e> Coinbases<'e> {
             seen_at: record.seen_at,
             is_stale: record.stale.is_some(),
             confirmations,
-            is_final: record.stale.is_none()
-                && is_final(self.explorer, record.height) == Some(true),
+            is_final: record.stale.is_none() && self.is_final(record.height),
             proposer: coinbase.and_then(|coinbase| self.proposer(coinbase)),
             seal: seal.map(|seal| BlockSeal {
                 key: seal.key.to_string(),

@@ -15,7 +15,7 @@ use super::read_error;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 use crate::pages::counterparties::{self, Party};
-use crate::pages::parts::{ROWS, is_final};
+use crate::pages::parts::ROWS;
 use crate::pages::summary::has_stake;
 use crate::pages::transactions::Filters;
 
@@ -165,7 +165,7 @@ impl TransactionSummary {
             kind: TxKind::of(view, has_stake(explorer)),
             status,
             confirmations: height.map_or(0, |height| tip.saturating_sub(height) + 1),
-            is_final: height.and_then(|height| is_final(explorer, height)) == Some(true),
+            is_final: height.is_some_and(|height| coinbases.is_final(height)),
             block,
             time: view.time(),
             fee_sat: view.fee_sat,
