@@ -123,7 +123,12 @@ impl<'e> Coinbases<'e> {
             .map(|height| TxNumber::new(*height, 0))
             .collect();
         let stored = snapshot.reader.transactions(&numbers).await?;
-        let roster = fetch_roster(explorer).await.unwrap_or_default();
+        // Speed: waiting for a node that hangs would occupy one of the few database connections.
+        let roster = if heights.is_empty() || !explorer.follower.is_connected() {
+            Roster::new()
+        } else {
+            fetch_roster(explorer).await.unwrap_or_default()
+        };
         let by_height = stored
             .into_iter()
             .map(|row| (row.number.height(), row.transaction))
