@@ -35,6 +35,7 @@ mod read_taproot_coins;
 mod read_transactions;
 mod recent;
 mod records;
+mod segments;
 mod stake_misses;
 mod stake_outputs;
 mod stake_read;

@@ -103,3 +103,35 @@ async fn mempool_statistics_keep_a_peak_between_two_steps() {
     assert_eq!(column(&samples, "count").last(), Some(&5250.0));
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn totals_of_old_blocks_are_read_once_and_follow_a_reorganization() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(4_100, &p2wpkh(1));
+    let node = FakeNode::serve(chain.clone()).await;
+    let data = tempfile::tempdir().expect("a folder");
+    let explorer = start_in(&node, data.path()).await;
+    let block_counts = async || {
+        let ranking = explorer.json("/api/v1/mining/pools/all").await;
+        column(&ranking["pools"], "blockCount")
+    };
+    assert_eq!(block_counts().await[0], 4_100.0);
+
+    let mut branch = chain.fork_at(4_090);
+    branch.mine_many(11, &p2wpkh(2));
+    node.set_chain(branch.clone());
+    explorer.wait_tip(&branch.tip().hash().to_string()).await;
+    assert_eq!(block_counts().await[..2], [4_090.0, 11.0]);
+
+    let path = "/api/v1/mining/reward-stats/4000";
+    let rewards = explorer.json(path).await;
+    // A request that read this coinbase again would miss it.
+    execute(
+        data.path(),
+        ["DELETE FROM outputs WHERE tx_id >> 20 = 2000"; 2],
+    )
+    .await;
+    assert_eq!(block_counts().await[..2], [4_090.0, 11.0]);
+    assert_eq!(explorer.json(path).await, rewards);
+    explorer.stop().await.expect("a clean stop");
+}

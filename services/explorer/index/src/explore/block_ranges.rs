@@ -48,11 +48,7 @@ impl Snapshot {
         let (mut ranges, mut first) = (Vec::with_capacity(ends.len()), from);
         for last in self.reader.blocks_at(&ends).await? {
             let sums = self.reader.block_sums(first, last.height).await?;
-            let mut range = summarize(before.as_ref(), first, &last, sums);
-            if sums.payment_count > 0 {
-                range.rates = self.reader.mean_rates(first, last.height).await?;
-            }
-            ranges.push(range);
+            ranges.push(summarize(before.as_ref(), first, &last, sums));
             first = last.height + 1;
             if last.height > 0 {
                 before = Some(last);
@@ -92,6 +88,8 @@ fn summarize(
         weight: sums.weight as f64 / count,
         fees_sat: sums.fees_sat as f64 / count,
         payment_count: sums.payment_count,
-        rates: [0.0; 7],
+        rates: sums
+            .rates
+            .map(|sum| sum / sums.nonempty_count.max(1) as f64),
     }
 }

@@ -11,6 +11,7 @@ use synod_schema::Schema;
 use synod_service::atomic_file::private;
 
 use super::query::ReadTx;
+use super::segments::Totals;
 use super::writer::Database;
 use super::{StoreError, Tip, Writer, postgres};
 
@@ -96,6 +97,7 @@ const PART_TRANSACTIONS: u32 = 1 << 17;
 #[derive(Clone, Debug)]
 pub struct Store {
     readers: Readers,
+    totals: Arc<Totals>,
 }
 
 #[derive(Clone, Debug)]
@@ -108,6 +110,7 @@ enum Readers {
 #[derive(Debug)]
 pub struct Reader {
     pub(super) tx: ReadTx,
+    pub(super) totals: Arc<Totals>,
 }
 
 /// Where the index is.
@@ -133,6 +136,16 @@ fn options(path: &Path) -> SqliteConnectOptions {
 }
 
 impl Store {
+    fn new(readers: Readers) -> Self {
+        let totals = Arc::default();
+        Self { readers, totals }
+    }
+
+    fn reader(&self, tx: ReadTx) -> Reader {
+        let totals = Arc::clone(&self.totals);
+        Reader { tx, totals }
+    }
+
     /// Opens or creates the index and brings its schema up to date.
     ///
     /// # Errors
@@ -173,7 +186,7 @@ impl Store {
                 let (server, session) = postgres::Server::open(url).await?;
                 let readers = Readers::Postgres(server);
                 let writer = Writer::new(Database::Postgres(session), part_transactions);
-                return Ok((Self { readers }, writer));
+                return Ok((Self::new(readers), writer));
             }
         };
         // Correctness: closing a descriptor of an existing database would release this process's locks on it.
@@ -206,7 +219,7 @@ impl Store {
             .connect_with(options(path).pragma("query_only", "on"))
             .await?;
         let readers = Readers::Sqlite(readers);
-        Ok(Self { readers })
+        Ok(Self::new(readers))
     }
 
     /// Returns whether other explorers may write to the index.
@@ -228,7 +241,7 @@ impl Store {
                 }
                 Readers::Postgres(server) => ReadTx::Postgres(server.begin().await?),
             };
-            Ok(Reader { tx })
+            Ok(self.reader(tx))
         })
     }
 
@@ -240,7 +253,7 @@ impl Store {
         Box::pin(async move {
             if let Readers::Sqlite(pool) = &self.readers {
                 let tx = ReadTx::Sqlite(pool.acquire().await?);
-                let mut reader = Reader { tx };
+                let mut reader = self.reader(tx);
                 return Ok((reader.begin_at_tip().await?, reader));
             }
             let mut reader = self.begin().await?;

@@ -3,8 +3,12 @@
 use super::bulk::Bulk;
 use super::query::query;
 use super::read_blocks::record;
+use super::segments::Segment;
 use super::value::number_column;
 use super::{BlockRecord, FeeRates, HashPrefix, Reader, StoreError, TxNumber};
+
+/// The blocks whose totals are cached together.
+const SEGMENT_BLOCKS: u32 = 1024;
 
 /// What blocks paid to their miners.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -16,13 +20,16 @@ pub struct RewardSums {
 }
 
 /// Totals of consecutive blocks.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct BlockSums {
     /// Transactions other than coinbases.
     pub(crate) payment_count: u64,
     pub(crate) size: i64,
     pub(crate) weight: i64,
     pub(crate) fees_sat: i64,
+    /// The blocks that have payments, and the sum of each fee rate percentile over them.
+    pub(crate) nonempty_count: i64,
+    pub(crate) rates: [f64; 7],
 }
 
 /// The balance of a script over consecutive transactions.
@@ -97,46 +104,71 @@ impl Reader {
         first: u32,
         last: u32,
     ) -> Result<BlockSums, StoreError> {
+        let mut total = BlockSums::default();
+        for segment in self.segments(first, last, SEGMENT_BLOCKS).await? {
+            let sums = self.segment_sums(&segment).await?;
+            total.payment_count += sums.payment_count;
+            total.size += sums.size;
+            total.weight += sums.weight;
+            total.fees_sat += sums.fees_sat;
+            total.nonempty_count += sums.nonempty_count;
+            for (sum, rate) in total.rates.iter_mut().zip(sums.rates) {
+                *sum += rate;
+            }
+        }
+        Ok(total)
+    }
+
+    async fn segment_sums(&mut self, segment: &Segment) -> Result<BlockSums, StoreError> {
+        if let Some(sums) = self.totals.blocks.get(segment) {
+            return Ok(sums);
+        }
         let sql = "SELECT CAST(sum(tx_count - 1) AS BIGINT) AS tx_count, CAST(sum(size) AS BIGINT) AS size,
                           CAST(sum(weight) AS BIGINT) AS weight, CAST(sum(fees_sat) AS BIGINT) AS fees_sat
                    FROM blocks WHERE height >= $1 AND height <= $2";
         let row = query(sql)
-            .bind(first)
-            .bind(last)
+            .bind(segment.first)
+            .bind(segment.last)
             .fetch_optional(&mut self.tx)
             .await?;
-        let row = row.ok_or_else(|| StoreError::bad_row("blocks", "height", first))?;
-        Ok(BlockSums {
+        let row = row.ok_or_else(|| StoreError::bad_row("blocks", "height", segment.first))?;
+        let mut sums = BlockSums {
             payment_count: number_column(&row, "blocks", "tx_count")?,
             size: row.try_get("size")?,
             weight: row.try_get("weight")?,
             fees_sat: row.try_get("fees_sat")?,
-        })
+            ..BlockSums::default()
+        };
+        if sums.payment_count == 0 || self.read_rates(segment, &mut sums).await? {
+            self.totals.blocks.insert(segment, &sums);
+        }
+        Ok(sums)
     }
 
-    /// Averages each fee rate percentile over the blocks from `first` to `last` that have payments.
-    pub(crate) async fn mean_rates(
+    /// Adds the fee rates of the blocks that have payments; `false` if a migration has yet to compute some.
+    async fn read_rates(
         &mut self,
-        first: u32,
-        last: u32,
-    ) -> Result<[f64; 7], StoreError> {
+        segment: &Segment,
+        sums: &mut BlockSums,
+    ) -> Result<bool, StoreError> {
         let sql = "SELECT rates, count(*) FROM blocks
                    WHERE tx_count > 1 AND height >= $1 AND height <= $2 GROUP BY rates";
         let rows = query(sql)
-            .bind(first)
-            .bind(last)
+            .bind(segment.first)
+            .bind(segment.last)
             .fetch_all(&mut self.tx)
             .await?;
-        let (mut sums, mut total) = ([0.0_f64; 7], 0_i64);
+        let mut is_complete = true;
         for row in &rows {
             let rates = row.get::<Option<&[u8]>>(0)?.and_then(FeeRates::from_column);
             let count: i64 = row.get(1)?;
-            for (sum, rate) in sums.iter_mut().zip(rates.unwrap_or_default().0) {
+            for (sum, rate) in sums.rates.iter_mut().zip(rates.unwrap_or_default().0) {
                 *sum += rate * count as f64;
             }
-            total += count;
+            sums.nonempty_count += count;
+            is_complete &= rates.is_some();
         }
-        Ok(sums.map(|sum| sum / total.max(1) as f64))
+        Ok(is_complete)
     }
 
     /// Adds up what the blocks from `first` to `last` paid.
@@ -145,6 +177,20 @@ impl Reader {
         first: u32,
         last: u32,
     ) -> Result<RewardSums, StoreError> {
+        let mut total = RewardSums::default();
+        for segment in self.segments(first, last, SEGMENT_BLOCKS).await? {
+            let sums = self.segment_rewards(&segment).await?;
+            total.reward_sat += sums.reward_sat;
+            total.fees_sat += sums.fees_sat;
+            total.tx_count += sums.tx_count;
+        }
+        Ok(total)
+    }
+
+    async fn segment_rewards(&mut self, segment: &Segment) -> Result<RewardSums, StoreError> {
+        if let Some(sums) = self.totals.rewards.get(segment) {
+            return Ok(sums);
+        }
         // The coinbase is the first transaction of its block.
         let row = query(
             "SELECT CAST(sum(fees_sat) AS BIGINT) AS fees_sat, CAST(sum(tx_count) AS BIGINT) AS tx_count,
@@ -152,17 +198,19 @@ impl Reader {
                         AS reward_sat
              FROM blocks WHERE height >= $1 AND height <= $2",
         )
-        .bind(first).bind(last)
+        .bind(segment.first).bind(segment.last)
         .fetch_optional(&mut self.tx)
         .await?;
         let sum = |column| match &row {
             Some(row) => row.try_get::<Option<i64>>(column),
             None => Ok(None),
         };
-        Ok(RewardSums {
+        let sums = RewardSums {
             reward_sat: sum("reward_sat")?.unwrap_or(0),
             fees_sat: sum("fees_sat")?.unwrap_or(0),
             tx_count: sum("tx_count")?.unwrap_or(0),
-        })
+        };
+        self.totals.rewards.insert(segment, &sums);
+        Ok(sums)
     }
 }

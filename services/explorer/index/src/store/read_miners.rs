@@ -1,10 +1,19 @@
 //! Reads blocks grouped by payout script.
 
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
 use synod_primitives::Script;
 
 use super::query::query;
+use super::segments::Segment;
 use super::value::number_column;
 use super::{HashPrefix, Reader, StoreError, TxNumber};
+
+/// The blocks whose miners are cached together.
+const SEGMENT_BLOCKS: u32 = 4096;
+/// A segment with more miners is not cached, so that a new address in each block cannot fill the memory.
+const MAX_CACHED_MINERS: usize = 256;
 
 /// A script that coinbases paid most to.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,19 +37,44 @@ impl Reader {
         height: u32,
         limit: u32,
     ) -> Result<Vec<MinerShare>, StoreError> {
+        let last = self.tip().await?.map_or(0, |tip| tip.height);
+        let mut by_script: HashMap<Vec<u8>, MinerShare> = HashMap::new();
+        for segment in self.segments(height, last, SEGMENT_BLOCKS).await? {
+            for share in self.segment_miners(&segment).await? {
+                if let Some(total) = by_script.get_mut(share.script.as_bytes()) {
+                    total.blocks += share.blocks;
+                    total.empty += share.empty;
+                    total.fees_sat += share.fees_sat;
+                    total.last_height = share.last_height;
+                } else {
+                    by_script.insert(share.script.as_bytes().to_vec(), share);
+                }
+            }
+        }
+        let mut miners: Vec<MinerShare> = by_script.into_values().collect();
+        miners.sort_unstable_by_key(|miner| Reverse((miner.blocks, miner.last_height)));
+        miners.truncate(limit as usize);
+        Ok(miners)
+    }
+
+    async fn segment_miners(&mut self, segment: &Segment) -> Result<Vec<MinerShare>, StoreError> {
+        if let Some(miners) = self.totals.miners.get(segment) {
+            return Ok(miners);
+        }
         // The coinbase is the first transaction of its block. `MATERIALIZED` looks it up once, not for each use.
         let sql = "WITH mined AS MATERIALIZED (
                        SELECT height, tx_count, fees_sat,
                            (SELECT script FROM outputs WHERE tx_id = height << 20
                             ORDER BY value_sat DESC, vout LIMIT 1) AS script
-                       FROM blocks WHERE height >= $1)
+                       FROM blocks WHERE height >= $1 AND height <= $2)
                    SELECT script, count(*) AS blocks, CAST(sum(fees_sat) AS BIGINT) AS fees_sat,
                           CAST(sum(CASE WHEN tx_count = 1 THEN 1 ELSE 0 END) AS BIGINT) AS empty,
                           max(height) AS last_height
-                   FROM mined WHERE script IS NOT NULL GROUP BY script ORDER BY 2 DESC, 5 DESC LIMIT $2";
-        let rows = query(sql).bind(height).bind(limit);
+                   FROM mined WHERE script IS NOT NULL GROUP BY script";
+        let rows = query(sql).bind(segment.first).bind(segment.last);
         let rows = rows.fetch_all(&mut self.tx).await?;
-        rows.iter()
+        let miners = rows
+            .iter()
             .map(|row| {
                 Ok(MinerShare {
                     script: Script::new(row.try_get::<Vec<u8>>("script")?),
@@ -50,7 +84,11 @@ impl Reader {
                     last_height: number_column(row, "blocks", "last_height")?,
                 })
             })
-            .collect()
+            .collect::<Result<Vec<_>, StoreError>>()?;
+        if miners.len() <= MAX_CACHED_MINERS {
+            self.totals.miners.insert(segment, &miners);
+        }
+        Ok(miners)
     }
 
     /// Lists the heights below one at which a coinbase pays a script, the highest first.
