@@ -179,11 +179,22 @@ fn with_defaults(
 ) -> Parameters {
     let lacks = |parameters: &Parameters, key: &str| parameters.iter().all(|(name, _)| name != key);
     parameters.retain(|(_, value)| !value.is_empty());
+    let requires_tls = parameters.contains(&("requiressl".to_owned(), "1".to_owned()));
     for (key, variable) in VARIABLES.into_iter().chain(restricted::variables()) {
         let value = environment(variable).unwrap_or_default();
         if !value.is_empty() && lacks(&parameters, key) {
             parameters.push((key.to_owned(), value));
         }
+    }
+    if requires_tls {
+        // Security: no weaker mode overrides it, such as one in `PGSSLMODE`.
+        let is_weak = |mode: &str| {
+            matches!(
+                mode.to_ascii_lowercase().as_str(),
+                "disable" | "allow" | "prefer"
+            )
+        };
+        parameters.retain(|(key, value)| key != "sslmode" || !is_weak(value));
     }
     for (key, value, mode) in [
         ("sslrootcert", SYSTEM_ROOTS, "verify-full"),

@@ -64,6 +64,11 @@ fn security_settings_in_the_environment_are_enforced_or_refused() {
         parsed.hosts[0].options.get_ssl_mode(),
         PgSslMode::Require
     ));
+    for (default, expected) in [("prefer", "Require"), ("verify-full", "VerifyFull")] {
+        let parsed = parse("host=db requiressl=1", "PGSSLMODE", default).unwrap();
+        let mode = parsed.hosts[0].options.get_ssl_mode();
+        assert_eq!(format!("{mode:?}"), expected);
+    }
 }
 
 #[test]
