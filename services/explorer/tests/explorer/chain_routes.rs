@@ -153,6 +153,7 @@ async fn transactions_are_filtered_by_kind_and_inclusive_dates() {
         ("to=2011-02-03T19:00:00-05:00", vec![1, 0]),
         ("kind=payment&to=2011-02-05", vec![0]),
         ("to=2011-02-02", vec![]),
+        ("from=0001-01-01&to=9999-12-31", vec![3, 2, 1, 0]),
         ("from=2011-02-07", vec![]),
         ("from=1900-01-01&to=2999-01-01", vec![3, 2, 1, 0]),
     ] {

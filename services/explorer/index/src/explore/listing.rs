@@ -6,7 +6,6 @@ use std::ops::Range;
 use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use jiff::civil::Date;
-use jiff::tz::Offset;
 use serde::{Deserialize, Serialize};
 use synod_primitives::TxOut;
 use synod_seal::StakeProgram;
@@ -78,10 +77,11 @@ pub fn parse_period(text: &str) -> Option<Range<i64>> {
         return Some(time.as_second()..time.as_second() + 1);
     }
     let date = Date::strptime("%Y-%m-%d", text).ok()?;
-    let start = Offset::UTC
-        .to_timestamp(date.at(0, 0, 0, 0))
-        .ok()?
-        .as_second();
+    // `%Y` would read 31-01-26 as a day of the year 31.
+    if text.find('-') != Some(4) {
+        return None;
+    }
+    let start = date.duration_since(Date::constant(1970, 1, 1)).as_secs();
     Some(start..start + DAY_S)
 }
 
