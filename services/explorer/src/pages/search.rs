@@ -148,10 +148,15 @@ pub(super) async fn resolve(
 /// Finds the names that match the search input.
 fn hits_by_name(explorer: &Explorer, query: &str) -> Vec<Hit> {
     let found = explorer.names.search(query, MAX_NAMED);
+    let has_members = explorer
+        .follower
+        .network()
+        .is_some_and(|network| network.has_members());
     let hit = |it: NamedRef| Hit {
         kind: match it.kind.as_str() {
             "addr" => "address",
             "tx" => "tx",
+            _ if has_members => "member",
             _ => "validator",
         },
         name: it.reference,

@@ -22,6 +22,16 @@ pub(crate) struct Hit {
     pub(crate) name: String,
 }
 
+impl Hit {
+    /// Returns the path of its page. Members share one.
+    pub(crate) fn path(&self) -> String {
+        match self.kind {
+            "member" => format!("/members#{}", self.name),
+            kind => format!("/{kind}/{}", self.name),
+        }
+    }
+}
+
 /// Lists the pages whose names have a part.
 pub(crate) async fn find(snapshot: &mut Snapshot, part: &Part) -> Result<Vec<Hit>, ExploreError> {
     let mut hits = Vec::new();

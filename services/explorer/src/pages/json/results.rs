@@ -9,6 +9,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::read_error;
 use crate::http::state::Explorer;
 use crate::pages::search::{Outcome, resolve};
+use crate::pages::search_by_prefix::Hit;
 use crate::pages::search_input;
 use crate::pages::texts::ENGLISH;
 
@@ -34,7 +35,7 @@ pub(crate) struct SearchResults {
 /// A match.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SearchResult {
-    /// `block`, `transaction`, `address`, `scripthash`, `validator`, `owner`, `store` or `wallet`.
+    /// `block`, `transaction`, `address`, `scripthash`, `validator`, `owner`, `member`, `store` or `wallet`.
     kind: String,
     /// Its height, hash, address or name.
     id: String,
@@ -52,6 +53,7 @@ impl SearchResult {
         let (kind, id, api) = match kind {
             "tx" => ("transaction", id, format!("/v1/transactions/{id}")),
             "address" | "scripthash" => (kind, id, format!("/api/{kind}/{id}")),
+            "members" => ("member", id, "/v1/members".to_owned()),
             "wallet" => (kind, query, format!("/v1{page}")),
             _ => (kind, id, format!("/v1/{kind}s/{id}")),
         };
@@ -92,12 +94,7 @@ pub(crate) async fn search(
         .map_err(read_error)?
     {
         Outcome::Page(path) => (vec![path], None),
-        Outcome::List { reason, hits } => (
-            hits.iter()
-                .map(|hit| format!("/{}/{}", hit.kind, hit.name))
-                .collect(),
-            reason,
-        ),
+        Outcome::List { reason, hits } => (hits.iter().map(Hit::path).collect(), reason),
     };
     let results = paths
         .into_iter()

@@ -164,3 +164,15 @@ async fn stake_operations_are_summarized_only_on_a_network_with_stake() {
         explorer.stop().await.expect("a clean stop");
     }
 }
+
+#[tokio::test]
+async fn a_search_for_a_members_name_leads_to_a_page_and_a_route_that_exist() {
+    let (explorer, _node, _data) = serve("raft", Chain::genesis()).await;
+    let found = explorer.json("/v1/search?q=key-1").await;
+    assert_eq!(found["items"][0]["kind"], "member");
+    for field in ["page", "api"] {
+        let path = found["items"][0][field].as_str().expect(field);
+        assert_eq!(explorer.get(path).await.status(), 200, "{path}");
+    }
+    explorer.stop().await.expect("a clean stop");
+}
