@@ -245,6 +245,25 @@ def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_
     wallet.call("DELETE", "?confirmed=true")
 
 
+def test_similar_payments_are_told_apart_after_a_restore(network):
+    wallet = network.create_wallet("similar", 1_000_000)
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    paid = []
+    for amount_sat, is_reduced in (60_000, False), (60_050, True), (60_000, True):
+        body = {"recipients": [{"address": SOMEBODY, "amount_sat": amount_sat}], "fee_from_amount": is_reduced}
+        paid.append((body, wallet.call("POST", "/payments", body)["txid"]))
+        network.mine()
+    [change] = wallet.coins()
+    body = {"recipients": [{"address": address, "amount_sat": 9_000} for address in (SOMEBODY, change["address"])]}
+    paid.insert(0, (body, wallet.call("POST", "/payments", body)["txid"]))
+    restore(wallet, backup)
+    wallet.call("PUT", "/payout-queue?restored=true")
+    # The wallet's order need not be that of the requests: they were concurrent, or share a block.
+    for body, txid in reversed(paid):
+        assert wallet.call("POST", "/payments?restored=true", body, idempotency_key=txid)["txid"] == txid
+    wallet.call("DELETE", "?confirmed=true")
+
+
 def test_one_request_abandons_the_psbts_of_a_consolidation(network):
     wallet = network.create_wallet("merged")
     for _ in range(4):

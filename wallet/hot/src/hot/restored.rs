@@ -8,8 +8,8 @@ use synod_wallet_core::{
 use super::{HotError, HotWallet, Intent, PayoutError, attempts::RequestOutcome};
 
 impl HotWallet {
-    /// Assigns an unpaid request to the oldest spend after the backup that has no request and exactly these recipients, if
-    /// there is one. The caller has synced the wallet.
+    /// Assigns an unpaid request to a spend after the backup that has no request and exactly these recipients: the oldest
+    /// of those whose amounts fit best. The caller has synced the wallet.
     ///
     /// # Errors
     /// When the wallet is not being reconciled, the request id belongs to another request, or the database fails.
@@ -32,11 +32,18 @@ impl HotWallet {
             return Err(PayoutError::NotRestored.into());
         }
         let script = first.address.script_pubkey();
+        let mut matches = Vec::new();
         for txid in self.store.find_since_backup(&script).await? {
-            let is_match = wallet.transaction(txid).is_some_and(|it| {
-                !wallet.is_displaced(&it) && pays_exactly(wallet, &it, recipients, fee_from_amount)
-            });
-            if is_match && let Some(id) = self.unclaimed_id(wallet, txid).await? {
+            let deviation = wallet
+                .transaction(txid)
+                .filter(|it| !wallet.is_displaced(it))
+                .and_then(|it| deviation_sat(wallet, &it, recipients, fee_from_amount));
+            matches.extend(deviation.map(|sat| (sat, txid)));
+        }
+        // Correctness: a request that took the spend of a similar one would have that one paid again.
+        matches.sort_by_key(|(sat, _)| *sat);
+        for (_, txid) in matches {
+            if let Some(id) = self.unclaimed_id(wallet, txid).await? {
                 if let Some(label) = label {
                     self.set_label(&id.to_string(), label).await?;
                 }
@@ -62,18 +69,26 @@ impl HotWallet {
     }
 }
 
-/// Returns whether the wallet pays some recipients and no others with a transaction.
-fn pays_exactly(
+/// If the wallet pays some recipients and no others with a transaction, returns how far the amounts are from those of a
+/// payment without a fee bump.
+fn deviation_sat(
     wallet: &Wallet,
     transaction: &Transaction,
     recipients: &[Recipient],
     fee_from_amount: bool,
-) -> bool {
-    let (direction, outputs) = wallet.recipients(transaction, None);
+) -> Option<u64> {
+    let (direction, listed) = wallet.recipients(transaction, None);
+    // A recipient can have one of the wallet's change addresses.
+    let outputs = Vec::from_iter(transaction.output.iter().filter(|output| {
+        listed.iter().any(|(_, it)| it == output)
+            || recipients
+                .iter()
+                .any(|it| it.address.matches_script_pubkey(&output.script_pubkey))
+    }));
     if direction == Direction::Incoming || outputs.len() != recipients.len() {
-        return false;
+        return None;
     }
-    let mut paid = Vec::from_iter(outputs.iter().map(|(_, it)| (&it.script_pubkey, it.value)));
+    let mut paid = Vec::from_iter(outputs.iter().map(|it| (&it.script_pubkey, it.value)));
     let mut wanted = Vec::from_iter(
         recipients
             .iter()
@@ -88,12 +103,14 @@ fn pays_exactly(
             let shortfall = amount.unwrap_or(value).checked_sub(value);
             shortfall.filter(|_| *script == to).map(Amount::to_sat)
         });
-    // Without change, a fee bump can take its fee from the amount too.
-    let may_deduct = fee_from_amount || transaction.output.len() == 1;
-    let fee_sat = wallet
-        .progress(transaction.compute_txid(), transaction)
-        .fee_sat;
-    shortfalls
-        .sum::<Option<u64>>()
-        .is_some_and(|sat| sat == 0 || (may_deduct && Some(sat) <= fee_sat))
+    let shortfall = shortfalls.sum::<Option<u64>>()?;
+    let progress = wallet.progress(transaction.compute_txid(), transaction);
+    let rest_of_fee = progress.fee_sat.unwrap_or(0).checked_sub(shortfall)?;
+    if fee_from_amount {
+        // What is too little for change can cover the whole fee.
+        (shortfall > 0 || outputs.len() == transaction.output.len()).then_some(rest_of_fee)
+    } else {
+        // Without change, a fee bump can take its fee from the amount too.
+        (shortfall == 0 || transaction.output.len() == 1).then_some(shortfall)
+    }
 }

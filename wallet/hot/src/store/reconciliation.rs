@@ -49,7 +49,6 @@ impl Store {
     pub(crate) async fn insert_recovered(
         &self,
         intent: &Intent,
-
         txid: Txid,
         is_replaced: bool,
         is_retry: bool,
