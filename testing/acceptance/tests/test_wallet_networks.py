@@ -154,13 +154,19 @@ def test_a_network_takes_its_records_from_a_database_that_served_several(user):
     user.fund()
     plain = user.pay("plain", 10_000)["txid"]
     user.wallet("label", "set", plain, "Rent")
-    bumped = user.wallet("bump", user.pay("bumped", 20_000)["txid"], "--fee-rate", 9)["txid"]
+    replaced = user.pay("bumped", 20_000)["txid"]
+    bumped = user.wallet("bump", replaced, "--fee-rate", 9)["txid"]
+    refunded = ["payout", "add", "--to", f"{SOMEBODY}:40000", "--request-id", "refunded"]
+    user.wallet("payout", "cancel", user.wallet(*refunded)["id"])
     # Another network was the first to be used after the upgrade.
     with contextlib.closing(sqlite3.connect(user.wallets / "alice.sqlite")) as database, database:
         database.execute("UPDATE networks SET instance = 'another'")
+        database.execute("UPDATE payouts SET created_at = created_at - 86400")
     assert [user.pay("plain", 10_000)["txid"], user.pay("bumped", 20_000)["txid"]] == [plain, bumped]
     assert user.paid() == 30_000
     assert user.wallet("tx", "show", plain)["label"] == "Rent"
+    assert [attempt["txid"] for attempt in user.wallet("tx", "show", replaced)["attempts"]] == [replaced, bumped]
+    assert user.wallet(*refunded)["state"] == "cancelled"
 
 
 @pytest.mark.parametrize("options", [[], ["--offline"]], ids=["online", "offline"])

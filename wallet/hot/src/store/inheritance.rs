@@ -40,8 +40,27 @@ const COPY_SPENDS: &str = "
 const SHARES_HISTORY: &str =
     "SELECT EXISTS (SELECT 1 FROM main.transactions JOIN origin.transactions USING (txid))";
 
-/// Copies what earlier versions applied to every network that they served.
+/// Copies the replaced attempts of the payments, as evicted, and the order of the list. A sync finds neither, and a
+/// withdrawal's id is its first attempt.
+const COPY_ATTEMPTS: &str = "
+    DELETE FROM main.checkpoint;
+    INSERT OR IGNORE INTO main.transactions (txid, raw, first_seen, last_seen, last_evicted)
+        SELECT txid, raw, first_seen, last_seen, last_seen FROM origin.transactions
+        WHERE txid IN (SELECT txid FROM main.payments WHERE state = 'replaced');
+    INSERT OR IGNORE INTO main.payment_list (txid)
+        SELECT txid FROM origin.payment_list JOIN main.transactions USING (txid);
+    UPDATE main.payment_list SET position = -position;
+    UPDATE main.payment_list AS own SET position = coalesce(
+        (SELECT position FROM origin.payment_list WHERE txid = own.txid),
+        (SELECT coalesce(max(position), 0) FROM origin.payment_list) - own.position)";
+
+/// Copies what earlier versions applied to every network that they served. That includes the cancelled payouts from before
+/// migration 18, which may have been refunded.
 const COPY_SETTINGS: &str = "
+    INSERT OR IGNORE INTO main.payouts SELECT * FROM origin.payouts
+        WHERE stage = 'cancelled' AND coalesce(batch, attempt) IS NULL
+        AND created_at < (SELECT unixepoch(installed_on) FROM origin._sqlx_migrations WHERE version = 18);
+    UPDATE main.payout_queue SET is_restored = 1, backup_position = 0 WHERE (SELECT is_restored FROM origin.payout_queue);
     UPDATE main.payout_queue SET settings = (SELECT settings FROM origin.payout_queue) WHERE settings = '{}';
     INSERT OR IGNORE INTO main.webhooks SELECT * FROM origin.webhooks WHERE topics = 'payment';
     INSERT OR IGNORE INTO main.webhook_messages
@@ -211,9 +230,9 @@ async fn copy_rows(link: &Link, records: &Records) -> Result<(), sqlx::Error> {
         .fetch_one(&mut *transaction)
         .await?;
     if shares_history {
-        sqlx::query(COPY_SETTINGS)
-            .execute(&mut *transaction)
-            .await?;
+        for copy in [COPY_ATTEMPTS, COPY_SETTINGS] {
+            sqlx::query(copy).execute(&mut *transaction).await?;
+        }
     }
     transaction.commit().await?;
     connection.close().await
