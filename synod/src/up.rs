@@ -122,7 +122,8 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     let listeners = Listeners::bind(&args, &network, last.as_ref()).await?;
     let interfaces =
         Interfaces::bind(&args, &interfaces.unwrap_or_default(), &control_endpoint).await?;
-    let (control, orders) = ControlState::new(data.path(), &shutdown, &network.memory.explorer);
+    let (explorer, miner) = (&network.memory.explorer, &network.memory.first_miner);
+    let (control, orders) = ControlState::new(data.path(), &shutdown, explorer, miner);
     let stop = shutdown.child();
     let access = (token, args.allowed_origin.clone());
     let served = tokio::spawn(rest::run(control.clone(), access, listener, stop.clone()));

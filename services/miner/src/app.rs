@@ -63,6 +63,7 @@ async fn mine_and_serve(
         shutdown: shutdown.clone(),
     };
     let own_metrics = MinerMetrics::register(&metrics);
+    let _attached = config.handle.attach(state.clone(), own_metrics.clone());
     let (miner, submit_results) = Miner::new(state.clone(), searchers, own_metrics, refresh);
     let inputs = Inputs {
         templates: newest,

@@ -15,6 +15,7 @@ use synod_service::{DataDir, Token, WebOrigin, auth::TokenError};
 use tokio::sync::watch;
 use toml::{Table, Value};
 
+use crate::handle::MinerHandle;
 use crate::mining_settings::MiningSettings;
 
 /// The default time between blocks.
@@ -45,6 +46,8 @@ pub struct MinerConfig {
     pub only_extra_nonce: Option<u64>,
     /// Kept by a program that restarts the service within its process.
     pub idempotency_keys: synod_service::IdempotencyKeys,
+    /// Kept by a program that controls the service within its process.
+    pub handle: MinerHandle,
     /// The status of an earlier run to continue from: whether it was stopped, and the blocks that it found.
     pub resumes: Option<MinerStatus>,
     /// Nodes and explorers that should have a block before `POST /v1/mine` responds.
@@ -78,6 +81,7 @@ impl MinerConfig {
             cpu_share: 100,
             only_extra_nonce: None,
             idempotency_keys: synod_service::IdempotencyKeys::default(),
+            handle: MinerHandle::default(),
             resumes: None,
             wait_for: Vec::new(),
             wait_limit: WAIT_LIMIT,

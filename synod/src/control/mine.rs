@@ -10,10 +10,11 @@ use clap::Args;
 use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks};
-use synod_api::miner::{MAX_MINE_BLOCKS, MiningPolicy};
+use synod_api::miner::{MAX_MINE_BLOCKS, MinedBlock, MiningPolicy};
 use synod_api::node::MempoolEntry;
-use synod_api::{HashHex, MinerClient, NodeClient};
+use synod_api::{AmountSat, HashHex, MinerClient, NodeClient};
 use synod_explorer::ExplorerHandle;
+use synod_miner::MinerHandle;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -84,11 +85,12 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
 pub(crate) async fn execute(
     network: &NetworkArgs,
     explorer: &ExplorerHandle,
+    miner: &MinerHandle,
     args: &MineNetworkBlocks,
     cancelled: &CancellationToken,
 ) -> Result<NetworkBlocks, Failure> {
     let mut network = RunningNetwork::find(network).await?;
-    let source = Source::of(&mut network.services, args).await?;
+    let source = Source::of(&mut network.services, miner, args).await?;
     quorum::require(
         network.services.clone(),
         mine(&mut network, explorer, &source, args, cancelled),
@@ -104,11 +106,11 @@ async fn mine(
     cancelled: &CancellationToken,
 ) -> Result<NetworkBlocks, Failure> {
     let node = match source {
-        Source::Node(node, _) => node,
+        Source::Node(node, ..) => node,
         Source::Miner(_) | Source::Signers(..) => network.services.first_node()?,
     };
     catch_up(&network.services, node).await;
-    if let Source::Node(node, _) = source {
+    if let Source::Node(node, ..) = source {
         gather_payments(network, node).await?;
     }
     let mut mined: Vec<HashHex> = Vec::new();
@@ -134,6 +136,11 @@ async fn mine(
         };
     }
     if let Some(last) = mined.last() {
+        if let Source::Node(node, _, Some(miner)) = source
+            && let Some(block) = mined_block(node, *last).await
+        {
+            miner.count_found(count(&mined), block);
+        }
         // A block that the explorer shows is on the chain of the only node.
         let is_shown = network.services.all_nodes.len() == 1
             && timeout(WATCH_LIMIT, explorer.wait_for_tip(*last)).await == Ok(true);
@@ -184,17 +191,29 @@ async fn has_free_blocks(network: &Services) -> bool {
 
 /// Returns the miner's payout address if the first node can mine in its place, which takes fewer requests: the blocks cost no
 /// work, the miner is not stopped, and its address stays the same for all of them.
-async fn payout_for_node(network: &Services, miner: &MinerClient, blocks: u32) -> Option<String> {
+async fn payout_for_node(network: &Services, miner: &MinerHandle, blocks: u32) -> Option<String> {
     if !has_free_blocks(network).await {
         return None;
     }
     let node = network.first_node().ok()?;
-    let (status, chain) = tokio::try_join!(miner.status(), node.chain()).ok()?;
+    let (status, chain) = (miner.status()?, node.chain().await.ok()?);
     let has_switched = status.height > Some(FAUCET_BLOCKS);
     let has_one_payout = has_switched || chain.height + blocks <= FAUCET_BLOCKS;
     // A miner that mines by itself could compete for the same height.
     let is_worthwhile = status.policy == MiningPolicy::Manual || blocks >= BULK_BLOCKS;
     (status.running && has_one_payout && is_worthwhile).then_some(status.payout)
+}
+
+/// Describes a block as the miner's status does.
+async fn mined_block(node: &NodeClient, hash: HashHex) -> Option<MinedBlock> {
+    let block = node.block(hash).await.ok()?;
+    let reward = block.subsidy_sat.to_sat() + block.fees_sat.map_or(0, AmountSat::to_sat);
+    Some(MinedBlock {
+        hash,
+        height: block.header.height,
+        time: block.header.time,
+        coinbase_value_sat: AmountSat::new(reward).ok()?,
+    })
 }
 
 fn count(blocks: &[HashHex]) -> u32 {
@@ -205,14 +224,18 @@ fn count(blocks: &[HashHex]) -> u32 {
 enum Source {
     /// The miner, with its configured payout address.
     Miner(MinerClient),
-    /// A node, for an address of the caller's choice.
-    Node(NodeClient, String),
+    /// A node, with the payout address and the miner whose status counts the blocks.
+    Node(NodeClient, String, Option<MinerHandle>),
     /// The validators or members of these nodes, in the network of this data directory.
     Signers(PathBuf, Vec<NodeClient>),
 }
 
 impl Source {
-    async fn of(network: &mut Services, args: &MineNetworkBlocks) -> Result<Self, Failure> {
+    async fn of(
+        network: &mut Services,
+        miner: &MinerHandle,
+        args: &MineNetworkBlocks,
+    ) -> Result<Self, Failure> {
         let named = args
             .node
             .as_deref()
@@ -236,8 +259,11 @@ impl Source {
         let is_miners_node = network.nodes[0].name == network.all_nodes[0].name;
         let is_plain = named.is_none() && args.to.is_none() && is_whole && is_miners_node;
         if is_plain {
-            return Ok(match payout_for_node(network, &client, args.blocks).await {
-                Some(payout) => Self::Node(network.first_node()?.clone(), payout),
+            // On regtest, the miner's status leaves out bulk blocks.
+            let is_counted = args.blocks < BULK_BLOCKS || network.endpoints.network != "regtest";
+            let credited = is_counted.then(|| miner.clone());
+            return Ok(match payout_for_node(network, miner, args.blocks).await {
+                Some(payout) => Self::Node(network.first_node()?.clone(), payout, credited),
                 None => Self::Miner(client),
             });
         }
@@ -254,13 +280,15 @@ impl Source {
             Some(node) => node,
             None => network.first_node()?.clone(),
         };
-        Ok(Self::Node(node, payout))
+        Ok(Self::Node(node, payout, None))
     }
 
     async fn mine(&self, blocks: u32) -> Result<Vec<HashHex>, Failure> {
         let mined = match self {
             Self::Miner(miner) => miner.mine(blocks).await.map(|it| it.blocks),
-            Self::Node(node, address) => node.dev_mine(blocks, address).await.map(|it| it.blocks),
+            Self::Node(node, address, _) => {
+                node.dev_mine(blocks, address).await.map(|it| it.blocks)
+            }
             Self::Signers(data, nodes) => return produce::blocks(data, nodes, blocks).await,
         };
         mined.map_err(|error| Failure::of_request("no block was mined", &error))

@@ -48,8 +48,9 @@ pub(super) async fn mine(
         true => disconnected,
         false => CancellationToken::new(),
     };
+    let (explorer, miner) = (state.explorer(), state.miner());
     Ok(Json(
-        mine::execute(&state.network(), state.explorer(), &request, &cancelled).await?,
+        mine::execute(&state.network(), explorer, miner, &request, &cancelled).await?,
     ))
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use synod_api::control::{NetworkNodes, NetworkSnapshot};
 use synod_explorer::ExplorerHandle;
+use synod_miner::MinerHandle;
 use synod_service::Shutdown;
 use synod_wallet_service::Wallets;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
@@ -52,6 +53,7 @@ struct Shared {
     /// Whether the network's files are deleted when it has stopped.
     deletes_files: AtomicBool,
     explorer: ExplorerHandle,
+    miner: MinerHandle,
     /// Held during a step.
     turn: Arc<tokio::sync::Mutex<()>>,
 }
@@ -62,6 +64,7 @@ impl ControlState {
         data: &Path,
         shutdown: &Shutdown,
         explorer: &ExplorerHandle,
+        miner: &MinerHandle,
     ) -> (Self, mpsc::Receiver<SuiteCommand>) {
         let (orders, ordered) = mpsc::channel(1);
         let shared = Shared {
@@ -72,6 +75,7 @@ impl ControlState {
             wallets: Mutex::default(),
             deletes_files: AtomicBool::new(false),
             explorer: explorer.clone(),
+            miner: miner.clone(),
             turn: Arc::default(),
         };
         (Self(Arc::new(shared)), ordered)
@@ -138,6 +142,10 @@ impl ControlState {
 
     pub(super) fn explorer(&self) -> &ExplorerHandle {
         &self.0.explorer
+    }
+
+    pub(super) fn miner(&self) -> &MinerHandle {
+        &self.0.miner
     }
 
     /// Waits for the steps that were requested earlier.

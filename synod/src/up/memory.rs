@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use synod_explorer::ExplorerHandle;
+use synod_miner::MinerHandle;
 use synod_service::IdempotencyKeys;
 use synod_wallet_service::SuspendedWallets;
 
@@ -24,6 +25,7 @@ pub(super) enum Start {
 pub(super) struct ServiceMemory {
     pub(super) start: Start,
     pub(super) explorer: ExplorerHandle,
+    pub(super) first_miner: MinerHandle,
     /// Empty while the services run, so that keys do not outlive their unlock timeout.
     pub(super) wallets: SuspendedWallets,
     pub(super) saved: SavedProducers,

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use synod_api::endpoints::TokenEndpoint;
 use synod_miner::config::SAVED_SETTINGS_FILE;
-use synod_miner::{MinerConfig, MiningSettings, forget_saved_settings};
+use synod_miner::{MinerConfig, MinerHandle, MiningSettings, forget_saved_settings};
 use synod_service::Token;
 use tokio::net::TcpListener;
 
@@ -71,6 +71,10 @@ async fn config(
     forget_saved_settings(&saved_settings, &given)?;
     Ok(MinerConfig {
         given,
+        handle: match index {
+            0 => memory.first_miner.clone(),
+            _ => MinerHandle::default(),
+        },
         resumes: memory.saved.miners.get(usize::from(index)).cloned(),
         idempotency_keys: memory.idempotency_keys(data),
         defaults: args.mining_settings().or(MiningSettings {

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import urllib.request
 from collections import Counter
 from functools import reduce
 from operator import and_
@@ -56,6 +57,21 @@ def test_the_round_trips_of_pay_mine_and_check(network, tmp_path):
     # The explorer reads the node's clock for the payment too if 10 ms have passed since the last block.
     assert 0 < len(requests) <= 17, requests
     assert 0 < calls <= 17
+
+
+def test_the_miner_counts_the_blocks_that_the_node_mines_in_its_place(network):
+    miner = network.endpoints["miner"]["url"]
+    found = get(f"{miner}/v1/status").json["blocks_found"] + 3
+    network.mine(2)
+    network.faucet(SOMEBODY, 10_000)
+    [last] = network.mine()
+    block = network.explorer.call("GET", f"/api/block/{last}")
+    reward = sum(output["value"] for output in network.explorer.call("GET", f"/api/block/{last}/txs")[0]["vout"])
+    status = get(f"{miner}/v1/status").json
+    assert status["blocks_found"] == found
+    assert status["last_block"] == {"hash": last, "height": block["height"], "time": block["timestamp"], "coinbase_value_sat": reward}
+    with urllib.request.urlopen(f"{miner}/metrics") as metrics:
+        assert f'miner_blocks_total{{result="found"}} {found}' in metrics.read().decode().splitlines()
 
 
 def test_each_payment_uses_the_current_estimate(network):
