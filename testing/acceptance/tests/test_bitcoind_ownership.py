@@ -3,7 +3,7 @@
 import pytest
 
 from drop_in import bitcoind
-from network import SOMEBODY
+from network import SOMEBODY, wait_for
 from test_bitcoind_wallet import coins, funded, mine, miner, refused, sat, spend, wallet_service
 
 
@@ -92,3 +92,22 @@ def test_the_sync_returns_only_the_labels_that_it_names(node):
     rent, food = wallet.getnewaddress("rent"), wallet.getnewaddress("food")
     for query, expected in [("", {rent: "rent", food: "food"}), ("?labels=", {}), (f"?labels={SOMEBODY},{rent}", {rent: "rent"})]:
         assert wallet_service(node, "POST", f"test-wallets/labels/sync{query}", {"receiving": 0, "change": 0}).json["labels"] == expected
+
+
+def test_a_deposit_beyond_the_keypool_is_found_after_the_keypool_has_moved(node):
+    wallet, payer = node.new_wallet("invoices"), node.wallet("miner")
+    addresses = [wallet_service(node, "POST", "wallets/invoices/addresses", {}).json["address"] for _ in range(6)]
+    for address in (addresses[5], addresses[0]):
+        payer.sendtoaddress(address, 1)
+        mine(node)
+    # A call to any wallet applies the blocks to all of them.
+    payer.getbalance()
+    assert wallet.getbalance() == 2
+
+
+def test_a_deposit_beyond_the_keypool_is_notified(tmp_path):
+    with bitcoind(tmp_path, f"-walletnotify=touch {tmp_path}/%s", "-keypool=1") as node:
+        node.createwallet("shop")
+        addresses = [wallet_service(node, "POST", "wallets/shop/addresses", {}).json["address"] for _ in range(2)]
+        [block] = node.generatetoaddress(1, addresses[1])
+        wait_for("the notification", (tmp_path / node.getblock(block)["tx"][0]).exists)

@@ -39,9 +39,13 @@ impl Wallet {
             .await?;
         let issued = self.shared.issued;
         if self.ledger.flags.has_account {
-            let keychains = &self.ledger.keychains.all;
-            let has_missed = issued.receiving > keychains[RECEIVING].role.range.end
-                || issued.change > keychains[CHANGE].role.range.end;
+            // Correctness: an address that came into range since the last sync may have been paid before that.
+            let has_missed = self
+                .synced_range_ends
+                .or(self.account_range_ends())
+                .is_some_and(|ends| {
+                    issued.receiving > ends[RECEIVING] || issued.change > ends[CHANGE]
+                });
             self.ledger.mark_issued(RECEIVING, issued.receiving)?;
             self.ledger.mark_issued(CHANGE, issued.change)?;
             if has_missed {
@@ -49,8 +53,18 @@ impl Wallet {
                 let tip = self.ledger.height;
                 self.ledger.rescan_heights(&self.node, lowest, tip).await?;
             }
+            self.synced_range_ends = self.account_range_ends();
         }
         Ok(self.shared.journal_end == self.journal_end)
+    }
+
+    /// Returns the first index that is not watched on each of the account's descriptors.
+    pub(super) fn account_range_ends(&self) -> Option<[u32; 2]> {
+        let end = |number: usize| self.ledger.keychains.all[number].role.range.end;
+        self.ledger
+            .flags
+            .has_account
+            .then(|| [RECEIVING, CHANGE].map(end))
     }
 
     /// Notes which of the new transactions are fee bumps made over REST. After a failure the next load asks again.

@@ -34,6 +34,8 @@ pub(super) struct Wallet {
     pub(super) ledger: Ledger,
     /// The state of its account at the start of the call.
     pub(super) shared: SharedWalletState,
+    /// The ends of the account's watched ranges when it last reported the addresses that it has issued.
+    pub(super) synced_range_ends: Option<[u32; 2]>,
     pub(super) journal_end: u64,
     /// The number of transactions that were checked for being fee bumps of the account.
     pub(super) checked_for_bumps: usize,
@@ -52,6 +54,7 @@ impl Wallet {
             name: listed.name.clone(),
             ledger: Ledger::default(),
             shared: SharedWalletState::default(),
+            synced_range_ends: None,
             journal_end: 0,
             checked_for_bumps: 0,
             pay_fee_sat_kvb: None,
@@ -68,6 +71,7 @@ impl Wallet {
         self.ledger.maturity = chain.coinbase_maturity.unwrap_or(DEFAULT_MATURITY);
         self.ledger.tip = Some(typed_hash(chain.best_block_hash));
         self.ledger.height = chain.height;
+        self.synced_range_ends = self.account_range_ends();
         self.save().await
     }
 
