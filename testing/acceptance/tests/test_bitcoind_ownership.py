@@ -111,3 +111,23 @@ def test_a_deposit_beyond_the_keypool_is_notified(tmp_path):
         addresses = [wallet_service(node, "POST", "wallets/shop/addresses", {}).json["address"] for _ in range(2)]
         [block] = node.generatetoaddress(1, addresses[1])
         wait_for("the notification", (tmp_path / node.getblock(block)["tx"][0]).exists)
+
+
+def test_a_payment_that_waits_for_its_lock_time_can_be_bumped(node):
+    wallet = funded(node, 1)
+    first = wallet.send({SOMEBODY: 0.1}, locktime=node.getblockcount() + 1)["txid"]
+    second = wallet.bumpfee(first)["txid"]
+    mine(node)
+    assert shown(wallet, second) == ("outgoing", sat(0.1), "pending")
+    assert {first, second} & set(node.getrawmempool()) == {second}
+
+
+def test_a_waiting_payment_gives_way_only_to_a_payment_that_is_accepted(node):
+    wallet = funded(node, 1)
+    inputs = coins(wallet)
+    first = wallet.send({SOMEBODY: 0.1}, locktime=9999)["txid"]
+    with refused("-4 The transaction was rejected"):
+        wallet.send({"data": "00" * 200}, inputs=inputs)
+    assert shown(wallet, first)[2] == "unsent"
+    assert wallet.send({SOMEBODY: 0.2}, inputs=inputs)["txid"] in node.getrawmempool()
+    assert shown(wallet, first)[2] == "replaced"

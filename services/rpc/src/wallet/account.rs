@@ -185,6 +185,25 @@ impl Wallet {
         }
     }
 
+    /// Returns the unsent payments that hold a transaction's coins; fails if something else holds one.
+    fn waiting_conflicts(&self, transaction: &Transaction) -> Result<BTreeSet<Txid>> {
+        let (ledger, locked) = (&self.ledger, self.locked_coins());
+        let mut waiting = ledger.direct_conflicts(transaction);
+        waiting.retain(|txid| {
+            !ledger.mempool.contains_key(txid)
+                && ledger
+                    .get(*txid)
+                    .is_some_and(|record| ledger.is_pending(record))
+        });
+        let mut coins = transaction.input.iter().map(|input| input.previous_output);
+        if waiting.is_empty() || coins.any(|coin| locked.contains(&coin)) {
+            return Err(WALLET_ERROR.error(
+                "A PSBT or an unsent payment of the wallet service holds one of the coins; release it there",
+            ));
+        }
+        Ok(waiting)
+    }
+
     /// Makes a transaction with coins of the account one of its payments, which the wallet service orders among those over
     /// REST. Returns false if the caller is to submit it to the node, which also tells why it is rejected.
     pub(super) async fn broadcast_by_account(&self, transaction: &Transaction) -> Result<bool> {
@@ -195,15 +214,30 @@ impl Wallet {
             .zip(transaction.input.iter().map(|input| input.previous_output))
             .filter(|(_, coin)| self.is_account_output(*coin) && !self.ledger.is_spent(*coin))
             .unzip();
-        let (txid, raw) = (
-            hash_hex(transaction.compute_txid()),
-            encode_transaction(transaction),
-        );
-        match self
-            .client
-            .broadcast_from_test_wallet(&self.name, txid, raw, indexes)
-            .await
-        {
+        let txid = hash_hex(transaction.compute_txid());
+        let broadcast = || {
+            let raw = encode_transaction(transaction);
+            self.client
+                .broadcast_from_test_wallet(&self.name, txid, raw, indexes.clone())
+        };
+        let mut result = broadcast().await;
+        if matches!(&result, Err(error) if error.code() == Some("coin-reserved")) {
+            let waiting = self.waiting_conflicts(transaction)?;
+            // The node decides first, so that a rejected transaction costs no payment.
+            match self
+                .node
+                .submit_transaction_unless_orphan(encode_transaction(transaction))
+                .await
+            {
+                Err(error) if error.code() == Some("non-final") => {}
+                submitted => return Ok(submitted.is_ok()),
+            }
+            for txid in waiting {
+                self.abandon_in_account(txid).await?;
+            }
+            result = broadcast().await;
+        }
+        match result {
             Err(error) if error.code() == Some("coin-unknown") => {}
             Err(error) if error.code() == Some("tx-rejected") => return Ok(false),
             Err(error) => return Err(maybe_sent(transaction, &error)),
