@@ -129,5 +129,16 @@ def test_a_waiting_payment_gives_way_only_to_a_payment_that_is_accepted(node):
     with refused("-4 The transaction was rejected"):
         wallet.send({"data": "00" * 200}, inputs=inputs)
     assert shown(wallet, first)[2] == "unsent"
-    assert wallet.send({SOMEBODY: 0.2}, inputs=inputs)["txid"] in node.getrawmempool()
-    assert shown(wallet, first)[2] == "replaced"
+    second = wallet.send({SOMEBODY: 0.2}, inputs=inputs)["txid"]
+    assert second in node.getrawmempool()
+    assert (shown(wallet, first)[2], shown(wallet, second)[2]) == ("released", "pending")
+
+
+def test_a_waiting_payment_does_not_replace_one_in_the_mempool(node):
+    wallet = funded(node, 1)
+    inputs = coins(wallet)
+    wallet.send({SOMEBODY: 0.1}, locktime=9999)
+    sent = spend(wallet, inputs, {SOMEBODY: 0.9999})
+    assert (shown(wallet, sent)[2], rest(wallet, "GET", "balance").json["total_sat"]) == ("pending", 0)
+    wallet.send({SOMEBODY: 0.2}, inputs=inputs, locktime=9999)
+    assert shown(wallet, sent)[2] == "pending"

@@ -142,6 +142,7 @@ pub(crate) async fn update_wallets(context: &Context) {
         {
             tracing::debug!(%error, wallet = name, "an account is synced at the next update");
         }
+        wallet.abandon_overtaken().await;
         match wallet.save().await {
             Ok(()) => {
                 for (txid, block) in std::mem::take(&mut wallet.ledger.changes) {

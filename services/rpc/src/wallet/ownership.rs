@@ -2,7 +2,7 @@
 //!
 //! The wallet service owns the account's coins, their locks and every payment that spends one. The journal owns the rest.
 
-use bitcoin::{OutPoint, Script};
+use bitcoin::{OutPoint, Script, Txid};
 use synod_api::wallet::WalletPaymentState as State;
 
 use super::account::CHANGE;
@@ -94,10 +94,50 @@ impl Wallet {
         keychains.active(parent.address_type?, true)
     }
 
+    /// Abandons the account's payments that wait for their lock time while the mempool spends one of their coins.
+    /// REST would otherwise show the mempool's transaction as replaced. After a failure the next update tries again.
+    pub(super) async fn abandon_overtaken(&mut self) {
+        let ledger = &self.ledger;
+        let overtaken = ledger.records.iter().filter(|record| {
+            let transaction = &record.transaction;
+            transaction.lock_time.to_consensus_u32() > ledger.height
+                && ledger.confirmations(record) == 0
+                && !record.is_abandoned
+                && self.spends_from_account(transaction)
+                && ledger
+                    .direct_conflicts(transaction)
+                    .iter()
+                    .any(|txid| ledger.mempool.contains_key(txid))
+        });
+        let txids: Vec<Txid> = overtaken.map(|record| record.txid).collect();
+        for txid in txids {
+            if let Err(error) = self.abandon_if_unsent(txid).await {
+                tracing::debug!(%error, %txid, "a conflicted payment is not abandoned yet");
+            }
+        }
+    }
+
+    async fn abandon_if_unsent(&mut self, txid: Txid) -> Result<()> {
+        let payment = self
+            .client
+            .payment(&self.name, hash_hex(txid))
+            .await
+            .found()?;
+        if payment.is_some_and(|payment| payment.state == State::Unsent) {
+            self.abandon_in_account(txid).await?;
+            self.ledger.record(Entry::Abandoned {
+                txid,
+                abandoned: true,
+            })?;
+        }
+        Ok(())
+    }
+
     /// Takes over the account's decisions about its payments that the mempool lacks. The request makes it send them again.
     ///
     /// With `resubmits`, the pending transactions that it does not own are submitted. Those that are rejected stay pending.
     pub(super) async fn settle_missing(&mut self, resubmits: bool) -> Result<()> {
+        self.abandon_overtaken().await;
         for transaction in self.ledger.missing_from_mempool() {
             let txid = transaction.compute_txid();
             let mut state = None;
