@@ -21,7 +21,7 @@ use crate::http::state::Explorer;
 
 pub(crate) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
 
-/// Pages of the node's list that are searched for one validator.
+/// Pages of the node's list that are searched.
 const MAX_PAGES: usize = 20;
 
 /// Why the history cannot be shown.
@@ -121,7 +121,7 @@ impl History {
         explorer: &Explorer,
         delegate: KeyHashHex,
     ) -> Result<(Self, ValidatorReport), HistoryError> {
-        let found = find_validator(explorer, |body| body.delegate == delegate).await;
+        let found = find_validators(explorer, |body| body.delegate == delegate).await;
         let mut opened = Self::open(explorer).await?;
         let mut page = found.map_err(|_| node_unreachable())?;
         let (reader, staker) = (&mut opened.snapshot.reader, Staker::Validator(delegate));
@@ -190,8 +190,8 @@ pub(crate) async fn named_validators(
     Ok(page)
 }
 
-/// Searches the node's list; returns a page with only the first match, or with no validator.
-pub(crate) async fn find_validator(
+/// Searches the node's list; returns a page with only the matches.
+pub(crate) async fn find_validators(
     explorer: &Explorer,
     is_wanted: impl Fn(&ValidatorBody) -> bool,
 ) -> Result<ValidatorPage, ClientError> {
@@ -199,14 +199,15 @@ pub(crate) async fn find_validator(
         cursor: None,
         limit: Some(MAX_VALIDATORS_PAGE),
     };
-    let mut pages = 0;
+    let (mut pages, mut found) = (0, Vec::new());
     loop {
         let mut page = named_validators(explorer, &query).await?;
         page.validators.retain(|details| is_wanted(&details.body));
-        page.validators.truncate(1);
+        found.append(&mut page.validators);
         query.cursor = page.next_cursor.take();
         pages += 1;
-        if !page.validators.is_empty() || query.cursor.is_none() || pages == MAX_PAGES {
+        if query.cursor.is_none() || pages == MAX_PAGES {
+            page.validators = found;
             return Ok(page);
         }
     }

@@ -9,7 +9,7 @@ from browsed import operate
 from edited_spec import network_with
 from embit import compact, hashes
 from embit.transaction import Transaction
-from network import bearer, get, post
+from network import Person, bearer, get, post
 from test_stake_amendment import COIN, Stakers
 
 UNBONDING = 64
@@ -199,6 +199,19 @@ def test_each_amount_matches_the_blocks(tmp_path, engine, version):
             network.control.revert("before")
             stakers.mine(2)
             check_all(network)
+    finally:
+        assert network.stop() == 0
+
+
+def test_a_delegator_is_warned_of_a_copied_name_and_a_stopped_validator(tmp_path):
+    stakers = start(tmp_path, "dpos", 3, 4)
+    network = stakers.network
+    try:
+        original, copy = validators(network)["validator-3"]["delegate"], stakers.key["delegate"]
+        stakers.send("alice", "delegate", delegate=original, amount_sat=10 * COIN)
+        stop_validator(network)
+        stakers.send("bob", "bond", delegate=copy, anchor=stakers.key["anchor"], amount_sat=10 * COIN, name="validator-3")
+        assert copy[:6] in re.sub("<[^>]*>", "", get(f"{network.pages}/validators").text)
     finally:
         assert network.stop() == 0
 

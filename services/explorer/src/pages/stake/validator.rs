@@ -21,8 +21,9 @@ use crate::pages::html::{self, Html};
 use crate::pages::inputs_outputs::output_link;
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::parts::{Fact, fact, mono, rich};
+use crate::pages::search_by_prefix::Hit;
 use crate::pages::texts::Texts;
-use crate::stake::{History, HistoryError, ValidatorReport, commission_rules, find_validator};
+use crate::stake::{History, HistoryError, ValidatorReport, commission_rules, find_validators};
 
 /// Slots to come that are listed.
 const TURNS: usize = 16;
@@ -61,20 +62,33 @@ pub(crate) async fn validator(
     }
 }
 
-/// Finds the page of a validator by its hash, its sealing key or its name, or that of an owner by its hash.
+/// Finds the page of the only match; a name that several validators have leads to none.
 pub(crate) async fn page_of(explorer: &Explorer, query: &str) -> Option<String> {
+    let hits = stakers_matching(explorer, query).await;
+    hits.first().filter(|_| hits.len() == 1).map(Hit::path)
+}
+
+/// Finds validators by hash, sealing key or name, or else an owner by its hash.
+pub(crate) async fn stakers_matching(explorer: &Explorer, query: &str) -> Vec<Hit> {
     if !has_validators(explorer) {
-        return None;
+        return Vec::new();
     }
     let is_wanted = |it: &ValidatorBody| {
         it.name.as_deref() == Some(query)
             || it.delegate.to_string() == query
             || it.key.is_some_and(|key| key.to_string() == query)
     };
-    let listed = find_validator(explorer, is_wanted).await.ok();
-    if let Some(found) = listed.and_then(|mut page| page.validators.pop()) {
-        return Some(format!("/validator/{}", found.body.delegate));
+    let hit = |details: &ValidatorDetails| Hit {
+        kind: "validator",
+        name: details.body.delegate.to_string(),
+    };
+    match find_validators(explorer, is_wanted).await {
+        Ok(page) if !page.validators.is_empty() => page.validators.iter().map(hit).collect(),
+        _ => Vec::from_iter(indexed_staker(explorer, query).await),
     }
+}
+
+async fn indexed_staker(explorer: &Explorer, query: &str) -> Option<Hit> {
     let key: KeyHashHex = query.parse().ok()?;
     let mut reader = explorer.snapshot().await.ok()?.reader;
     for (kind, staker) in [
@@ -82,7 +96,10 @@ pub(crate) async fn page_of(explorer: &Explorer, query: &str) -> Option<String> 
         ("owner", Staker::Owner(key)),
     ] {
         if reader.has_staked(staker).await.ok()? {
-            return Some(format!("/{kind}/{key}"));
+            return Some(Hit {
+                kind,
+                name: key.to_string(),
+            });
         }
     }
     None

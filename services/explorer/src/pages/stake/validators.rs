@@ -38,6 +38,8 @@ pub(crate) struct ListCursor {
 struct Row {
     rank: u32,
     whose: Html,
+    /// The key hash, if `whose` is a name, which anyone can copy.
+    hash: Option<Html>,
     standing: Html,
     stake: Html,
     commission: String,
@@ -361,6 +363,10 @@ impl Row {
         Self {
             rank: body.rank,
             whose: validator_link(body.delegate, body.name.as_deref()),
+            hash: body
+                .name
+                .is_some()
+                .then(|| html::short(&body.delegate.to_string())),
             standing: standing(details.state(), history.is_online, t),
             commission: commission(details, t),
             annual_yield: annual_yield(details, &history),
