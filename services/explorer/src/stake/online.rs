@@ -32,7 +32,7 @@ impl Observation {
         slot.saturating_sub(1) / self.epoch_slots
     }
 
-    /// Returns `None` for a validator without duties, or before its first.
+    /// Returns `None` for a validator without duties, or with no recent sign of either state.
     pub(super) fn is_online(
         &self,
         details: &ValidatorDetails,
@@ -47,8 +47,9 @@ impl Observation {
             return Some(false);
         }
         let signed = voted.max(history.last_slot.map(|slot| self.epoch(slot)))?;
-        // Without votes, silence on a running chain only means that it had no slot.
+        // Without votes, silence on a running chain may mean that it had no slot.
         let is_expected = voted.is_some() || self.is_halted;
-        Some(!is_expected || self.epoch(self.slot).saturating_sub(signed) <= SILENT_EPOCHS)
+        let is_recent = self.epoch(self.slot).saturating_sub(signed) <= SILENT_EPOCHS;
+        (is_recent || is_expected).then_some(is_recent)
     }
 }

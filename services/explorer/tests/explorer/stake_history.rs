@@ -149,6 +149,8 @@ async fn a_reorganization_undoes_rewards_missed_slots_commissions_and_slashings(
     let node = node().await;
     let explorer = start(&node).await;
     assert_eq!(summary(&explorer).await, after_the_slashing());
+    let list = explorer.text("/validators").await;
+    assert!(list.contains("whose validator is unknown: 1."));
     let mut other = node.chain().fork_at(FORK);
     for slot in [6, 8, 9] {
         propose(&mut other, slot, 10_000, Vec::new());

@@ -13,7 +13,9 @@ use synod_primitives::{OutPoint, Txid};
 
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
-use super::validators::{SlotRow, amount, annual_yield, commission, standing, uptime};
+use super::validators::{
+    SlotRow, amount, annual_yield, commission, standing, unattributed_note, uptime,
+};
 use super::{has_validators, history_error_page, owner_link, percent};
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, not_found_page};
@@ -167,7 +169,6 @@ impl ValidatorView {
             None => (html::badge("quiet", t.staking.unregistered), Vec::new()),
         };
         stake.push(rich(t.staking.lost, amount(report.slashed_sat)));
-        let unknown = report.unattributed_slots;
         Self {
             is_overview: sections.is_overview(),
             page: Page::new(explorer, visit, title.clone())
@@ -179,11 +180,7 @@ impl ValidatorView {
             is_offline: report.history.is_online == Some(false),
             stake,
             work: work_facts(report, t),
-            unattributed: (unknown > 0).then(|| {
-                t.staking
-                    .unattributed
-                    .replace("{count}", &text::grouped(unknown))
-            }),
+            unattributed: unattributed_note(report.unattributed_slots, t),
             sections: sections.rendered,
             turns: report
                 .turns

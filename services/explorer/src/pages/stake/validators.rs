@@ -83,6 +83,7 @@ struct Validators {
     turns: Vec<SlotRow>,
     /// The last slots, and whose they were.
     slots: Html,
+    unattributed: Option<String>,
     later: Option<String>,
 }
 
@@ -105,7 +106,7 @@ pub(crate) async fn validators(
     };
     match page {
         Ok(mut found) => match read_index(&explorer, &mut found, visit.language.texts()).await {
-            Ok(slots) => respond(StatusCode::OK, &full(&explorer, &visit, &found, slots)),
+            Ok(indexed) => respond(StatusCode::OK, &full(&explorer, &visit, &found, indexed)),
             Err(error) => error_page(&explorer, &visit, error),
         },
         Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
@@ -113,20 +114,27 @@ pub(crate) async fn validators(
     }
 }
 
+/// What the index knows about slots.
+struct IndexedSlots {
+    strip: Html,
+    unattributed: u64,
+}
+
 /// Adds the validators' totals, and draws the last slots.
 async fn read_index(
     explorer: &Explorer,
     found: &mut ValidatorPage,
     t: &Texts,
-) -> Result<Html, ExploreError> {
+) -> Result<IndexedSlots, ExploreError> {
     add_histories(explorer, found).await?;
-    let seals = explorer
-        .snapshot()
-        .await?
-        .seals(proposers::MAX_SQUARES)
-        .await?;
+    let mut snapshot = explorer.snapshot().await?;
+    let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
+    let unattributed = snapshot.reader.unattributed_slots().await?;
     let schedule = super::step::schedule(explorer, found, t);
-    Ok(proposers::slots(&seals, &schedule, &roster(found), &explorer.names, t).strip)
+    Ok(IndexedSlots {
+        strip: proposers::slots(&seals, &schedule, &roster(found), &explorer.names, t).strip,
+        unattributed,
+    })
 }
 
 pub(super) fn roster(found: &ValidatorPage) -> Roster {
@@ -151,11 +159,17 @@ fn without(explorer: &Explorer, visit: &Visit) -> Validators {
         rows: Vec::new(),
         turns: Vec::new(),
         slots: Html::default(),
+        unattributed: None,
         later: None,
     }
 }
 
-fn full(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, slots: Html) -> Validators {
+fn full(
+    explorer: &Explorer,
+    visit: &Visit,
+    found: &ValidatorPage,
+    slots: IndexedSlots,
+) -> Validators {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let active = found.totals.active_sat.to_sat();
     let rows = found.validators.iter();
@@ -166,7 +180,8 @@ fn full(explorer: &Explorer, visit: &Visit, found: &ValidatorPage, slots: Html) 
         summary: Summary::of(explorer, found),
         rows: rows.map(|it| Row::of(it, active, t)).collect(),
         turns: turns(found, TURNS, now, t),
-        slots,
+        slots: slots.strip,
+        unattributed: unattributed_note(slots.unattributed, t),
         later: cursor.map(|cursor| format!("/validators?cursor={cursor}")),
     }
 }
@@ -301,6 +316,15 @@ pub(super) fn uptime(history: &ValidatorHistory) -> String {
         0 => "–".to_owned(),
         slots => percent(history.blocks, slots),
     }
+}
+
+/// The note that uptimes leave out some empty slots.
+pub(super) fn unattributed_note(slots: u64, t: &Texts) -> Option<String> {
+    (slots > 0).then(|| {
+        t.staking
+            .unattributed
+            .replace("{count}", &text::grouped(slots))
+    })
 }
 
 /// The estimated yield; the past blocks of an offline validator predict none.
