@@ -212,6 +212,9 @@ def test_a_delegator_is_warned_of_a_copied_name_and_a_stopped_validator(tmp_path
         stop_validator(network)
         stakers.send("bob", "bond", delegate=copy, anchor=stakers.key["anchor"], amount_sat=10 * COIN, name="validator-3")
         assert copy[:6] in re.sub("<[^>]*>", "", get(f"{network.pages}/validators").text)
+        assert ">Offline<" in get(f"{network.pages}/owner/{stakers.status('alice')['owner']}").text
+        listed = Person(tmp_path, network).hot("stake", "validators").splitlines()
+        assert [line.split()[0] for line in listed if "offline" in line] == [original]
     finally:
         assert network.stop() == 0
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use synod_api::{
     AmountSat, KeyHashHex,
-    node::{DelegateStatus, KeyState},
+    node::{DelegateStatus, KeyState, ValidatorHistory},
     stake::OwnerRewards,
     wallet::UnspentRewards,
 };
@@ -43,6 +43,8 @@ pub struct Validator {
     pub owner_proven: Option<bool>,
     rewards_sat: Option<AmountSat>,
     yield_percent: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    history: Option<ValidatorHistory>,
 }
 
 impl Validator {
@@ -63,7 +65,9 @@ impl Validator {
     pub fn terms(&self) -> Option<String> {
         let commission = format!("commission {} %", self.commission_percent?);
         let commission = self.increase().unwrap_or(commission);
+        let is_online = self.history.as_ref().and_then(|history| history.is_online);
         Some(match self.yield_percent {
+            _ if is_online == Some(false) => format!("{commission}, no yield: it is offline"),
             Some(percent) => format!("{commission}, yield {percent} % a year"),
             None => commission,
         })

@@ -5,18 +5,21 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::KeyHashHex;
+use synod_api::node::ValidatorDetails;
 use synod_explorer_index::stake::Staker;
+use tokio::time::timeout;
 
 use super::history_error_page;
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
 use super::validators::amount;
+use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, not_found_page};
 use crate::pages::html::Html;
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::parts::{Fact, rich};
-use crate::stake::{History, HistoryError, OwnerReport};
+use crate::stake::{History, HistoryError, OwnerReport, add_histories, find_validators};
 
 #[derive(Template)]
 #[template(path = "owner.html")]
@@ -47,6 +50,14 @@ pub(crate) async fn owner(
     }
 }
 
+/// Returns `None` if the node does not respond; the rest of the page needs only the index.
+async fn current_validators(explorer: &Explorer) -> Option<Vec<ValidatorDetails>> {
+    let listing = timeout(NODE_TIMEOUT, find_validators(explorer, |_| true));
+    let mut page = listing.await.ok()?.ok()?;
+    add_histories(explorer, &mut page).await.ok()?;
+    Some(page.validators)
+}
+
 async fn load(
     explorer: &Explorer,
     visit: &Visit,
@@ -54,13 +65,17 @@ async fn load(
     query: ListQuery,
 ) -> Result<OwnerView, HistoryError> {
     let (t, staker) = (visit.language.texts(), Staker::Owner(owner));
+    let validators = current_validators(explorer).await;
     let mut history = History::open(explorer).await?;
     let report = history.owner(explorer, owner).await?;
     let (mut sections, tables) = (Sections::new(staker, query, t), Tables::new(explorer, t));
     let (reader, terms, window) = (&mut history.snapshot.reader, history.terms, sections.window);
     if sections.shows("outputs") {
         let page = sections.cut(reader.owned_stake(owner, terms).await?);
-        sections.add("outputs", tables.outputs(page, terms.unbonding_blocks));
+        sections.add(
+            "outputs",
+            tables.outputs(page, terms.unbonding_blocks, validators.as_deref()),
+        );
     }
     if sections.is_overview() {
         sections.add_income(&reader.income(staker).await?);

@@ -1,5 +1,6 @@
 //! The columns and cells of the lists about stake.
 
+use synod_api::node::ValidatorDetails;
 use synod_api::{HashHex, KeyHashHex};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::stake::{
@@ -10,7 +11,7 @@ use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 use synod_service::page::Page;
 
-use super::validators::{amount, rate};
+use super::validators::{amount, rate, standing};
 use super::{owner_link, validator_link};
 use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
@@ -100,6 +101,29 @@ impl<'a> Tables<'a> {
             }
             None => html::text("–"),
         }
+    }
+
+    /// Links to an output's validator, with its state while the output is bonded.
+    fn backed_validator(
+        &self,
+        output: &OwnedStake,
+        validators: Option<&[ValidatorDetails]>,
+    ) -> Html {
+        let link = self.validator(output.delegate);
+        let (Some(validators), None) = (validators, output.release) else {
+            return link;
+        };
+        let listed = validators
+            .iter()
+            .find(|details| Some(details.body.delegate) == output.delegate);
+        let Some(details) = listed else {
+            return beside(link, html::badge("quiet", self.t.staking.unregistered));
+        };
+        let is_online = details
+            .history
+            .as_ref()
+            .and_then(|history| history.is_online);
+        beside(link, standing(details.state(), is_online, self.t))
     }
 
     fn release(&self, release: StakeRelease) -> Html {
@@ -253,7 +277,12 @@ impl<'a> Tables<'a> {
         })
     }
 
-    pub(super) fn outputs(&self, page: Page<OwnedStake>, unbonding_blocks: u32) -> Table {
+    pub(super) fn outputs(
+        &self,
+        page: Page<OwnedStake>,
+        unbonding_blocks: u32,
+        validators: Option<&[ValidatorDetails]>,
+    ) -> Table {
         let (t, words) = (self.t, &self.t.staking);
         let columns = [
             left(words.kind),
@@ -281,7 +310,7 @@ impl<'a> Tables<'a> {
             let outpoint = OutPoint::new(Txid::from_bytes(output.txid.to_internal()), output.vout);
             [
                 html::text(kind),
-                self.validator(output.delegate),
+                self.backed_validator(output, validators),
                 output_link(outpoint),
                 amount(output.amount_sat),
                 release,
