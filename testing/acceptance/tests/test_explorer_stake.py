@@ -215,6 +215,7 @@ def test_a_delegator_is_warned_of_a_copied_name_and_a_stopped_validator(tmp_path
         assert ">Offline<" in get(f"{network.pages}/owner/{stakers.status('alice')['owner']}").text
         listed = Person(tmp_path, network).hot("stake", "validators").splitlines()
         assert [line.split()[0] for line in listed if "offline" in line] == [original]
+        assert [get(f"{network.pages}{path}?cursor={'11' * 20}").status for path in ("/v1/validators", "/validators")] == [410, 200]
     finally:
         assert network.stop() == 0
 

@@ -18,6 +18,12 @@ synod_service::problems! {
         /// This network's engine has no validators, or no finality
         NotThere = 404 => code::NOT_FOUND,
     }
+
+    /// Why the list of validators cannot be continued.
+    ValidatorCursorProblem {
+        /// The validator of the cursor is no longer listed
+        Gone = 410 => "cursor-gone",
+    }
 }
 
 /// List validators
@@ -33,6 +39,7 @@ synod_service::problems! {
     responses(
         (status = 200, description = "A page of validators, highest stake first.", body = ValidatorPage),
         StakeProblem,
+        ValidatorCursorProblem,
     ),
 )]
 pub(crate) async fn validators(
@@ -122,6 +129,8 @@ fn refusal(error: ClientError) -> ApiError {
         Some(400) => ApiError::bad_request("The node rejected the query as invalid."),
         Some(404 | 409) => StakeProblem::NotThere
             .error("This network's consensus engine does not support this route."),
+        Some(410) => ValidatorCursorProblem::Gone
+            .error("The validator of the cursor is no longer listed; start without a cursor."),
         _ => ApiError::unavailable("The node is unreachable."),
     }
 }

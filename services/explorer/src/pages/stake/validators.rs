@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
 use synod_api::node::{KeyState, Turn, ValidatorDetails, ValidatorHistory, ValidatorsQuery};
 use synod_explorer_index::explore::ExploreError;
@@ -98,9 +98,13 @@ pub(crate) async fn validators(
             cursor: from.cursor,
             limit: Some(PAGE),
         };
-        named_validators(&explorer, &query)
-            .await
-            .map_err(StakeError::from)
+        match named_validators(&explorer, &query).await {
+            // The cursor is invalid, or its validator has left.
+            Err(error) if query.cursor.is_some() && matches!(error.status(), Some(400 | 410)) => {
+                return Redirect::to("/validators").into_response();
+            }
+            listed => listed.map_err(StakeError::from),
+        }
     } else {
         Err(StakeError::NoStake)
     };
