@@ -26,20 +26,6 @@ SCHEMAS = {
 MODULES = ["events", "explorer", "inbox", "service", "wallet", "webhooks"]
 
 
-def inline_unions(schema: dict[str, Any], schemas: dict[str, Any]) -> dict[str, Any]:
-    """Turns a union with common fields into a union of plain objects; the Python generator loses nested ones."""
-    variants: list[dict[str, Any]] = [{}]
-    for part in schema.get("allOf", []):
-        part = inline_unions(schemas[part["$ref"].split("/")[-1]] if "$ref" in part else part, schemas)
-        variants = [merge(variant, other) for variant in variants for other in part.get("oneOf", [part])]
-    return {"description": schema["description"], "oneOf": variants} if len(variants) > 1 else schema
-
-
-def merge(first: dict[str, Any], second: dict[str, Any]) -> dict[str, Any]:
-    properties = first.get("properties", {}) | second["properties"]
-    return second | first | {"properties": properties, "required": first.get("required", []) + second.get("required", [])}
-
-
 def used_schemas() -> dict[str, Any]:
     """Returns one OpenAPI document with the schemas that the clients use."""
     used: dict[str, Any] = {}
@@ -49,9 +35,9 @@ def used_schemas() -> dict[str, Any]:
         while pending:
             name = pending.pop()
             if name not in used:
-                used[name] = inline_unions(schemas[name], schemas)
+                used[name] = schemas[name]
                 pending += re.findall(r'"#/components/schemas/([^"]+)"', json.dumps(used[name]))
-            elif used[name] != inline_unions(schemas[name], schemas):
+            elif used[name] != schemas[name]:
                 sys.exit(f"two services have different schemas named {name}")
     info = {"title": "Synod", "version": "1"}
     return {"openapi": "3.1.0", "info": info, "paths": {}, "components": {"schemas": dict(sorted(used.items()))}}
