@@ -248,3 +248,11 @@ fn renewals_during_a_long_time_in_jail_do_not_conflict_with_payments() {
          296524ms pay 1,2,3; 355524ms pay 1,2,3";
     assert_eq!(violation(run), None);
 }
+
+#[test]
+fn a_node_leaves_a_longer_branch_for_one_that_regained_its_quorum_by_a_slashing() {
+    let run = "pos rules=3 seed=7556: 0s delegate 1 20%; 10288ms redelegate 1; 19813ms equivocate 1; 71369ms kill 1; \
+         75282ms split 3/others; 75472ms delegate 3 79%; 77404ms bond 3 537%; 79194ms bond 3 123%; 150435ms report 0; \
+         246868ms heal; 247868ms pay 0,2,3";
+    assert_eq!(violation(run), None);
+}

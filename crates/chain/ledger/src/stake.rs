@@ -45,7 +45,7 @@ pub use error::{SealRuleError, StakeError};
 pub use history::{StakeView, check_stake_history, needs_stake_history};
 pub use offense::{Offense, check_liability};
 pub use ownership::{PROOF_INDEX, check_key_owner, check_owner_proof, has_owner_proof};
-pub use report::{MAX_SLASHED_INPUTS, report_transaction};
+pub use report::{MAX_SLASHED_INPUTS, proven_offenders, report_transaction};
 pub use rules::{REGISTRATION_INDEX, StakeRules};
 pub use spend::{
     MAX_STAKE_WITNESS_ITEM, StakeTag, check_stake_amounts, check_stake_inputs, is_stake_script,

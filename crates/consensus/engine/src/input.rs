@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use synod_primitives::{Block, BlockHash, Header, Height, PeerId, Transaction};
-use synod_seal::{Evidence, MemberChange, SealKey, SealedHeader, StakeChange, Vote, find_seal};
+use synod_seal::{
+    DelegateHash, Evidence, MemberChange, SealKey, SealedHeader, StakeChange, Vote, find_seal,
+};
 
 use crate::member_signer::MemberSigner;
 use crate::output::Record;
@@ -34,6 +36,8 @@ pub struct StoredBlock {
     pub branch: Vec<[u8; 32]>,
     /// Its height.
     pub height: Height,
+    /// The keys that it has valid evidence against; only set in [`Input::Stored`].
+    pub offenders: Vec<DelegateHash>,
 }
 
 impl StoredBlock {
@@ -50,6 +54,7 @@ impl StoredBlock {
             coinbase,
             branch: sealed.map_or_else(Vec::new, |it| it.branch),
             height,
+            offenders: Vec::new(),
         })
     }
 }

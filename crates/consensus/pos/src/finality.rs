@@ -20,7 +20,7 @@ const KIND_VOTE: u8 = 1;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Quorum {
     None,
-    /// By validators of another block than the one that decides.
+    /// By validators of another block than the one that decides, or if a side branch's slashing is valid.
     Presumed,
     Certain,
 }
@@ -194,28 +194,34 @@ impl ProofOfStake {
     }
 
     /// Returns whether the voters are a quorum of an electorate, without its slashed and excluded members.
-    fn is_approved(
-        &self,
-        electorate: &Electorate,
-        target: &Checkpoint,
-        voters: &[SealKey],
-    ) -> bool {
+    ///
+    /// Correctness: a side branch may have regained its quorum by a slashing. Unless that is presumed, a node on a longer
+    /// branch never connects it.
+    fn approval(&self, electorate: &Electorate, target: &Checkpoint, voters: &[SealKey]) -> Quorum {
         let height = self.height_of(target).unwrap_or_default();
         let is_expelled = |delegate: &DelegateHash| {
             let mut recoveries = self.rules.recoveries.iter();
             self.active.state.table.is_guilty(delegate)
                 || recoveries.any(|recovery| recovery.excludes(&delegate.0, height))
         };
-        electorate.has_quorum(
-            &voters.iter().map(SealKey::delegate_hash).collect(),
-            is_expelled,
-        )
+        let may_be_expelled = |delegate: &DelegateHash| {
+            is_expelled(delegate) || self.tree.is_reported_on_branch(delegate, &target.hash)
+        };
+        let voters = voters.iter().map(SealKey::delegate_hash).collect();
+        if !electorate.has_quorum(&voters, may_be_expelled) {
+            Quorum::None
+        } else if electorate.has_quorum(&voters, is_expelled) {
+            Quorum::Certain
+        } else {
+            Quorum::Presumed
+        }
     }
 
     fn quorum(&self, link: &VoteLink, voters: &[SealKey]) -> Quorum {
         let (source, target) = (&link.source, &link.target);
         let electorate = self.checkpoints.electorates.get(source);
-        if electorate.is_some_and(|electorate| !self.is_approved(electorate, target, voters)) {
+        let approval = electorate.map(|electorate| self.approval(electorate, target, voters));
+        if approval == Some(Quorum::None) {
             return Quorum::None;
         }
         let slot = self.tree.slot_of(&target.hash);
@@ -227,7 +233,7 @@ impl ProofOfStake {
         if let Some(snapshot) = self.snapshot(&target.hash, target.epoch) {
             return if !has_two_thirds(&snapshot, voters) {
                 Quorum::None
-            } else if self.has_handover() && electorate.is_none() {
+            } else if self.has_handover() && approval != Some(Quorum::Certain) {
                 Quorum::Presumed
             } else {
                 Quorum::Certain

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use synod_engine::{FinalBlock, StoredBlock};
 use synod_primitives::BlockHash;
-use synod_seal::{SealKey, Slot};
+use synod_seal::{DelegateHash, SealKey, Slot};
 
 /// A stored block.
 #[derive(Clone, Debug)]
@@ -37,6 +37,8 @@ pub(crate) struct Tree {
     nodes: BTreeMap<BlockHash, Node>,
     /// The first block that came of each slot and key.
     first_of_slot: BTreeMap<(Slot, SealKey), BlockHash>,
+    /// The blocks that have evidence against each key.
+    reports: BTreeMap<DelegateHash, BTreeSet<BlockHash>>,
 }
 
 impl Tree {
@@ -46,6 +48,7 @@ impl Tree {
             root_slot: Slot(0),
             nodes: BTreeMap::new(),
             first_of_slot: BTreeMap::new(),
+            reports: BTreeMap::new(),
         }
     }
 
@@ -71,8 +74,20 @@ impl Tree {
                 let first = self.first_of_slot.entry((node.slot, key));
                 first.or_insert(node.block.hash);
             }
+            for offender in &node.block.offenders {
+                self.reports
+                    .entry(*offender)
+                    .or_default()
+                    .insert(node.block.hash);
+            }
             self.nodes.insert(node.block.hash, node);
         }
+    }
+
+    /// Returns whether a block, one of its ancestors or one of its descendants has evidence against a key.
+    pub(crate) fn is_reported_on_branch(&self, delegate: &DelegateHash, block: &BlockHash) -> bool {
+        let mut reports = self.reports.get(delegate).into_iter().flatten();
+        reports.any(|report| self.is_ancestor(report, block) || self.is_ancestor(block, report))
     }
 
     /// Returns another block by the same key in the same slot.
@@ -154,5 +169,9 @@ impl Tree {
         let nodes = &self.nodes;
         self.first_of_slot
             .retain(|_, hash| nodes.contains_key(hash));
+        self.reports.retain(|_, blocks| {
+            blocks.retain(|hash| nodes.contains_key(hash));
+            !blocks.is_empty()
+        });
     }
 }

@@ -2,18 +2,35 @@
 
 use std::collections::BTreeMap;
 
-use synod_primitives::{Amount, OutPoint, Script, Transaction, TxIn, TxOut, Witness};
-use synod_seal::{Evidence, StakeProgram};
+use synod_primitives::{Amount, Block, OutPoint, Script, Transaction, TxIn, TxOut, Witness};
+use synod_seal::{DelegateHash, Evidence, StakeProgram};
 
 use super::rules::StakeRules;
 use super::slash::{OP_RETURN, shares};
-use super::spend::StakeTag;
+use super::spend::{StakeTag, read_witness};
 
 /// The most stake outputs that one report slashes: each carries the evidence once more.
 pub const MAX_SLASHED_INPUTS: usize = 8;
 
 /// The version of a report.
 const VERSION: i32 = 2;
+
+/// Returns the keys that a block's reports have valid evidence against. It needs no coins, so it works on any branch.
+#[must_use]
+pub fn proven_offenders(block: &Block, rules: &StakeRules) -> Vec<DelegateHash> {
+    let mut offenders = Vec::new();
+    for input in block.transactions().iter().flat_map(Transaction::inputs) {
+        if let Ok(([first, second], StakeTag::Slash)) = read_witness(&input.witness)
+            && let Ok(evidence) = Evidence::decode(first, second)
+            && let Some(accused) = evidence.accused().map(|key| key.delegate_hash())
+            && !offenders.contains(&accused)
+            && evidence.check(&rules.chain_id).is_ok()
+        {
+            offenders.push(accused);
+        }
+    }
+    offenders
+}
 
 /// Makes the transaction that slashes stake outputs of a guilty delegate and pays the reward to
 /// `reward`; it pays no fee. Of more than [`MAX_SLASHED_INPUTS`] outputs the first are slashed.

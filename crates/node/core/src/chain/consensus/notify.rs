@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use synod_engine::{Connected, FinalBlock, Input, Millis, Output, StoredBlock};
-use synod_ledger::{BlockUndo, SignatureCache, stake_change};
+use synod_ledger::{BlockUndo, SignatureCache, proven_offenders, stake_change};
 use synod_primitives::{Block, Height};
 use synod_seal::StakeChange;
 use synod_storage::{Durability, StorageError};
@@ -90,7 +90,10 @@ impl Chain {
     }
 
     pub(in crate::chain) fn notify_stored(&mut self, id: EntryId, block: &Block) {
-        if let Some(stored) = self.stored_block(id, block) {
+        if let Some(mut stored) = self.stored_block(id, block) {
+            if let Some(rules) = &self.rules.stake {
+                stored.offenders = proven_offenders(block, rules);
+            }
             self.notify_engine(Input::Stored(Arc::new(stored)));
         }
     }
