@@ -212,7 +212,7 @@ pub struct WithdrawStake {
 #[non_exhaustive]
 pub struct UnspentRewards {
     /// The rewards, newest first.
-    pub outputs: Vec<UnspentReward>,
+    pub items: Vec<UnspentReward>,
     /// The `cursor` of the next page; null on the last.
     pub next_cursor: Option<String>,
 }

@@ -92,7 +92,7 @@ impl Staking<'_> {
             else {
                 return Ok(None);
             };
-            for reward in page.outputs {
+            for reward in page.items {
                 if reward.height.saturating_add(delay) > stake.height.saturating_add(1) {
                     continue;
                 }

@@ -78,7 +78,7 @@ async fn load(
         .iter()
         .map(|view| (view.number(), &view.transaction))
         .collect();
-    page.outputs
+    page.items
         .extend(rewards.into_iter().filter_map(|(number, vout)| {
             let coinbase = HexBytes(coinbases.get(&Some(number))?.encode_stripped());
             Some(UnspentReward::new(coinbase, vout, number.height()))
