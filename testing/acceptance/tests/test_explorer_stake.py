@@ -211,6 +211,9 @@ def test_a_delegator_is_warned_of_a_copied_name_and_a_stopped_validator(tmp_path
         stakers.send("alice", "delegate", delegate=original, amount_sat=10 * COIN)
         stop_validator(network)
         stakers.send("bob", "bond", delegate=copy, anchor=stakers.key["anchor"], amount_sat=10 * COIN, name="validator-3")
+        found = get(f"{network.pages}/v1/search?q=validator-3").json
+        assert {item["id"] for item in found["items"]} == {original, copy}
+        assert "key hash" in found["warning"]
         assert copy[:6] in re.sub("<[^>]*>", "", get(f"{network.pages}/validators").text)
         assert ">Offline<" in get(f"{network.pages}/owner/{stakers.status('alice')['owner']}").text
         listed = Person(tmp_path, network).hot("stake", "validators").splitlines()

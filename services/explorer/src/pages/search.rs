@@ -129,8 +129,9 @@ pub(super) async fn resolve(
         Finding::Store => true,
         Finding::Nothing => false,
     };
-    if let Some(path) = stake::page_of(explorer, query).await {
-        return Ok(Outcome::Page(path));
+    let stakers = stake::stakers_matching(explorer, query).await;
+    if !stakers.is_empty() {
+        return Ok(with_namesakes(explorer, stakers, query, t));
     }
     let reason = search_input::refusal(query, t);
     let mut hits = hits_by_name(explorer, query);
@@ -143,6 +144,23 @@ pub(super) async fn resolve(
         name: query.to_owned(),
     }));
     Ok(Outcome::List { reason, hits })
+}
+
+/// Security: a candidate can register any name, so it hides neither another validator nor a label with that name.
+fn with_namesakes(explorer: &Explorer, mut hits: Vec<Hit>, query: &str, t: &Texts) -> Outcome {
+    for labeled in hits_by_name(explorer, query) {
+        let label = explorer.names.of(&labeled.name).unwrap_or_default();
+        if label.eq_ignore_ascii_case(query) && hits.iter().all(|hit| hit.name != labeled.name) {
+            hits.push(labeled);
+        }
+    }
+    if let [only] = hits.as_slice() {
+        return Outcome::Page(only.path());
+    }
+    Outcome::List {
+        reason: Some(t.staking.unverified_names),
+        hits,
+    }
 }
 
 /// Finds the names that match the search input.

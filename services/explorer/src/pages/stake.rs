@@ -22,7 +22,7 @@ pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
 pub(super) use self::owner::owner;
 pub(super) use self::step::{fetch_roster, step};
-pub(super) use self::validator::{page_of, validator};
+pub(super) use self::validator::{stakers_matching, validator};
 pub(super) use self::validators::{slots_table, table as validators_table, validators};
 use super::failure::{error_page, not_found_page};
 use super::html::{self, Html};

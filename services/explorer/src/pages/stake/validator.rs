@@ -64,12 +64,6 @@ pub(crate) async fn validator(
     }
 }
 
-/// Finds the page of the only match; a name that several validators have leads to none.
-pub(crate) async fn page_of(explorer: &Explorer, query: &str) -> Option<String> {
-    let hits = stakers_matching(explorer, query).await;
-    hits.first().filter(|_| hits.len() == 1).map(Hit::path)
-}
-
 /// Finds validators by hash, sealing key or name, or else an owner by its hash.
 pub(crate) async fn stakers_matching(explorer: &Explorer, query: &str) -> Vec<Hit> {
     if !has_validators(explorer) {
