@@ -330,6 +330,11 @@ export interface components {
              * @description Its height.
              */
             height: number;
+            /**
+             * Format: int64
+             * @description Grows by one with each event of the node, over all topics.
+             */
+            id: number;
             /** @description Its parent's hash. */
             previous_block_hash: components["schemas"]["HashHex"];
             /**
@@ -344,11 +349,6 @@ export interface components {
             transaction_count: number;
             /** @enum {string} */
             type: "block_connected";
-            /**
-             * Format: int64
-             * @description Grows by one with each event of the node, over all topics.
-             */
-            id: number;
         } | {
             /** @description Its hash. */
             hash: components["schemas"]["HashHex"];
@@ -357,13 +357,13 @@ export interface components {
              * @description Its height.
              */
             height: number;
-            /** @enum {string} */
-            type: "block_disconnected";
             /**
              * Format: int64
              * @description Grows by one with each event of the node, over all topics.
              */
             id: number;
+            /** @enum {string} */
+            type: "block_disconnected";
         } | {
             /** @description Blocks that joined, from the fork up. */
             connected: components["schemas"]["BlockRef"][];
@@ -374,16 +374,21 @@ export interface components {
              * @description The height of the last common block.
              */
             fork_height: number;
-            /** @enum {string} */
-            type: "reorg";
             /**
              * Format: int64
              * @description Grows by one with each event of the node, over all topics.
              */
             id: number;
+            /** @enum {string} */
+            type: "reorg";
         } | {
             /** @description Its fee. */
             fee_sat: components["schemas"]["AmountSat"];
+            /**
+             * Format: int64
+             * @description Grows by one with each event of the node, over all topics.
+             */
+            id: number;
             /** @description Its id. */
             txid: components["schemas"]["HashHex"];
             /** @enum {string} */
@@ -395,23 +400,18 @@ export interface components {
             vsize: number;
             /** @description Its id with witnesses. */
             wtxid: components["schemas"]["HashHex"];
+        } | {
             /**
              * Format: int64
              * @description Grows by one with each event of the node, over all topics.
              */
             id: number;
-        } | {
             /** @description The reason. */
             reason: components["schemas"]["RemovalReason"];
             /** @description Its id. */
             txid: components["schemas"]["HashHex"];
             /** @enum {string} */
             type: "transaction_removed";
-            /**
-             * Format: int64
-             * @description Grows by one with each event of the node, over all topics.
-             */
-            id: number;
         } | {
             /** @description Its hash. */
             hash: components["schemas"]["HashHex"];
@@ -420,14 +420,19 @@ export interface components {
              * @description Its height.
              */
             height: number;
-            /** @enum {string} */
-            type: "finalized";
             /**
              * Format: int64
              * @description Grows by one with each event of the node, over all topics.
              */
             id: number;
+            /** @enum {string} */
+            type: "finalized";
         } | {
+            /**
+             * Format: int64
+             * @description Grows by one with each event of the node, over all topics.
+             */
+            id: number;
             /**
              * Format: int64
              * @description The id of the newest event.
@@ -435,11 +440,6 @@ export interface components {
             newest_id: number;
             /** @enum {string} */
             type: "resync";
-            /**
-             * Format: int64
-             * @description Grows by one with each event of the node, over all topics.
-             */
-            id: number;
         };
         /** @description The proof that a block is final: `GET /v1/blocks/{hash}/finality`. */
         FinalityProof: {
@@ -505,20 +505,26 @@ export interface components {
              * @description The height that the wallet has seen.
              */
             height: number;
-            /** @enum {string} */
-            type: "state";
             /**
              * Format: int64
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
             payment?: components["schemas"]["FullWalletPayment"] | null;
+            /** @enum {string} */
+            type: "state";
         } | {
             /**
              * Format: int64
              * @description Its block's height; null while unconfirmed.
              */
             height?: number | null;
+            /**
+             * Format: int64
+             * @description Grows with each event; the header `Last-Event-ID` resumes after it.
+             */
+            id: number;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
             /** @description The amount paid to the wallet. */
             received_sat: components["schemas"]["AmountSat"];
             /** @description The amount spent from the wallet. */
@@ -527,75 +533,69 @@ export interface components {
             txid: components["schemas"]["HashHex"];
             /** @enum {string} */
             type: "payment";
-            /**
-             * Format: int64
-             * @description Grows with each event; the header `Last-Event-ID` resumes after it.
-             */
-            id: number;
-            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /**
              * Format: int64
              * @description The block's height.
              */
             height: number;
+            /**
+             * Format: int64
+             * @description Grows with each event; the header `Last-Event-ID` resumes after it.
+             */
+            id: number;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
             /** @enum {string} */
             type: "confirmed";
+        } | {
             /**
              * Format: int64
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
             payment?: components["schemas"]["FullWalletPayment"] | null;
-        } | {
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
             /** @enum {string} */
             type: "unconfirmed";
+        } | {
             /**
              * Format: int64
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
             payment?: components["schemas"]["FullWalletPayment"] | null;
-        } | {
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
             /** @enum {string} */
             type: "replaced";
-            /**
-             * Format: int64
-             * @description Grows with each event; the header `Last-Event-ID` resumes after it.
-             */
-            id: number;
-            payment?: components["schemas"]["FullWalletPayment"] | null;
         } | {
             /** @description The new balance. */
             balance: components["schemas"]["BalanceBody"];
-            /** @enum {string} */
-            type: "balance";
             /**
              * Format: int64
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
              */
             id: number;
             payment?: components["schemas"]["FullWalletPayment"] | null;
+            /** @enum {string} */
+            type: "balance";
         } | {
+            /**
+             * Format: int64
+             * @description Grows with each event; the header `Last-Event-ID` resumes after it.
+             */
+            id: number;
             /**
              * Format: int64
              * @description The id of the newest event.
              */
             newest_id: number;
+            payment?: components["schemas"]["FullWalletPayment"] | null;
             /** @enum {string} */
             type: "resync";
-            /**
-             * Format: int64
-             * @description Grows with each event; the header `Last-Event-ID` resumes after it.
-             */
-            id: number;
-            payment?: components["schemas"]["FullWalletPayment"] | null;
         };
         /** @description A payment to or from a wallet, with its stable id. */
         FullWalletPayment: components["schemas"]["WalletPayment"] & {

@@ -72,9 +72,9 @@ class ContractFileBranch(TypedDict):
 class EventResync(TypedDict):
     """Events were lost for this reader; it reads the whole state again."""
 
+    id: int
     newest_id: int
     type: Literal['resync']
-    id: int
 
 
 class FullBalance(BalanceBody):
@@ -379,11 +379,11 @@ class EventBlockConnected(TypedDict):
 
     hash: str
     height: int
+    id: int
     previous_block_hash: str
     time: int
     transaction_count: int
     type: Literal['block_connected']
-    id: int
 
 
 class EventBlockDisconnected(TypedDict):
@@ -391,8 +391,8 @@ class EventBlockDisconnected(TypedDict):
 
     hash: str
     height: int
-    type: Literal['block_disconnected']
     id: int
+    type: Literal['block_disconnected']
 
 
 class EventReorg(TypedDict):
@@ -401,30 +401,30 @@ class EventReorg(TypedDict):
     connected: list[BlockRef]
     disconnected: list[BlockRef]
     fork_height: int
-    type: Literal['reorg']
     id: int
+    type: Literal['reorg']
 
 
 class EventTransaction(TypedDict):
     """A transaction joined the mempool."""
 
     fee_sat: int
+    id: int
     txid: str
     type: Literal['transaction']
     vsize: int
     wtxid: str
-    id: int
 
 
 class EventTransactionRemoved(TypedDict):
     """A transaction left the mempool."""
 
+    id: int
     reason: Literal[
         'mined', 'conflict', 'replaced', 'expired', 'size-limit', 'reorg', 'restart'
     ]
     txid: str
     type: Literal['transaction_removed']
-    id: int
 
 
 class EventFinalized(TypedDict):
@@ -432,8 +432,8 @@ class EventFinalized(TypedDict):
 
     hash: str
     height: int
-    type: Literal['finalized']
     id: int
+    type: Literal['finalized']
 
 
 Event: TypeAlias = (
@@ -725,67 +725,67 @@ class FullWalletEventState(TypedDict):
 
     balance: BalanceBody
     height: int
-    type: Literal['state']
     id: int
     payment: NotRequired[FullWalletPayment | None]
+    type: Literal['state']
 
 
 class FullWalletEventPayment(TypedDict):
     """A payment to or from the wallet was seen for the first time."""
 
     height: NotRequired[int | None]
+    id: int
+    payment: NotRequired[FullWalletPayment | None]
     received_sat: int
     sent_sat: int
     txid: str
     type: Literal['payment']
-    id: int
-    payment: NotRequired[FullWalletPayment | None]
 
 
 class FullWalletEventConfirmed(TypedDict):
     """A payment was confirmed, or moved to another block."""
 
     height: int
-    txid: str
-    type: Literal['confirmed']
     id: int
     payment: NotRequired[FullWalletPayment | None]
+    txid: str
+    type: Literal['confirmed']
 
 
 class FullWalletEventUnconfirmed(TypedDict):
     """A reorganization took a payment out of its block; it waits again."""
 
-    txid: str
-    type: Literal['unconfirmed']
     id: int
     payment: NotRequired[FullWalletPayment | None]
+    txid: str
+    type: Literal['unconfirmed']
 
 
 class FullWalletEventReplaced(TypedDict):
     """A payment was replaced, or dropped by the network."""
 
-    txid: str
-    type: Literal['replaced']
     id: int
     payment: NotRequired[FullWalletPayment | None]
+    txid: str
+    type: Literal['replaced']
 
 
 class FullWalletEventBalance(TypedDict):
     """The balance changed."""
 
     balance: BalanceBody
-    type: Literal['balance']
     id: int
     payment: NotRequired[FullWalletPayment | None]
+    type: Literal['balance']
 
 
 class FullWalletEventResync(TypedDict):
     """Events were lost for this reader; it reads balance and history again."""
 
-    newest_id: int
-    type: Literal['resync']
     id: int
+    newest_id: int
     payment: NotRequired[FullWalletPayment | None]
+    type: Literal['resync']
 
 
 FullWalletEvent: TypeAlias = (
