@@ -97,6 +97,12 @@ synod_service::problems! {
         MalformedCoin = 422 => "coin-malformed",
     }
 
+    /// Why a restored wallet does not pay.
+    RestoredPaymentProblem {
+        /// A spend after the backup has the same recipients
+        MaybePaid = 409 => "payment-restored",
+    }
+
     /// Why a payout is not queued.
     PayoutProblem {
         /// The queue is full; retry after the time in `Retry-After`

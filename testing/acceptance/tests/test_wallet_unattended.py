@@ -245,6 +245,23 @@ def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_
     wallet.call("DELETE", "?confirmed=true")
 
 
+def test_an_ordinary_retry_after_a_restore_is_refused_instead_of_paid_again(network):
+    wallet = network.create_wallet("retrying", 1_000_000)
+    wallet.account_events()
+    backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
+    first = wallet.pay(SOMEBODY, 50_000, idempotency_key="lost")
+    restore(wallet, backup)
+    wallet.call("POST", "/unlock", PASSPHRASE)
+    with pytest.raises(ControlError) as refusal:
+        wallet.pay(SOMEBODY, 50_000, idempotency_key="lost")
+    assert (refusal.value.code, len(wallet.withdrawals())) == ("payment-restored", 1)
+    wallet.pay(SOMEBODY, 60_000, idempotency_key="other")
+    body = {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}]}
+    second = wallet.call("POST", "/payments?restored=false", body, idempotency_key="new")["txid"]
+    assert first != second == wallet.pay(SOMEBODY, 50_000, idempotency_key="new")
+    wallet.call("DELETE", "?confirmed=true")
+
+
 def test_similar_payments_are_told_apart_after_a_restore(network):
     wallet = network.create_wallet("similar", 1_000_000)
     backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]

@@ -23,14 +23,68 @@ impl HotWallet {
         let _turn = self.turn().await?;
         let mut locked = self.lock().await?;
         let wallet = &locked.state.wallet;
-        let (RequestOutcome::Unpaid(earlier), Some(first)) =
-            (self.find_earlier(wallet, intent).await?, recipients.first())
-        else {
+        let RequestOutcome::Unpaid(earlier) = self.find_earlier(wallet, intent).await? else {
             return Ok(());
         };
         if !self.store.is_payout_queue_restored().await? {
             return Err(PayoutError::NotRestored.into());
         }
+        let Some((id, txid)) = self
+            .find_unclaimed(wallet, recipients, fee_from_amount)
+            .await?
+        else {
+            return Ok(());
+        };
+        if let Some(label) = label {
+            self.set_label(&id.to_string(), label).await?;
+        }
+        let revision = self
+            .store
+            .insert_recovered(intent, id, id != txid, !earlier.is_empty())
+            .await?;
+        locked.committed(Some(revision));
+        Ok(())
+    }
+
+    /// Returns whether an application's wallet was restored and has not been reconciled.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn needs_reconciliation(&self) -> Result<bool, HotError> {
+        Ok(self.store.needs_reconciliation().await?)
+    }
+
+    /// Returns the spend that [`Self::recover_payment`] would assign to a request.
+    ///
+    /// # Errors
+    /// When the request id belongs to another request, or the database fails.
+    pub async fn find_lost_payment(
+        &self,
+        intent: &Intent,
+        recipients: &[Recipient],
+        fee_from_amount: bool,
+    ) -> Result<Option<Txid>, HotError> {
+        let locked = self.lock().await?;
+        let wallet = &locked.state.wallet;
+        if let RequestOutcome::Paid(_) = self.find_earlier(wallet, intent).await? {
+            return Ok(None);
+        }
+        let found = self
+            .find_unclaimed(wallet, recipients, fee_from_amount)
+            .await?;
+        Ok(found.map(|(_, txid)| txid))
+    }
+
+    /// Returns the payment id and txid of the spend without a request that fits some recipients best.
+    async fn find_unclaimed(
+        &self,
+        wallet: &Wallet,
+        recipients: &[Recipient],
+        fee_from_amount: bool,
+    ) -> Result<Option<(Txid, Txid)>, HotError> {
+        let Some(first) = recipients.first() else {
+            return Ok(None);
+        };
         let script = first.address.script_pubkey();
         let mut matches = Vec::new();
         for txid in self.store.find_since_backup(&script).await? {
@@ -44,18 +98,10 @@ impl HotWallet {
         matches.sort_by_key(|(sat, _)| *sat);
         for (_, txid) in matches {
             if let Some(id) = self.unclaimed_id(wallet, txid).await? {
-                if let Some(label) = label {
-                    self.set_label(&id.to_string(), label).await?;
-                }
-                let revision = self
-                    .store
-                    .insert_recovered(intent, id, id != txid, !earlier.is_empty())
-                    .await?;
-                locked.committed(Some(revision));
-                break;
+                return Ok(Some((id, txid)));
             }
         }
-        Ok(())
+        Ok(None)
     }
 
     /// Returns the id of a transaction's payment, unless that has a request.

@@ -7,6 +7,14 @@ use super::{BatchRequest, PayoutRow, Store, StoreError, accounts::close_withdraw
 use crate::hot::Intent;
 
 impl Store {
+    /// Returns whether the payouts or the addresses of a restored wallet wait for the application.
+    pub(crate) async fn needs_reconciliation(&self) -> Result<bool, StoreError> {
+        let query = sqlx::query_scalar(
+            "SELECT is_restored OR lacks_addresses FROM payout_queue, account_progress",
+        );
+        Ok(query.fetch_one(&mut *self.connection().await?).await?)
+    }
+
     /// Returns the transactions after the backup that contain the bytes of a script, oldest first.
     pub(crate) async fn find_since_backup(&self, script: &Script) -> Result<Vec<Txid>, StoreError> {
         let query = "SELECT txid FROM payment_list JOIN transactions USING (txid) \

@@ -18,7 +18,7 @@ use crate::{
     bodies::{given_fee_rate, idempotency_key, label, paid_body, pay_request, recipients},
     coins::funding,
     error::of_hot,
-    problems::{LabelProblem, PaymentProblem, WalletProblem},
+    problems::{LabelProblem, PaymentProblem, RestoredPaymentProblem, WalletProblem},
     spend::Spend,
 };
 
@@ -61,6 +61,7 @@ pub(crate) struct CreatePayment {
 pub(crate) struct PaymentQuery {
     /// Repeats a request that a restored wallet may have lost. If a spend after the backup has exactly these recipients and no
     /// request, that is the payment. Needs an `Idempotency-Key`, and a payout queue that is `restored` (else `not-restored`).
+    /// `false` pays despite such a spend.
     restored: Option<bool>,
 }
 
@@ -87,6 +88,7 @@ pub(crate) struct PaymentQuery {
         (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds; paying again would pay twice.", body = FullPaymentBody),
         WalletProblem,
         PaymentProblem,
+        RestoredPaymentProblem,
         LabelProblem,
     ),
 )]
@@ -110,6 +112,7 @@ pub(crate) async fn create(
     let intent = Intent::payment(key, &recipients, &funding, label.as_deref())
         .with_metadata(&body.metadata)
         .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
+    let hot = wallet.hot();
     if query.restored == Some(true) {
         if intent.id.is_none() {
             return Err(ApiError::bad_request(
@@ -117,19 +120,24 @@ pub(crate) async fn create(
             ));
         }
         wallet.refresh(explorer).await?;
-        let recovered = wallet.hot().recover_payment(
-            &intent,
-            &recipients,
-            body.fee_from_amount,
-            label.as_deref(),
-        );
+        let recovered =
+            hot.recover_payment(&intent, &recipients, body.fee_from_amount, label.as_deref());
         Box::pin(recovered).await.map_err(of_hot)?;
+    } else if query.restored.is_none()
+        && intent.id.is_some()
+        && hot.needs_reconciliation().await.map_err(of_hot)?
+    {
+        wallet.refresh(explorer).await?;
+        let lost = hot.find_lost_payment(&intent, &recipients, body.fee_from_amount);
+        if let Some(txid) = Box::pin(lost).await.map_err(of_hot)? {
+            return Err(RestoredPaymentProblem::MaybePaid
+                .error(format!("The wallet was restored, and transaction {txid} may have paid this request."))
+                .with_hint("Add `?restored=true` if the request is a repeated one, or `?restored=false` to pay again."));
+        }
     }
     let order = Box::pin(async {
         let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;
-        wallet
-            .hot()
-            .fetch_funding_ancestors(Some(explorer), &request.funding)
+        hot.fetch_funding_ancestors(Some(explorer), &request.funding)
             .await
             .map_err(of_hot)?;
         let mut order = wallet.payment(request);
