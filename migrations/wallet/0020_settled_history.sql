@@ -38,3 +38,5 @@ CREATE INDEX confirmed_account_transactions ON account_transactions (txid) WHERE
 
 -- Set in a restored wallet until its application has said how many addresses were issued.
 ALTER TABLE account_progress ADD COLUMN lacks_addresses INTEGER NOT NULL DEFAULT 0;
+-- Set in a restored wallet until it is reconciled: it lacks the request ids of later payments.
+ALTER TABLE payout_queue ADD COLUMN lacks_payments INTEGER NOT NULL DEFAULT 0;

@@ -191,6 +191,20 @@ def test_a_payout_in_a_database_that_served_several_networks_is_paid_once(user, 
     assert options or repeated == first
 
 
+def test_a_restored_wallet_asks_before_it_repeats_a_payment_whose_request_id_it_lost(user):
+    user.up("project")
+    user.wallet("create", "alice")
+    user.fund()
+    user.wallet("backup", "-o", "backup")
+    txid = user.pay("order-1", 10_000)["txid"]
+    user.run("mine")
+    user.wallet("delete", "alice", "--yes")
+    user.wallet("restore", "backup")
+    refused = user.run("wallet", "send", "--to", f"{SOMEBODY}:10000", "--request-id", "order-1", code=5)
+    assert txid in refused.stdout + refused.stderr
+    assert user.paid() == 10_000
+
+
 def test_what_a_revert_undid_stays_undone(user):
     user.up("project")
     user.wallet("create", "alice")

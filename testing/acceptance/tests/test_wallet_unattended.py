@@ -247,7 +247,6 @@ def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_
 
 def test_an_ordinary_retry_after_a_restore_is_refused_instead_of_paid_again(network):
     wallet = network.create_wallet("retrying", 1_000_000)
-    wallet.account_events()
     backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
     first = wallet.pay(SOMEBODY, 50_000, idempotency_key="lost")
     restore(wallet, backup)
@@ -259,6 +258,7 @@ def test_an_ordinary_retry_after_a_restore_is_refused_instead_of_paid_again(netw
     body = {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}]}
     second = wallet.call("POST", "/payments?restored=false", body, idempotency_key="new")["txid"]
     assert first != second == wallet.pay(SOMEBODY, 50_000, idempotency_key="new")
+    assert repeat_payment(wallet, "lost", 50_000) == first
     wallet.call("DELETE", "?confirmed=true")
 
 

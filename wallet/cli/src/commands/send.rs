@@ -145,6 +145,24 @@ impl PaymentArgs {
         Ok(order)
     }
 
+    /// Returns a warning if a restored wallet has an equal payment whose request id it has lost.
+    async fn paid_before_restore(
+        &self,
+        wallet: &HotWallet,
+        order: &Order,
+    ) -> Result<Option<Finding>, Failure> {
+        if !wallet.needs_reconciliation().await.map_err(failure)? {
+            return Ok(None);
+        }
+        let recipients = order.payees.iter().map(|payee| recipient(payee, self.max));
+        let (intent, recipients) = (order.intent(), recipients.collect::<Result<Vec<_>, _>>()?);
+        let lost = wallet.find_lost_payment(&intent, &recipients, self.funding.fee_from_amount);
+        Ok(Box::pin(lost)
+            .await
+            .map_err(failure)?
+            .map(Finding::SamePaymentSigned))
+    }
+
     /// Returns a warning if the payee file was paid before. A request id states by itself whether a payment is a repeat.
     pub(crate) async fn repeated_file(
         &self,
@@ -198,7 +216,10 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     let wallet = hot.fresh_wallet().await?;
     let mut order = args.payment.order(hot, &wallet).await?;
     order.request_id.clone_from(&args.request_id);
-    let repeated = args.payment.repeated_file(&wallet, &order).await?;
+    let repeated = match order.request_id {
+        Some(_) => args.payment.paid_before_restore(&wallet, &order).await?,
+        None => args.payment.repeated_file(&wallet, &order).await?,
+    };
     let submission = Submission {
         hot,
         wallet: &wallet,

@@ -26,7 +26,7 @@ impl HotWallet {
         let RequestOutcome::Unpaid(earlier) = self.find_earlier(wallet, intent).await? else {
             return Ok(());
         };
-        if !self.store.is_payout_queue_restored().await? {
+        if !self.store.needs_reconciliation().await? {
             return Err(PayoutError::NotRestored.into());
         }
         let Some((id, txid)) = self
@@ -46,7 +46,7 @@ impl HotWallet {
         Ok(())
     }
 
-    /// Returns whether an application's wallet was restored and has not been reconciled.
+    /// Returns whether the wallet was restored and has not been reconciled.
     ///
     /// # Errors
     /// When the database fails.

@@ -112,7 +112,7 @@ impl Store {
     }
 
     pub(crate) async fn mark_payouts_reconciled(&self) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payout_queue SET is_restored = 0")
+        sqlx::query("UPDATE payout_queue SET is_restored = 0, lacks_payments = 0")
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
@@ -124,7 +124,7 @@ impl Store {
 pub(super) async fn mark_restored(path: &Path) -> Result<(), sqlx::Error> {
     let mut connection =
         SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
-    let update = "UPDATE payout_queue SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
+    let update = "UPDATE payout_queue SET lacks_payments = 1, backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
          is_restored = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
          WHERE NOT is_restored; \
          UPDATE account_progress SET lacks_addresses = 1 WHERE EXISTS (SELECT 1 FROM account_entries) \

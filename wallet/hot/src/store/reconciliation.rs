@@ -7,11 +7,9 @@ use super::{BatchRequest, PayoutRow, Store, StoreError, accounts::close_withdraw
 use crate::hot::Intent;
 
 impl Store {
-    /// Returns whether the payouts or the addresses of a restored wallet wait for the application.
+    /// Returns whether the wallet was restored and has not been reconciled.
     pub(crate) async fn needs_reconciliation(&self) -> Result<bool, StoreError> {
-        let query = sqlx::query_scalar(
-            "SELECT is_restored OR lacks_addresses FROM payout_queue, account_progress",
-        );
+        let query = sqlx::query_scalar("SELECT is_restored OR lacks_payments FROM payout_queue");
         Ok(query.fetch_one(&mut *self.connection().await?).await?)
     }
 

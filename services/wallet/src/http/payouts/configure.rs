@@ -50,7 +50,7 @@ pub(crate) async fn configure(
         hot.payouts().begin_reconciliation().await.map_err(of_hot)?;
         wallet.refresh(state.wallets.explorer()).await?;
     }
-    if query.reconciled == Some(true) && hot.payouts().queue().await.map_err(of_hot)?.restored {
+    if query.reconciled == Some(true) && hot.needs_reconciliation().await.map_err(of_hot)? {
         wallet.refresh(state.wallets.explorer()).await?;
         hot.payouts()
             .finish_reconciliation()

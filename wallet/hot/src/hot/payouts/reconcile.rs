@@ -42,11 +42,8 @@ impl Payouts<'_> {
     /// Finds the paid payouts of a restored queue, and starts it. The caller has synced the wallet.
     pub async fn finish_reconciliation(self) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
-        if !self.hot.store.is_payout_queue_restored().await? {
-            return Ok(());
-        }
         // A transaction that becomes a batch no longer counts as the fee bump of another, whose payouts must then follow.
-        if self.recover_all().await? {
+        if self.hot.store.is_payout_queue_restored().await? && self.recover_all().await? {
             self.recover_all().await?;
         }
         Ok(self.hot.store.mark_payouts_reconciled().await?)
