@@ -155,6 +155,9 @@ impl ProofOfStake {
             return Vec::new();
         };
         self.active.undos.push(undo);
+        let table = &self.active.state.table;
+        self.tree
+            .confirm_reports(&block.hash, |key| table.is_guilty(key));
         if !self.tree.contains(&block.hash) {
             self.store(Arc::clone(block));
         }

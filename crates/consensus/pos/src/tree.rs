@@ -90,6 +90,19 @@ impl Tree {
         reports.any(|report| self.is_ancestor(report, block) || self.is_ancestor(block, report))
     }
 
+    /// Forgets a block's evidence against the keys that it turns out not to slash.
+    pub(crate) fn confirm_reports(
+        &mut self,
+        block: &BlockHash,
+        is_slashed: impl Fn(&DelegateHash) -> bool,
+    ) {
+        for (offender, blocks) in &mut self.reports {
+            if !is_slashed(offender) {
+                blocks.remove(block);
+            }
+        }
+    }
+
     /// Returns another block by the same key in the same slot.
     pub(crate) fn find_double_seal(&self, node: &Node) -> Option<&Node> {
         let first = self.first_of_slot.get(&(node.slot, node.key?))?;

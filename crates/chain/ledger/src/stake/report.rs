@@ -12,18 +12,22 @@ use super::spend::{StakeTag, read_witness};
 /// The most stake outputs that one report slashes: each carries the evidence once more.
 pub const MAX_SLASHED_INPUTS: usize = 8;
 
+/// The most evidence that is verified in a block before it is connected.
+const MAX_EVIDENCE_CHECKS: usize = 128;
+
 /// The version of a report.
 const VERSION: i32 = 2;
 
 /// Returns the keys that a block's reports have valid evidence against. It needs no coins, so it works on any branch.
 #[must_use]
 pub fn proven_offenders(block: &Block, rules: &StakeRules) -> Vec<DelegateHash> {
-    let mut offenders = Vec::new();
+    let (mut offenders, mut checks) = (Vec::new(), 0..MAX_EVIDENCE_CHECKS);
     for input in block.transactions().iter().flat_map(Transaction::inputs) {
         if let Ok(([first, second], StakeTag::Slash)) = read_witness(&input.witness)
             && let Ok(evidence) = Evidence::decode(first, second)
             && let Some(accused) = evidence.accused().map(|key| key.delegate_hash())
             && !offenders.contains(&accused)
+            && checks.next().is_some()
             && evidence.check(&rules.chain_id).is_ok()
         {
             offenders.push(accused);
