@@ -164,9 +164,8 @@ pub(super) async fn find_reorg(
     let Some(tip) = indexer.tip() else {
         return Ok(None);
     };
-    let mut to = tip.height;
+    let (mut from, mut to) = (tip.height, tip.height);
     loop {
-        let from = to.saturating_sub(if to == tip.height { 0 } else { FORK_STRIDE - 1 });
         let theirs = node.hashes(from, to - from + 1).await?;
         let ours = indexer.hashes(from, to - from + 1).await?;
         let common = theirs
@@ -175,6 +174,11 @@ pub(super) async fn find_reorg(
             .find(|(height, hash)| ours.get(height) == Some(hash));
         if let Some(&(fork_height, _)) = common {
             let has_left = fork_height < tip.height;
+            if has_left && fork_height == to {
+                // The node has gained this block since the last request.
+                (from, to) = (tip.height, tip.height);
+                continue;
+            }
             let switch = BranchSwitch {
                 fork_height,
                 new_tip: chain.tip,
@@ -185,6 +189,7 @@ pub(super) async fn find_reorg(
         if from == 0 {
             return Err(crate::index::IndexError::Detached(chain.tip.hash).into());
         }
-        to = from - 1;
+        // Correctness: the ranges overlap, so that one response has both the fork and the difference above it.
+        (from, to) = (from.saturating_sub(FORK_STRIDE - 1), from);
     }
 }
