@@ -60,6 +60,8 @@ class DoubleSpent:
     txid: str
     replaced_by: str
     wallet: str
+    #: The reorganization, if the payment was confirmed.
+    reorg: Optional[ReplacedBlocks]
     #: The payment's descendants, which are lost with it.
     dropped: List[str]
 

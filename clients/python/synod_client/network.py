@@ -191,7 +191,8 @@ class Network:
 
     def double_spend_with_report(self, txid: str, to: Optional[str] = None) -> DoubleSpent:
         """As `double_spend`, but returns the descendants that are lost with the payment instead of warning of them."""
-        return read(DoubleSpent, self._control.request("POST", f"transactions/{txid}/double-spend", {"to": to}))
+        body = self._control.request("POST", f"transactions/{txid}/double-spend", {"to": to})
+        return read(DoubleSpent, {**body, "reorg": body.get("reorg") and read(ReplacedBlocks, body["reorg"])})
 
     def drop(self, txid: str) -> List[str]:
         """Removes a transaction and its descendants from all mempools, and returns their ids."""
