@@ -64,15 +64,16 @@ def spans(monkeypatch):
         server.shutdown()
 
 
-def test_a_payment_of_the_faucet_is_one_trace_and_one_id_through_all_services(tmp_path, spans):
+@pytest.mark.parametrize(("entry", "route"), [("control", "/control/v1/faucet"), ("explorer", "/faucet")])
+def test_a_payment_of_the_faucet_is_one_trace_and_one_id_through_all_services(tmp_path, spans, entry, route):
     options = ["--preset", "regtest", "--nodes", "1", "--mine", "manual", "--log", "synod_service=debug"]
     with synod_client.Network.up(tmp_path, *options) as network:
         control = network.endpoints["control"]
         headers = {**bearer(control["token"]), "x-request-id": "order-17", "traceparent": f"00-{TRACE}-{CALLER}-01"}
-        answer = post(f"{control['url']}/control/v1/faucet", {"address": SOMEBODY, "amount_sat": 9000}, headers=headers)
+        answer = post(network.endpoints[entry]["url"] + route, {"address": SOMEBODY, "amount_sat": 9000}, headers=headers)
         assert answer.status == 200 and answer.headers["x-request-id"] == "order-17"
     logged = "".join(line for line in (tmp_path / "up.log").open() if "order-17" in line)
-    for path in ["/control/v1/faucet", "/faucet", "/v1/wallets/faucet/payments", "/tx", "/v1/transactions"]:
+    for path in [route, "/v1/wallets/faucet/payments", "/tx", "/v1/transactions"]:
         assert f'path="{path}"' in logged, logged
 
     # The last ones were sent when the network stopped.
@@ -82,7 +83,7 @@ def test_a_payment_of_the_faucet_is_one_trace_and_one_id_through_all_services(tm
     while span:
         services.append(span[0])
         parent, span = span[4], by_id.get(span[4])
-    assert services == ["synod-node", "synod-explorer", "synod-wallet", "synod-explorer", "synod-control"]
+    assert services == ["synod-node", "synod-explorer", "synod-wallet", f"synod-{entry}"]
     assert parent == CALLER
 
 
