@@ -16,12 +16,12 @@ mod data;
 mod delivery;
 mod double_spend;
 mod exposure;
-mod feed;
 mod history;
 mod labels;
 mod loading;
 mod locks;
 mod networks;
+mod notices;
 mod observer;
 mod order;
 mod outcomes;
@@ -39,7 +39,6 @@ mod records;
 mod replay;
 mod reserves;
 mod restored;
-mod revert;
 mod siblings;
 mod stake;
 mod sync;
@@ -68,7 +67,6 @@ pub use self::{
     coins::{HeldCoin, Holds},
     consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
     delivery::Deliveries,
-    feed::FeedStatus,
     labels::Labels,
     networks::NetworkSource,
     observer::Interest,
@@ -78,12 +76,12 @@ pub use self::{
     payment_filter::PaymentFilter,
     payouts::{Batch, PayoutError, Payouts, Remedy, Rescue},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
-    sync::SyncScope,
+    sync::{FeedStatus, SyncScope, Syncer},
 };
 use crate::{
     explorer::ExplorerError,
     history::Selection,
-    store::{PaymentRow, PaymentState, ResponseStore, Store, StoreError},
+    store::{PaymentRow, PaymentState, ResponseStore, Store, StoreError, WebhookStore},
 };
 
 /// The default gap limit: unused addresses after which a full scan stops.
@@ -349,6 +347,11 @@ impl HotWallet {
     /// Returns the storage of responses and PSBTs that can be fetched again.
     pub fn responses(&self) -> ResponseStore<'_> {
         ResponseStore(&self.store)
+    }
+
+    /// Returns the storage of the wallet's webhooks.
+    pub fn webhooks(&self) -> WebhookStore<'_> {
+        WebhookStore(&self.store)
     }
 
     /// Returns a number that rises with each change of the wallet.

@@ -1,6 +1,29 @@
 //! Hot and watch-only wallets: their database, their explorer client, and the operations that the command line and the
 //! wallet service share.
 //!
+//! # Parts
+//!
+//! [`hot::HotWallet`] is an open wallet: its coins in memory, its [`store`] and the locks that let several processes share both.
+//!
+//! | part | job |
+//! |---|---|
+//! | [`hot::Syncer`] | reads new blocks and transactions from the [`explorer`] |
+//! | [`hot::Deliveries`] | submits stored transactions until the network has them, or never can |
+//! | [`hot::Payouts`] | queues payouts and pays them in batches |
+//! | [`hot::Accounts`] | lists deposits, withdrawals and their events |
+//!
+//! # Flow of a payment
+//!
+//! 1. An [`hot::Intent`] identifies the request. If its id is paid already, the stored payment is the result.
+//! 2. An [`hot::Order`] waits for the wallet's turn and selects coins. The caller can review the [`hot::Preview`].
+//! 3. [`hot::Ready`] signs the transaction, and stores it before it is sent.
+//! 4. [`hot::Paid`] says whether the network has it. If that is unknown, every sync submits it again.
+//!
+//! The stored [`store::PaymentState`] goes from `Signed` to `Broadcast`, or to `Failed` if the network rejects the transaction.
+//! A PSBT that is signed elsewhere holds its coins as a `Draft`, until it is used or `Released`.
+//!
+//! # Files and dependencies
+//!
 //! Files in the wallet directory: `NAME.wallet` (keystore) or `NAME.watch.json`, `NAME.sqlite`
 //! (coins, history, payments and unencrypted webhook secrets; no private keys), and lock files beside them.
 //!

@@ -71,12 +71,12 @@ impl OpenWallet {
                 *state = SyncState::default();
                 self.sync(explorer).await?;
                 state.is_following = true;
-                self.hot.feed_status().await?
+                self.hot.syncer().feed_status().await?
             }
         };
         if !state.is_finished || state.revision != status.revision {
             (state.is_finished, state.revision) = (false, status.revision);
-            let is_delivered = status.is_finished || self.hot.finish_sync(explorer).await?;
+            let is_delivered = status.is_finished || self.hot.syncer().finish(explorer).await?;
             state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
         }
         state.refreshed_at = Some(began);
@@ -88,6 +88,7 @@ impl OpenWallet {
         let mut state = self.synced.lock().await;
         *state = SyncState::default();
         self.hot
+            .syncer()
             .sync_scripts(explorer, SyncScope::Everything(gap))
             .await?;
         drop(state);
@@ -109,7 +110,7 @@ impl OpenWallet {
         explorer: &Explorer,
         state: &mut SyncState,
     ) -> Result<Option<FeedStatus>, HotError> {
-        let mut status = self.hot.feed_status().await?;
+        let mut status = self.hot.syncer().feed_status().await?;
         let unverified = status.unverified.clone();
         // The second pass checks the scripts that payments of the first one brought into the lookahead.
         for is_first in [true, false] {
@@ -132,11 +133,15 @@ impl OpenWallet {
                 return Ok(None);
             }
             if let Some((asked, response)) = new_scripts
-                && !self.hot.accept_new_scripts(&asked, response).await?
+                && !self
+                    .hot
+                    .syncer()
+                    .accept_new_scripts(&asked, response)
+                    .await?
             {
                 return Ok(None);
             }
-            status = self.hot.feed_status().await?;
+            status = self.hot.syncer().feed_status().await?;
             if changes.is_empty() {
                 break;
             }
@@ -153,7 +158,11 @@ impl OpenWallet {
         mut changes: &[Arc<ChainChange>],
     ) -> Result<bool, HotError> {
         while !changes.is_empty() {
-            let count = self.hot.apply_changes(changes, self.is_observed()).await?;
+            let count = self
+                .hot
+                .syncer()
+                .apply_changes(changes, self.is_observed())
+                .await?;
             let Some(last) = changes[..count].last() else {
                 return Ok(false);
             };
@@ -178,6 +187,7 @@ impl OpenWallet {
         };
         let reached = match self
             .hot
+            .syncer()
             .sync_scripts(explorer, SyncScope::Incremental)
             .await
         {
@@ -198,7 +208,7 @@ impl OpenWallet {
             && let Some(changes) = self.feed.read(explorer, &position).await?
             && let Some(last) = changes.iter().position(|change| change.state == reached)
         {
-            self.hot.record_skipped(&changes[..=last]).await?;
+            self.hot.syncer().record_skipped(&changes[..=last]).await?;
         }
         self.feed.set_position(self.hot.name(), &reached).await;
         Ok(())

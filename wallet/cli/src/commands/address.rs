@@ -72,6 +72,7 @@ async fn new(
     // Another copy of the keys may have received on further addresses. This sends no stored payment.
     let synced = match hot.network() {
         Some(explorer) => wallet
+            .syncer()
             .sync_scripts(explorer, SyncScope::Incremental)
             .await
             .map(drop),

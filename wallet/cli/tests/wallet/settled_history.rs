@@ -166,13 +166,18 @@ async fn compare(test: &TestWallet, scope: SyncScope, case: &str) -> Option<u32>
     // Both see the chain before either sends a payment again.
     for wallet in [&synced, &complete] {
         wallet
+            .syncer()
             .sync_scripts(&test.explorer, scope)
             .await
             .expect("synced");
     }
     assert_eq!(present(&synced).await, present(&complete).await, "{case}");
     for wallet in [&synced, &complete] {
-        wallet.finish_sync(&test.explorer).await.expect("synced");
+        wallet
+            .syncer()
+            .finish(&test.explorer)
+            .await
+            .expect("synced");
     }
     let reopened = open(test.directory.path()).await;
     assert_eq!(present(&reopened).await, present(&complete).await, "{case}");
@@ -293,6 +298,7 @@ async fn the_change_feed_reorganizes_below_the_checkpoint() {
     };
     assert_eq!(
         test.wallet
+            .syncer()
             .apply_changes(&[Arc::new(change)], false)
             .await
             .unwrap(),

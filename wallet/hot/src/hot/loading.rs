@@ -38,29 +38,6 @@ impl HotWallet {
         }
         Ok(())
     }
-
-    /// Advances the checkpoint if that is due.
-    pub(super) async fn settle_history(
-        &self,
-        locked: &mut LockedWallet<'_>,
-    ) -> Result<(), HotError> {
-        let wallet = &locked.state.wallet;
-        let height = Some(wallet.height());
-        if locked.state.examined_height == height {
-            return Ok(());
-        }
-        if let Some(next) = wallet.next_checkpoint(locked.checkpoint_height)
-            && let Some(step) = wallet.checkpoint_step(next, &self.store.unsettled().await?)
-        {
-            let revision = self
-                .store
-                .advance_checkpoint(&step, locked.state.revision)
-                .await?;
-            locked.committed(Some(revision));
-        }
-        locked.state.examined_height = height;
-        Ok(())
-    }
 }
 
 pub(super) async fn load(

@@ -68,27 +68,12 @@ impl HotWallet {
             drop(lock);
             if is_online && wallet.store.needs_first_sync().await? {
                 wallet
+                    .syncer()
                     .sync_scripts(source.explorer, SyncScope::Incremental)
                     .await?;
             }
             Ok(wallet)
         })
-    }
-
-    /// Copies this network's records from the main database, in which earlier versions kept those of all networks.
-    pub(super) async fn inherit_records(&self, explorer: &Explorer) -> Result<(), HotError> {
-        let Some(mut records) = self.store.records_to_inherit().await? else {
-            return Ok(());
-        };
-        for (request_id, parent) in std::mem::take(&mut records.spends) {
-            if explorer.status(parent).await?.is_some() {
-                records.spends.push((request_id, parent));
-            }
-        }
-        let locked = self.lock().await?;
-        records.retain_known(&locked.state.wallet);
-        // The new revision makes the next operation reload the wallet.
-        Ok(self.store.inherit(&records).await?)
     }
 }
 

@@ -36,6 +36,14 @@ pub(super) struct Outcome {
 }
 
 impl HotWallet {
+    /// Returns whether a revert has undone a payment, which then is not retried automatically.
+    pub(super) async fn is_undone(&self, txid: Txid) -> Result<bool, HotError> {
+        Ok(self
+            .newest_row(txid)
+            .await?
+            .is_some_and(|row| row.is_undone()))
+    }
+
     /// Returns what became of a payment as far as the wallet knows; `None` for an unknown one.
     pub(super) async fn outcome(
         &self,

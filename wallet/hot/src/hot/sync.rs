@@ -1,4 +1,10 @@
 //! Syncing with the explorer.
+//!
+//! A sync first reads the chain: by querying the wallet's scripts ([`Syncer::sync_scripts`]), or from the change feed (`feed`).
+//! It then acts on the result ([`Syncer::finish`]): it releases expired drafts, and sends the payments that the network lacks.
+
+mod feed;
+mod revert;
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
@@ -6,11 +12,9 @@ use synod_wallet_core::{
     wallet::{SyncRun, Wallet},
 };
 
+pub use self::feed::FeedStatus;
 use super::{Extent, HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
 use crate::{explorer::Explorer, store::PaymentState};
-
-/// The most notices that wait to be shown; later ones are only logged.
-const MAX_NOTICES: usize = 100;
 
 /// What a sync is to look at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +27,20 @@ pub enum SyncScope {
     NewNetwork(u32),
 }
 
+/// The steps of a wallet's sync, for callers that follow the change feed or must not send payments.
+///
+/// Its position is part of the locked wallet, because it is committed and reloaded together with the coins.
+#[derive(Debug, Clone, Copy)]
+pub struct Syncer<'w> {
+    hot: &'w HotWallet,
+}
+
 impl HotWallet {
+    /// Returns the single steps of [`Self::sync`].
+    pub fn syncer(&self) -> Syncer<'_> {
+        Syncer { hot: self }
+    }
+
     /// Syncs the wallet; the first time, or with another scope, it scans from the first address. Returns the
     /// [`Explorer::state`] that it is synced to; `None` also while a payment could not be sent, so that callers sync again.
     ///
@@ -35,22 +52,51 @@ impl HotWallet {
         scope: SyncScope,
     ) -> BoxFuture<'a, Result<Option<String>, HotError>> {
         Box::pin(async move {
-            let shown = self.sync_scripts(explorer, scope).await?;
+            let shown = self.syncer().sync_scripts(explorer, scope).await?;
             if matches!(scope, SyncScope::NewNetwork(_)) {
                 self.deliveries().check_tracked(explorer).await?;
                 self.deliveries().fail_stranded().await?;
             }
-            let is_done = self.finish_sync(explorer).await?;
+            let is_done = self.syncer().finish(explorer).await?;
             Ok(shown.filter(|_| is_done))
         })
     }
 
-    /// The queries of [`Self::sync_scripts`].
-    pub(super) fn query_scripts<'a>(
-        &'a self,
-        explorer: &'a Explorer,
+    /// Syncs the changes since the last sync.
+    ///
+    /// # Errors
+    /// As [`HotWallet::sync`].
+    pub async fn refresh(&self, explorer: &Explorer) -> Result<Option<String>, HotError> {
+        self.sync(explorer, SyncScope::Incremental).await
+    }
+}
+
+impl<'w> Syncer<'w> {
+    /// As [`HotWallet::sync`] without [`Self::finish`]. Returns the state after which the change feed continues.
+    ///
+    /// # Errors
+    /// When a request to the explorer fails, or it serves another network than the one that the wallet was opened on.
+    pub fn sync_scripts(
+        self,
+        explorer: &'w Explorer,
         scope: SyncScope,
-    ) -> BoxFuture<'a, Result<Option<String>, HotError>> {
+    ) -> BoxFuture<'w, Result<Option<String>, HotError>> {
+        Box::pin(async move {
+            self.follow_revert(explorer).await?;
+            let shown = self.query_scripts(explorer, scope).await?;
+            // Correctness: a query that waits while the network restarts gets its response from the reverted chain.
+            self.follow_revert(explorer).await?;
+            self.inherit_records(explorer).await?;
+            Ok(shown)
+        })
+    }
+
+    /// The queries of [`Self::sync_scripts`].
+    fn query_scripts(
+        self,
+        explorer: &'w Explorer,
+        scope: SyncScope,
+    ) -> BoxFuture<'w, Result<Option<String>, HotError>> {
         Box::pin(async move {
             let run = SyncRun::new();
             let mut run = match scope {
@@ -65,6 +111,7 @@ impl HotWallet {
             let mut shown = None;
             loop {
                 let query = self
+                    .hot
                     .lock_with(extent)
                     .await?
                     .state
@@ -78,7 +125,7 @@ impl HotWallet {
                 if run.is_at_first_scripts() {
                     shown = Some(state);
                 }
-                let mut locked = self.lock_with(extent).await?;
+                let mut locked = self.hot.lock_with(extent).await?;
                 if locked.state.wallet.needs_history(&run, &news) {
                     extent = Extent::Complete;
                     continue;
@@ -89,12 +136,12 @@ impl HotWallet {
                 self.save_sync(&mut locked).await?;
             }
             // After a failed request, the next sync tries again.
-            if self.read_recent(Wallet::lacks_first_block).await?
+            if self.hot.read_recent(Wallet::lacks_first_block).await?
                 && let Some(hash) = explorer.first_block().await
             {
-                let mut locked = self.lock_recent().await?;
+                let mut locked = self.hot.lock_recent().await?;
                 locked.edit().set_first_block(hash);
-                self.save(&mut locked).await?;
+                self.hot.save(&mut locked).await?;
             }
             Ok(shown)
         })
@@ -104,12 +151,9 @@ impl HotWallet {
     ///
     /// # Errors
     /// When the database fails.
-    pub fn finish_sync<'a>(
-        &'a self,
-        explorer: &'a Explorer,
-    ) -> BoxFuture<'a, Result<bool, HotError>> {
+    pub fn finish(self, explorer: &'w Explorer) -> BoxFuture<'w, Result<bool, HotError>> {
         Box::pin(async move {
-            let mut locked = self.lock_recent().await?;
+            let mut locked = self.hot.lock_recent().await?;
             self.settle_history(&mut locked).await?;
             if !locked.has_payment_work() {
                 return Ok(true);
@@ -119,11 +163,11 @@ impl HotWallet {
             match self.redeliver(explorer).await {
                 // The explorer serves queries from its index, but needs its node to accept a transaction.
                 Err(HotError::Explorer(error)) => {
-                    tracing::debug!(wallet = self.name, %error, "a payment could not be sent");
+                    tracing::debug!(wallet = self.hot.name, %error, "a payment could not be sent");
                     let notice = format!(
                         "a stored payment is not sent yet, the next sync tries again: {error}"
                     );
-                    self.add_notice(notice).await;
+                    self.hot.add_notice(notice).await;
                     Ok(false)
                 }
                 result => result,
@@ -131,59 +175,52 @@ impl HotWallet {
         })
     }
 
-    /// Syncs the changes since the last sync.
-    ///
-    /// # Errors
-    /// As [`HotWallet::sync`].
-    pub async fn refresh(&self, explorer: &Explorer) -> Result<Option<String>, HotError> {
-        self.sync(explorer, SyncScope::Incremental).await
-    }
-
     /// Syncs with an explorer that has only the Esplora API, address by address.
-    async fn sync_by_address(&self, explorer: &Explorer, scope: SyncScope) -> Result<(), HotError> {
+    async fn sync_by_address(self, explorer: &Explorer, scope: SyncScope) -> Result<(), HotError> {
         let now = now_unix();
         let gap = match scope {
             SyncScope::Everything(gap) | SyncScope::NewNetwork(gap) => Some(gap),
-            SyncScope::Incremental if self.store.synced_at().await?.is_none() => {
+            SyncScope::Incremental if self.hot.store.synced_at().await?.is_none() => {
                 Some(super::STOP_GAP)
             }
             SyncScope::Incremental => None,
         };
         let update = match gap {
             Some(gap) => {
-                let request = self.lock().await?.state.wallet.full_scan_request(now);
+                let request = self.hot.lock().await?.state.wallet.full_scan_request(now);
                 explorer.full_scan(request, gap.max(1) as usize).await?
             }
             None => {
-                let request = self.lock().await?.state.wallet.sync_request(now);
+                let request = self.hot.lock().await?.state.wallet.sync_request(now);
                 explorer.sync(request).await?
             }
         };
-        let mut locked = self.lock().await?;
+        let mut locked = self.hot.lock().await?;
         locked.edit().apply(update, now)?;
         self.save_sync(&mut locked).await
     }
 
-    pub(super) async fn save_sync(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
+    async fn save_sync(self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
         self.save_sync_in_order(locked, &[]).await
     }
 
     /// As [`Self::save_sync`], and lists new transactions in the given order.
-    pub(super) async fn save_sync_in_order(
-        &self,
+    async fn save_sync_in_order(
+        self,
         locked: &mut LockedWallet<'_>,
         new: &[Txid],
     ) -> Result<(), HotError> {
-        let changes = self.take_changes(locked).await?;
+        let changes = self.hot.take_changes(locked).await?;
         let position = locked.state.wallet.position();
         // The network has these, although no response to their broadcast said so.
         let mut arrived = if locked.has_open_payments {
-            self.unsent().await?
+            self.hot.unsent().await?
         } else {
             Vec::new()
         };
         arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
         let revision = self
+            .hot
             .store
             .save_sync(changes.as_ref(), new, position, &arrived, now_unix())
             .await?;
@@ -191,32 +228,73 @@ impl HotWallet {
         Ok(())
     }
 
+    /// Copies this network's records from the main database, in which earlier versions kept those of all networks.
+    async fn inherit_records(self, explorer: &Explorer) -> Result<(), HotError> {
+        let Some(mut records) = self.hot.store.records_to_inherit().await? else {
+            return Ok(());
+        };
+        for (request_id, parent) in std::mem::take(&mut records.spends) {
+            if explorer.status(parent).await?.is_some() {
+                records.spends.push((request_id, parent));
+            }
+        }
+        let locked = self.hot.lock().await?;
+        records.retain_known(&locked.state.wallet);
+        // The new revision makes the next operation reload the wallet.
+        Ok(self.hot.store.inherit(&records).await?)
+    }
+
+    /// Advances the checkpoint if that is due.
+    async fn settle_history(self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
+        let wallet = &locked.state.wallet;
+        let height = Some(wallet.height());
+        if locked.state.examined_height == height {
+            return Ok(());
+        }
+        if let Some(next) = wallet.next_checkpoint(locked.checkpoint_height)
+            && let Some(step) = wallet.checkpoint_step(next, &self.hot.store.unsettled().await?)
+        {
+            let revision = self
+                .hot
+                .store
+                .advance_checkpoint(&step, locked.state.revision)
+                .await?;
+            locked.committed(Some(revision));
+        }
+        locked.state.examined_height = height;
+        Ok(())
+    }
+
     /// Delivers what the network lacks. Returns `false` if a spend has the turn: reads do not wait for it, and each spend
     /// begins with the same delivery.
-    async fn redeliver(&self, explorer: &Explorer) -> Result<bool, HotError> {
-        self.deliveries().check_tracked(explorer).await?;
+    async fn redeliver(self, explorer: &Explorer) -> Result<bool, HotError> {
+        self.hot.deliveries().check_tracked(explorer).await?;
         if self
+            .hot
             .read_recent(|wallet| wallet.undelivered().is_empty())
             .await?
         {
             return Ok(true);
         }
-        let Some(turn) = self.try_turn()? else {
+        let Some(turn) = self.hot.try_turn()? else {
             return Ok(false);
         };
-        self.deliveries().deliver_backlog(&turn, explorer).await?;
+        self.hot
+            .deliveries()
+            .deliver_backlog(&turn, explorer)
+            .await?;
         Ok(true)
     }
 
     /// Frees the coins of drafts that expired, or that were used or made void by what is spent since.
-    async fn release_drafts(&self) -> Result<(), HotError> {
-        let drafts = self.store.payments_in(PaymentState::Draft).await?;
+    async fn release_drafts(self) -> Result<(), HotError> {
+        let drafts = self.hot.store.payments_in(PaymentState::Draft).await?;
         if drafts.is_empty() {
             return Ok(());
         }
-        let mut locked = self.lock_recent().await?;
+        let mut locked = self.hot.lock_recent().await?;
         let now = now_unix();
-        let reserved = self.store.reserved().await?;
+        let reserved = self.hot.store.reserved().await?;
         for draft in drafts {
             let wallet = &locked.state.wallet;
             let is_expired = draft.expires_at.is_some_and(|end| end <= now);
@@ -226,6 +304,7 @@ impl HotWallet {
             let is_void = replaced.is_some_and(|txid| !wallet.is_unconfirmed(txid));
             if is_expired || is_used || is_void {
                 let revision = self
+                    .hot
                     .store
                     .end_payment(draft.id, PaymentState::Released, None, None)
                     .await?;
@@ -233,19 +312,5 @@ impl HotWallet {
             }
         }
         Ok(())
-    }
-
-    pub(super) async fn add_notice(&self, notice: String) {
-        let mut notices = self.notices.lock().await;
-        if notices.len() < MAX_NOTICES && !notices.contains(&notice) {
-            notices.push(notice);
-        }
-    }
-
-    /// Takes what the last syncs found that the owner must know, as sentences.
-    pub async fn take_notices(&self) -> Vec<String> {
-        let mut notices = std::mem::take(&mut *self.notices.lock().await);
-        notices.extend(self.take_lost().await);
-        notices
     }
 }

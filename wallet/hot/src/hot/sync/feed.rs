@@ -7,8 +7,11 @@ use synod_wallet_core::{
     wallet::{ChainChange, NewScripts, ScriptUpdate},
 };
 
-use super::{HotError, HotWallet, LockedWallet, now_unix};
-use crate::{explorer::Explorer, store::WebhookStore};
+use super::Syncer;
+use crate::{
+    explorer::Explorer,
+    hot::{HotError, LockedWallet, now_unix},
+};
 
 /// What a follower of the feed has left to do for a wallet, as read under one lock.
 #[derive(Debug)]
@@ -17,9 +20,9 @@ pub struct FeedStatus {
     new_scripts: Option<NewScripts>,
     /// See [`Wallet::unverified`](synod_wallet_core::wallet::Wallet::unverified).
     pub unverified: BTreeSet<Txid>,
-    /// Whether [`HotWallet::finish_sync`] has nothing to do.
+    /// Whether [`Syncer::finish`] has nothing to do.
     pub is_finished: bool,
-    /// See [`HotWallet::revision`].
+    /// See [`HotWallet::revision`](crate::hot::HotWallet::revision).
     pub revision: i64,
 }
 
@@ -42,11 +45,11 @@ impl FeedStatus {
 
 /// # Errors
 /// When the database or a request to the explorer fails.
-impl HotWallet {
+impl<'w> Syncer<'w> {
     /// Applies the first of some consecutive changes in one commit, and returns how many; 0 if the wallet needs a sync. With
     /// `is_observed` it stops after one that concerns the wallet.
     pub async fn apply_changes(
-        &self,
+        self,
         changes: &[Arc<ChainChange>],
         is_observed: bool,
     ) -> Result<usize, HotError> {
@@ -72,7 +75,7 @@ impl HotWallet {
     }
 
     /// Adds the transactions that came and went in changes that a sync has skipped.
-    pub async fn record_skipped(&self, changes: &[Arc<ChainChange>]) -> Result<(), HotError> {
+    pub async fn record_skipped(self, changes: &[Arc<ChainChange>]) -> Result<(), HotError> {
         let mut locked = self.lock_for_changes(changes).await?;
         let mut new = Vec::new();
         for change in changes {
@@ -83,10 +86,10 @@ impl HotWallet {
 
     /// Locks the wallet, with its whole history if a change begins below the checkpoint.
     async fn lock_for_changes(
-        &self,
+        self,
         changes: &[Arc<ChainChange>],
-    ) -> Result<LockedWallet<'_>, HotError> {
-        let locked = self.lock_recent().await?;
+    ) -> Result<LockedWallet<'w>, HotError> {
+        let locked = self.hot.lock_recent().await?;
         let base = locked.state.wallet.checkpoint_height();
         if changes
             .iter()
@@ -95,12 +98,12 @@ impl HotWallet {
             return Ok(locked);
         }
         drop(locked);
-        self.lock().await
+        self.hot.lock().await
     }
 
     /// Returns what is left to do.
-    pub async fn feed_status(&self) -> Result<FeedStatus, HotError> {
-        let mut locked = self.lock_recent().await?;
+    pub async fn feed_status(self) -> Result<FeedStatus, HotError> {
+        let mut locked = self.hot.lock_recent().await?;
         let new_scripts = locked.state.wallet.new_scripts();
         let wallet = &locked.state.wallet;
         Ok(FeedStatus {
@@ -114,11 +117,11 @@ impl HotWallet {
 
     /// Marks new scripts as synced, after the changes up to the response were applied; `false` if the wallet needs a sync.
     pub async fn accept_new_scripts(
-        &self,
+        self,
         asked: &NewScripts,
         response: ScriptUpdate,
     ) -> Result<bool, HotError> {
-        let mut locked = self.lock_recent().await?;
+        let mut locked = self.hot.lock_recent().await?;
         let mut heights = response
             .confirmed
             .iter()
@@ -129,10 +132,5 @@ impl HotWallet {
         let is_accepted = locked.edit().accept_new_scripts(asked, response);
         self.save_sync(&mut locked).await?;
         Ok(is_accepted)
-    }
-
-    /// Returns the storage of the wallet's webhooks.
-    pub fn webhooks(&self) -> WebhookStore<'_> {
-        WebhookStore(&self.store)
     }
 }

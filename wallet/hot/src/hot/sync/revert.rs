@@ -1,0 +1,145 @@
+//! Keeps a sync on the database's network, and keeps what a snapshot revert undid from being sent again (ADR 29).
+
+use std::collections::BTreeSet;
+
+use synod_wallet_core::{bitcoin::Txid, text::counted, wallet::WalletError};
+
+use super::{SyncScope, Syncer};
+use crate::{
+    explorer::Explorer,
+    hot::{HotError, STOP_GAP, now_unix},
+    store::networks::NetworkRow,
+};
+
+impl Syncer<'_> {
+    pub(super) async fn follow_revert(self, explorer: &Explorer) -> Result<(), HotError> {
+        if self.find_revert(explorer).await?.is_none() {
+            return Ok(());
+        }
+        let _turn = self.hot.turn().await?;
+        // Another process may have followed it meanwhile.
+        let Some(network) = self.find_revert(explorer).await? else {
+            return Ok(());
+        };
+        let mut earlier = BTreeSet::from_iter(self.hot.store.live_payments().await?);
+        self.query_scripts(explorer, SyncScope::NewNetwork(STOP_GAP))
+            .await?;
+        self.hot
+            .read(|wallet| {
+                earlier.retain(|txid| !wallet.is_canonical(*txid) || wallet.is_unconfirmed(*txid));
+                earlier.extend(wallet.undelivered().iter().map(|it| it.compute_txid()));
+            })
+            .await?;
+        let mut undone = BTreeSet::new();
+        for txid in earlier {
+            if explorer.status(txid).await?.is_none() {
+                undone.insert(txid);
+            }
+        }
+        self.undo(explorer, &undone).await?;
+        self.restore_request_ids().await?;
+        Ok(self.hot.store.put_network(&network).await?)
+    }
+
+    /// Returns the network with its new number of reverts, if that has changed.
+    async fn find_revert(self, explorer: &Explorer) -> Result<Option<NetworkRow>, HotError> {
+        let Some(mut network) = self.hot.store.network().await? else {
+            return Ok(None);
+        };
+        let Some(reported) = explorer.identity().await? else {
+            return Ok(None);
+        };
+        if network.identity.agreement(&reported).is_none() {
+            return Err(WalletError::CannotConnect.into());
+        }
+        let followed = network
+            .identity
+            .instance
+            .as_ref()
+            .map_or(0, |it| it.reverts);
+        network.identity.instance = reported.instance.filter(|it| it.reverts != followed);
+        Ok(network.identity.instance.is_some().then_some(network))
+    }
+
+    async fn undo(self, explorer: &Explorer, undone: &BTreeSet<Txid>) -> Result<(), HotError> {
+        if undone.is_empty() {
+            return Ok(());
+        }
+        let mut freed = BTreeSet::new();
+        for id in self.request_ids_of(undone).await? {
+            if !self.is_request_paid(explorer, &id).await? {
+                freed.insert(id);
+            }
+        }
+        let mut locked = self.hot.lock().await?;
+        for txid in undone {
+            locked.edit().mark_evicted(*txid, now_unix());
+        }
+        let changes = self.hot.take_changes(&mut locked).await?;
+        let revision = self
+            .hot
+            .store
+            .undo(undone, &freed, changes.as_ref())
+            .await?;
+        locked.committed(Some(revision));
+        let count = counted(undone.len(), "payment");
+        let notice = format!(
+            "a snapshot revert undid {count}, which will not be sent again; see `synod-wallet tx list`"
+        );
+        self.hot.add_notice(notice).await;
+        Ok(())
+    }
+
+    /// Returns the request ids of some transactions, and of the payments that they bumped or cancelled.
+    async fn request_ids_of(self, txids: &BTreeSet<Txid>) -> Result<BTreeSet<String>, HotError> {
+        let mut related = txids.clone();
+        self.hot
+            .read(|wallet| {
+                let transactions = txids.iter().filter_map(|txid| wallet.transaction(*txid));
+                related.extend(transactions.flat_map(|it| wallet.conflicts(&it)));
+            })
+            .await?;
+        let mut ids = BTreeSet::new();
+        for txid in related {
+            ids.extend(
+                self.hot
+                    .newest_row(txid)
+                    .await?
+                    .and_then(|row| row.request_id),
+            );
+        }
+        Ok(ids)
+    }
+
+    async fn is_request_paid(self, explorer: &Explorer, id: &str) -> Result<bool, HotError> {
+        let rows = self.hot.store.attempts(id).await?;
+        let locked = self.hot.lock().await?;
+        let (_, attempts) = self
+            .hot
+            .resolve_attempts(&locked.state.wallet, &rows)
+            .await?;
+        drop(locked);
+        for attempt in attempts {
+            if explorer.status(attempt.compute_txid()).await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Restores the request ids of the undone payments that the network has again.
+    async fn restore_request_ids(self) -> Result<(), HotError> {
+        let locked = self.hot.lock().await?;
+        for payment in self.hot.store.undone_requests().await? {
+            let rows = Vec::from_iter(self.hot.store.find_payment(payment).await?);
+            let (current, _) = self
+                .hot
+                .resolve_attempts(&locked.state.wallet, &rows)
+                .await?;
+            if current.is_some() {
+                self.hot.store.redo(payment).await?;
+            }
+        }
+        Ok(())
+    }
+}
