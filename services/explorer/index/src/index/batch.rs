@@ -86,10 +86,12 @@ pub struct HistoryRow {
     pub sums: ScriptStats,
 }
 
-/// An input whose output was made before the batch.
-#[derive(Debug)]
-struct ExternalSpend {
+/// An input of the batch.
+#[derive(Clone, Copy, Debug)]
+struct Input {
+    /// The output that it spends.
     outpoint: OutPoint,
+    /// The index of its transaction in the batch.
     transaction: usize,
     vin: u32,
 }
@@ -109,7 +111,8 @@ pub(crate) struct Batch {
     /// The transactions that concern stake, in chain order.
     pub stake: Vec<(TxNumber, Transaction)>,
     output_index: HashMap<OutPoint, usize>,
-    outside: Vec<ExternalSpend>,
+    /// The inputs whose outputs were made before the batch.
+    outside: Vec<Input>,
     touched: Vec<HistoryRow>,
 }
 
@@ -194,36 +197,26 @@ impl Batch {
     }
 
     fn push_input(&mut self, outpoint: OutPoint, transaction: usize, vin: u32) {
+        let input = Input {
+            outpoint,
+            transaction,
+            vin,
+        };
         let Some(&index) = self.output_index.get(&outpoint) else {
-            self.outside.push(ExternalSpend {
-                outpoint,
-                transaction,
-                vin,
-            });
+            self.outside.push(input);
             return;
         };
         let output = &mut self.outputs[index];
         output.is_spent = true;
         let (number, script, value_sat) = (output.number, output.hash, output.value_sat);
-        self.spend(
-            (number, outpoint.vout),
-            (transaction, vin),
-            script,
-            value_sat,
-        );
+        self.spend(input, number, script, value_sat);
     }
 
-    /// Notes that an input, named by its transaction in the batch, spends an output.
-    fn spend(
-        &mut self,
-        (number, vout): (TxNumber, u32),
-        (transaction, vin): (usize, u32),
-        script: HashPrefix,
-        value_sat: i64,
-    ) {
-        let row = &mut self.transactions[transaction];
+    /// Records that an input spends an output of the transaction `number`.
+    fn spend(&mut self, input: Input, number: TxNumber, script: HashPrefix, value_sat: i64) {
+        let row = &mut self.transactions[input.transaction];
         row.fee_sat += value_sat;
-        let by = (row.number, vin);
+        let (vout, by) = (input.outpoint.vout, (row.number, input.vin));
         self.spends.push(SpendRow { number, vout, by });
         let sums = ScriptStats {
             spent_count: 1,
@@ -239,7 +232,7 @@ impl Batch {
 
     /// Lists the outputs made before the batch that it spends.
     pub(crate) fn external_spends(&self) -> Vec<OutPoint> {
-        self.outside.iter().map(|spend| spend.outpoint).collect()
+        self.outside.iter().map(|input| input.outpoint).collect()
     }
 
     /// Matches the inputs that spend outputs made before the batch.
@@ -250,17 +243,12 @@ impl Batch {
         &mut self,
         outputs: &HashMap<OutPoint, UnspentOutput>,
     ) -> Result<(), StoreError> {
-        for spend in std::mem::take(&mut self.outside) {
-            let ExternalSpend {
-                outpoint,
-                transaction,
-                vin,
-            } = spend;
+        for input in std::mem::take(&mut self.outside) {
+            let outpoint = input.outpoint;
             let found = outputs
                 .get(&outpoint)
                 .ok_or(StoreError::MissingCoin(outpoint))?;
-            let place = (found.number, outpoint.vout);
-            self.spend(place, (transaction, vin), found.script, found.value_sat);
+            self.spend(input, found.number, found.script, found.value_sat);
             self.spent.push((outpoint, *found));
         }
         self.spends
