@@ -69,8 +69,7 @@ impl From<WalletsError> for ApiError {
 pub(crate) fn of_hot(error: HotError) -> ApiError {
     let conflict = matches!(
         error,
-        HotError::RequestMismatch
-            | HotError::RequestFailed(_)
+        HotError::RequestFailed(_)
             | HotError::Store(StoreError::RequestIdTaken | StoreError::PayoutsChanged)
             | HotError::Payout(
                 PayoutError::Batched(_)
@@ -82,6 +81,7 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
     );
     let (code, text) = (error.code(), error.to_string());
     let hint = match &error {
+        HotError::RequestMismatch => return crate::idempotency::key_taken(),
         _ if conflict => return ApiError::conflict(code, text),
         HotError::MaybeStored(txid, _) => {
             return ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, code, text)
@@ -163,6 +163,7 @@ fn remedy(code: &str) -> Option<&'static str> {
         "insufficient-funds" | "nothing-to-spend" => {
             "GET /v1/wallets/{name}/balance shows what is unconfirmed, immature, held or frozen."
         }
+        "dust" => "The limit is 294 to 546 satoshis, by address type.",
         "proof-is-private" => "POST /v1/reserves/private/verify verifies it.",
         "too-few-keys" => "Lower `amount_sat` or `anonymity_set`.",
         "chain-does-not-connect" => {

@@ -137,9 +137,13 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
         amount_sat: typed.amount,
     };
     let paid = match &network {
-        Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await?,
-        None => request_coins(&explorer, &request).await?,
+        Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await,
+        None => request_coins(&explorer, &request).await,
     };
+    let paid = paid.map_err(|failure| match &typed.note {
+        Some(note) if failure.code() == "bad-amount" => failure.hint(note),
+        _ => failure,
+    })?;
     let output = CommandOutput::new(json!(paid), paid.txid.to_string());
     let output = output.warn(typed.note).warn(warning);
     if !args.wait {

@@ -268,7 +268,14 @@ fn check(
     args: &UpArgs,
     path: &Path,
 ) -> Result<()> {
-    let path = path.display();
+    // `synod env` exports the variable, so that another working directory does not give a new network.
+    let is_from_variable = std::env::var_os("SYNOD_DATA").is_some_and(|it| args.data == it);
+    let origin = if is_from_variable {
+        " (SYNOD_DATA)"
+    } else {
+        ""
+    };
+    let path = format!("{}{origin}", path.display());
     let holds = spec.consensus.engine.name();
     if let Some(engine) = engine.filter(|engine| engine.name != holds) {
         let asked = engine.name;

@@ -142,9 +142,10 @@ impl Session {
             if public.descriptors.multisig().is_some() {
                 return Err(DescriptorError::SeveralSigners.into());
             }
-            let message = format!("wallet '{}' is watch-only and has no keys", name.as_str());
+            let (name, dir) = (name.as_str(), self.home.dir().display());
+            let message = format!("wallet '{name}' is watch-only and has no keys in {dir}");
             return Err(Failure::new(Exit::Refused, "watch-only", message)
-                .hint("`synod-wallet(hot) psbt create --to ADDRESS:AMOUNT -o pay.psbt` creates a PSBT to sign where the keys are"));
+                .hint("`synod-wallet(hot) psbt create --to ADDRESS:AMOUNT -o pay.psbt` creates a PSBT to sign where the keys are; if they are on this machine, select them with --dir and -w"));
         }
         let password = self.password.read()?;
         Ok(self.open(&name, &password)?)

@@ -267,6 +267,9 @@ impl From<BuildError> for Failure {
             BuildError::LaterPayments { .. } => {
                 failure.hint("--cancel-later cancels them too; pay them again afterwards")
             }
+            BuildError::Dust(_) => failure.hint(
+                "the limit is 294 to 546 sat, by address type; a number without a unit is in satoshis",
+            ),
             BuildError::UnknownCoin(_) => failure.hint("`synod-wallet utxo list` shows the coins"),
             BuildError::HeldCoin(_) => failure.hint(
                 "`synod-wallet utxo list` shows the payment that holds it; `synod-wallet utxo release PAYMENT` frees the coins of a PSBT, `synod-wallet tx drop TXID` those of an unsent payment",

@@ -76,8 +76,10 @@ impl Invocation {
                 continue;
             }
             completed.push_str(&format!("`{program}{command}"));
+            let takes_no_wallet = matches!(command.split(' ').nth(1), Some("list" | "create"));
             for (option, value) in &self.options {
-                if !command.split(' ').any(|word| word == *option) {
+                let is_given = command.split(' ').any(|word| word == *option);
+                if !(is_given || takes_no_wallet && *option == "-w") {
                     completed.push_str(&format!(" {option} {value}"));
                 }
             }

@@ -190,7 +190,9 @@ impl Token {
         };
         let detail = match &self.file {
             Some(file) => {
-                format!("{fault} Send the content of the file `{file}` in its data directory.")
+                format!(
+                    "{fault} Send the content of the file `{file}` in its data directory; under `synod up`, `synod env` exports a token as SYNOD_TOKEN."
+                )
             }
             None => fault.to_owned(),
         };

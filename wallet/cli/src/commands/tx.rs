@@ -191,7 +191,7 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
             _ => hot.explorer.deliver(transaction, pending()).await,
         };
         if let Err(error) = sent {
-            failures.push(explorer_failure(&error));
+            failures.push(broadcast_failure(hot, transaction.compute_txid(), &error).await);
             if matches!(error, ExplorerError::Rejected(_)) {
                 continue;
             }
@@ -218,6 +218,16 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
             Err(failure.hint(hint).with_output(data, text))
         }
     }
+}
+
+/// Explains a failed broadcast. Nodes also reject a transaction that is confirmed, which must not look like a failed payment.
+async fn broadcast_failure(hot: &HotSession, txid: Txid, error: &ExplorerError) -> Failure {
+    let failure = explorer_failure(error);
+    let is_rejected = matches!(error, ExplorerError::Rejected(_));
+    if is_rejected && matches!(hot.explorer.status(txid).await, Ok(Some(_))) {
+        return failure.hint(format!("the network already has {txid}: do not pay again"));
+    }
+    failure
 }
 
 fn read_transactions(file: &str) -> Result<Vec<Transaction>, Failure> {

@@ -214,8 +214,10 @@ fn details(
     } else {
         0
     };
-    details.yield_percent =
-        commission.and_then(|percent| emission.yield_percent(sealed, summary.amount_sat, percent));
+    let awaits_first_slot = state == KeyState::Active && summary.sealed + summary.missed == 0;
+    details.yield_percent = commission
+        .filter(|_| !awaits_first_slot)
+        .and_then(|percent| emission.yield_percent(sealed, summary.amount_sat, percent));
     details
 }
 

@@ -1,0 +1,93 @@
+"""The message for a newcomer's ordinary mistake names its cause and the way on."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from network import PATIENCE_S, SOMEBODY, Network, Person, bearer, get, post, program
+
+
+@pytest.fixture(scope="module")
+def network(tmp_path_factory):
+    network = Network(tmp_path_factory.mktemp("mistakes"), "--preset=regtest", "--nodes=1", "--mine=manual")
+    yield network
+    assert network.stop() == 0
+
+
+@pytest.fixture
+def person(tmp_path, network):
+    """Has a funded watch-only wallet `vault`, and its keys in a cold wallet."""
+    person = Person(tmp_path, network)
+    person.cold("create", "vault")
+    person.cold("export", "watch-only", "-o", "vault.json")
+    person.hot("create", "vault", "--watch-only", "vault.json")
+    network.faucet(person.hot("address", "new").strip(), 1_000_000)
+    network.mine()
+    return person
+
+
+def error_of(person, *arguments, code):
+    return json.loads(person.hot(*arguments, "--json", code=code))["error"]
+
+
+def synod(*arguments, **variables):
+    return subprocess.run(
+        [program("synod"), *arguments], capture_output=True, text=True, timeout=PATIENCE_S, env={**os.environ, **variables}, check=False,
+    )
+
+
+def test_a_refused_amount_without_a_unit_says_how_it_was_read(network):
+    refused = synod("faucet", SOMEBODY, "50000", "--data", network.folder / "data")
+    assert refused.returncode == 1
+    assert "'50000' has no unit and was read as bitcoin" in refused.stderr
+
+
+def test_a_repeated_broadcast_says_that_the_payment_was_made(network, person):
+    person.hot("psbt", "create", "--to", f"{SOMEBODY}:500000", "-o", "pay.psbt")
+    assert "--dir" in error_of(person, "psbt", "sign", "pay.psbt", "-o", "signed.psbt", code=5)["hint"]
+    person.cold("psbt", "sign", "pay.psbt", "-o", "signed.psbt", "--yes")
+    txid = person.hot("tx", "broadcast", "signed.psbt").strip()
+    network.mine()
+    assert error_of(person, "tx", "broadcast", "signed.psbt", code=5)["hint"] == f"the network already has {txid}: do not pay again"
+
+
+def test_a_dust_payment_names_the_unit_of_its_amount(person):
+    hint = error_of(person, "psbt", "create", "--to", f"{SOMEBODY}:5", code=5)["hint"]
+    assert "a number without a unit is in satoshis" in hint
+
+
+def test_the_commands_for_a_missing_wallet_do_not_select_it(network, tmp_path):
+    hint = error_of(Person(tmp_path, network), "-w", "alice", "balance", code=3)["hint"]
+    assert "`synod-wallet list`" in hint
+    assert "`synod-wallet create NAME`" in hint
+
+
+def test_refused_requests_name_the_header_and_where_to_get_the_token(network):
+    wallet = network.endpoints["wallet"]
+    url = f"{wallet['url']}/v1/wallets/faucet/payments"
+    assert "synod env" in get(url).json["detail"]
+    headers = {**bearer(wallet["token"]), "Idempotency-Key": "order-1"}
+    first, second = (post(url, {"recipients": [{"address": SOMEBODY, "amount_sat": sat}]}, headers=headers) for sat in (1000, 2000))
+    assert (first.status, second.status) == (201, 409)
+    assert "Idempotency-Key" in second.json["detail"]
+
+
+def test_another_network_in_the_directory_of_the_variable_names_the_variable(tmp_path):
+    assert Network(tmp_path, "--preset=regtest", "--nodes=1").stop() == 0
+    refused = synod("up", "--engine=pos", "--ports=auto", SYNOD_DATA=str(tmp_path / "data"))
+    assert refused.returncode != 0
+    assert "SYNOD_DATA" in refused.stderr
+
+
+def test_a_validator_has_no_yield_before_its_first_slot(tmp_path):
+    network = Network(tmp_path, "--engine=dpos", "--nodes=1", "--validators=4", "--mine=manual")
+    try:
+        network.control.mine(1)
+        listed = get(f"{network.pages}/v1/validators").json["validators"]
+        unknown = [row["yield_percent"] is None for row in listed]
+        assert unknown == [row["sealed"] + row["missed"] == 0 for row in listed]
+        assert set(unknown) == {True, False}
+    finally:
+        assert network.stop() == 0
