@@ -10,14 +10,14 @@ use clap::Args;
 use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{ReplaceBlocks, ReplacedBlocks};
-use synod_api::node::{BlockTransactions, SubmitStatus, TemplateQuery};
+use synod_api::node::{SubmitStatus, TemplateQuery};
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Amount, Block, BlockHash, CompactTarget, Transaction, TxIn, Txid, Witness};
 
 use super::branch::{Choice, Draft};
 use super::condition::Condition;
 use super::mine::catch_up;
-use super::network::RunningNetwork;
+use super::network::{RunningNetwork, Services};
 use super::{NetworkArgs, reseal, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -114,6 +114,7 @@ pub(super) async fn replace(
     } else {
         let node = network.services.first_node()?.clone();
         let mut branch = Branch {
+            payout: miner_payout(&network.services).await?,
             fork,
             height: fork,
             tip: hash_of(&node.block_at(fork).await.map_err(unread)?.header.hash),
@@ -130,6 +131,14 @@ pub(super) async fn replace(
         Condition::Block(*tip).wait(network, SPREAD_LIMIT).await?;
     }
     Ok(report)
+}
+
+async fn miner_payout(network: &Services) -> Result<String, Failure> {
+    let miner = network.miner.as_ref();
+    let miner = miner.ok_or_else(|| malformed("a mined network without a miner"))?;
+    let status = miner.status().await;
+    let status = status.map_err(|error| Failure::of_request("nothing was replaced", &error))?;
+    Ok(status.payout)
 }
 
 /// Checks that payments to drop are in the blocks that are replaced.
@@ -151,6 +160,8 @@ async fn check_dropped(node: &NodeClient, dropped: &[HashHex], fork: u32) -> Res
 /// The new branch under construction.
 struct Branch {
     node: NodeClient,
+    /// The address for the block that the old branch lacks; the others keep their payees.
+    payout: String,
     /// The height of the last block that both branches have.
     fork: u32,
     height: u32,
@@ -233,16 +244,8 @@ impl Branch {
             .map_err(unread)?
             .header
             .hash;
-        let block = self.node.block_full(tip).await.map_err(unread)?;
-        let payout = match block.transactions {
-            BlockTransactions::Full(all) => all
-                .into_iter()
-                .next()
-                .and_then(|it| it.outputs.into_iter().find_map(|output| output.address)),
-            BlockTransactions::Ids(_) => None,
-        };
         let query = TemplateQuery {
-            payout: payout.ok_or_else(|| malformed("a coinbase that pays no address"))?,
+            payout: self.payout.clone(),
             longpoll: None,
             longpoll_mempool: None,
             transactions: None,

@@ -1,8 +1,11 @@
 """A control step affects only what it names, and reports anything else."""
 
+from urllib.parse import urlsplit
+
 import pytest
 from synod_client import Network
 
+from drop_in import Client
 from network import SOMEBODY, get
 
 
@@ -60,3 +63,14 @@ def test_a_double_spend_reports_the_descendants_that_are_lost(network):
         replacement = network.double_spend(chain[3])
     assert network.double_spend_with_report(chain[0]).dropped == [chain[1], chain[2], replacement]
     assert confirmations(network, chain) == [None] * 5
+
+
+def test_the_extra_block_of_a_reorganization_pays_the_miner(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1") as network:
+        network.mine(to=SOMEBODY)
+        network.reorg(1)
+        assert len(network.explorer.utxos(SOMEBODY)) == 1
+
+        rpc = network.endpoints["rpc"]
+        Client(tmp_path, urlsplit(rpc["url"]).port, f"{rpc['user']}:{rpc['password']}").generatetodescriptor(1, "raw(51)")
+        assert len(network.reorg(1).blocks) == 2
