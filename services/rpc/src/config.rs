@@ -6,7 +6,7 @@ use std::time::Duration;
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
 
-use crate::{Credential, IpNet, Notifier, WalletSettings, ZmqEndpoint, ZmqState};
+use crate::{Credential, FixedFeeRates, IpNet, Notifier, WalletSettings, ZmqEndpoint, ZmqState};
 
 /// Bitcoin Core's RPC port in regtest.
 pub const RPC_PORT: u16 = 18443;
@@ -26,6 +26,8 @@ pub struct Config {
     pub wallet: Option<WalletClient>,
     /// The defaults of the wallet methods.
     pub wallet_settings: WalletSettings,
+    /// The rates of `settxfee`; a clone from an earlier run continues them.
+    pub fixed_fee_rates: FixedFeeRates,
     /// The command that runs when a wallet's transaction is new, or enters or leaves the chain.
     pub wallet_notifier: Option<Notifier>,
     /// The control API of `synod up`, which sets the clock of all nodes, and seals blocks where the engine
@@ -61,6 +63,7 @@ impl Config {
             node,
             wallet: None,
             wallet_settings: WalletSettings::default(),
+            fixed_fee_rates: FixedFeeRates::default(),
             wallet_notifier: None,
             control: None,
             subversion: format!("/{USER_AGENT}/"),

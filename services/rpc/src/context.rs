@@ -11,13 +11,14 @@ use tokio::sync::watch;
 use crate::block_cache::BlockCache;
 use crate::methods::FilterHeaders;
 use crate::wallet::OpenWallets;
-use crate::{Config, IpNet, Notifier, WalletSettings, ZmqTopic};
+use crate::{Config, FixedFeeRates, IpNet, Notifier, WalletSettings, ZmqTopic};
 
 /// The clients and settings that handlers use.
 pub(crate) struct Context {
     pub(crate) node: NodeClient,
     pub(crate) wallet: Option<WalletClient>,
     pub(crate) wallet_settings: WalletSettings,
+    pub(crate) fixed_fee_rates: FixedFeeRates,
     pub(crate) wallet_notifier: Option<Notifier>,
     pub(crate) open_wallets: Arc<tokio::sync::Mutex<OpenWallets>>,
     pub(crate) control: Option<ControlClient>,
@@ -48,6 +49,7 @@ impl Context {
             node: config.node.clone(),
             wallet: config.wallet.clone(),
             wallet_settings: config.wallet_settings.clone(),
+            fixed_fee_rates: config.fixed_fee_rates.clone(),
             wallet_notifier: config.wallet_notifier.clone(),
             open_wallets: Arc::default(),
             control: config.control.clone(),

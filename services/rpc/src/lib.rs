@@ -42,5 +42,5 @@ pub use ipnet::IpNet;
 pub use notify::Notifier;
 pub use settings::{Arguments, Settings};
 pub use table::{Method, find_method};
-pub use wallet::{AddressType, WalletSettings};
+pub use wallet::{AddressType, FixedFeeRates, WalletSettings};
 pub use zmq::{ZmqEndpoint, ZmqState, ZmqTopic};

@@ -38,6 +38,7 @@ use bitcoin::hashes::Hash;
 use synod_api::wallet::raw::TestWallet;
 use synod_api::{ClientError, HashHex, WalletClient};
 
+pub use fees::FixedFeeRates;
 pub(crate) use follower::{OpenWallets, follow_node, update_wallets};
 pub use settings::{AddressType, WalletSettings};
 

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result};
 use synod_api::endpoints::{CompatEndpoints, RpcEndpoint, TokenEndpoint};
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
-use synod_rpc::{Config, Credential, ZmqEndpoint, ZmqState, ZmqTopic};
+use synod_rpc::{Config, Credential, FixedFeeRates, ZmqEndpoint, ZmqState, ZmqTopic};
 use synod_service::atomic_file::{AtomicFile, Mode};
 use synod_service::{DataDir, Shutdown};
 use tokio::net::TcpListener;
@@ -138,8 +138,10 @@ impl RpcService {
     /// `bitcoin.conf` cannot be written.
     pub(super) fn start(
         self,
-        (data, network): (&DataDir, &Shutdown),
+        data: &DataDir,
+        network: &Shutdown,
         [node, wallet]: [&TokenEndpoint; 2],
+        fee_rates: FixedFeeRates,
         group: &mut Group,
     ) -> Result<()> {
         self.write_conf(data)
@@ -148,6 +150,7 @@ impl RpcService {
         config.wallet = Some(WalletClient::new(&wallet.url)?.with_token(&wallet.token)?);
         // Snapshots restart the services, which clients should not notice.
         config.wallet_settings.keeps_loaded = true;
+        config.fixed_fee_rates = fee_rates;
         config.control = Some(self.control);
         config.credentials = vec![Credential::password(&self.login.user, &self.login.password)];
         config.serves_rest = true;

@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use synod_explorer::ExplorerHandle;
 use synod_miner::MinerHandle;
+use synod_rpc::FixedFeeRates;
 use synod_service::IdempotencyKeys;
 use synod_wallet_service::SuspendedWallets;
 
@@ -29,6 +30,7 @@ pub(super) struct ServiceMemory {
     /// Empty while the services run, so that keys do not outlive their unlock timeout.
     pub(super) wallets: SuspendedWallets,
     pub(super) saved: SavedProducers,
+    pub(super) rpc_fee_rates: FixedFeeRates,
     idempotency_keys: Mutex<BTreeMap<PathBuf, IdempotencyKeys>>,
 }
 
@@ -42,10 +44,11 @@ impl ServiceMemory {
         keys.entry(service.to_owned()).or_default().clone()
     }
 
-    /// Forgets the responses to requests that a revert has undone, and has subscribers notified.
+    /// Forgets the responses and settings of requests that a revert has undone, and has subscribers notified.
     pub(super) fn revert(&mut self) {
         self.start = Start::AfterRevert;
         self.idempotency_keys = Mutex::default();
+        self.rpc_fee_rates = FixedFeeRates::default();
         self.explorer.announce_revert();
     }
 }

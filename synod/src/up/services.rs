@@ -118,7 +118,10 @@ impl Services {
                 explorer::start(&context, followed, console, ports, explorer_group)?;
             explorer::stop_main_listener_with(network, pages_group);
             let served = [&nodes.endpoints[0], &wallet];
-            interfaces.rpc.start((data, shutdown), served, rpc_group)?;
+            let fee_rates = network.memory.rpc_fee_rates.clone();
+            interfaces
+                .rpc
+                .start(data, shutdown, served, fee_rates, rpc_group)?;
             let context = ProducersContext {
                 args,
                 data,

@@ -1,11 +1,14 @@
 """What a test has set up is the same after saving a snapshot, and after reverting to it."""
 
 import urllib.error
+import urllib.parse
 import urllib.request
 
 import pytest
 from synod_client import Network
 from synod_client.service import Service
+
+from drop_in import Client
 
 PAYEE = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk"
 PRODUCER_FIELDS = {
@@ -58,3 +61,18 @@ def test_a_save_and_a_revert_keep_the_mempool_the_payout_and_a_stopped_producer(
 
         # Validators read the last 64 blocks at their start, in one request each.
         assert 'route="/v1/blocks/{hash}/raw"' not in read(ends["nodes"][0], "/metrics")
+
+
+def test_a_save_keeps_the_rate_of_settxfee_and_a_revert_or_an_unload_resets_it(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1") as network:
+        rpc = network.endpoints["rpc"]
+        wallet = Client(tmp_path, urllib.parse.urlsplit(rpc["url"]).port, f"{rpc['user']}:{rpc['password']}").new_wallet("shop")
+        wallet.settxfee(0.0005)
+        network.save_snapshot("start")
+        assert wallet.getwalletinfo()["paytxfee"] == 0.0005
+        network.revert("start")
+        assert wallet.getwalletinfo()["paytxfee"] == 0
+        wallet.settxfee(0.0005)
+        wallet.unloadwallet()
+        wallet.loadwallet("shop")
+        assert wallet.getwalletinfo()["paytxfee"] == 0

@@ -9,6 +9,7 @@ use synod_api::AmountSat;
 
 use super::addresses::encode_address;
 use super::coins::{Coin, total};
+use super::fees::fixed_rate;
 use super::ledger::Ledger;
 use super::options::{Options, address_script};
 use super::{Wallet, object, refuse_avoid_reuse};
@@ -98,7 +99,7 @@ pub(super) async fn getwalletinfo(call: &Call, wallet: &mut Wallet) -> Result<Va
         "txcount": ledger.records.len(),
         "keypoolsize": keypool(false),
         "keypoolsize_hd_internal": keypool(true),
-        "paytxfee": btc(wallet.pay_fee_sat_kvb.unwrap_or(call.context.wallet_settings.pay_fee_sat_kvb)),
+        "paytxfee": btc(fixed_rate(call, wallet)),
         "private_keys_enabled": !ledger.flags.watch_only,
         "avoid_reuse": false,
         "scanning": false,

@@ -1,5 +1,8 @@
 //! The fee rate of a new transaction, from a call's options, the settings and the node's estimate.
 
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use serde_json::Value;
 
 use super::options::Options;
@@ -10,6 +13,28 @@ use crate::json::Json;
 
 /// The longest confirmation target, in blocks.
 const MAX_TARGET: u32 = 1008;
+
+/// The rates of `settxfee` in satoshis per 1000 virtual bytes, by wallet. As in Core they are not stored, and end with
+/// `unloadwallet`. Clones share them, so that they can outlast a restart of the service.
+#[derive(Clone, Debug, Default)]
+pub struct FixedFeeRates(Arc<Mutex<HashMap<String, u64>>>);
+
+impl FixedFeeRates {
+    pub(super) fn lock(&self) -> MutexGuard<'_, HashMap<String, u64>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns the rate of `settxfee`, else that of `-paytxfee`; 0 selects the estimate.
+pub(super) fn fixed_rate(call: &Call, wallet: &Wallet) -> u64 {
+    let rate = call
+        .context
+        .fixed_fee_rates
+        .lock()
+        .get(&wallet.name)
+        .copied();
+    rate.unwrap_or(call.context.wallet_settings.pay_fee_sat_kvb)
+}
 
 /// What a call says about its fee rate.
 pub(super) struct FeeOptions {
@@ -107,7 +132,7 @@ impl FeeOptions {
         } else {
             settings.min_fee_sat_kvb.max(per_kvb(fees.minimum_sat_vb))
         };
-        let fixed = wallet.pay_fee_sat_kvb.unwrap_or(settings.pay_fee_sat_kvb);
+        let fixed = fixed_rate(call, wallet);
         let target = self.target.unwrap_or(settings.confirm_target);
         let estimate = fees.estimates.range(..=target).next_back();
         let estimate = estimate.map_or(0, |(_, rate)| per_kvb(*rate));
@@ -148,7 +173,8 @@ pub(super) async fn settxfee(call: &Call, wallet: &mut Wallet) -> Result<Value> 
     } else if sat_kvb > settings.max_fee_sat {
         ("more than wallet max tx fee", settings.max_fee_sat)
     } else {
-        wallet.pay_fee_sat_kvb = Some(sat_kvb);
+        let rates = &call.context.fixed_fee_rates;
+        rates.lock().insert(wallet.name.clone(), sat_kvb);
         return Ok(true.into());
     };
     let limit = bitcoin::Amount::from_sat(limit).to_btc();

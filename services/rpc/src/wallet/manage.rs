@@ -116,6 +116,7 @@ pub(super) async fn unloadwallet(call: Call) -> Result<Value> {
         _ => refusal(error),
     })?;
     open.by_name.remove(&listed.name);
+    call.context.fixed_fee_rates.lock().remove(&listed.name);
     Ok(json!({}))
 }
 

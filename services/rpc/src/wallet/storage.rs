@@ -39,8 +39,6 @@ pub(super) struct Wallet {
     pub(super) journal_end: u64,
     /// The number of transactions that were checked for being fee bumps of the account.
     pub(super) checked_for_bumps: usize,
-    /// The rate of `settxfee`, which is not stored.
-    pub(super) pay_fee_sat_kvb: Option<u64>,
     pub(super) reported: Reported,
     saved_height: u32,
 }
@@ -57,7 +55,6 @@ impl Wallet {
             synced_range_ends: None,
             journal_end: 0,
             checked_for_bumps: 0,
-            pay_fee_sat_kvb: None,
             reported: Reported::default(),
             saved_height: 0,
         }
