@@ -142,3 +142,11 @@ def test_a_waiting_payment_does_not_replace_one_in_the_mempool(node):
     assert (shown(wallet, sent)[2], rest(wallet, "GET", "balance").json["total_sat"]) == ("pending", 0)
     wallet.send({SOMEBODY: 0.2}, inputs=inputs, locktime=9999)
     assert shown(wallet, sent)[2] == "pending"
+
+
+def test_a_transfer_between_the_account_and_another_descriptor_is_internal(node):
+    wallet = funded(node, 1)
+    for kind in "bech32m", "bech32":
+        txid = wallet.sendall([wallet.getnewaddress("", kind)])["txid"]
+        assert shown(wallet, txid)[0] == "internal", kind
+        mine(node)

@@ -1,6 +1,8 @@
 //! A transaction as a payment: its direction, its recipients and its conflicts.
 
-use bdk_wallet::bitcoin::{Amount, Script, Transaction, TxOut, Txid};
+use std::cell::LazyCell;
+
+use bdk_wallet::bitcoin::{Amount, OutPoint, Script, Transaction, TxOut, Txid};
 
 use super::{Sibling, Wallet};
 use crate::stake::{StakeOwner, StakeProgram};
@@ -12,7 +14,7 @@ pub enum Direction {
     Incoming,
     /// The wallet pays others.
     Outgoing,
-    /// The wallet pays only itself or its own stake.
+    /// The wallet pays only itself, its own stake or its owner's other descriptors.
     Internal,
 }
 
@@ -59,7 +61,13 @@ impl Wallet {
             is_own(&output.script_pubkey)
                 || !self.has_sibling(&Sibling::Change(output.script_pubkey.clone()))
         });
-        let direction = if own.len() == outputs.len() {
+        let txid = LazyCell::new(|| transaction.compute_txid());
+        let is_sibling = |vout: u32| {
+            !self.siblings.is_empty()
+                && self.has_sibling(&Sibling::Coin(OutPoint::new(*txid, vout)))
+        };
+        let is_kept = |(vout, it): &(u32, &TxOut)| is_own(&it.script_pubkey) || is_sibling(*vout);
+        let direction = if outputs.iter().all(is_kept) {
             Direction::Internal
         } else {
             Direction::Outgoing
