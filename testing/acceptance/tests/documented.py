@@ -29,7 +29,8 @@ TYPED_ELSEWHERE = ["docs/lightning.md"]
 MEASUREMENTS = "docs/benchmarks.md"
 
 # `machine` is the name before a prompt such as `cold$`, for pages on more than one machine.
-Command = collections.namedtuple("Command", "page line section machine text ends_block", defaults=[True])
+# `output` is what the page says that the block prints, on the block's last command.
+Command = collections.namedtuple("Command", "page line section machine text ends_block output", defaults=[True, None])
 
 
 def typed(page):
@@ -42,6 +43,9 @@ def typed(page):
         elif language is None:
             heading = re.match(r"#+ (.*)", line)
             section = heading[1] if heading else section
+        elif language == "text output":
+            assert is_typed(commands[-1].text), f"{page}:{number}: output of a command that no test types"
+            commands[-1] = commands[-1]._replace(output=f"{commands[-1].output or ''}{line}\n")
         elif language in ("", "sh"):
             text += line.removesuffix("\\")
             if line.endswith("\\"):
@@ -51,6 +55,12 @@ def typed(page):
             commands.append(Command(page, number, section, machine, text, lines[number].startswith("```")))
             text = ""
     return [command for command in commands if is_typed(command.text)]
+
+
+def shows(output, printed):
+    """Returns whether a documented output matches: `…` is any text within a line, or on its own any number of lines."""
+    lines = [r"(.*\n)*" if line == "…" else ".*".join(map(re.escape, line.split("…"))) + r"\n" for line in output.splitlines()]
+    return bool(re.fullmatch("".join(lines), printed.rstrip("\n") + "\n"))
 
 
 def files(page):

@@ -32,6 +32,7 @@ def reader(tmp_path, page):
 
 
 def type_all(reader, commands):
+    printed = ""
     for command in commands:
         if command.text.startswith(("npm ", "node ")) and not shutil.which("npm"):
             pytest.skip("Node.js is not installed")
@@ -40,6 +41,11 @@ def type_all(reader, commands):
         assert code == 0, f"{where}\nended with {code}:\n{output}"
         early = [str(expected) for text, expected in TOO_EARLY.items() if text in command.text]
         assert re.findall(r"^too early: exit code (\d+)$", output, re.M) in ([], early), f"{where}\n{output}"
+        printed += output
+        if command.output:
+            assert documented.shows(command.output, printed), f"{where}\nthe page shows:\n{command.output}the block printed:\n{printed}"
+        if command.ends_block:
+            printed = ""
 
 
 def give_node(folder):
