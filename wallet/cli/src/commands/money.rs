@@ -41,7 +41,7 @@ pub(crate) struct FreezeArgs {
 /// Options of `utxo release`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ReleaseArgs {
-    /// The payment number, as shown by `psbt create` and `utxo list`
+    /// The payment number, as shown by `utxo list`
     #[arg(required_unless_present = "consolidation")]
     payment: Option<i64>,
     /// Abandon all PSBTs that `consolidate` has created
