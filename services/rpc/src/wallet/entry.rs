@@ -2,7 +2,8 @@
 
 use bitcoin::consensus::serde::{Hex, With};
 use bitcoin::{BlockHash, OutPoint, Transaction, Txid};
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 
 pub(super) const VERSION: u32 = 1;
 
@@ -31,7 +32,8 @@ pub(super) enum Entry {
         locked: bool,
     },
     Transaction {
-        #[serde(with = "With::<Hex>")]
+        #[serde(serialize_with = "With::<Hex>::serialize")]
+        #[serde(deserialize_with = "decode_transaction")]
         raw: Transaction,
         time: u64,
         received: u64,
@@ -62,6 +64,12 @@ pub(super) enum Entry {
         hash: BlockHash,
         height: u32,
     },
+}
+
+/// Correctness: `With::deserialize` of rust-bitcoin 0.32 panics on a truncated transaction.
+fn decode_transaction<'de, D: Deserializer<'de>>(from: D) -> Result<Transaction, D::Error> {
+    let bytes = const_hex::decode(String::deserialize(from)?).map_err(D::Error::custom)?;
+    bitcoin::consensus::deserialize(&bytes).map_err(D::Error::custom)
 }
 
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
