@@ -140,8 +140,10 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
         Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await,
         None => request_coins(&explorer, &request).await,
     };
-    let paid = paid.map_err(|failure| match &typed.note {
-        Some(note) if failure.code() == "bad-amount" => failure.hint(note),
+    let paid = paid.map_err(|failure| match failure.code() {
+        "bad-amount" if typed.note.is_some() => {
+            failure.hint("a number without a unit is in bitcoin; write satoshis as in 50000sat")
+        }
         _ => failure,
     })?;
     let output = CommandOutput::new(json!(paid), paid.txid.to_string());

@@ -41,7 +41,7 @@ def synod(*arguments, **variables):
 def test_a_refused_amount_without_a_unit_says_how_it_was_read(network):
     refused = synod("faucet", SOMEBODY, "50000", "--data", network.folder / "data")
     assert refused.returncode == 1
-    assert "'50000' has no unit and was read as bitcoin" in refused.stderr
+    assert "a number without a unit is in bitcoin; write satoshis as in 50000sat" in refused.stderr
 
 
 def test_a_repeated_broadcast_says_that_the_payment_was_made(network, person):
