@@ -122,7 +122,7 @@ pub struct PayoutSettings {
     pub fee_rate_sat_vb: Option<f64>,
     /// Pays batches only on request.
     pub paused: bool,
-    /// Raises the fee of waiting batches to the estimate, up to this rate in sat/vB; absent if fees are not raised.
+    /// The highest fee rate in sat/vB. Waiting batches are raised to the estimate, up to it; absent if fees are not raised.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_fee_rate_sat_vb: Option<f64>,
     /// Retries each failed batch as soon as that is safe; absent if false.
@@ -165,7 +165,7 @@ pub struct ConfigurePayouts {
     /// Pays batches only on request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
-    /// Raises the fee of waiting batches to the estimate, up to this rate in sat/vB; null turns that off.
+    /// The highest fee rate in sat/vB. Waiting batches are raised to the estimate, up to it; null turns that off.
     #[serde(
         default,
         deserialize_with = "present",

@@ -87,3 +87,21 @@ fn the_command_line_sets_the_cap_and_reports_a_batch_that_is_stuck_at_it() {
     let queue = program.ok(&["payout", "queue", "--no-max-fee-rate", "--no-retry-failed"]);
     assert!(queue["error"].is_null() && queue["settings"]["retry_failed"].is_null());
 }
+
+#[test]
+fn the_cap_limits_a_fixed_fee_rate() {
+    let program = HotProgram::funded(&[9_000_000]);
+    program.ok(&[
+        "payout",
+        "queue",
+        "--fee-rate",
+        "100",
+        "--max-fee-rate",
+        "5",
+    ]);
+    program.ok(&["payout", "add", "--to", &format!("{ELSEWHERE}:5000000")]);
+    let batch = program.ok(&["payout", "flush"]);
+    // One input and two outputs of native SegWit take 141 vbytes.
+    let fee_sat = batch["fee_sat"].as_u64();
+    assert!(matches!(fee_sat, Some(700..=710)), "{batch}");
+}

@@ -147,7 +147,7 @@ impl<'w> Payouts<'w> {
         }
         let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
         let fee_rate = match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
-            (Some(rate), _) => rate,
+            (Some(rate), _) => rate.min(cap),
             (None, Some(explorer)) => explorer.fee_rate().await?.min(cap),
             (None, None) => FeeRate::BROADCAST_MIN,
         };
