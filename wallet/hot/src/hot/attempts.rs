@@ -350,13 +350,15 @@ fn current(wallet: &Wallet, attempts: &[Attempt]) -> Option<Paid> {
         .error
         .as_deref()
         .unwrap_or("no broadcast has been acknowledged");
+    let progress = wallet.progress(attempt.txid, &attempt.transaction);
     Some(Paid {
         payment: row.id,
         payment_id: attempt.txid,
         txid: attempt.txid,
         transaction: attempt.transaction.clone(),
-        fee_sat: wallet.progress(attempt.txid, &attempt.transaction).fee_sat,
+        fee_sat: progress.fee_sat,
         is_repeat: true,
+        is_confirmed: progress.height.is_some(),
         unsent: wallet
             .is_unsent(attempt.txid)
             .then_some(reason)

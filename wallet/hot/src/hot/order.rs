@@ -457,6 +457,7 @@ impl HotWallet {
             transaction,
             fee_sat: None,
             is_repeat: false,
+            is_confirmed: false,
             unsent: Some(ExplorerError::Offline),
         };
         Ok(StoredPayment {

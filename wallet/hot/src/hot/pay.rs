@@ -51,6 +51,8 @@ pub struct Paid {
     pub fee_sat: Option<u64>,
     /// Whether an earlier call with the same id made it.
     pub is_repeat: bool,
+    /// Whether the last sync found it in a block.
+    pub is_confirmed: bool,
     /// Why it is not known to have reached the network; then it is kept, and the next sync sends it again.
     pub unsent: Option<ExplorerError>,
 }

@@ -93,6 +93,7 @@ pub(super) fn batch_response(
         transaction: transaction.clone(),
         fee_sat,
         is_repeat: true,
+        is_confirmed: false,
         unsent: Some(ExplorerError::Offline),
     };
     let mut batch = PayoutBatch::default();
