@@ -50,6 +50,7 @@ fn amount_error(error: AmountError) -> PaymentTextError {
         AmountError::NoUnit(text, sat) => PaymentTextError::NoUnit(text, sat),
         AmountError::Malformed(text)
         | AmountError::TooPrecise(text)
+        | AmountError::RateTooPrecise(text)
         | AmountError::OutOfRange(text) => PaymentTextError::Amount(text.trim().to_owned()),
     }
 }

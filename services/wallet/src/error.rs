@@ -32,6 +32,10 @@ impl From<WalletsError> for ApiError {
                 Self::new(StatusCode::NOT_FOUND, "wallet-not-found", error.to_string())
                     .with_hint(LIST_WALLETS)
             }
+            WalletsError::Seeded(_) => {
+                Self::new(StatusCode::NOT_FOUND, "wallet-not-found", error.to_string())
+                    .with_hint("POST /v1/wallets creates a wallet with files of its own.")
+            }
             WalletsError::NoKeystore(_) => {
                 Self::new(StatusCode::NOT_FOUND, "wallet-not-found", error.to_string())
                     .with_hint("POST /v1/wallets/{name}/psbts creates a PSBT to sign where its keys are.")
@@ -106,6 +110,9 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
         HotError::Build(BuildError::Unconfirmed { .. }) => {
             "Wait for the next block, or spend unconfirmed coins with `\"unconfirmed\": true`."
         }
+        HotError::Build(BuildError::Replaced(..)) => {
+            "An earlier bump or cancel may have succeeded: GET /v1/wallets/{name}/payments/{txid} shows the payment's state. A further one needs the replacement's id."
+        }
         HotError::Build(BuildError::TooLarge { .. } | BuildError::PsbtTooLarge { .. }) => {
             "Select at most that many coins with `from`, and send their sum with `fee_from_amount`: to the recipient, or to this wallet to consolidate them first."
         }
@@ -162,6 +169,9 @@ fn remedy(code: &str) -> Option<&'static str> {
         "not-found" => "GET /v1/wallets/{name}/payments lists the wallet's payments.",
         "insufficient-funds" | "nothing-to-spend" => {
             "GET /v1/wallets/{name}/balance shows what is unconfirmed, immature, held or frozen."
+        }
+        "fee-too-high" | "fee-rate-too-high" | "fee-share-too-high" => {
+            "Lower `fee_rate_sat_vb`, or pay more per transaction. Only the command line can override this check, with `--allow-high-fee`."
         }
         "dust" => "The limit is 294 to 546 satoshis, by address type.",
         "proof-is-private" => "POST /v1/reserves/private/verify verifies it.",

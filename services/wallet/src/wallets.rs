@@ -152,6 +152,15 @@ impl Wallets {
         Ok(names)
     }
 
+    /// Finds the files of a wallet that may have been opened from a seed instead.
+    async fn require_files(&self, name: &str) -> Result<(WalletName, WalletKind), WalletsError> {
+        let found = self.locate(name);
+        if found.is_err() && self.registry.lock().await.seeded().any(|it| it == name) {
+            return Err(WalletsError::Seeded(name.to_owned()));
+        }
+        found
+    }
+
     /// Finds a wallet's files.
     fn locate(&self, name: &str) -> Result<(WalletName, WalletKind), WalletsError> {
         let found = self.home.find(Some(name));
@@ -253,7 +262,7 @@ impl Wallets {
         name: &str,
         password: Zeroizing<String>,
     ) -> Result<Keystore, WalletsError> {
-        let (known, wallet_kind) = self.locate(name)?;
+        let (known, wallet_kind) = self.require_files(name).await?;
         if wallet_kind == WalletKind::WatchOnly {
             return Err(WalletsError::NoKeystore(name.to_owned()));
         }

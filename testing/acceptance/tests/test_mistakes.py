@@ -91,3 +91,71 @@ def test_a_validator_has_no_yield_before_its_first_slot(tmp_path):
         assert set(unknown) == {True, False}
     finally:
         assert network.stop() == 0
+
+
+@pytest.mark.parametrize("amount", [0.001, "100000", -5])
+def test_an_amount_that_is_not_whole_satoshis_names_the_unit(network, amount):
+    wallet = network.endpoints["wallet"]
+    body = {"recipients": [{"address": SOMEBODY, "amount_sat": amount}]}
+    refused = post(f"{wallet['url']}/v1/wallets/faucet/payments", body, headers=bearer(wallet["token"]))
+    assert (refused.status, refused.json["field"]) == (422, "recipients[0].amount_sat")
+    assert "whole satoshis" in refused.json["hint"]
+
+
+def test_a_payout_requested_by_its_key_names_the_query_that_finds_it(network):
+    wallet = network.endpoints["wallet"]
+    refused = get(f"{wallet['url']}/v1/wallets/faucet/payouts/order-7", headers=bearer(wallet["token"]))
+    assert refused.status == 400
+    assert "payouts?request_id=" in refused.json["hint"]
+
+
+def test_a_repeated_cancel_names_the_replacement_and_where_to_see_the_state(network):
+    wallet = network.endpoints["wallet"]
+    url, headers = f"{wallet['url']}/v1/wallets/faucet/payments", bearer(wallet["token"])
+    txid = post(url, {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}]}, headers=headers).json["txid"]
+    first, second = (post(f"{url}/{txid}/cancel", {}, headers=headers) for _ in range(2))
+    assert (first.status, second.status) == (201, 404)
+    assert first.json["txid"] in second.json["detail"]
+    assert "payments/{txid}" in second.json["hint"]
+
+
+def test_a_repeated_payment_has_its_current_state(network):
+    wallet = network.endpoints["wallet"]
+    url, headers = f"{wallet['url']}/v1/wallets/faucet/payments", {**bearer(wallet["token"]), "Idempotency-Key": "order-2"}
+    body = {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}]}
+    first = post(url, body, headers=headers).json
+    network.mine()
+    assert first["state"] == "pending"
+    assert post(url, body, headers=headers).json == first | {"state": "confirmed"}
+
+
+@pytest.mark.parametrize("items", ["deposits", "withdrawals"])
+def test_a_misspelled_filter_of_an_account_list_is_refused(network, items):
+    wallet = network.endpoints["wallet"]
+    url, headers = f"{wallet['url']}/v1/wallets/faucet/{items}", bearer(wallet["token"])
+    refused = get(f"{url}?status=confirmed", headers=headers)
+    assert (refused.status, refused.json["field"]) == (400, "status")
+    assert "`state`" in refused.json["hint"]
+    assert get(f"{url}?state=confirmed&limit=1", headers=headers).status == 200
+
+
+def test_a_refused_fee_names_the_field_to_lower(network):
+    wallet = network.endpoints["wallet"]
+    body = {"recipients": [{"address": SOMEBODY, "amount_sat": 7000}], "fee_rate_sat_vb": 5000}
+    refused = post(f"{wallet['url']}/v1/wallets/faucet/payments", body, headers=bearer(wallet["token"])).json
+    assert refused["code"] == "fee-share-too-high"
+    assert "fee_rate_sat_vb" in refused["hint"]
+
+
+def test_a_fee_rate_in_the_unit_of_bitcoin_core_names_both_units(person):
+    error = error_of(person, "psbt", "create", "--to", f"{SOMEBODY}:5000", "--fee-rate", "0.0001", code=2)
+    assert error["code"] == "amount-too-precise"
+    assert "0.0001 BTC/kvB is 10 sat/vB" in error["message"]
+
+
+@pytest.mark.parametrize(("route", "body"), [("backup", {"passphrase": "x"}), ("unlock", {"passphrase": "x"}), ("rename", {"name": "new"})])
+def test_a_wallet_of_the_network_is_not_reported_as_missing(network, route, body):
+    wallet = network.endpoints["wallet"]
+    refused = post(f"{wallet['url']}/v1/wallets/faucet/{route}", body, headers=bearer(wallet["token"]))
+    assert refused.status == 404
+    assert "belongs to its network" in refused.json["detail"]

@@ -18,7 +18,10 @@ pub fn parse_amount(text: &str) -> Result<Amount, AmountError> {
 /// # Errors
 /// See [`AmountError`]; zero and rates above 1 BTC/vB are refused.
 pub fn parse_fee_rate(text: &str) -> Result<FeeRate, AmountError> {
-    let sat_per_kvb = parse_decimal(text.trim(), 3, text)?;
+    let sat_per_kvb = parse_decimal(text.trim(), 3, text).map_err(|error| match error {
+        AmountError::TooPrecise(text) => AmountError::RateTooPrecise(text),
+        error => error,
+    })?;
     if sat_per_kvb == 0 || sat_per_kvb > SAT_PER_BTC * 1000 {
         return Err(AmountError::OutOfRange(text.to_owned()));
     }

@@ -21,6 +21,11 @@ pub enum AmountError {
     /// Zero, or more than 21 million bitcoin.
     #[error("'{0}' is out of range")]
     OutOfRange(String),
+    /// A fee rate with more than three digits after the point, which is usually one in Bitcoin Core's unit.
+    #[error(
+        "the fee rate '{0}' has too many decimal places: it is in sat/vB, and 0.0001 BTC/kvB is 10 sat/vB"
+    )]
+    RateTooPrecise(String),
 }
 
 impl AmountError {
@@ -28,7 +33,9 @@ impl AmountError {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Malformed(_) => "amount-malformed",
-            Self::NoUnit(..) | Self::TooPrecise(_) => "amount-too-precise",
+            Self::NoUnit(..) | Self::TooPrecise(_) | Self::RateTooPrecise(_) => {
+                "amount-too-precise"
+            }
             Self::OutOfRange(_) => "amount-out-of-range",
         }
     }

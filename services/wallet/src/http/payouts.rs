@@ -5,6 +5,7 @@ mod configure;
 mod create;
 mod flush;
 mod list;
+mod path;
 mod queue;
 mod retry;
 mod show;

@@ -25,7 +25,7 @@ impl Wallets {
         name: &str,
         passphrase: Zeroizing<String>,
     ) -> Result<(Vec<u8>, Vec<String>), WalletsError> {
-        let (known, wallet_kind) = self.locate(name)?;
+        let (known, wallet_kind) = self.require_files(name).await?;
         if wallet_kind == WalletKind::Keys {
             self.open_keystore(name, passphrase.clone()).await?;
         }

@@ -14,6 +14,11 @@ pub enum WalletsError {
     /// There is no wallet of this name.
     #[error("wallet '{0}' not found")]
     NotFound(String),
+    /// The wallet was opened from a network's seed.
+    #[error(
+        "wallet '{0}' belongs to its network and has no files: it needs no unlocking, and cannot be backed up, renamed or deleted"
+    )]
+    Seeded(String),
     /// The wallet has no keystore to unlock.
     #[error("wallet '{0}' has no keystore to unlock: it is watch-only or shared")]
     NoKeystore(String),

@@ -214,8 +214,8 @@ impl Wallets {
     /// When there is no such wallet, the name is taken, or another program uses the wallet.
     pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
         let names = self.name_locks.lock_both(name, new).await;
+        let (old, _) = self.require_files(name).await?;
         let mut registry = self.registry.lock().await;
-        let (old, _) = self.locate(name)?;
         let new = WalletName::parse(new)?;
         self.check_free(&registry, &new)?;
         let closed = self.take(&mut registry, name).await;
@@ -235,7 +235,7 @@ impl Wallets {
     /// # Errors
     /// [`WalletsError::Unconfirmed`] with what would be lost; when there is no such wallet, or another program uses it.
     pub async fn delete(&self, name: &str, is_confirmed: bool) -> Result<(), WalletsError> {
-        let (known, wallet_kind) = self.locate(name)?;
+        let (known, wallet_kind) = self.require_files(name).await?;
         if !is_confirmed {
             let mut lost = lost_files(&self.home, &known, wallet_kind);
             let (wallet, explorer) = (self.find(name).await?, Some(&self.explorer));

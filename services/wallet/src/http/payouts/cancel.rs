@@ -2,8 +2,9 @@
 
 use axum::extract::State;
 use synod_api::wallet::Payout;
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json};
 
+use super::path::PayoutPath;
 use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Cancel a payout
@@ -27,7 +28,7 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 )]
 pub(crate) async fn cancel(
     State(state): State<AppState>,
-    Path((name, id)): Path<(String, i64)>,
+    PayoutPath { name, id }: PayoutPath,
 ) -> Result<Json<Payout>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let explorer = state.wallets.explorer();

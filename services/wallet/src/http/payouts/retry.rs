@@ -2,8 +2,9 @@
 
 use axum::extract::State;
 use synod_api::wallet::PayoutBatch;
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json};
 
+use super::path::PayoutPath;
 use crate::{
     AppState,
     idempotency::Key,
@@ -33,7 +34,7 @@ use crate::{
 pub(crate) async fn retry(
     State(state): State<AppState>,
     key: Key,
-    Path((name, id)): Path<(String, i64)>,
+    PayoutPath { name, id }: PayoutPath,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     pay_batch(&state, &wallet, Selection::Retry(id), key)
