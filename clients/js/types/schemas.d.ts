@@ -846,7 +846,7 @@ export interface components {
             max_age_s?: number;
             /**
              * Format: double
-             * @description Raises the fee of waiting batches to the estimate, up to this rate in sat/vB; absent if fees are not raised.
+             * @description The highest fee rate in sat/vB. Waiting batches are raised to the estimate, up to it; absent if fees are not raised.
              * @default null
              */
             max_fee_rate_sat_vb?: number | null;

@@ -20,7 +20,9 @@ def run_node(*arguments):
 
 
 def selects(selector, operation):
-    return selector in operation["path"] if selector.startswith("/") else selector in (operation["operationId"], *operation["tags"])
+    headers = (it["name"] for it in operation.get("parameters", []) if it["in"] == "header")
+    names = (operation["operationId"], *operation["tags"], *headers)
+    return selector in operation["path"] if selector.startswith("/") else selector in names
 
 
 @each_document

@@ -49,7 +49,7 @@ struct GuideFile {
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Note {
-    /// Operation ids, tags, or parts of paths that start with a slash.
+    /// Operation ids, tags, names of headers, or parts of paths that start with a slash.
     operations: Vec<String>,
     description: Option<String>,
     /// Sentences that name error codes, by status.
@@ -89,7 +89,9 @@ impl Note {
     fn selects(&self, path: &str, operation: &Value) -> bool {
         self.operations.iter().map(String::as_str).any(|it| {
             let is_in_path = it.starts_with('/') && path.contains(it);
-            is_in_path || operation["operationId"] == it || operation["tags"][0] == it
+            let mut parameters = operation["parameters"].as_array().into_iter().flatten();
+            let is_header = parameters.any(|one| one["in"] == "header" && one["name"] == it);
+            is_in_path || is_header || operation["operationId"] == it || operation["tags"][0] == it
         })
     }
 
