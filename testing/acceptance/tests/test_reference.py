@@ -1,6 +1,7 @@
 """The book is whole, and its reference says what the programs say."""
 
 import collections
+import json
 import os
 import re
 
@@ -53,6 +54,24 @@ def test_every_link_leads_somewhere():
         for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", page.read_text()):
             target = page.parent / path if path else page
             assert target.exists() and (not anchor or anchor in anchors(target)), f"{page.name}: {path}#{anchor}"
+
+
+def test_every_route_that_the_manual_names_exists():
+    documents = [json.loads(file.read_text()) for file in (ROOT / "openapi").glob("*.json")]
+    routes = [(method.upper(), path.split("/")) for it in documents for path, methods in it["paths"].items() for method in methods]
+
+    def ends_with(route, named):
+        """A page may leave out the start of a path, and give values for its parameters."""
+        end = route[-len(named):]
+        return len(route) > len(named) and end[0] == named[0] and all(it in (part, "COMMAND") or "{" in part for it, part in zip(named, end))
+
+    unknown = []
+    for page in documented.PAGES:
+        for method, path in re.findall(r"`(GET|POST|PUT|PATCH|DELETE) (?:\.\.\.)?/([^`? ]+)", (ROOT / page).read_text()):
+            # The routes of Bitcoin Core and Nigiri have no OpenAPI document.
+            if not path.startswith(("rest/", "getnewaddress")) and not any(method == it and ends_with(route, path.split("/")) for it, route in routes):
+                unknown.append(f"{page}: {method} /{path}")
+    assert unknown == []
 
 
 def test_every_guarantee_names_tests_that_exist():
