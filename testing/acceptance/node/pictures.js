@@ -54,7 +54,7 @@ async function confirmed(page) {
 }
 
 try {
-  const light = { colorScheme: 'light', viewport: { width: 1280, height: 810 } };
+  const light = { colorScheme: 'light', viewport: { width: 1280, height: 852 } };
   await picture('explorer.png', ['--engine', 'pos', '--slot-time', '3s'], light, async (page, pay) => {
     await page.getByRole('link', { name: 'Home' }).click();
     while (await page.locator('.slots .final').count() < 2) {
@@ -65,7 +65,7 @@ try {
     await page.reload();
     await page.getByRole('button', { name: 'Double-spend' }).waitFor();
   });
-  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 815 } };
+  const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 857 } };
   await picture('network.png', ['--engine', 'raft', '--nodes', '5', '--block-time', '1s'], dark, async (page, pay) => {
     await pay();
     await confirmed(page);
