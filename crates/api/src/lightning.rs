@@ -3,11 +3,13 @@
 //! Amounts within channels are in thousandths of a satoshi (`_msat`), as the Lightning protocol has them; amounts
 //! on the chain are in satoshis (`_sat`).
 
+mod event;
 mod graph;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use self::event::{LightningEvent, LightningEventKind};
 pub use self::graph::{ChannelPolicy, Graph, GraphChannel, GraphNode, MAX_GRAPH_CHANNELS};
 use crate::{AmountSat, HashHex};
 
@@ -309,74 +311,4 @@ pub struct OnchainPayment {
 pub struct OnchainPaid {
     /// The transaction's id.
     pub txid: HashHex,
-}
-
-/// One event; its id is the SSE id that `Last-Event-ID` resumes from.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct LightningEvent {
-    /// Grows with each event of the service.
-    pub id: u64,
-    /// The event type and its data.
-    #[serde(flatten)]
-    pub kind: LightningEventKind,
-}
-
-/// The type of a Lightning event, with its data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(tag = "type", rename_all = "snake_case")]
-pub enum LightningEventKind {
-    /// An outgoing payment reached its receiver.
-    PaymentSucceeded {
-        /// The payment.
-        payment_hash: HashHex,
-        /// The routing fee.
-        fee_msat: Option<u64>,
-    },
-    /// An outgoing payment failed.
-    PaymentFailed {
-        /// The payment.
-        payment_hash: Option<HashHex>,
-        /// The reason, if known.
-        reason: Option<String>,
-    },
-    /// An invoice was paid.
-    PaymentReceived {
-        /// The payment.
-        payment_hash: HashHex,
-        /// The amount.
-        amount_msat: u64,
-    },
-    /// A payment is held until its secret is given to `POST /v1/invoices/{payment_hash}/settle`.
-    PaymentHeld {
-        /// The payment.
-        payment_hash: HashHex,
-        /// The amount.
-        amount_msat: u64,
-        /// The height at which it goes back to the payer.
-        until_height: Option<u32>,
-    },
-    /// This node forwarded a payment.
-    PaymentForwarded {
-        /// The fee that this node earned.
-        fee_msat: Option<u64>,
-    },
-    /// The funding transaction of a channel was sent.
-    ChannelOpening {
-        /// This node's local id of the channel.
-        id: String,
-        /// The funding output, `TXID:VOUT`.
-        funding: String,
-    },
-    /// A channel can be used.
-    ChannelReady {
-        /// This node's local id of the channel.
-        id: String,
-    },
-    /// A channel was closed, or could not be opened.
-    ChannelClosed {
-        /// This node's local id of the channel.
-        id: String,
-        /// The reason.
-        reason: Option<String>,
-    },
 }
