@@ -3,8 +3,8 @@
 use synod_api::{
     AmountSat,
     wallet::{
-        BondStake, DelegateStake, PaymentDirection, UnbondStake, WalletPaymentState as State,
-        WithdrawStake,
+        BondStake, DelegateStake, PaymentBody, PaymentDirection, TransactionState, UnbondStake,
+        WalletPaymentState as State, WithdrawStake,
     },
 };
 
@@ -108,7 +108,10 @@ async fn stake_is_bonded_unbonded_and_withdrawn_once_per_key() {
             .withdraw("faucet", &free, Some("out"))
             .await
             .expect("repeated"),
-        withdrawn
+        PaymentBody {
+            state: TransactionState::Confirmed,
+            ..withdrawn.clone()
+        }
     );
     assert_eq!(look(unbonded.txid).await.height, Some(height));
     let mut fees = 0;
