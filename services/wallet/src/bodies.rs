@@ -151,8 +151,11 @@ pub(crate) fn given_fee_rate(given: Option<f64>) -> Result<Option<FeeRate>, ApiE
 
 /// Reads a rate in sat/vB; it is rounded to three decimals, then up to the wallet's unit.
 pub(crate) fn fee_rate(rate: f64) -> Result<FeeRate, ApiError> {
-    let refused =
-        || PaymentProblem::BadFeeRate.error("The fee rate must be a positive number of sat/vB.");
+    let refused = || {
+        PaymentProblem::BadFeeRate
+            .error("The fee rate must be 0.001 to 100000000 sat/vB.")
+            .with_hint("0.0001 BTC/kvB is 10 sat/vB.")
+    };
     if !rate.is_finite() || rate <= 0.0 {
         return Err(refused());
     }

@@ -111,7 +111,7 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
             "Wait for the next block, or spend unconfirmed coins with `\"unconfirmed\": true`."
         }
         HotError::Build(BuildError::Replaced(..)) => {
-            "An earlier bump or cancel may have succeeded: GET /v1/wallets/{name}/payments/{txid} shows the payment's state. A further one needs the replacement's id."
+            "A bump, a cancellation or a conflict has replaced it; GET /v1/wallets/{name}/payments/{txid} shows the payment's state."
         }
         HotError::Build(BuildError::TooLarge { .. } | BuildError::PsbtTooLarge { .. }) => {
             "Select at most that many coins with `from`, and send their sum with `fee_from_amount`: to the recipient, or to this wallet to consolidate them first."
@@ -171,7 +171,7 @@ fn remedy(code: &str) -> Option<&'static str> {
             "GET /v1/wallets/{name}/balance shows what is unconfirmed, immature, held or frozen."
         }
         "fee-too-high" | "fee-rate-too-high" | "fee-share-too-high" => {
-            "Lower `fee_rate_sat_vb`, or pay more per transaction. Only the command line can override this check, with `--allow-high-fee`."
+            "Set a lower `fee_rate_sat_vb` (for payouts, in the queue's settings), or pay more per transaction. Only the command line can override this check, with `--allow-high-fee`."
         }
         "dust" => "The limit is 294 to 546 satoshis, by address type.",
         "proof-is-private" => "POST /v1/reserves/private/verify verifies it.",

@@ -147,6 +147,13 @@ def test_a_refused_fee_names_the_field_to_lower(network):
     assert "fee_rate_sat_vb" in refused["hint"]
 
 
+def test_labels_whose_line_breaks_curl_has_removed_name_the_option_that_keeps_them(network, tmp_path):
+    wallet = network.endpoints["wallet"]
+    (tmp_path / "labels").write_text(2 * (json.dumps({"type": "addr", "ref": SOMEBODY, "label": "alice"}) + "\n"))
+    curl = ["curl", "-sS", "-H", f"Authorization: Bearer {wallet['token']}", f"{wallet['url']}/v1/wallets/faucet/labels", "-d", "@labels"]
+    assert "--data-binary" in json.loads(subprocess.check_output(curl, cwd=tmp_path, timeout=PATIENCE_S))["hint"]
+
+
 def test_a_fee_rate_in_the_unit_of_bitcoin_core_names_both_units(person):
     error = error_of(person, "psbt", "create", "--to", f"{SOMEBODY}:5000", "--fee-rate", "0.0001", code=2)
     assert error["code"] == "amount-too-precise"

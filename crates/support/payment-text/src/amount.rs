@@ -23,7 +23,7 @@ pub enum AmountError {
     OutOfRange(String),
     /// A fee rate with more than three digits after the point, which is usually one in Bitcoin Core's unit.
     #[error(
-        "the fee rate '{0}' has too many decimal places: it is in sat/vB, and 0.0001 BTC/kvB is 10 sat/vB"
+        "the fee rate '{0}' has more than three decimal places: it is in sat/vB, and 0.0001 BTC/kvB is 10 sat/vB"
     )]
     RateTooPrecise(String),
 }

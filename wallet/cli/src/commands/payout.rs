@@ -102,10 +102,10 @@ pub(crate) struct QueueArgs {
     /// Use the explorer's fee estimate instead of a fixed rate
     #[arg(long, conflicts_with = "fee_rate")]
     estimate_fee: bool,
-    /// Let the service raise the fee of waiting batches to the estimate, up to this rate in sat/vB
+    /// The highest fee rate in sat/vB; the service raises waiting batches to the estimate, up to it
     #[arg(long, value_name = "SAT_PER_VB")]
     max_fee_rate: Option<f64>,
-    /// Do not raise fees or cap the estimate
+    /// Do not raise fees or cap their rate
     #[arg(long, conflicts_with = "max_fee_rate")]
     no_max_fee_rate: bool,
     /// Let the service retry each failed batch as soon as that is safe

@@ -39,8 +39,15 @@ pub(crate) async fn import(
     let body = read_body(request).await?;
     let text = text::decode(&body)
         .map_err(|error| LabelProblem::NotText.error(format!("Invalid file: {error}.")))?;
-    let file = LabelFile::read(&text)
-        .map_err(|error| ApiError::unprocessable(error.code(), format!("{error}.")))?;
+    let file = LabelFile::read(&text).map_err(|error| {
+        let problem = ApiError::unprocessable(error.code(), format!("{error}."));
+        match error.code() {
+            "labels-unreadable" => problem.with_hint(
+                "Send one JSON object per line. `curl -d @FILE` removes the line breaks; `--data-binary @FILE` keeps them.",
+            ),
+            _ => problem,
+        }
+    })?;
     wallet.refresh(state.wallets.explorer()).await?;
     let done = wallet.hot().import_labels(&file).await.map_err(of_hot)?;
     Ok(Json(done))
