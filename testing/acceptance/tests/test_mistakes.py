@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-from network import PATIENCE_S, SOMEBODY, Network, Person, bearer, get, post, program
+from network import PATIENCE_S, Network, Person, bearer, get, post, program
+from network import SOMEBODY as PAYEE
 
 
 @pytest.fixture(scope="module")
@@ -39,13 +40,13 @@ def synod(*arguments, **variables):
 
 
 def test_a_refused_amount_without_a_unit_says_how_it_was_read(network):
-    refused = synod("faucet", SOMEBODY, "50000", "--data", network.folder / "data")
+    refused = synod("faucet", PAYEE, "50000", "--data", network.folder / "data")
     assert refused.returncode == 1
     assert "a number without a unit is in bitcoin; write satoshis as in 50000sat" in refused.stderr
 
 
 def test_a_repeated_broadcast_says_that_the_payment_was_made(network, person):
-    person.hot("psbt", "create", "--to", f"{SOMEBODY}:500000", "-o", "pay.psbt")
+    person.hot("psbt", "create", "--to", f"{PAYEE}:500000", "-o", "pay.psbt")
     assert "--dir" in error_of(person, "psbt", "sign", "pay.psbt", "-o", "signed.psbt", code=5)["hint"]
     person.cold("psbt", "sign", "pay.psbt", "-o", "signed.psbt", "--yes")
     txid = person.hot("tx", "broadcast", "signed.psbt").strip()
@@ -54,7 +55,7 @@ def test_a_repeated_broadcast_says_that_the_payment_was_made(network, person):
 
 
 def test_a_dust_payment_names_the_unit_of_its_amount(person):
-    hint = error_of(person, "psbt", "create", "--to", f"{SOMEBODY}:5", code=5)["hint"]
+    hint = error_of(person, "psbt", "create", "--to", f"{PAYEE}:5", code=5)["hint"]
     assert "a number without a unit is in satoshis" in hint
 
 
@@ -69,7 +70,7 @@ def test_refused_requests_name_the_header_and_where_to_get_the_token(network):
     url = f"{wallet['url']}/v1/wallets/faucet/payments"
     assert "synod env" in get(url).json["detail"]
     headers = {**bearer(wallet["token"]), "Idempotency-Key": "order-1"}
-    first, second = (post(url, {"recipients": [{"address": SOMEBODY, "amount_sat": sat}]}, headers=headers) for sat in (1000, 2000))
+    first, second = (post(url, {"recipients": [{"address": PAYEE, "amount_sat": sat}]}, headers=headers) for sat in (1000, 2000))
     assert (first.status, second.status) == (201, 409)
     assert "Idempotency-Key" in second.json["detail"]
 
@@ -96,7 +97,7 @@ def test_a_validator_has_no_yield_before_its_first_slot(tmp_path):
 @pytest.mark.parametrize("amount", [0.001, "100000", -5])
 def test_an_amount_that_is_not_whole_satoshis_names_the_unit(network, amount):
     wallet = network.endpoints["wallet"]
-    body = {"recipients": [{"address": SOMEBODY, "amount_sat": amount}]}
+    body = {"recipients": [{"address": PAYEE, "amount_sat": amount}]}
     refused = post(f"{wallet['url']}/v1/wallets/faucet/payments", body, headers=bearer(wallet["token"]))
     assert (refused.status, refused.json["field"]) == (422, "recipients[0].amount_sat")
     assert "whole satoshis" in refused.json["hint"]
@@ -112,7 +113,7 @@ def test_a_payout_requested_by_its_key_names_the_query_that_finds_it(network):
 def test_a_repeated_cancel_names_the_replacement_and_where_to_see_the_state(network):
     wallet = network.endpoints["wallet"]
     url, headers = f"{wallet['url']}/v1/wallets/faucet/payments", bearer(wallet["token"])
-    txid = post(url, {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}]}, headers=headers).json["txid"]
+    txid = post(url, {"recipients": [{"address": PAYEE, "amount_sat": 1000}]}, headers=headers).json["txid"]
     first, second = (post(f"{url}/{txid}/cancel", {}, headers=headers) for _ in range(2))
     assert (first.status, second.status) == (201, 404)
     assert first.json["txid"] in second.json["detail"]
@@ -122,7 +123,7 @@ def test_a_repeated_cancel_names_the_replacement_and_where_to_see_the_state(netw
 def test_a_repeated_payment_has_its_current_state(network):
     wallet = network.endpoints["wallet"]
     url, headers = f"{wallet['url']}/v1/wallets/faucet/payments", {**bearer(wallet["token"]), "Idempotency-Key": "order-2"}
-    body = {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}]}
+    body = {"recipients": [{"address": PAYEE, "amount_sat": 1000}]}
     first = post(url, body, headers=headers).json
     network.mine()
     assert first["state"] == "pending"
@@ -141,7 +142,7 @@ def test_a_misspelled_filter_of_an_account_list_is_refused(network, items):
 
 def test_a_refused_fee_names_the_field_to_lower(network):
     wallet = network.endpoints["wallet"]
-    body = {"recipients": [{"address": SOMEBODY, "amount_sat": 7000}], "fee_rate_sat_vb": 5000}
+    body = {"recipients": [{"address": PAYEE, "amount_sat": 7000}], "fee_rate_sat_vb": 5000}
     refused = post(f"{wallet['url']}/v1/wallets/faucet/payments", body, headers=bearer(wallet["token"])).json
     assert refused["code"] == "fee-share-too-high"
     assert "fee_rate_sat_vb" in refused["hint"]
@@ -149,13 +150,13 @@ def test_a_refused_fee_names_the_field_to_lower(network):
 
 def test_labels_whose_line_breaks_curl_has_removed_name_the_option_that_keeps_them(network, tmp_path):
     wallet = network.endpoints["wallet"]
-    (tmp_path / "labels").write_text(2 * (json.dumps({"type": "addr", "ref": SOMEBODY, "label": "alice"}) + "\n"))
+    (tmp_path / "labels").write_text(2 * (json.dumps({"type": "addr", "ref": PAYEE, "label": "alice"}) + "\n"))
     curl = ["curl", "-sS", "-H", f"Authorization: Bearer {wallet['token']}", f"{wallet['url']}/v1/wallets/faucet/labels", "-d", "@labels"]
     assert "--data-binary" in json.loads(subprocess.check_output(curl, cwd=tmp_path, timeout=PATIENCE_S))["hint"]
 
 
 def test_a_fee_rate_in_the_unit_of_bitcoin_core_names_both_units(person):
-    error = error_of(person, "psbt", "create", "--to", f"{SOMEBODY}:5000", "--fee-rate", "0.0001", code=2)
+    error = error_of(person, "psbt", "create", "--to", f"{PAYEE}:5000", "--fee-rate", "0.0001", code=2)
     assert error["code"] == "amount-too-precise"
     assert "0.0001 BTC/kvB is 10 sat/vB" in error["message"]
 
