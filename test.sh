@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Installs what the tests need, then runs them. The last line is "N passed, N failed, N skipped".
+# Runs the tests. The last line is "N passed, N failed, N skipped".
 #
-#   ./test.sh                  formatting, lints, all Rust tests, and third-party clients against running networks
-#   ./test.sh --quick          without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
+#   ./test.sh                  unit tests, the tests of ledger, mempool and engines, and a payment under each engine; installs nothing
+#   ./test.sh --all            also formatting, lints, all other Rust tests, and third-party clients; installs what they need
+#   ./test.sh --rest           what --all adds to ./test.sh
+#   ./test.sh --quick          --all without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
 #   ./test.sh --changed [REV]  the tests that the changes since REV (default: HEAD) can affect; see testing/affected.sh
-#   ./test.sh --extended       the rest: earlier releases, more restarts, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
+#   ./test.sh --extended       beyond --all: earlier releases, more restarts, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
 #   ./test.sh --lint-separate  formatting and lints of the separate workspaces that --extended tests
 #   ./test.sh --prebuild       builds those workspaces at the lowest priority, and tests nothing
 set -uo pipefail
@@ -15,7 +17,9 @@ workspace=(--workspace --locked)
 with_core=("${workspace[@]}" --features synod-differential/bitcoin-core)
 separate=(services/lightning testing/compat testing/fuzz)
 # The oldest first.
-releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9)
+releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9 4a06b028)
+# The integration tests of a plain run. `network` tests dpos, and `node_core` the permissioned engines.
+basic_programs=(ledger mempool pos network node_core payments)
 export SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug}
 export SYNOD_SELF_CHECKS=1
 # A short, seeded run shows that every target builds and starts; it needs no optimization.
@@ -40,9 +44,11 @@ else
     rust_tests=(cargo test --no-fail-fast)
 fi
 
+documentation_tests() { suite "documentation tests" cargo test "$@" --doc --no-fail-fast; }
+
 workspace_tests() {
     suite "Rust tests" "${rust_tests[@]}" "$@" --tests
-    suite "documentation tests" cargo test "$@" --doc --no-fail-fast
+    documentation_tests "$@"
 }
 
 # The acceptance tests end before the Rust tests, which alone leave the processors partly idle.
@@ -51,6 +57,48 @@ acceptance_and_lints() {
     lints "${with_core[@]}"
     # The steps have counted their own failures.
     return 0
+}
+
+# Prints the packages whose libraries have no unit tests. `--lib` would compile a test program for each all the same.
+without_unit_tests() {
+    cargo tree "${workspace[@]}" --depth 0 --prefix none | sed -nE 's/^([^ ]+) [^ ]+ \((.*)\)$/\1 \2/p' |
+        while read -r name directory; do
+            [ -z "$(sed -n '/^\[lib\]/,/^$/{/^test = false/p;}' "$directory/Cargo.toml")" ] || echo "$name"
+        done
+}
+
+basic_tests() {
+    local untested=($(without_unit_tests))
+    local targets=("${workspace[@]}" "${untested[@]/#/--exclude=}" --lib "${basic_programs[@]/#/--test=}")
+    check "build of the basic tests" cargo test --no-run "${targets[@]}" || summary
+    suite "basic tests" "${rust_tests[@]}" "${targets[@]}"
+}
+
+# Prints Cargo's options for every test program that `basic_tests` leaves out.
+remaining_targets() {
+    cargo metadata --locked --no-deps --format-version 1 | python3 -c '
+import json, sys
+for package in json.load(sys.stdin)["packages"]:
+    for target in package["targets"]:
+        kind, name = target["kind"][0], target["name"]
+        if target["test"] and kind != "lib" and not (kind == "test" and name in sys.argv):
+            print(f"--{kind}={name}")' "${basic_programs[@]}"
+}
+
+remaining_tests() {
+    local targets missing
+    build "${with_core[@]}"
+    # Both suites spend much of their time waiting for blocks, so they run side by side.
+    in_background acceptance_and_lints "acceptance tests"
+    # Without Python, the basic tests run again rather than none.
+    targets=($(remaining_targets)) || targets=(--tests)
+    suite "other Rust tests" "${rust_tests[@]}" "${with_core[@]}" "${targets[@]}"
+    documentation_tests "${with_core[@]}"
+    if missing=$(testing/acceptance/postgres.sh --check 2>&1) || [ -n "${CI:-}" ]; then
+        suite "explorer on PostgreSQL" testing/acceptance/postgres.sh "${rust_tests[@]}" "${with_core[@]}" --test explorer
+    else
+        skip "explorer on PostgreSQL" "$missing"
+    fi
 }
 
 # A build of the workspace compiles only what has changed; the selection saves the time of the tests.
@@ -73,7 +121,7 @@ changed_tests() {
         lints "${with_core[@]}"
     fi
     [ ${#files[@]} -eq 0 ] || suite "acceptance tests" testing/acceptance/run.sh "${files[@]}" -n 2 --durations=10
-    skip "other tests" "./test.sh runs all acceptance tests and PostgreSQL, and --extended the separate workspaces"
+    skip "other tests" "./test.sh --all runs all acceptance tests and PostgreSQL, and --extended the separate workspaces"
 }
 
 case "$*" in
@@ -85,16 +133,14 @@ case "$*" in
     lints "${workspace[@]}"
     ;;
 "")
+    basic_tests
+    summary "Left out: the other integration tests (services, wallets, storage, scripts, simulator), documentation tests, lints,
+Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --all runs them too, and installs system packages."
+    ;;
+--all | --rest)
     timed "installation" testing/install.sh
-    build "${with_core[@]}"
-    # Both suites spend much of their time waiting for blocks, so they run side by side.
-    in_background acceptance_and_lints "acceptance tests"
-    workspace_tests "${with_core[@]}"
-    if missing=$(testing/acceptance/postgres.sh --check 2>&1) || [ -n "${CI:-}" ]; then
-        suite "explorer on PostgreSQL" testing/acceptance/postgres.sh "${rust_tests[@]}" "${with_core[@]}" --test explorer
-    else
-        skip "explorer on PostgreSQL" "$missing"
-    fi
+    [ "$1" = --rest ] || basic_tests
+    remaining_tests
     ;;
 --lint-separate)
     source testing/compat/sources.sh
@@ -142,6 +188,6 @@ case "$*" in
     wait
     exit
     ;;
-*) echo "usage: ./test.sh [--quick | --changed [REV] | --extended | --lint-separate | --prebuild]" >&2 && exit 2 ;;
+*) echo "usage: ./test.sh [--all | --rest | --quick | --changed [REV] | --extended | --lint-separate | --prebuild]" >&2 && exit 2 ;;
 esac
 summary

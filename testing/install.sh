@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what the tests need and this machine lacks; with --quick, only what the Rust tests need.
-# System packages come from apt-get. Without it, or with SYNOD_NO_PACKAGES=1, they are only listed.
+# System packages come from apt-get, after a confirmation on a terminal. Without apt-get, or with SYNOD_NO_PACKAGES=1, they are only listed.
 # A failure here is not fatal: the tests report what is missing.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -8,19 +8,47 @@ cd "$(dirname "$0")/.."
 lacks() { ! command -v "$@" >/dev/null; }
 lacks_browser() { lacks chromium-headless-shell chromium; }
 
+installed_packages() { dpkg-query --show --showformat '${db:Status-Status} ${binary:Package}\n' | sed -nE '/^(not-installed|config-files) /!s/.* //p' | sort; }
+
+# Debian enables and starts the services of a new package. The tests start servers of their own.
+disable_services_of() {
+    [ $# -gt 0 ] || return 0
+    local file name now=()
+    [ ! -d /run/systemd/system ] || now=(--now)
+    for file in $(dpkg-query --listfiles "$@" | grep -E '^(/etc/init\.d/[^/]+|(/usr)?/lib/systemd/system/[^/@]+\.(service|socket|timer))$'); do
+        name=${file##*/}
+        if [[ $file == /etc/init.d/* ]]; then
+            "${as_root[@]}" invoke-rc.d --quiet "$name" stop
+            "${as_root[@]}" update-rc.d "$name" disable
+        elif lacks systemctl; then
+            "${as_root[@]}" find /etc/systemd/system -type l -name "$name" -delete
+        else
+            "${as_root[@]}" systemctl --quiet disable "${now[@]}" "$name"
+        fi || echo "could not disable the service $name"
+    done
+}
+
 install_packages() {
     [ $# -eq 0 ] && return
-    local names as_root=(env DEBIAN_FRONTEND=noninteractive)
+    local names reply before status as_root=(env DEBIAN_FRONTEND=noninteractive)
     names=$(sed 's/?exact-name(\([^)]*\))/\1/g' <<<"$*")
     [ "$(id -u)" -eq 0 ] || as_root=(sudo "${as_root[@]}")
     if lacks apt-get || lacks "${as_root[0]}" || [ -n "${SYNOD_NO_PACKAGES:-}" ]; then
         echo "Missing, by their Debian names: $names. Install them, or the tests that need them fail or are skipped."
         return 1
     fi
-    echo "Installing with apt-get, as root: $names (SYNOD_NO_PACKAGES=1 prevents this)"
-    "${as_root[@]}" apt-get update && "${as_root[@]}" apt-get install -y --no-install-recommends "$@" && return
-    echo "could not install $names; continuing without"
-    return 1
+    echo "The tests need these system packages and their dependencies: $names"
+    echo "apt-get installs them as root, and their services are then disabled. SYNOD_NO_PACKAGES=1 prevents this."
+    if [ -t 0 ]; then
+        read -r -p "Install them? [y/N] " reply
+        [[ $reply == [yY]* ]] || { echo "Not installed; the tests that need them fail or are skipped." && return 1; }
+    fi
+    before=$(installed_packages)
+    "${as_root[@]}" apt-get update && "${as_root[@]}" apt-get install -y --no-install-recommends "$@"
+    status=$?
+    disable_services_of $(comm -13 <(echo "$before") <(installed_packages))
+    [ $status -eq 0 ] || echo "could not install $names; continuing without"
+    return $status
 }
 
 # Some tests inspect the dependencies of other platforms, which no build here fetches.
@@ -42,7 +70,7 @@ lacks strace && packages+=(strace)
 lacks openssl && packages+=(openssl)
 # As a pattern, like the browser below: not every distribution has it.
 lacks electrum && packages+=('?exact-name(electrum)')
-# These start system services, which a developer's own machine may not want.
+# Until they are disabled, these listen on all interfaces or change the firewall, which a developer may not want.
 if [ -n "${CI:-}" ]; then
     lacks dockerd && packages+=(docker.io docker-compose iproute2)
     lacks promtool && packages+=(prometheus)

@@ -1,5 +1,7 @@
 # Sourced by test.sh: runs its steps and adds up their results.
 
+source testing/timeout.sh
+
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 background=
@@ -7,12 +9,18 @@ background=
 heading() { printf '\n=== %s (minute %d) ===\n' "$1" $((SECONDS / 60)); }
 failed() { echo "FAILED: $1" | tee -a "$results/failed-steps"; }
 
-# timed NAME COMMAND...: runs a step, and records its duration for `summary`.
+# timed NAME COMMAND...: runs a step under a timeout, and records its duration for `summary`.
 timed() {
     heading "$1"
-    local start=$SECONDS status
-    "${@:2}"
+    [ -z "${is_background:-}" ] || heading "$1: started in the background" >&8
+    local start=$SECONDS status step
+    step=$(mktemp -d "$results/step.XXXXXX")
+    { SYNOD_STEP=$step "${@:2}" 8>&- 9>&-; } 9> >(watchdog "$1" "$step" "${log:-/dev/null}")
     status=$?
+    if [ -e "$step/timeout" ]; then
+        tee -a "$results/timeouts" <"$step/timeout"
+        status=124
+    fi
     printf '%4d:%02d  %s\n' $(((SECONDS - start) / 60)) $(((SECONDS - start) % 60)) "$1" >>"$results/times"
     return $status
 }
@@ -72,11 +80,11 @@ suite() {
 
 # in_background STEP NAME COMMAND...: at most one step; `summary` prints its output.
 in_background() {
-    "$@" >"$results/background" 2>&1 </dev/null &
+    is_background=1 "$@" 8>&1 >"$results/background" 2>&1 </dev/null &
     background=$! background_name=$2
 }
 
-# Prints the times, repeats skips and failures, prints the totals, and exits: with 1 if a test failed.
+# summary [NOTE]: prints the times, repeats skips and failures, prints the note and the totals, and exits: with 1 if a test failed.
 summary() {
     if [ -n "$background" ]; then
         wait "$background" || check "$background_name" false
@@ -85,9 +93,10 @@ summary() {
     heading "time of each step (minutes:seconds), and its slowest tests"
     [ ! -s "$results/times" ] || cat "$results/times"
     heading "result"
-    for list in skips failures failed-steps; do
+    for list in skips failures timeouts failed-steps; do
         [ ! -s "$results/$list" ] || head -n 100 "$results/$list"
     done
+    [ $# -eq 0 ] || echo "$1"
     awk '{ p += $1; f += $2; s += $3 } END { printf "%d passed, %d failed, %d skipped\n", p, f, s; exit f > 0 }' "$results/counts"
     exit
 }

@@ -1,4 +1,5 @@
 import os
+import pathlib
 
 import pytest
 
@@ -14,3 +15,17 @@ def devnet(tmp_path_factory):
     network = Network(tmp_path_factory.mktemp("devnet"))
     yield network
     assert network.stop() == 0
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    """Records the test in progress, which a timeout of test.sh names."""
+    step = os.environ.get("SYNOD_STEP")
+    if not step:
+        return (yield)
+    running = pathlib.Path(step, f"running.{os.getpid()}")
+    running.write_text(f"{item.nodeid}\n")
+    try:
+        return (yield)
+    finally:
+        running.unlink(missing_ok=True)

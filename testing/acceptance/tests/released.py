@@ -31,7 +31,7 @@ def file(release, name):
     """The path of a file of a release."""
     path = FOLDERS[release] / name
     if not path.exists():
-        stop = pytest.fail if os.environ.get("SYNOD_VECTORS") or (ROOT.parent / "shared").exists() else pytest.skip
+        stop = pytest.fail if os.environ.get("SYNOD_VECTORS") or FOLDERS["82bae49"].exists() else pytest.skip
         stop(f"{path} is missing; SYNOD_VECTORS names another folder of vectors")
     return path
 

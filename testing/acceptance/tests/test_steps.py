@@ -1,7 +1,9 @@
 """The steps of test.sh count what each test runner reports, and name a step that fails."""
 
+import os
 import re
 import subprocess
+import sys
 
 import pytest
 
@@ -31,6 +33,34 @@ def test_summary(script, result):
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.stdout.splitlines()[-len(result) :] == result
     assert done.returncode == (0 if ", 0 failed" in result[-1] else 1)
+
+
+def timed_out(script, **variables):
+    command = ["bash", "-uo", "pipefail", "-c", f"source testing/steps.sh; {script}; summary"]
+    done = subprocess.run(command, cwd=ROOT, env=os.environ | variables, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert done.returncode == 1 and done.stdout.endswith("FAILED: unit\n0 passed, 1 failed, 0 skipped\n")
+    return done.stdout.split("TIMEOUT: unit")[-1]
+
+
+@pytest.mark.parametrize("start", ["suite", "in_background suite"])
+def test_a_timeout_ends_a_step_and_names_the_tests_still_running(start):
+    lines = "test slow has been running for over 60 seconds\ntest hung has been running for over 60 seconds\ntest slow ... ok"
+    report = timed_out(f"{start} unit sh -c 'echo \"{lines}\"; setsid sleep 901 & sleep 902'", SYNOD_STEP_TIMEOUT="3")
+    assert "\n    hung\n" in report and "\n    slow\n" not in report
+    assert ": sleep 901" in report and ": sleep 902" in report
+
+
+def test_no_step_outlasts_the_deadline_of_the_run():
+    assert "after 1 s" in timed_out("check unit sleep 900", SYNOD_DEADLINE="1")
+
+
+def test_an_acceptance_test_in_progress_is_named(tmp_path):
+    body = "os.system('bash -c \"source testing/timeout.sh; running_in $SYNOD_STEP /dev/null\"')"
+    (tmp_path / "test_inner.py").write_text(f"import os\ndef test_finished(): pass\ndef test_current(): {body}\n")
+    variables = {"SYNOD_STEP": str(tmp_path), "PYTHONPATH": os.path.dirname(__file__)}
+    command = [sys.executable, "-m", "pytest", "-qs", "-p", "conftest", "-p", "no:cacheprovider", tmp_path]
+    done = subprocess.run(command, cwd=ROOT, env=os.environ | variables, capture_output=True, text=True, check=True)
+    assert "::test_current" in done.stdout and "test_finished" not in done.stdout
 
 
 def test_the_summary_has_the_time_of_each_step_and_its_slowest_tests(tmp_path):

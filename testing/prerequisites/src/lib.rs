@@ -13,6 +13,9 @@ use std::path::{Path, PathBuf};
 /// Names a file that receives the `SKIPPED` lines in place of standard error, which nextest hides.
 const SKIP_LOG: &str = "SYNOD_SKIP_LOG";
 
+/// Distinguishes the folder of vectors from an unrelated one with the same name.
+const FIRST_RELEASE: &str = "released/82bae49";
+
 thread_local! {
     /// Each test has its own thread, and is counted once.
     static IS_SKIPPED: Cell<bool> = const { Cell::new(false) };
@@ -61,7 +64,8 @@ pub fn vectors(name: &str) -> Option<Vec<u8>> {
 }
 
 fn read_vectors(named: Option<PathBuf>, shared: &Path, name: &str) -> Option<Vec<u8>> {
-    let Some(folder) = named.or_else(|| shared.exists().then(|| shared.join("vectors"))) else {
+    let beside = Some(shared.join("vectors")).filter(|folder| folder.join(FIRST_RELEASE).exists());
+    let Some(folder) = named.or(beside) else {
         skip("no test vectors in ../shared; SYNOD_VECTORS names another folder");
         return None;
     };
@@ -93,7 +97,7 @@ mod tests {
     fn a_clone_without_vectors_reports_one_skip_even_in_ci() {
         if std::env::var_os(CHILD).is_some() {
             assert_eq!(read_vectors(None, Path::new("absent"), "1.json"), None);
-            assert_eq!(read_vectors(None, Path::new("absent"), "2.json"), None);
+            assert_eq!(read_vectors(None, Path::new("."), "2.json"), None);
             return;
         }
         let skipped = run_as_child("true");
@@ -106,7 +110,10 @@ mod tests {
     #[test]
     #[should_panic(expected = "absent.json")]
     fn a_file_missing_from_an_existing_folder_is_a_failure() {
-        read_vectors(None, Path::new("."), "absent.json");
+        let shared = tempfile::tempdir().expect("a folder");
+        let release = shared.path().join("vectors").join(FIRST_RELEASE);
+        std::fs::create_dir_all(release).expect("created");
+        read_vectors(None, shared.path(), "absent.json");
     }
 
     #[test]
