@@ -17,14 +17,15 @@ import pytest
 from network import PATIENCE_S, ROOT
 
 VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
-FOLDERS = {"82bae49": VECTORS / "released" / "82bae49", "7ddf885": VECTORS / "released-7ddf885", "eaeb0ee3": VECTORS / "released-eaeb0ee3"}
-FOLDERS["6e8a08b9"] = VECTORS / "released-6e8a08b9"
+FOLDERS = {"82bae49": VECTORS / "released" / "82bae49"}
+FOLDERS |= {release: VECTORS / f"released-{release}" for release in ("7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028")}
 PASSWORD = "fixture passphrase"
 
 
-def releases():
-    """The names of all releases, for `parametrize`."""
-    return list(FOLDERS)
+def releases(since="82bae49"):
+    """The names of a release and of all later ones, for `parametrize`."""
+    names = list(FOLDERS)
+    return names[names.index(since) :]
 
 
 def file(release, name):

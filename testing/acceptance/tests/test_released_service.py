@@ -1,4 +1,4 @@
-"""The payouts, queue settings, scoped token and wallet webhook of 6e8a08b9 open whole."""
+"""The payouts, queue settings, scoped token and wallet webhook of earlier releases open whole."""
 
 import contextlib
 import json
@@ -15,8 +15,9 @@ from test_released_features import receiver
 PAYOUTS = {"paid": 10_000, "cancelled": 20_000, "queued": 40_000}
 
 
-def test_the_wallet_service_continues_where_the_release_stopped(tmp_path):
-    released.unpack("6e8a08b9", "service", tmp_path)
+@pytest.mark.parametrize("release", released.releases("6e8a08b9"))
+def test_the_wallet_service_continues_where_the_release_stopped(release, tmp_path):
+    released.unpack(release, "service", tmp_path)
     data = (tmp_path / "net").rename(tmp_path / "data")
     *payouts, settings, balance, sequences = map(json.loads, (tmp_path / "files/facts.txt").read_text().splitlines())
     with receiver() as (url, events), released.without_old_peers(data):

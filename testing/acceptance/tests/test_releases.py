@@ -11,8 +11,7 @@ from network import SOMEBODY, Network, Person, bearer, get, post, wait_for
 GROWING = ("height", "synced_at", "confirmations")
 KINDS = ("wpkh", "tr", "sh-wpkh", "pkh")
 MEMBER_ENGINES = ("bft", "raft", "paxos")
-ENGINES = {"82bae49": ("pow", "pos", "dpos"), "7ddf885": ("pow", "pos", "dpos", *MEMBER_ENGINES)}
-ENGINES["6e8a08b9"] = ENGINES["eaeb0ee3"] = ENGINES["7ddf885"]
+ENGINES = {"82bae49": ("pow", "pos", "dpos")} | dict.fromkeys(released.releases("7ddf885"), ("pow", "pos", "dpos", *MEMBER_ENGINES))
 # Every incoming payment came from the faucet: one P2WPKH input and two outputs at 1 sat/vB, as 82bae49 recorded.
 FAUCET_FEE_SAT = 141
 
@@ -138,7 +137,7 @@ def test_wallets_and_faucet_still_pay(stored):
 
 
 @pytest.mark.parametrize("engine", ["pow", "raft"])
-@pytest.mark.parametrize("release", ["7ddf885", "eaeb0ee3", "6e8a08b9"])
+@pytest.mark.parametrize("release", released.releases("7ddf885"))
 def test_labels_frozen_coins_request_ids_and_contracts_are_kept(release, engine, tmp_path):
     stored = Stored(release, engine, tmp_path)
     keeper = lambda *arguments: stored.person.json("-w", "keeper", *arguments)
@@ -160,7 +159,7 @@ def test_labels_frozen_coins_request_ids_and_contracts_are_kept(release, engine,
         assert stored.network.stop() == 0
 
 
-@pytest.mark.parametrize("release", ["7ddf885", "eaeb0ee3", "6e8a08b9"])
+@pytest.mark.parametrize("release", released.releases("7ddf885"))
 def test_a_snapshot_is_reverted_to(release, tmp_path):
     stored = Stored(release, "pow", tmp_path)
     network = stored.network
