@@ -77,7 +77,7 @@ def test_a_request_takes_effect_once_wherever_the_disk_fills_up(tmp_path, reques
         raise AssertionError(f"{path} never succeeded")
 
     issued = squeeze("POST", "/addresses", {"label": "alice"})
-    assert (issued["index"], [it["label"] for it in wallet.items("/addresses")]) == (0, ["alice"])
+    assert (issued["index"], [it["label"] for it in wallet.items("/addresses")]) == (1, [None, "alice"])
     for _ in range(3):
         network.faucet(issued["address"], 1_000_000)
     network.control.mine()

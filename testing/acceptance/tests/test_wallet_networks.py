@@ -82,7 +82,7 @@ def test_networks_share_addresses_and_labels_but_not_payments(user):
     user.up("second", "--engine", "raft")
     assert user.run("wallet", "balance").stderr == ""
     assert user.txids() == set()
-    assert user.wallet("address", "list")[0]["label"] == "Capital"
+    assert user.wallet("address", "list")[1]["label"] == "Capital"
     invoice = user.fund(user.wallet("address", "new", "--label", "Invoice")["address"])
     user.wallet("label", "set", capital)
     payments["second"] = user.pay("order-1", 20_000)
@@ -90,7 +90,7 @@ def test_networks_share_addresses_and_labels_but_not_payments(user):
     histories["second"] = user.txids()
 
     user.project = "first"
-    assert user.wallet("address", "new")["index"] == 2
+    assert user.wallet("address", "new")["index"] == 3
     assert [row["address"] for row in user.wallet("address", "list") if row["label"]] == [invoice]
     assert user.txids("--explorer", user.api) == histories["second"]
     user.wallet("rename", "alice", "anna")
@@ -263,8 +263,8 @@ def test_a_running_service_uses_its_network_and_follows_a_revert(user):
         assert get(f"{url}/balance", headers=token).json["total_sat"] == COIN
         assert user.paid() == 0
         user.project = "first"
-        user.wallet("label", "set", user.wallet("address", "list")[0]["address"], "Equity")
-        assert get(f"{url}/addresses", headers=token).json["items"][0]["label"] == "Equity"
+        user.wallet("label", "set", user.wallet("address", "list")[1]["address"], "Equity")
+        assert get(f"{url}/addresses", headers=token).json["items"][1]["label"] == "Equity"
         assert "Equity" in str(get(f"{url}/labels", headers=token).json)
     finally:
         service.stop()
@@ -323,3 +323,14 @@ def test_a_new_address_follows_those_that_were_paid_or_labelled_elsewhere(user):
     subprocess.run(cold, env=os.environ | user.variables, check=True, capture_output=True, timeout=PATIENCE_S)
     user.wallet("-w", "vault", "export", "key")
     assert user.wallet("-w", "vault", "address", "new")["index"] == 1
+
+
+def test_a_labelled_address_is_shown_for_no_other_purpose(user):
+    user.up("project")
+    first = user.wallet("create", "alice")["first_address"]
+    customer = user.wallet("address", "new", "--label", "Customer")["address"]
+    assert customer != first
+    assert user.wallet("address", "unused")["address"] == first
+    user.fund(first)
+    spare = user.wallet("address", "unused")["address"]
+    assert len({first, customer, spare, user.wallet("address", "new", "--label", "Next")["address"]}) == 4

@@ -78,6 +78,14 @@ def test_a_restored_wallet_finds_deposits_to_the_addresses_that_it_has_scanned(n
     assert wallet.balance()["total_sat"] == 17_000
 
 
+def test_a_top_up_to_the_first_address_is_not_a_deposit_of_the_first_customer(network):
+    wallet, plain = network.create_wallet("topped-up"), network.create_wallet("unlabelled")
+    wallet.new_address("alice")
+    network.faucet(wallet.call("GET", "")["first_address"], 7_000)
+    assert [deposit["label"] for deposit in wallet.items("/deposits")] == [None]
+    assert plain.new_address() == plain.call("GET", "")["first_address"]
+
+
 def test_a_rescan_finds_a_deposit_beyond_the_lookahead(network):
     original = network.create_wallet("original")
     copy = watch(network, original, "copy")

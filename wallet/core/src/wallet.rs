@@ -246,24 +246,25 @@ impl Wallet {
     /// Reveals a new receiving address.
     pub fn new_address(&mut self) -> IndexedAddress {
         let revealed = self.graph.index.reveal_next_spk(KeychainKind::External);
-        self.reveal(revealed)
-    }
-
-    /// Returns the first revealed receiving address that has received nothing, or reveals one.
-    pub fn unused_address(&mut self) -> IndexedAddress {
-        let unused = self.graph.index.next_unused_spk(KeychainKind::External);
-        self.reveal(unused)
-    }
-
-    fn reveal(
-        &mut self,
-        script: Option<(
-            (u32, bdk_wallet::bitcoin::ScriptBuf),
-            bdk_wallet::chain::keychain_txout::ChangeSet,
-        )>,
-    ) -> IndexedAddress {
-        let ((index, _), changes) = script.expect("the index has a receiving descriptor");
+        let ((index, _), changes) = revealed.expect("the index has a receiving descriptor");
         self.record(changes);
+        self.derive_unused(index)
+    }
+
+    /// Returns the first receiving address that has received nothing and is not taken, and reveals it if necessary.
+    pub fn unused_address(&mut self, is_taken: impl Fn(&Address) -> bool) -> IndexedAddress {
+        let mut revealed = self.addresses().into_iter();
+        let mut unused = match revealed.find(|it| !it.is_used && !is_taken(&it.address)) {
+            Some(found) => self.derive_unused(found.index),
+            None => self.new_address(),
+        };
+        while is_taken(&unused.address) {
+            unused = self.new_address();
+        }
+        unused
+    }
+
+    fn derive_unused(&self, index: u32) -> IndexedAddress {
         // Security: derived anew, whatever the database has kept of it.
         let address = self.descriptors.address_at(KeychainKind::External, index);
         IndexedAddress {

@@ -249,13 +249,16 @@ impl HotWallet {
         Ok(self.store.synced_at().await?)
     }
 
-    /// Returns the first unused receiving address; it is durable before it is returned.
+    /// Returns the first receiving address without a payment or label; it is durable before it is returned.
     ///
     /// # Errors
     /// When the database fails.
     pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
         let mut locked = self.lock_recent().await?;
-        let address = locked.edit().unused_address();
+        let labels = self.labels().await?;
+        let address = locked
+            .edit()
+            .unused_address(|it| labels.contains_key(&it.to_string()));
         self.save(&mut locked).await?;
         Ok(address)
     }

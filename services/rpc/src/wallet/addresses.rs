@@ -3,6 +3,7 @@
 use bitcoin::psbt::Output;
 use bitcoin::{Address, Network, Script, ScriptBuf, TxOut};
 use serde_json::{Value, json};
+use synod_api::wallet::SetLabel;
 
 use super::account::{CHANGE, RECEIVING};
 use super::entry::Entry;
@@ -84,12 +85,21 @@ pub(super) async fn getnewaddress(call: &Call, wallet: &mut Wallet) -> Result<Va
     let kind = call.get_or("address_type", call.context.wallet_settings.address_type)?;
     let number = wallet.active_keychain(kind, false)?;
     if wallet.ledger.flags.has_account && number == RECEIVING {
+        // Core issues index 0 with a label too, which the account would skip.
         let issued = wallet
             .client
-            .new_address(&wallet.name, label.as_deref())
+            .new_address(&wallet.name, None)
             .await
             .map_err(refusal)?;
         wallet.ledger.mark_issued(number, issued.index + 1)?;
+        if let Some(label) = label.filter(|it| !it.is_empty()) {
+            let reference = issued.address.clone();
+            wallet
+                .client
+                .set_label(&wallet.name, &SetLabel { reference, label })
+                .await
+                .map_err(refusal)?;
+        }
         return Ok(issued.address.into());
     }
     let address = encode_address(&wallet.issue_script(number)?);

@@ -2,10 +2,8 @@
 
 use clap::Subcommand;
 use serde_json::json;
-use synod_wallet_core::wallet::IndexedAddress;
 use synod_wallet_hot::{
-    hot::{HotWallet, SyncScope},
-    recovery::gap_warning,
+    hot::SyncScope,
     responses::{address_body, with_fields},
 };
 use synod_wallet_offline::{
@@ -28,7 +26,7 @@ pub(crate) enum AddressCommand {
         #[arg(long, value_name = "N")]
         min_index: Option<u32>,
     },
-    /// Show the first unused receiving address
+    /// Show the first unused receiving address that has no label
     Unused,
     /// List the generated receiving addresses
     List,
@@ -45,19 +43,17 @@ pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Ou
         AddressCommand::New { label, min_index } => new(hot, label.as_deref(), *min_index).await,
         AddressCommand::Unused => {
             let wallet = hot.fresh_wallet().await?;
-            given(&wallet, &wallet.unused_address().await.map_err(failure)?).await
+            let unused = wallet.unused_address().await.map_err(failure)?;
+            Ok(Output::new(
+                address_body(&unused, None),
+                unused.address.to_string(),
+            ))
         }
         AddressCommand::List => list(hot).await,
         AddressCommand::Verify(args) => offline::verify(&hot.session, args),
         AddressCommand::Qr(args) => offline::qr(args),
         AddressCommand::Show(args) => signer::show(&hot.session, args),
     }
-}
-
-async fn given(wallet: &HotWallet, at: &IndexedAddress) -> Result<Output, Failure> {
-    let address = at.address.to_string();
-    let label = wallet.label(&address).await.map_err(failure)?;
-    Ok(Output::new(address_body(at, label.as_deref()), address))
 }
 
 async fn new(
@@ -83,18 +79,14 @@ async fn new(
     }
     hot.show_notices(&wallet).await;
     wallet.skip_labelled_addresses().await.map_err(failure)?;
-    let new = wallet.new_address().await.map_err(failure)?;
-    if let Some(label) = label {
-        wallet
-            .set_label(&new.address.to_string(), label)
-            .await
-            .map_err(failure)?;
-    }
-    let output = given(&wallet, &new).await?;
-    let warning = wallet.read_recent(gap_warning).await.map_err(failure)?;
-    let warning =
-        warning.map(|text| format!("{text}; `synod-wallet address unused` returns an earlier one"));
-    Ok(output.warn_all(warning))
+    let label = label.filter(|it| !it.is_empty());
+    let mut issued = wallet.issue_address(label, None).await.map_err(failure)?;
+    let warning = issued.warning.take().map(|text| {
+        format!(
+            "{text}; `synod-wallet address unused` returns an earlier one, unless all have labels"
+        )
+    });
+    Ok(Output::new(&issued, &issued.address).warn_all(warning))
 }
 
 async fn list(hot: &HotSession) -> Result<Output, Failure> {

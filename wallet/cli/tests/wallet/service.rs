@@ -93,10 +93,9 @@ async fn a_hot_wallet_is_created_with_a_passphrase_and_stored_in_a_keystore() {
         .new_address("shop", Some("till"))
         .await
         .expect("address");
-    assert_eq!(
-        client.addresses("shop", None).await.expect("list").items,
-        std::slice::from_ref(&address)
-    );
+    let listed = client.addresses("shop", None).await.expect("list").items;
+    assert_eq!(listed[0].address, made.first_address);
+    assert_eq!(&listed[1..], std::slice::from_ref(&address));
     assert_eq!(address.label.as_deref(), Some("till"));
     assert_eq!(client.wallets().await.expect("list").wallets.len(), 1);
     let file = std::fs::read(running.directory.path().join("wallets").join("shop.wallet"))

@@ -141,15 +141,15 @@ fn stored_state_of_other_descriptors_is_refused() {
 #[test]
 fn unused_address_returns_the_same_address_until_it_is_used() {
     let mut wallet = Wallet::create(&keys(ScriptKind::Wpkh).descriptors()).expect("wallet");
-    let first = wallet.unused_address();
-    assert_eq!(wallet.unused_address(), first);
+    let first = wallet.unused_address(|_| false);
+    assert_eq!(wallet.unused_address(|_| false), first);
     confirm(
         &mut wallet,
         vec![payment_to(&first.address.script_pubkey(), &[1000], 1)],
         1,
         1,
     );
-    assert_eq!(wallet.unused_address().index, first.index + 1);
+    assert_eq!(wallet.unused_address(|_| false).index, first.index + 1);
     assert!(wallet.addresses()[0].is_used);
 }
 

@@ -23,7 +23,11 @@ impl HotWallet {
         key: Option<&RequestKey>,
     ) -> Result<AddressBody, HotError> {
         let mut locked = self.lock_recent().await?;
-        let issued = self.reveal_address(&mut locked).await?;
+        let mut issued = self.reveal_address(&mut locked).await?;
+        // The first address is shown as the wallet's own, so a payment to it identifies no payer.
+        if label.is_some() && issued.index == 0 {
+            issued = self.reveal_address(&mut locked).await?;
+        }
         let address = issued.address.to_string();
         let body = AddressBody {
             warning: gap_warning(&locked.state.wallet),

@@ -17,7 +17,7 @@ use crate::{
 #[derive(Debug, serde::Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewAddress {
-    /// Its label.
+    /// Its label. An address with a label is never the wallet's `first_address`.
     #[schema(max_length = 255)]
     label: Option<String>,
     /// The lowest `index` that it may have. The wallet watches all lower addresses from now on, and never issues them.
