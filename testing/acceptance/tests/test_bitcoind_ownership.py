@@ -87,6 +87,31 @@ def test_the_coin_of_a_psbt_is_not_reported_as_unlocked(node):
         wallet.lockunspent(True, held)
 
 
+@pytest.mark.parametrize("kind", ["bech32", "bech32m"])
+def test_a_lock_ends_when_its_coin_is_spent(node, kind):
+    wallet = with_coins(node, kind, kind)
+    locked, other = coins(wallet)
+    wallet.lockunspent(False, [locked])
+    reload(wallet)
+    spend(wallet, [locked, other], {SOMEBODY: 1.9999})
+    spend(wallet, [other], {SOMEBODY: 0.999})
+    mine(node)
+    assert (wallet.listlockunspent(), coins(wallet)) == ([], [locked])
+    wallet.lockunspent(False, [locked])
+    reload(wallet)
+    assert wallet.listlockunspent() == [locked]
+
+
+def test_a_lock_that_is_ended_over_rest_is_in_no_backup(node, tmp_path):
+    wallet = funded(node, 1)
+    [coin] = coins(wallet)
+    wallet.lockunspent(False, [coin])
+    assert rest(wallet, "POST", "coins/unfreeze", {"coins": ["{txid}:{vout}".format(**coin)]}).status == 204
+    wallet.backupwallet(str(tmp_path / "backup"))
+    node.restorewallet("unfrozen", str(tmp_path / "backup"))
+    assert wallet.listlockunspent() == node.wallet("unfrozen").listlockunspent() == []
+
+
 def test_the_sync_returns_only_the_labels_that_it_names(node):
     wallet = node.new_wallet("labels")
     rent, food = wallet.getnewaddress("rent"), wallet.getnewaddress("food")

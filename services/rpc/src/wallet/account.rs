@@ -118,8 +118,9 @@ impl Wallet {
             .locked
             .iter()
             .filter_map(|coin| coin.parse::<OutPoint>().ok());
+        let recorded = self.ledger.locks.iter().copied();
         frozen
-            .chain(self.ledger.locks.iter().copied())
+            .chain(recorded.filter(|coin| !self.is_account_output(*coin)))
             .filter(|coin| !self.ledger.is_spent(*coin))
             .collect()
     }

@@ -65,10 +65,13 @@ fn account_entries(wallet: &Wallet) -> Vec<Entry> {
             },
         }
     });
-    let locks = wallet
-        .locked_coins()
-        .into_iter()
-        .map(|coin| Entry::Lock { coin, locked: true });
+    let current = wallet.locked_coins();
+    let locks = current
+        .union(&wallet.ledger.locks)
+        .map(|&coin| Entry::Lock {
+            coin,
+            locked: current.contains(&coin),
+        });
     labels.chain(locks).collect()
 }
 

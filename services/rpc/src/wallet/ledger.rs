@@ -33,7 +33,10 @@ pub(super) struct Ledger {
     pub(super) flags: Flags,
     pub(super) keychains: Keychains,
     pub(super) labels: BTreeMap<String, String>,
+    /// The coins that were locked over JSON-RPC. For those of the account, the wallet service knows whether they still are.
     pub(super) locks: BTreeSet<OutPoint>,
+    /// The locks that a spend has ended, until the account has been notified.
+    pub(super) ended_locks: BTreeSet<OutPoint>,
     /// The transactions in the order in which the wallet saw them.
     pub(super) records: Vec<Record>,
     positions: HashMap<Txid, usize>,
@@ -81,8 +84,14 @@ impl Ledger {
             Entry::Descriptor(import) => self.keychains.insert(import)?,
             Entry::Issued { descriptor, next } => self.keychains.advance(descriptor, next)?,
             Entry::Label { address, label } => _ = self.labels.insert(address, label),
-            Entry::Lock { coin, locked: true } => _ = self.locks.insert(coin),
-            Entry::Lock { coin, .. } => _ = self.locks.remove(&coin),
+            Entry::Lock { coin, locked } => {
+                self.ended_locks.remove(&coin);
+                if locked {
+                    self.locks.insert(coin);
+                } else {
+                    self.locks.remove(&coin);
+                }
+            }
             Entry::Transaction {
                 raw,
                 time,
@@ -129,7 +138,8 @@ impl Ledger {
                 .entry(input.previous_output)
                 .or_default()
                 .push(txid);
-            self.locks.remove(&input.previous_output);
+            self.ended_locks
+                .extend(self.locks.take(&input.previous_output));
         }
         self.positions.insert(txid, self.records.len());
         self.records.push(Record {

@@ -15,13 +15,32 @@ impl Wallet {
     async fn set_locked(&mut self, mut coins: Vec<OutPoint>, locked: bool) -> Result<()> {
         coins
             .retain(|coin| self.ledger.own_output(*coin).is_some() && !self.ledger.is_spent(*coin));
-        let (shared, others): (Vec<_>, Vec<_>) = coins
-            .into_iter()
-            .partition(|coin| self.is_account_output(*coin));
+        let mut shared = coins.clone();
+        shared.retain(|coin| self.is_account_output(*coin));
         self.set_frozen(&shared, locked).await.map_err(refusal)?;
-        others
+        coins
             .into_iter()
             .try_for_each(|coin| self.ledger.record(Entry::Lock { coin, locked }))
+    }
+
+    /// Unfreezes the account's coins whose locks a spend has ended. A coin that was frozen over REST stays frozen.
+    pub(super) async fn release_ended_locks(&mut self) -> Result<()> {
+        while let Some(&coin) = self.ledger.ended_locks.first() {
+            if self.is_account_output(coin) {
+                match self.set_frozen(&[coin], false).await {
+                    // It was unfrozen before it was spent.
+                    Err(error) if error.code() == Some("coin-unknown") => {}
+                    result => result?,
+                }
+                let name = coin.to_string();
+                self.shared.locked.retain(|locked| *locked != name);
+            }
+            self.ledger.record(Entry::Lock {
+                coin,
+                locked: false,
+            })?;
+        }
+        Ok(())
     }
 
     pub(super) async fn lock_inputs(&mut self, transaction: &Transaction) -> Result<()> {

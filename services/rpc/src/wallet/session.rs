@@ -41,6 +41,7 @@ impl OpenWallets {
         self.open(&call.context.node, client(call), &listed).await?;
         // Correctness: a wallet that is not saved is not put back, so the next call reads its journal again.
         let mut wallet = self.by_name.remove(&listed.name).ok_or_else(not_loaded)?;
+        wallet.release_ended_locks().await?;
         wallet.note_account_bumps().await?;
         wallet.settle_missing(false).await?;
         let result = handler(call, &mut wallet).await;

@@ -171,6 +171,9 @@ impl Wallet {
         if let Err(error) = self.report_siblings().await {
             tracing::debug!(%error, "the account learns of new coins at the next save");
         }
+        if let Err(error) = self.release_ended_locks().await {
+            tracing::debug!(%error, "spent coins are unlocked at the next save");
+        }
         let height = self.ledger.height;
         if self.ledger.unsaved.is_empty() && height.abs_diff(self.saved_height) < MAX_UNSAVED_BLOCKS
         {
