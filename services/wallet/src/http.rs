@@ -35,7 +35,6 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(wallets::rename))
         .routes(routes!(wallets::rescan))
         .routes(routes!(wallets::unlock))
-        .routes(routes!(wallets::backup))
         .routes(routes!(wallets::signer_key))
         .routes(routes!(tokens::list, tokens::create))
         .routes(routes!(tokens::revoke))
@@ -100,9 +99,7 @@ fn long_bodies() -> OpenApiRouter<AppState> {
         .routes(routes!(psbts::sign))
         .routes(routes!(psbts::draw))
         .routes(routes!(psbts::finalize));
-    let definitions = OpenApiRouter::new()
-        .routes(routes!(wallets::list, wallets::create))
-        .routes(routes!(wallets::restore));
+    let definitions = OpenApiRouter::new().routes(routes!(wallets::list, wallets::create));
     let several = OpenApiRouter::new().routes(routes!(psbts::combine));
     let images = OpenApiRouter::new().routes(routes!(psbts::scan));
     let proof = OpenApiRouter::new()
@@ -117,6 +114,14 @@ fn long_bodies() -> OpenApiRouter<AppState> {
         .merge(several.layer(body_limit(psbts::MAX_COPIES_BODY_BYTES)))
         .merge(images.layer(body_limit(psbts::MAX_SCAN_BODY_BYTES)))
         .merge(proof.layer(body_limit(reserves::MAX_PROOF_BODY_BYTES)))
+}
+
+/// The routes that move a whole wallet.
+pub(crate) fn transfers() -> OpenApiRouter<AppState> {
+    let restore = OpenApiRouter::new().routes(routes!(wallets::restore));
+    OpenApiRouter::new()
+        .routes(routes!(wallets::backup))
+        .merge(restore.layer(body_limit(wallets::MAX_RESTORE_BODY_BYTES)))
 }
 
 /// The routes without a request timeout: event streams, and those that wait for a hardware signer.

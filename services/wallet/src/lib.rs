@@ -264,8 +264,10 @@ fn router(
     App::deferred(move || {
         let routes = examples::add(http::routes()).with_state(state.clone());
         let streams = examples::add(http::streams()).with_state(state.clone());
+        let transfers = examples::add(http::transfers()).with_state(state.clone());
         App::new(Document::openapi(), &config.limits)
             .routes(auth::protect(routes, &token, &state.wallets))
+            .transfers(auth::protect(transfers, &token, &state.wallets))
             .streams(auth::protect(streams, &token, &state.wallets))
             .access(config.access.clone())
             .health(&health)
@@ -275,7 +277,11 @@ fn router(
 
 /// Returns the service's OpenAPI document.
 pub fn openapi() -> utoipa::openapi::OpenApi {
-    let routes = examples::add(http::routes().merge(http::streams()));
+    let routes = examples::add(
+        http::routes()
+            .merge(http::transfers())
+            .merge(http::streams()),
+    );
     let (_, routes) = auth::scopes::document(routes).split_for_parts();
     let mut document = Document::openapi();
     document.merge(routes);

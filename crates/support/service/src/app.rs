@@ -2,8 +2,9 @@
 //! documentation routes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use axum::Router;
+use axum::{Extension, Router};
 use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -11,9 +12,12 @@ use crate::docs::{self, Documents, LazyDocument};
 use crate::documented::{self, DocumentedStatuses};
 use crate::health::{self, Health};
 use crate::per_address::RequestRates;
-use crate::stack::{Gate, Stack};
+use crate::stack::{BodyTimeout, Gate, Stack};
 use crate::telemetry::Telemetry;
 use crate::{AccessPolicy, IdempotencyKeys, Limits, Metrics, RouteClass, metrics};
+
+/// The timeout of a request of [`App::transfers`], including its body.
+const TRANSFER_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// Builds the router of a service.
 ///
@@ -23,6 +27,7 @@ pub struct App {
     /// The routes of each class; the first class is the default.
     classes: Vec<(RouteClass, Router)>,
     streams: Router,
+    transfers: Router,
     access: AccessPolicy,
     limits: Limits,
     health: Health,
@@ -45,6 +50,7 @@ impl App {
                 Router::new(),
             )],
             streams: Router::new(),
+            transfers: Router::new(),
             access: AccessPolicy::default(),
             limits: limits.clone(),
             health: Health::default(),
@@ -91,6 +97,16 @@ impl App {
         let (router, document) = routes.split_for_parts();
         self.document.merge(document);
         self.streams = self.streams.merge(router);
+        self
+    }
+
+    /// Adds routes that move whole databases, and get an hour instead of the usual timeouts. They must require a token.
+    #[must_use]
+    pub fn transfers(mut self, routes: OpenApiRouter) -> Self {
+        let routes = routes.layer(Extension(BodyTimeout(TRANSFER_TIMEOUT)));
+        let (router, document) = routes.split_for_parts();
+        self.document.merge(document);
+        self.transfers = self.transfers.merge(router);
         self
     }
 
@@ -156,6 +172,16 @@ impl App {
         let rate = self.limits.rate;
         let rate = rate.map(|rate| Arc::new(RequestRates::new(rate, self.limits.counts_loopback)));
         let mut router = Gate::for_streams(&self.limits, rate.as_ref()).wrap(self.streams);
+        let class = RouteClass {
+            name: "transfers",
+            ..self.classes[0].0
+        };
+        let limits = Limits {
+            request_timeout: TRANSFER_TIMEOUT,
+            ..self.limits.clone()
+        };
+        router =
+            router.merge(Gate::for_requests(class, &limits, rate.as_ref()).wrap(self.transfers));
         for (class, routes) in self.classes {
             let gate = Gate::for_requests(class, &self.limits, rate.as_ref());
             router = router.merge(gate.wrap(routes));
@@ -208,6 +234,37 @@ mod tests {
         let response = router.clone().oneshot(request.expect("a request")).await;
         let body = to_bytes(response.expect("a response").into_body(), usize::MAX).await;
         String::from_utf8_lossy(&body.expect("a body")).into_owned()
+    }
+
+    #[tokio::test]
+    async fn only_transfers_outlast_the_timeouts_of_body_and_request() {
+        let limits = Limits {
+            body_timeout: Duration::ZERO,
+            request_timeout: Duration::ZERO,
+            ..Limits::default()
+        };
+        let echo =
+            |path| OpenApiRouter::new().route(path, axum::routing::post(crate::extract::read_body));
+        let app = App::new(OpenApi::default(), &limits).check_statuses(false);
+        let router = app
+            .routes(echo("/ordinary"))
+            .transfers(echo("/transfer"))
+            .build();
+        let send = |path, body| {
+            let request = Request::post(path).header("host", "localhost").body(body);
+            router.clone().oneshot(request.expect("a request"))
+        };
+        // The body of the transfer arrives when a later, ordinary request has timed out.
+        let stalled = futures_util::stream::pending::<std::io::Result<String>>();
+        let ordinary = send("/ordinary", Body::from_stream(stalled));
+        let late = futures_util::stream::once(async {
+            let status = ordinary.await.expect("a response").status();
+            assert!(matches!(status.as_u16(), 408 | 503));
+            tokio::task::yield_now().await;
+            std::io::Result::Ok("data")
+        });
+        let response = send("/transfer", Body::from_stream(late)).await;
+        assert_eq!(response.expect("a response").status(), 200);
     }
 
     #[tokio::test]

@@ -12,6 +12,7 @@ mod signer_key;
 mod unlock;
 
 use synod_wallet_core::definition::MAX_DEFINITION_BYTES;
+use synod_wallet_offline::backup::MAX_BACKUP_BYTES;
 
 pub(crate) use self::{
     backup::*, create::*, delete::*, list::*, rename::*, rescan::*, restore::*, show::*,
@@ -20,3 +21,6 @@ pub(crate) use self::{
 
 /// The longest body that makes a wallet, in bytes: JSON takes two for each quotation mark of a definition.
 pub(crate) const MAX_CREATE_BODY_BYTES: usize = 2 * MAX_DEFINITION_BYTES;
+/// The longest body that restores a wallet, in bytes. Base64 takes 4/3 of the largest backup, and some JSON encoders
+/// escape its `/` and `+`.
+pub(crate) const MAX_RESTORE_BODY_BYTES: usize = MAX_BACKUP_BYTES / 2 * 3;

@@ -1,10 +1,15 @@
 //! Backups and sweeps over the wallet service.
 
+use std::time::Duration;
+
 use super::{WalletClient, once};
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
     BackupBody, CreateBackup, FullBalance, NewWalletBody, RestoreBackup, SweepBody, SweepKeys,
 };
+
+/// As long as the service allows for a backup or restore.
+const BACKUP_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// # Errors
 /// Each request fails with the service's problem document, or with what broke on the way.
@@ -15,10 +20,10 @@ impl WalletClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Makes a backup by `POST /v1/wallets/{name}/backup`.
+    /// Makes a backup by `POST /v1/wallets/{name}/backup`. One above 48 MiB needs a higher `max_response_bytes` than the default.
     pub async fn backup(&self, name: &str, body: &CreateBackup) -> Result<BackupBody, ClientError> {
         let request = self.http.post(&["v1", "wallets", name, "backup"], body);
-        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+        self.http.json(request.timeout(BACKUP_TIMEOUT)).await
     }
 
     /// Restores a backup under a name by `POST /v1/wallets/{name}/restore`.
@@ -28,7 +33,7 @@ impl WalletClient {
         body: &RestoreBackup,
     ) -> Result<NewWalletBody, ClientError> {
         let request = self.http.post(&["v1", "wallets", name, "restore"], body);
-        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+        self.http.json(request.timeout(BACKUP_TIMEOUT)).await
     }
 
     /// Sweeps private keys into a wallet by `POST /v1/wallets/{name}/sweep`.

@@ -43,6 +43,7 @@ pub(crate) async fn restore(
     Json(body): Json<RestoreBackup>,
 ) -> Result<(StatusCode, Json<NewWalletBody>), ApiError> {
     let file = STANDARD.decode(body.backup.trim());
+    drop(body.backup);
     let file = file.map_err(|_| BackupProblem::Malformed.error("`backup` is not Base64."))?;
     let passphrase = Zeroizing::new(body.passphrase);
     let keyed = match idempotency_key(&headers)? {
