@@ -1,34 +1,24 @@
 //! The layout of a network's data directory: `synod up` writes it, and the other commands find it there.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Result;
 use synod_primitives::CompactTarget;
-pub(crate) use synod_wallet::network::{DEFAULT_DATA, ENDPOINTS_FILE, SEED_FILE};
+pub(crate) use synod_wallet::network::{
+    DEFAULT_DATA, ENDPOINTS_FILE, EPHEMERAL_FOLDER, SEED_FILE, files_of,
+};
 
 /// The file of the chain spec in the data directory.
 pub(crate) const SPEC_FILE: &str = "network.toml";
 /// The token of the control plane.
 pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
-/// The folder, or the link to one, that holds all files of an ephemeral network.
-pub(crate) const EPHEMERAL_FOLDER: &str = "ephemeral-network";
 /// The wallet that the faucet pays from and the first blocks pay to.
 pub(crate) const FAUCET_WALLET: &str = "faucet";
 /// The blocks that pay the faucet.
 pub(crate) const FAUCET_BLOCKS: u32 = 1_500;
 /// The cap of the default network's difficulty: 4,096 hashes a block, so that blocks on request take no time.
 pub(crate) const HARDEST_BITS: CompactTarget = CompactTarget(0x1f0f_ffff);
-
-/// Returns the folder that holds the files of a data directory's network.
-pub(crate) fn files_of(data: &Path) -> PathBuf {
-    let ephemeral = data.join(EPHEMERAL_FOLDER);
-    if data.join(SEED_FILE).is_symlink() && ephemeral.is_dir() {
-        ephemeral
-    } else {
-        data.to_owned()
-    }
-}
 
 /// Returns whether a name is that of a numbered data directory, as in `nodes/2`.
 pub(crate) fn is_service_number(name: &str) -> bool {

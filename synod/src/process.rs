@@ -9,8 +9,6 @@
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::fd::AsRawFd as _;
-use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,13 +16,12 @@ use std::time::Duration;
 
 use synod_service::Shutdown;
 pub(crate) use synod_wallet::network::SOCKET_FILE;
+use synod_wallet::network::socket_path;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, watch};
 
-/// The maximum portable length of a Unix socket path.
-const MAX_SOCKET_PATH: usize = 103;
 /// The most connections at once; further ones wait.
 const MAX_CONNECTIONS: usize = 256;
 /// The wait after a connection that could not be accepted, as when too many files are open.
@@ -35,19 +32,6 @@ const READY: &str = "ready";
 const LOGGED: &str = "logged";
 const STOP: &str = "stop";
 const FOLLOW_LOG: &str = "follow-log";
-
-/// The socket's path, and the directory that has to stay open while it is used.
-///
-/// Socket addresses are short, and data directory paths may be long. Linux reaches an open directory by a short path.
-fn socket_path(data: &Path) -> io::Result<(PathBuf, File)> {
-    let folder = File::open(data)?;
-    let path = data.join(SOCKET_FILE);
-    if cfg!(target_os = "linux") && path.as_os_str().as_bytes().len() > MAX_SOCKET_PATH {
-        let opened = format!("/proc/self/fd/{}", folder.as_raw_fd());
-        return Ok((Path::new(&opened).join(SOCKET_FILE), folder));
-    }
-    Ok((path, folder))
-}
 
 /// The process's side of the socket, which is removed when this value is dropped.
 pub(crate) struct ControlSocket {

@@ -59,8 +59,8 @@ use tokio::sync::watch;
 
 pub use args::UpArgs;
 pub(crate) use clock::{machine_time, save_clock};
-pub(crate) use delete::{LOCK_FILE, delete_files};
-pub(crate) use ephemeral::delete_killed;
+pub(crate) use delete::{LOCK_FILE, delete_files, move_aside};
+pub(crate) use ephemeral::{delete_killed, is_ephemeral};
 pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use ownership::has_network;

@@ -35,7 +35,7 @@ use axum::Router;
 use synod_service::{
     AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
-use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError};
+use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork};
 use synod_wallet_hot::store::Work;
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
@@ -58,6 +58,8 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// Esplora API of the explorer.
     pub explorer: String,
+    /// The network that the explorer must serve, if its URL was read from a network's files.
+    pub expected_network: Option<ExpectedNetwork>,
     /// Timeout of each request to the explorer.
     pub explorer_timeout: Duration,
     /// Pause after each round of syncing; a round begins when the explorer shows something new.
@@ -81,6 +83,7 @@ impl Config {
             wallet_dir,
             data_dir,
             explorer: DEFAULT_URL.to_owned(),
+            expected_network: None,
             explorer_timeout: Duration::from_secs(20),
             sync_interval: Duration::from_secs(5),
             unlock: Vec::new(),
@@ -172,7 +175,8 @@ pub fn open_wallets(config: &Config) -> ServiceFuture<'_, Result<Arc<Wallets>, S
 }
 
 async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> {
-    let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?;
+    let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?
+        .expecting(config.expected_network.clone());
     let mut wallets = Wallets::new(config.wallet_dir.clone(), explorer, config.keep_open);
     wallets.follows_network = config.follows_network;
     let wallets = Arc::new(wallets);

@@ -1,6 +1,7 @@
 //! `synod down`: shuts a network down cleanly.
 
 use std::fs::File;
+use std::io::{IsTerminal as _, stderr, stdin};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -13,7 +14,7 @@ use super::network::{connect, read_endpoints};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
-use crate::up::{LOCK_FILE, delete_files, delete_killed, has_network};
+use crate::up::{LOCK_FILE, delete_files, delete_killed, has_network, is_ephemeral, move_aside};
 
 /// How often the lock of a network that is exiting is tried.
 const LOCK_POLL: Duration = Duration::from_millis(5);
@@ -25,6 +26,8 @@ pub struct DownArgs {
     #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_duration)]
     timeout: Duration,
     /// Also delete the network's files, with its wallets and snapshots; works on a stopped network too.
+    ///
+    /// For a durable network outside the working directory that --data does not name, it asks on a terminal, and otherwise moves the files aside.
     #[arg(long)]
     delete: bool,
     #[command(flatten)]
@@ -36,27 +39,66 @@ pub struct DownArgs {
 /// # Errors
 /// No network is there, it has not ended in time, or a file cannot be deleted.
 pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
-    if !args.delete {
-        return stop(args).await;
-    }
     let data = args.network.data_directory()?;
-    let mut report = match stop(args).await {
+    if !args.delete {
+        return stop(&data, args).await;
+    }
+    let erases = may_erase(&data, &args.network)?;
+    let mut report = match stop(&data, args).await {
         Err(failure) if failure.exit() == Exit::NotRunning && has_network(&data) => {
             json!({"data": data, "services": []})
         }
         stopped => stopped?.into_data(),
     };
-    delete(&data, args.timeout).await?;
+    let (place, mut warning) = (data.display(), None);
+    let mut text = format!("deleted the network in {place}");
+    if !delete_killed(&data)? {
+        let _lock = lock(&data, args.timeout).await?;
+        if erases {
+            delete_files(&data)?;
+        } else {
+            let aside = move_aside(&data)?;
+            report["moved_to"] = json!(aside);
+            let aside = aside.display();
+            text = format!("moved the network in {place} to {aside}");
+            warning = Some(format!(
+                "the network is outside the working directory, so its files were kept in {aside}; with that as --data, `synod up` starts it and `synod down --delete` erases it"
+            ));
+        }
+    }
     report["deleted"] = true.into();
-    let text = format!("deleted the network in {}", data.display());
-    Ok(CommandOutput::new(report, text))
+    Ok(CommandOutput::new(report, text).warn(warning))
 }
 
-/// Deletes a network's files once its process has released them.
-async fn delete(data: &Path, limit: Duration) -> Result<(), Failure> {
-    if delete_killed(data)? {
-        return Ok(());
+/// Returns whether the user certainly means this network, or loses nothing durable with it.
+///
+/// # Errors
+/// The user was asked, and has declined.
+fn may_erase(data: &Path, args: &NetworkArgs) -> Result<bool, Failure> {
+    if args.has_data_option() || is_in_working_directory(data) || is_ephemeral(data) {
+        return Ok(true);
     }
+    if args.json || !stdin().is_terminal() || !stderr().is_terminal() || !has_network(data) {
+        return Ok(false);
+    }
+    let question = format!(
+        "The network in {} is outside the working directory.\nDelete it, with the keys of its wallets?",
+        data.display()
+    );
+    synod_wallet::confirm(&question)
+        .map_err(|it| Failure::new(Exit::Refused, "not-confirmed", it))?;
+    Ok(true)
+}
+
+fn is_in_working_directory(data: &Path) -> bool {
+    let (Ok(here), Ok(data)) = (Path::new(".").canonicalize(), data.canonicalize()) else {
+        return false;
+    };
+    data.ancestors().take(2).any(|folder| folder == here)
+}
+
+/// Locks a network's files once its process has released them.
+async fn lock(data: &Path, limit: Duration) -> Result<Option<File>, Failure> {
     let started = Instant::now();
     // Without the file no process has the directory.
     let lock = File::open(data.join(LOCK_FILE)).ok();
@@ -70,18 +112,17 @@ async fn delete(data: &Path, limit: Duration) -> Result<(), Failure> {
         }
         sleep(LOCK_POLL).await;
     }
-    Ok(delete_files(data)?)
+    Ok(lock)
 }
 
 /// Stops the network's process, waits until it has exited, and reports what was stopped.
 ///
 /// # Errors
 /// No network runs, or it has not ended in time.
-async fn stop(args: &DownArgs) -> Result<CommandOutput, Failure> {
-    let data = args.network.data_directory()?;
-    let mut process = connect(&data).await?;
+async fn stop(data: &Path, args: &DownArgs) -> Result<CommandOutput, Failure> {
+    let mut process = connect(data).await?;
     // An ephemeral network deletes the file when it ends.
-    let endpoints = read_endpoints(&data);
+    let endpoints = read_endpoints(data);
     // One that fails has ended by now.
     let _ = process.stop().await;
     let ending = timeout(args.timeout, process.ended()).await;

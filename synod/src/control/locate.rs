@@ -56,6 +56,14 @@ impl NetworkArgs {
         }
     }
 
+    /// Returns whether `--data` was given, as opposed to its variable, which a script may have inherited.
+    pub(super) fn has_data_option(&self) -> bool {
+        // The parsed value does not record its source.
+        let mut words = std::env::args_os();
+        !self.is_typed
+            || words.any(|it| it == "--data" || it.as_encoded_bytes().starts_with(b"--data="))
+    }
+
     /// Returns the data directory of the selected network.
     ///
     /// # Errors

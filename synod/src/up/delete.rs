@@ -1,9 +1,10 @@
-//! Deletes the files of a stopped network.
+//! Deletes the files of a stopped network, or moves them aside.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
+use synod_service::atomic_file::private::create_directory;
 
 use super::clock::{CLOCK_FILE, read_clock};
 use super::interfaces::{CONF_FILE, has_users_conf};
@@ -21,6 +22,41 @@ pub(crate) const LOCK_FILE: &str = "lock";
 /// # Errors
 /// A file cannot be deleted.
 pub(crate) fn delete_files(data: &Path) -> Result<()> {
+    clear(data, |path| remove(&data.join(path)))
+}
+
+/// Moves what [`delete_files`] would delete into a new data directory inside the old one, and returns that.
+///
+/// # Errors
+/// A file cannot be moved.
+pub(crate) fn move_aside(data: &Path) -> Result<PathBuf> {
+    let mut names = (1..=u16::MAX).map(|number| data.join(format!("deleted-{number}")));
+    let aside = names
+        .find(|it| it.symlink_metadata().is_err())
+        .context("too many networks were moved aside")?;
+    create_directory(&aside).with_context(|| format!("creating {}", aside.display()))?;
+    // Those that the user has provided stay, but the network needs them to start.
+    for name in INPUTS
+        .into_iter()
+        .chain([SEED_FILE])
+        .filter(|it| data.join(it).is_file())
+    {
+        fs::copy(data.join(name), aside.join(name)).with_context(|| format!("copying {name}"))?;
+    }
+    clear(data, |path| {
+        let (from, to) = (data.join(path), aside.join(path));
+        if from.symlink_metadata().is_err() {
+            return Ok(());
+        }
+        create_directory(to.parent().unwrap_or(&aside))
+            .and_then(|()| fs::rename(&from, &to))
+            .with_context(|| format!("moving {} to {}", from.display(), to.display()))
+    })?;
+    Ok(aside)
+}
+
+/// Calls `take` with the relative path of all that a network may have created, and removes the folders that are then empty.
+fn clear(data: &Path, take: impl Fn(&Path) -> Result<()>) -> Result<()> {
     snapshots::finish_revert(data)?;
     let kept = ownership::users_files(data)?;
     let mut created = snapshots::folders(data)?;
@@ -50,7 +86,7 @@ pub(crate) fn delete_files(data: &Path) -> Result<()> {
             .map(PathBuf::from),
     );
     for path in created.iter().filter(|path| !kept.contains(*path)) {
-        remove(&data.join(path))?;
+        take(path)?;
     }
     remove_lock(data)?;
     for folder in FOLDERS {

@@ -121,12 +121,17 @@ impl Drop for NetworkFiles {
     }
 }
 
+/// Returns whether a network's files are those of an ephemeral one.
+pub(crate) fn is_ephemeral(folder: &Path) -> bool {
+    folder.join(MARKER_FILE).exists()
+}
+
 /// Deletes what a killed ephemeral network left, given its folder in a data directory. Returns whether it was one.
 ///
 /// # Errors
 /// The data directory is in use, or a file cannot be deleted.
 pub(crate) fn delete_killed(folder: &Path) -> Result<bool> {
-    let is_ephemeral = folder.ends_with(EPHEMERAL_FOLDER) && folder.join(MARKER_FILE).exists();
+    let is_ephemeral = folder.ends_with(EPHEMERAL_FOLDER) && is_ephemeral(folder);
     let Some(named) = folder.parent().filter(|_| is_ephemeral) else {
         return Ok(false);
     };

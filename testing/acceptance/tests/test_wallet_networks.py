@@ -26,10 +26,10 @@ class User:
         password.chmod(0o600)
         self.variables = {"SYNOD_WALLET_DIR": str(self.wallets), "SYNOD_WALLET_PASSWORD_FILE": str(password)}
 
-    def run(self, *words, code=0):
+    def run(self, *words, code=0, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE):
         done = subprocess.run(
             [program("synod"), *map(str, words)], cwd=self.home / self.project, env=os.environ | self.variables,
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE_S,
+            stdin=stdin, stdout=subprocess.PIPE, stderr=stderr, text=True, timeout=PATIENCE_S,
         )
         assert code in (None, done.returncode), (words, done.stdout, done.stderr)
         return done
@@ -334,3 +334,68 @@ def test_a_labelled_address_is_shown_for_no_other_purpose(user):
     user.fund(first)
     spare = user.wallet("address", "unused")["address"]
     assert len({first, customer, spare, user.wallet("address", "new", "--label", "Next")["address"]}) == 4
+
+
+def test_a_command_never_uses_the_network_that_has_taken_the_port_of_its_own(user):
+    user.up("stopped")
+    user.run("down")
+    data, old_api = user.home / "stopped/.synod", user.api
+    user.up("running")
+    user.wallet("create", "alice")
+    user.fund()
+    # As if both had the default ports.
+    (data / "endpoints.json").write_text((data / "endpoints.json").read_text().replace(old_api, user.api))
+    send = ["wallet", "-w", "alice", "send", "--to", f"{SOMEBODY}:10000", "--yes"]
+    assert "not running" in user.run(*send, "--data", data, code=7).stderr
+    user.wallet("payout", "add", "--to", f"{SOMEBODY}:10000", "--data", data, code=None)
+    user.project = "stopped"
+    user.run(*send, code=7)
+    assert user.wallet("balance", "--explorer", user.api)["total_sat"] == COIN
+
+    user.project = "running/.synod"
+    with pytest.MonkeyPatch.context() as variables:
+        variables.setenv("SYNOD_DATA", "mistyped")
+        for command in (send, ["wallet", "balance"]):
+            assert "no network in mistyped" in user.run(*command, code=7).stderr
+        user.wallet("create", "early")
+        variables.setenv("SYNOD_DATA", str(data))
+        variables.setenv("SYNOD_EXPLORER", user.api)
+        user.run(*send, code=7)
+    user.wallet("-w", "alice", "payout", "flush", code=None)
+    assert user.paid() == 0
+
+
+@pytest.mark.parametrize("is_inherited", [False, True], ids=["found", "inherited"])
+def test_a_script_in_a_subfolder_moves_a_durable_network_aside(user, is_inherited):
+    user.up("project", "--wallet", "shop=1btc")
+    user.run("snapshot", "save", "kept")
+    data = user.home / "project/.synod"
+    (data / "notes").write_text("mine")
+    user.project = "project/tests"
+    (user.home / user.project).mkdir()
+    if is_inherited:
+        user.variables["SYNOD_DATA"] = str(data)
+    report = json.loads(user.run("down", "--delete", "--json").stdout)["data"]
+    aside = data / "deleted-1"
+    assert (set(data.iterdir()), report.get("moved_to")) == ({aside, data / "notes"}, str(aside))
+
+    user.variables["SYNOD_DATA"] = str(aside)
+    user.run("up", "--detach", "--ports", "auto")
+    user.run("snapshot", "revert", "kept")
+    assert user.wallet("-w", "shop", "balance")["total_sat"] == COIN
+    user.run("down", "--delete", "--data", aside)
+    assert not aside.exists()
+
+
+def test_a_terminal_in_a_subfolder_asks_before_it_deletes_a_durable_network(user):
+    user.up("project")
+    user.project = "project/tests"
+    (user.home / user.project).mkdir()
+    keyboard, terminal = os.openpty()
+    with open(keyboard, "wb", buffering=0) as keys, open(terminal):
+        keys.write(b"\n")
+        user.run("down", "--delete", code=5, stdin=terminal, stderr=terminal)
+        user.run("mine")
+        keys.write(b"y\n")
+        user.run("down", "--delete", stdin=terminal, stderr=terminal)
+    assert not (user.home / "project/.synod").exists()

@@ -196,11 +196,18 @@ pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
     exit
 }
 
-/// Selects the network and the wallet directory; returns the explorer's URL too.
-fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, String), Failure> {
+/// Selects the network and the wallet directory.
+fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, Network), Failure> {
     let mut session = cli.common.session()?;
     session.opened = Some(label::take_sealed);
     let network = Network::select(cli.network.explorer.as_deref(), cli.network.data.as_deref())?;
+    // These could store a payment for the network that was used last, or would never reach the selected one.
+    if matches!(
+        cli.command,
+        Command::Send(_) | Command::Payout(_) | Command::Serve(_)
+    ) {
+        network.check_exists()?;
+    }
     let is_about_directory = matches!(
         cli.command,
         Command::Create(_)
@@ -220,27 +227,28 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, String), F
         Command::Tx(_) => network.seeded_sessions(&session),
         _ => Vec::new(),
     };
-    session.network = Some(network.name);
+    session.network = Some(network.name.clone());
     let timeout = Duration::from_secs(cli.network.explorer_timeout);
     let explorer = Explorer::new(&network.explorer, timeout)
-        .map_err(|e| synod_wallet_hot::failure::explorer_failure(&e))?;
+        .map_err(|e| synod_wallet_hot::failure::explorer_failure(&e))?
+        .expecting(network.expected.clone());
     let hot = HotSession {
         session,
         explorer,
-        local_network: network.identity,
+        local_network: network.identity.clone(),
         seeded_wallets,
         offline: cli.network.offline,
         as_json: cli.common.json,
         invocation: invocation.clone(),
     };
-    Ok((hot, network.explorer))
+    Ok((hot, network))
 }
 
 async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
     if let Command::Serve(args) = &mut cli.command {
         args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
     }
-    let (hot, url) = session(&cli, invocation)?;
+    let (hot, network) = session(&cli, invocation)?;
     match cli.command {
         Command::Create(args) => create::run(&hot, &args).await,
         Command::Address(command) => address::run(&hot, &command).await,
@@ -266,7 +274,7 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
         Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Payout(command) => payout::run(&hot, command).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
-        Command::Serve(args) => serve::run(&hot, &args, url, hot.explorer.timeout()).await,
+        Command::Serve(args) => serve::run(&hot, &args, network).await,
         Command::Sync(args) => money::sync(&hot, &args).await,
         Command::List => wallets::list(&hot.session),
         Command::Info(args) => wallets::show(&hot.session, &args),

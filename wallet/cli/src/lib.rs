@@ -5,3 +5,5 @@ mod commands;
 pub mod help;
 mod interrupt;
 pub mod network;
+
+pub use synod_wallet_offline::io::confirm;

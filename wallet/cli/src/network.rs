@@ -1,15 +1,21 @@
 //! Finds the network that a command uses. The commands of `synod` share the search.
 
 use std::{
-    fs,
-    io::ErrorKind,
-    os::unix::{fs::MetadataExt as _, net::UnixStream},
+    fs::{self, File},
+    io::{self, ErrorKind},
+    os::{
+        fd::AsRawFd as _,
+        unix::{fs::MetadataExt as _, net::UnixStream},
+    },
     path::{Path, PathBuf},
 };
 
 use synod_api::endpoints::EndpointsFile;
 use synod_wallet_core::text::displayable;
-use synod_wallet_hot::explorer::{DEFAULT_URL, discover, identity::NetworkIdentity};
+use synod_wallet_hot::explorer::{
+    DEFAULT_URL,
+    identity::{ExpectedNetwork, Instance, NetworkIdentity},
+};
 use synod_wallet_offline::{
     commands::Session,
     exit::{Exit, Failure},
@@ -31,9 +37,15 @@ pub const SOCKET_FILE: &str = "control.sock";
 pub const INSTANCE_FILE: &str = "network.instance";
 /// The folder with a file for each wallet of `synod up --wallet`.
 pub const SEEDED_FOLDER: &str = "wallet/seeded";
+/// The folder, or the link to one, that holds all files of an ephemeral network.
+pub const EPHEMERAL_FOLDER: &str = "ephemeral-network";
 /// The wallet directory of a network's wallet service.
 const SERVICE_WALLETS: &str = "wallet/wallets";
+/// The mode bits of the group and of other users.
+const OTHERS_PERMISSIONS: u32 = 0o077;
 const MAX_ENDPOINTS_BYTES: usize = 1 << 20;
+/// The maximum portable length of a Unix socket path.
+const MAX_SOCKET_PATH: usize = 103;
 
 /// Finds the nearest data directory: inside a directory, the directory itself, or in a parent.
 ///
@@ -56,6 +68,32 @@ pub fn nearest(here: &Path, user: u32) -> Result<PathBuf, Option<PathBuf>> {
     Err(foreign)
 }
 
+/// Returns the folder that holds the files of a data directory's network.
+pub fn files_of(data: &Path) -> PathBuf {
+    let ephemeral = data.join(EPHEMERAL_FOLDER);
+    if data.join(SEED_FILE).is_symlink() && ephemeral.is_dir() {
+        ephemeral
+    } else {
+        data.to_owned()
+    }
+}
+
+/// The socket's path, and the directory that has to stay open while it is used.
+///
+/// Socket addresses are short, and data directory paths may be long. Linux reaches an open directory by a short path.
+///
+/// # Errors
+/// The directory cannot be opened.
+pub fn socket_path(data: &Path) -> io::Result<(PathBuf, File)> {
+    let folder = File::open(data)?;
+    let path = data.join(SOCKET_FILE);
+    if cfg!(target_os = "linux") && path.as_os_str().len() > MAX_SOCKET_PATH {
+        let opened = format!("/proc/self/fd/{}", folder.as_raw_fd());
+        return Ok((Path::new(&opened).join(SOCKET_FILE), folder));
+    }
+    Ok((path, folder))
+}
+
 /// The selected network.
 pub(crate) struct Network {
     /// The URL of its Esplora API.
@@ -64,6 +102,8 @@ pub(crate) struct Network {
     pub(crate) name: String,
     /// Its identity according to its data directory.
     pub(crate) identity: Option<NetworkIdentity>,
+    /// What the explorer must serve; `None` if the user has chosen only a URL.
+    pub(crate) expected: Option<ExpectedNetwork>,
     /// The folder with its files.
     files: Option<PathBuf>,
 }
@@ -71,28 +111,42 @@ pub(crate) struct Network {
 impl Network {
     /// Selects by `--explorer`, `--data`, their environment variables, then the current directory.
     pub(crate) fn select(explorer: Option<&str>, data: Option<&Path>) -> Result<Self, Failure> {
-        let variable = std::env::var("SYNOD_EXPLORER").ok();
-        if let Some(data) = data.filter(|_| explorer == variable.as_deref()) {
-            return Self::of_directory(data);
+        let has_url_option = explorer != std::env::var("SYNOD_EXPLORER").ok().as_deref();
+        if let Some(data) = data.filter(|_| !has_url_option) {
+            return Self::of_directory(data).map_err(|reason| no_network(&reason));
         }
         let here = std::env::current_dir().unwrap_or_default();
-        let local = std::env::var_os("SYNOD_DATA")
+        let named = std::env::var_os("SYNOD_DATA").filter(|it| !it.is_empty());
+        // `synod env` sets both variables. Any other URL means whichever network it serves.
+        let is_url_chosen = explorer.is_some() && (has_url_option || named.is_none());
+        let local = named
             .map(PathBuf::from)
             .or_else(|| nearest(&here, rustix::process::geteuid().as_raw()).ok())
             .map(|data| Self::of_directory(&data));
         Ok(match (explorer, local) {
-            (url, Some(Ok(local))) if url.is_none_or(|url| url == local.explorer) => local,
+            (None, Some(Ok(local))) => local,
+            (Some(url), Some(Ok(local))) if url == local.explorer => Self {
+                expected: local.expected.filter(|_| !is_url_chosen),
+                ..local
+            },
             (Some(url), _) => Self::of_explorer(url),
-            (None, local) => {
-                let url = discover::api_of(&here);
-                let fallback = Self::of_explorer(url.as_deref().unwrap_or(DEFAULT_URL));
-                // Wallets can be created before their network, so this is not an error.
-                if let Some(Err(failure)) = local {
-                    eprintln!("warning: {failure}; using the {}", fallback.name);
-                }
-                fallback
+            // Wallets can be created before their network, so this is not an error yet.
+            (None, Some(Err(reason))) => Self {
+                expected: Some(ExpectedNetwork::Missing(displayable(&reason))),
+                ..Self::of_explorer(DEFAULT_URL)
+            },
+            (None, None) => {
+                Self::of_nearest_file(&here).unwrap_or_else(|| Self::of_explorer(DEFAULT_URL))
             }
         })
+    }
+
+    /// Fails if the selected directory has no network.
+    pub(crate) fn check_exists(&self) -> Result<(), Failure> {
+        match &self.expected {
+            Some(ExpectedNetwork::Missing(reason)) => Err(no_network(reason)),
+            _ => Ok(()),
+        }
     }
 
     /// Points a session at the network's wallet of the selected name, unless the user has one of that name.
@@ -107,7 +161,7 @@ impl Network {
             && files.join(SEEDED_FOLDER).join(name).is_file()
         {
             // Correctness: its database must not sync with another network that has taken the port.
-            if !is_offline && !is_running(&files.join(ENDPOINTS_FILE)) {
+            if !is_offline && !is_running(files) {
                 let message = format!("the network of wallet '{name}' is not running");
                 return Err(Failure::new(Exit::Unreachable, "no-network", message)
                     .hint("start it with `synod up`, or add --offline"));
@@ -138,38 +192,44 @@ impl Network {
         sessions.collect()
     }
 
-    fn of_directory(data: &Path) -> Result<Self, Failure> {
+    /// Finds the nearest endpoints file, as `synod up --out` writes it.
+    fn of_nearest_file(here: &Path) -> Option<Self> {
+        // Security: in a shared folder any user could name an explorer. Only its owner can read a private file.
+        let is_private = |file: fs::Metadata| file.mode() & OTHERS_PERMISSIONS == 0;
+        here.ancestors()
+            .filter(|folder| folder.join(ENDPOINTS_FILE).metadata().is_ok_and(is_private))
+            .find_map(|folder| Self::of_directory(folder).ok())
+    }
+
+    fn of_directory(data: &Path) -> Result<Self, String> {
         let missing = |cause: &dyn std::fmt::Display| {
-            let message = format!("there is no network in {}: {cause}", data.display());
-            Failure::new(Exit::Unreachable, "no-network", message)
-                .hint("start one with `synod up`, or correct --data")
+            format!("there is no network in {}: {cause}", data.display())
         };
         let file = data.join(ENDPOINTS_FILE);
         let text =
             read_text(&file.to_string_lossy(), MAX_ENDPOINTS_BYTES).map_err(|e| missing(&e))?;
         let endpoints = EndpointsFile::parse(ENDPOINTS_FILE, &text).map_err(|e| missing(&e))?;
-        let mut network = Self::of_explorer(&endpoints.explorer.api);
-        // The endpoints file of an ephemeral network is a link into the folder with its files.
-        network.files = file
-            .canonicalize()
+        let files = files_of(data).canonicalize().map_err(|e| missing(&e))?;
+        let instance: Option<Instance> = fs::read(files.join(INSTANCE_FILE))
             .ok()
-            .and_then(|file| Some(file.parent()?.to_owned()));
-        network.identity = network.files.as_ref().and_then(|files| {
-            let instance =
-                serde_json::from_slice(&fs::read(files.join(INSTANCE_FILE)).ok()?).ok()?;
-            Some(NetworkIdentity::of_instance(
-                endpoints.chain_id.to_string(),
-                instance,
-            ))
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        let chain_id = endpoints.chain_id.to_string();
+        let mut network = Self::of_explorer(&endpoints.explorer.api);
+        network.expected = Some(if files.join(SEED_FILE).exists() {
+            ExpectedNetwork::Instance(instance.clone())
+        } else {
+            ExpectedNetwork::Chain(chain_id.clone())
         });
+        network.identity = instance.map(|it| NetworkIdentity::of_instance(chain_id, it));
         // The port of a stopped network may be another's by now.
-        if is_running(&file) {
+        if is_running(&files) {
             network.name = displayable(&format!(
                 "{} network in {}",
                 endpoints.engine,
                 data.display()
             ));
         }
+        network.files = Some(files);
         Ok(network)
     }
 
@@ -181,20 +241,45 @@ impl Network {
             explorer: url.to_owned(),
             name: displayable(&format!("explorer at {host}")),
             identity: None,
+            expected: None,
             files: None,
         }
     }
 }
 
-/// Returns whether the network of an endpoints file runs. That of an ephemeral network is a link to where its socket is.
-fn is_running(endpoints: &Path) -> bool {
-    let Ok(file) = endpoints.canonicalize() else {
-        return false;
-    };
-    let socket = file.with_file_name(SOCKET_FILE);
-    match UnixStream::connect(&socket) {
-        // The path is too long for a socket address.
-        Err(error) if error.kind() == ErrorKind::InvalidInput => socket.exists(),
-        connected => connected.is_ok(),
+fn is_running(files: &Path) -> bool {
+    socket_path(files).is_ok_and(|(path, _folder)| UnixStream::connect(path).is_ok())
+}
+
+fn no_network(reason: &str) -> Failure {
+    Failure::new(Exit::Unreachable, "no-network", reason)
+        .hint("start one with `synod up`, or correct --data or SYNOD_DATA")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs::Permissions, os::unix::fs::PermissionsExt as _};
+
+    use super::*;
+
+    #[test]
+    fn the_endpoints_file_is_found_from_a_subdirectory_and_ignored_unless_private() {
+        let network = tempfile::tempdir().expect("temporary directory");
+        let below = network.path().join("node-1");
+        fs::create_dir(&below).expect("directory");
+        let path = network.path().join(ENDPOINTS_FILE);
+        let endpoints = serde_json::json!({
+            "version": 1, "network": "devnet", "engine": "pow", "chain_id": "00".repeat(32), "nodes": [],
+            "explorer": {"url": "http://127.0.0.1:1", "api": "http://127.0.0.1:1/api", "esplora_root": "http://127.0.0.1:2"},
+            "wallet": {"url": "http://127.0.0.1:3", "token": "t"}, "ready_ms": 1,
+        });
+        fs::write(&path, endpoints.to_string()).expect("file");
+        fs::set_permissions(&path, Permissions::from_mode(0o600)).expect("private");
+        let api_of = |here: &Path| Network::of_nearest_file(here).map(|it| it.explorer);
+        let api = Some("http://127.0.0.1:1/api".to_owned());
+        assert_eq!(api_of(network.path()), api);
+        assert_eq!(api_of(&below), api);
+        fs::set_permissions(&path, Permissions::from_mode(0o644)).expect("public");
+        assert_eq!(api_of(&below), None);
     }
 }

@@ -5,7 +5,6 @@
 
 mod batch_sync;
 mod contract;
-pub mod discover;
 mod feed;
 mod http;
 pub mod identity;

@@ -1,6 +1,6 @@
 //! `serve`: the REST service on this wallet directory.
 
-use std::{net::SocketAddr, path::PathBuf, time::Duration};
+use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use serde_json::json;
@@ -12,6 +12,7 @@ use synod_wallet_offline::{
 use synod_wallet_service::{self as service, Config, Settings, TOKEN_FILE};
 
 use super::HotSession;
+use crate::network::Network;
 
 /// Options of `serve`.
 #[derive(Debug, Clone, Args)]
@@ -79,8 +80,7 @@ fn parse_unlock(text: &str) -> Result<(String, PathBuf), String> {
 pub(crate) async fn run(
     hot: &HotSession,
     args: &ServeArgs,
-    explorer: String,
-    explorer_timeout: Duration,
+    network: Network,
 ) -> Result<Output, Failure> {
     let broken = |e: &dyn std::fmt::Display| Failure::new(Exit::Internal, "wallet-service", e);
     let settings = Settings::clone(&args.settings);
@@ -94,8 +94,9 @@ pub(crate) async fn run(
     let wallet_dir = hot.session.home.dir().to_owned();
     let data_dir = settings.data.unwrap_or_else(|| wallet_dir.clone());
     let mut config = Config {
-        explorer,
-        explorer_timeout,
+        explorer: network.explorer,
+        expected_network: network.expected,
+        explorer_timeout: hot.explorer.timeout(),
         follows_network: true,
         keep_open: settings.keep_open.unwrap_or(service::KEEP_OPEN),
         unlock: settings.unlock.into_iter().collect(),

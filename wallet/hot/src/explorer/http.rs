@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::FutureExt as _;
 use reqwest::{
     Client, StatusCode, Url,
     header::{CONTENT_TYPE, LOCATION},
@@ -15,8 +16,12 @@ use reqwest::{
 use serde::de::DeserializeOwned;
 use synod_api::client::RequestContext;
 use synod_wallet_core::text::displayable;
+use tokio::sync::OnceCell;
 
-use super::ExplorerError;
+use super::{
+    ExplorerError,
+    identity::{BACKEND_INFO, ExpectedNetwork, NetworkIdentity},
+};
 
 /// The largest response body, in bytes. The explorer ends a sync response after 4 MiB of transactions and the rest of the
 /// current block, in hex.
@@ -41,6 +46,8 @@ pub(super) struct Http {
     pub(super) url: String,
     /// The API root once it is known: `url`, or `url/api`.
     root: Arc<OnceLock<String>>,
+    /// The network that it must serve, and whether that was verified.
+    pub(super) expected: Option<Arc<(ExpectedNetwork, OnceCell<()>)>>,
 }
 
 /// A complete response.
@@ -73,6 +80,7 @@ impl Http {
             client: client.build().map_err(|error| unreachable(url, &error))?,
             url: url.to_owned(),
             root: Arc::new(root),
+            expected: None,
         })
     }
 
@@ -120,13 +128,36 @@ impl Http {
         self.send_url(url, None).await
     }
 
-    /// Correctness: redirects are followed here because reqwest repeats a POST as a GET after 301 and 302, and the success of
-    /// that would be taken for a broadcast.
     pub(super) async fn send_url(
         &self,
         url: &str,
         post: Option<Post>,
     ) -> Result<Response, ExplorerError> {
+        if let Some((network, verified)) = self.expected.as_deref() {
+            verified
+                .get_or_try_init(|| self.verify(network).boxed())
+                .await?;
+        }
+        self.exchange(url, post).await
+    }
+
+    async fn verify(&self, network: &ExpectedNetwork) -> Result<(), ExplorerError> {
+        let url = self.url.clone();
+        let reason = if let ExpectedNetwork::Missing(reason) = network {
+            reason.clone()
+        } else {
+            let response = self.exchange(&format!("{url}{BACKEND_INFO}"), None).await?;
+            if network.matches(NetworkIdentity::read(&response)?.as_ref()) {
+                return Ok(());
+            }
+            "the selected network is not running, and another one has its port".to_owned()
+        };
+        Err(ExplorerError::Unreachable { url, reason })
+    }
+
+    /// Correctness: redirects are followed here because reqwest repeats a POST as a GET after 301 and 302, and the success of
+    /// that would be taken for a broadcast.
+    async fn exchange(&self, url: &str, post: Option<Post>) -> Result<Response, ExplorerError> {
         let (mut url, mut is_resent) = (url.to_owned(), false);
         for _ in 0..=MAX_REDIRECTS {
             let mut request = match post.clone() {

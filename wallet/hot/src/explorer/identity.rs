@@ -6,7 +6,9 @@ use synod_wallet_core::bitcoin::{
     hashes::{Hash as _, sha256},
 };
 
-use super::{Explorer, ExplorerError};
+use super::{Explorer, ExplorerError, http::Response};
+
+pub(super) const BACKEND_INFO: &str = "/v1/backend-info";
 
 /// What distinguishes networks. All have the same genesis block, and those with the same rules have the same chain id.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -25,6 +27,31 @@ pub struct Instance {
     pub(crate) reverts: u32,
 }
 
+/// The network that an explorer must serve. The port of a stopped network may be another's by now.
+#[derive(Debug, Clone)]
+pub enum ExpectedNetwork {
+    /// That of a data directory; those of earlier releases have no instance.
+    Instance(Option<Instance>),
+    /// One with this chain id.
+    Chain(String),
+    /// The selected network does not exist, for this reason, and no explorer is contacted.
+    Missing(String),
+}
+
+impl ExpectedNetwork {
+    pub(super) fn matches(&self, reported: Option<&NetworkIdentity>) -> bool {
+        match self {
+            Self::Instance(own) => {
+                reported.and_then(NetworkIdentity::instance_id) == own.as_ref().map(|it| &*it.id)
+            }
+            Self::Chain(own) => reported
+                .and_then(|it| it.chain_id.as_ref())
+                .is_none_or(|id| id == own),
+            Self::Missing(_) => false,
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct Backend {
     backend: String,
@@ -40,6 +67,16 @@ impl NetworkIdentity {
             first_block: None,
             instance: Some(instance),
         }
+    }
+
+    pub(super) fn read(response: &Response) -> Result<Option<Self>, ExplorerError> {
+        if matches!(response.status, 404 | 405) {
+            return Ok(None);
+        }
+        let body = serde_json::from_slice::<Backend>(response.success()?).ok();
+        Ok(body
+            .filter(|it| it.backend == "synod-explorer")
+            .map(|it| it.identity))
     }
 
     /// Returns how many of the optional parts both identities have; `None` if they are of different networks.
@@ -68,16 +105,16 @@ impl NetworkIdentity {
 }
 
 impl Explorer {
+    /// Makes all requests fail until the explorer has identified itself as that of a network.
+    #[must_use]
+    pub fn expecting(mut self, network: Option<ExpectedNetwork>) -> Self {
+        self.http.expected = network.map(|it| (it, tokio::sync::OnceCell::new()).into());
+        self
+    }
+
     /// Returns the identity of the network; `None` from a plain Esplora server.
     pub(crate) async fn identity(&self) -> Result<Option<NetworkIdentity>, ExplorerError> {
-        let response = self.http.send("/v1/backend-info", None).await?;
-        if matches!(response.status, 404 | 405) {
-            return Ok(None);
-        }
-        let body = serde_json::from_slice::<Backend>(response.success()?).ok();
-        Ok(body
-            .filter(|it| it.backend == "synod-explorer")
-            .map(|it| it.identity))
+        NetworkIdentity::read(&self.http.send(BACKEND_INFO, None).await?)
     }
 
     /// Returns whether a block is on the active chain.
