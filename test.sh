@@ -173,6 +173,7 @@ Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --a
         skip "earlier releases" "this checkout lacks their commits"
     fi
     suite "random restarts" env SYNOD_RESTART_SEEDS=5 testing/acceptance/run.sh tests/test_restarts.py -k random
+    suite "restores of a wallet's files" env SYNOD_EXCHANGE_VOLUMES=1 SYNOD_EXCHANGE_SECONDS=60 testing/acceptance/run.sh tests/test_exchange_accounts.py
     check "fuzzer" "${fuzzer[@]}" 10
     check "API documentation" env RUSTDOCFLAGS="-D warnings" cargo doc "${workspace[@]}" --no-deps --keep-going
     ;;

@@ -82,6 +82,8 @@ tests:
       - { series: 'synod_storage_full{job="good"}', values: 0x9 }
       - { series: 'synod_deciding_members_contradictions{job="bad"}', values: 1x9 }
       - { series: 'synod_deciding_members_contradictions{job="good"}', values: 0x9 }
+      - { series: 'synod_wallet_unexplained_spends{job="bad"}', values: 1x9 }
+      - { series: 'synod_wallet_unexplained_spends{job="good"}', values: 0x9 }
       - { series: 'validator_signing{job="bad"}', values: 0x9 }
       - { series: 'validator_signing{job="good"}', values: 0x3 1x5 }
       - { series: 'http_requests_total{job="bad", route="/tx", status="503"}', values: 0+60x9 }
@@ -95,3 +97,4 @@ tests:
           - { labels: '{alertname="MemberContradictsItself", job="bad"}', value: 1 }
           - { labels: '{alertname="ValidatorNotSigning", job="bad"}', value: 1 }
           - { labels: '{alertname="RequestsFail", job="bad"}', value: 1 }
+          - { labels: '{alertname="UnexplainedSpend", job="bad"}', value: 1 }

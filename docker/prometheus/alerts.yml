@@ -65,6 +65,11 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} does not sign" }
 
+      - alert: UnexplainedSpend
+        expr: synod_wallet_unexplained_spends > 0
+        labels: { severity: critical }
+        annotations: { summary: "a wallet of {{ $labels.instance }} was restored, or its keys are used elsewhere" }
+
       - alert: RequestsFail
         expr: sum by (job, instance) (rate(http_requests_total{status=~"5..", route!="/health/ready"}[5m])) > 0.1
         for: 5m

@@ -18,6 +18,7 @@ use synod_service::{
     ApiError, Shutdown, Token,
     auth::{bearer, log_refusal},
 };
+use synod_wallet_hot::request::TOKEN;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::{Wallets, wallets::tokens::PREFIX};
@@ -64,7 +65,9 @@ async fn authorize(
     };
     scopes::check(grant.scope, request.method(), route.as_str())?;
 
-    run_until(&grant.ended, request, next).await
+    TOKEN
+        .scope(grant.id, run_until(&grant.ended, request, next))
+        .await
 }
 
 /// Returns the wallet in the path, decoded as the handler will see it.

@@ -17,10 +17,14 @@ use synod_wallet_hot::{
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::WalletsError;
-use crate::problems::{AddressProblem, CreateProblem, PayoutProblem, UnlockProblem};
+use crate::problems::{
+    AddressProblem, CreateProblem, PayoutProblem, RestoredPaymentProblem, UnlockProblem,
+};
 
 /// How a wallet of several signers pays.
 const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/wallets/{name}/psbts creates it, .../psbts/sign signs it with each signer's wallet, /v1/psbts/combine combines the copies, and /v1/psbts/finalize sends it.";
+
+const RESTORED: &str = "If it has, repeat a payment with `?restored=true`; for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to a payment, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
 
 const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one.";
 
@@ -74,7 +78,8 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
     let conflict = matches!(
         error,
         HotError::RequestFailed(_)
-            | HotError::Store(StoreError::RequestIdTaken | StoreError::PayoutsChanged)
+            | HotError::RequestInUse(_)
+            | HotError::Store(StoreError::PayoutsChanged)
             | HotError::Payout(
                 PayoutError::Batched(_)
                     | PayoutError::NotFailed(_)
@@ -85,7 +90,15 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
     );
     let (code, text) = (error.code(), error.to_string());
     let hint = match &error {
-        HotError::RequestMismatch => return crate::idempotency::key_taken(),
+        HotError::MaybePaid(txid) => {
+            return RestoredPaymentProblem::MaybePaid
+                .error(text)
+                .with("txid", txid.to_string())
+                .with_hint(RESTORED);
+        }
+        HotError::RequestMismatch | HotError::Store(StoreError::RequestIdTaken) => {
+            return crate::idempotency::key_taken();
+        }
         _ if conflict => return ApiError::conflict(code, text),
         HotError::MaybeStored(txid, _) => {
             return ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, code, text)
@@ -131,6 +144,9 @@ pub(crate) fn of_failure(failure: &Failure) -> ApiError {
             ApiError::new(StatusCode::SERVICE_UNAVAILABLE, failure.code(), detail)
                 .with_retry_after(Duration::from_secs(1))
         }
+        _ if failure.code() == "payment-restored" => RestoredPaymentProblem::MaybePaid
+            .error(detail)
+            .with_hint(RESTORED),
         Exit::Unsent => ApiError::unavailable(detail),
         // This message has the path of the wallet's file.
         Exit::NotFound if failure.code() == "wallet-not-found" => ApiError::new(

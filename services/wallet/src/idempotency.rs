@@ -21,7 +21,10 @@ use utoipa::openapi::{
 };
 use utoipa_axum::router::UtoipaMethodRouter;
 
-use crate::{AppState, Wallets, auth::wallet_name, bodies::idempotency_key, webhooks::store_error};
+use crate::{
+    AppState, Wallets, auth::wallet_name, bodies::idempotency_key, payouts::update_batch,
+    webhooks::store_error,
+};
 
 const DESCRIPTION: &str = "A unique text of up to 128 printable characters. A repeated request gets the first \
     successful response. The wallet keeps it for at least 30 days.";
@@ -71,8 +74,14 @@ async fn run_once(
     let wallet = wallets.find(&name).await?;
     let _running = wallet.request_locks.lock(&key.id).await;
     let store = wallet.hot().responses();
-    if let Some(stored) = store.find(&key).await.map_err(store_error)? {
-        return replay(stored, &key.fingerprint);
+    if let Some(mut stored) = store.find(&key).await.map_err(store_error)? {
+        if stored.key.fingerprint != key.fingerprint {
+            return Err(key_taken());
+        }
+        if let Ok(batch) = serde_json::from_slice(&stored.body) {
+            stored = key.ok(&update_batch(&wallet, wallets.explorer(), batch).await?);
+        }
+        return replay(stored);
     }
     parts.extensions.insert(key.clone());
     let response = next.run(Request::from_parts(parts, body.into())).await;
@@ -98,10 +107,7 @@ pub(crate) fn key_taken() -> ApiError {
     ApiError::conflict("request-id-taken", detail).with_hint("Use a new key for each new request.")
 }
 
-fn replay(stored: StoredResponse, fingerprint: &str) -> Result<Response, ApiError> {
-    if stored.key.fingerprint != fingerprint {
-        return Err(key_taken());
-    }
+fn replay(stored: StoredResponse) -> Result<Response, ApiError> {
     let status = StatusCode::from_u16(stored.status).map_err(ApiError::internal)?;
     let headers = [
         ("content-type", "application/json"),

@@ -6,8 +6,9 @@ mod supervisor;
 use futures_util::future::BoxFuture;
 use synod_api::wallet::{PayoutBatch, PayoutQueue};
 use synod_service::ApiError;
-use synod_wallet_hot::{hot::HotError, responses::payment_body};
-use tokio::time::{sleep_until, timeout_at};
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
+use synod_wallet_hot::{explorer::Explorer, hot::HotError, responses::payment_body};
+use tokio::time::{Duration, sleep_until, timeout, timeout_at};
 
 pub(crate) use self::{
     scheduler::{Scheduler, pay_when_due},
@@ -19,6 +20,9 @@ use crate::{
     error::of_hot,
     idempotency::Key,
 };
+
+/// How long a repeated request waits for a sync.
+const REPLAY_SYNC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Which payouts are paid.
 #[derive(Debug, Clone, Copy)]
@@ -41,6 +45,30 @@ pub(crate) async fn describe_queue(
         .map_err(of_hot)?;
     queue.locked = Some(!wallet.is_watch_only() && wallet.keys().is_err());
     Ok(queue)
+}
+
+/// Gives the stored response to a flush or a retry the current state of its batch.
+pub(crate) fn update_batch<'a>(
+    wallet: &'a OpenWallet,
+    explorer: &'a Explorer,
+    mut batch: PayoutBatch,
+) -> BoxFuture<'a, Result<PayoutBatch, ApiError>> {
+    Box::pin(async move {
+        if let Some(payment) = &mut batch.payment {
+            // A repetition succeeds while the explorer is unreachable.
+            let _ = timeout(REPLAY_SYNC_TIMEOUT, wallet.refresh(explorer)).await;
+            let id = Txid::from_byte_array(payment.payment_id.to_internal());
+            *payment = payment_body(
+                &wallet
+                    .hot()
+                    .payouts()
+                    .current_batch(id)
+                    .await
+                    .map_err(of_hot)?,
+            );
+        }
+        Ok(batch)
+    })
 }
 
 /// Signs and broadcasts one batch, or creates its PSBT if the wallet's keys are elsewhere.

@@ -99,7 +99,7 @@ synod_service::problems! {
 
     /// Why a restored wallet does not pay.
     RestoredPaymentProblem {
-        /// A spend after the backup has the same recipients
+        /// A spend that no stored request explains has the same recipients
         MaybePaid = 409 => "payment-restored",
     }
 

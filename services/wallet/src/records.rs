@@ -63,7 +63,10 @@ fn send<'a>(
     Box::pin(async move {
         let (explorer, given) = (state.wallets.explorer(), request.given_fee_rate);
         let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(refusal)?;
-        if let Some(paid) = Spend::new(state, wallet, writing.intent()).repeat().await? {
+        if let Some(paid) = Spend::new(state, wallet, writing.request())
+            .repeat()
+            .await?
+        {
             return outcome(&writing, &paid, deadline).await;
         }
         let keys = wallet.keys()?;

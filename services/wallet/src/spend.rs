@@ -4,7 +4,8 @@ use futures_util::future::BoxFuture;
 use synod_service::ApiError;
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::{Intent, Order, Paid},
+    hot::{Order, Paid},
+    request::Request,
 };
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -14,16 +15,16 @@ use super::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot};
 pub(crate) struct Spend<'a> {
     wallet: &'a OpenWallet,
     explorer: &'a Explorer,
-    intent: Intent,
+    request: Request,
     pub(crate) deadline: Instant,
 }
 
 impl<'a> Spend<'a> {
-    pub(crate) fn new(state: &'a AppState, wallet: &'a OpenWallet, intent: Intent) -> Self {
+    pub(crate) fn new(state: &'a AppState, wallet: &'a OpenWallet, request: Request) -> Self {
         Self {
             wallet,
             explorer: state.wallets.explorer(),
-            intent,
+            request,
             deadline: broadcast_deadline(state).deadline(),
         }
     }
@@ -45,7 +46,7 @@ impl<'a> Spend<'a> {
             self.wallet.refresh(self.explorer).await?;
             match order.await {
                 Ok(order) => {
-                    let order = order.with_intent(self.intent);
+                    let order = order.with_request(self.request);
                     Ok(self
                         .wallet
                         .pay(self.explorer, &order, sleep_until(self.deadline))
@@ -62,10 +63,10 @@ impl<'a> Spend<'a> {
         Box::pin(async move {
             let hot = self.wallet.hot();
             if hot
-                .stored_attempts(&self.intent)
+                .find_request(&self.request)
                 .await
                 .map_err(of_hot)?
-                .is_empty()
+                .is_none()
             {
                 return Ok(None);
             }
@@ -74,7 +75,7 @@ impl<'a> Spend<'a> {
                 Err(_) => Err(of_hot(self.explorer.timed_out().into())),
             };
             match hot
-                .repeat(self.explorer, &self.intent, sleep_until(self.deadline))
+                .repeat(self.explorer, &self.request, sleep_until(self.deadline))
                 .await
             {
                 Ok(Some(paid)) => Ok(Some(self.wallet.announce_payment(paid).await)),

@@ -7,7 +7,7 @@ use synod_api::wallet::FullPaymentBody;
 use synod_service::{ApiError, Json};
 use synod_wallet_core::psbt::{MAX_BATCH_PSBTS, Overrides, Review};
 use synod_wallet_hot::{
-    hot::Intent,
+    request::Request,
     staking::{StakeRequest, Staking},
     store::RequestKey,
 };
@@ -43,7 +43,7 @@ pub(crate) async fn submit(
         request,
         fee_rate_sat_vb,
     } = operation;
-    let intent = Intent::new(idempotency_key(headers)?, request.canonical())
+    let stored = Request::new(idempotency_key(headers)?, request.purpose())
         .with_fee_rate(given_fee_rate(fee_rate_sat_vb)?);
     let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
     let order = Box::pin(async {
@@ -59,7 +59,7 @@ pub(crate) async fn submit(
             .map_err(refusal)
     });
     Ok(paid_body(
-        &Spend::new(state, &wallet, intent).pay(order).await?,
+        &Spend::new(state, &wallet, stored).pay(order).await?,
     ))
 }
 
@@ -87,6 +87,7 @@ pub(crate) async fn draft(
         .order(&request, fee_rate, overrides)
         .await
         .map_err(refusal)?;
+    order.request.key = key.map(|key| key.id.clone());
     order.response_key = key.map(|key| key.before_psbts(&[]));
     let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
     Ok(vec![preview.review])

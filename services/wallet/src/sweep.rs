@@ -5,7 +5,8 @@ use synod_service::ApiError;
 use synod_wallet_core::{NETWORK, bitcoin::Address};
 use synod_wallet_hot::{
     explorer::{Explorer, ExplorerError},
-    hot::{HotError, append_fee_rate},
+    hot::HotError,
+    request::{Purpose, Request},
     responses::{amount, count, txid_hex},
     store::StoredSpend,
     sweep::{PreparedSweep, public_identity},
@@ -39,18 +40,19 @@ impl SweepRequest<'_> {
         id: Option<&str>,
         deadline: tokio::time::Sleep,
     ) -> Result<SweepBody, ApiError> {
-        let request = public_identity(self.keys).map_err(|e| of_failure(&e))?;
-        let request = append_fee_rate(request, given_fee_rate(self.fee_rate_sat_vb)?);
+        let identity = public_identity(self.keys).map_err(|e| of_failure(&e))?;
+        let request = Request::new(id.map(str::to_owned), Purpose::Sweep(identity))
+            .with_fee_rate(given_fee_rate(self.fee_rate_sat_vb)?);
         let sweep = match id {
-            Some(id) => self.sign_once(id, &request).await?,
-            None => self.sign(&request).await?,
+            Some(_) => self.sign_once(&request).await?,
+            None => self.sign().await?,
         };
         let fee = sweep.psbt.fee().map_err(ApiError::internal)?;
         let transaction = sweep.psbt.extract_tx_unchecked_fee_rate();
         let sent = self
             .wallet
             .hot()
-            .pay_signed(self.explorer, transaction, deadline)
+            .pay_signed(self.explorer, request, transaction, deadline)
             .await;
         if let (Some(id), Err(HotError::Explorer(ExplorerError::Rejected(_)))) = (id, &sent) {
             // A retry may need another fee rate, and cannot take the same coins twice.
@@ -70,37 +72,36 @@ impl SweepRequest<'_> {
         })
     }
 
-    async fn sign_once(&self, id: &str, request: &str) -> Result<StoredSpend, ApiError> {
+    async fn sign_once(&self, request: &Request) -> Result<StoredSpend, ApiError> {
         if let Some(earlier) = self
             .wallet
             .hot()
-            .find_spend(id, request)
+            .find_spend(request)
             .await
             .map_err(of_hot)?
         {
             return Ok(earlier);
         }
-        match self.sign(request).await {
+        match self.sign().await {
             Ok(sweep) => Ok(self
                 .wallet
                 .hot()
-                .store_spend(id, sweep)
+                .store_spend(request, sweep)
                 .await
                 .map_err(of_hot)?
                 .0),
             // Correctness: a concurrent copy of the request may have taken the coins. It was stored before that.
             Err(failure) => {
-                let earlier = self.wallet.hot().find_spend(id, request).await;
+                let earlier = self.wallet.hot().find_spend(request).await;
                 earlier.map_err(of_hot)?.ok_or(failure)
             }
         }
     }
 
-    async fn sign(&self, request: &str) -> Result<StoredSpend, ApiError> {
+    async fn sign(&self) -> Result<StoredSpend, ApiError> {
         let sweep = self.prepare(false).await?;
         check_unattended(&sweep.review).map_err(|e| of_failure(&e))?;
         Ok(StoredSpend {
-            request: request.to_owned(),
             branch: String::new(),
             psbt: sweep.finalized().map_err(|e| of_failure(&e))?,
             coins_left: sweep.body.coins_left,

@@ -21,7 +21,7 @@ UNTYPED = {
 BUILDS = ("cargo run -- ", "cargo build")
 
 # Pages that begin with nothing, whose sections go on from each other.
-STORIES = ["README.md", "docs/start.md", "docs/processes.md", "docs/payouts.md", "docs/webhooks.md"]
+STORIES = ["README.md", "docs/start.md", "docs/processes.md", "docs/payouts.md", "docs/wallet-restore.md", "docs/webhooks.md"]
 STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")]
 # Pages about a program that is built on its own; its tests type them.
 TYPED_ELSEWHERE = ["docs/lightning.md"]

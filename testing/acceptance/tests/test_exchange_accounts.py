@@ -1,6 +1,6 @@
 """examples/exchange keeps each customer's account right under faults, and its queue drains without an operator.
 
-The variables of test_exchange.py choose the engine, the seed and the duration.
+The variables of test_exchange.py choose the engine, the seed and the duration. SYNOD_EXCHANGE_VOLUMES=1 restores copied files instead of backups.
 """
 
 import contextlib
@@ -14,6 +14,7 @@ from exchange.customers import OPERATIONS, Customers
 from exchange.deployment import Deployment
 from exchange.faults import MarketFaults
 from exchange.journal import Journal
+from exchange.volumes import CustomersOnVolumes
 
 ENGINE = os.environ.get("SYNOD_EXCHANGE_ENGINE", "pow")
 SEED = int(os.environ.get("SYNOD_EXCHANGE_SEED", "1"))
@@ -58,7 +59,7 @@ def test_every_account_matches_the_chain(tmp_path):
     with contextlib.ExitStack() as cleanup, ThreadPoolExecutor(1) as pool:
         cleanup.callback(lambda: print(f"\n{ENGINE}, seed {SEED}, {SECONDS} s, in {tmp_path}\n{journal.summary()}"))
         deployment = Deployment(tmp_path, ENGINE, SEED, Books(journal, cleanup), cleanup)
-        customers = Customers(SEED, deployment, journal)
+        customers = (CustomersOnVolumes if os.environ.get("SYNOD_EXCHANGE_VOLUMES") else Customers)(SEED, deployment, journal)
         customers.hot.call("DELETE", f"/webhooks/{customers.hot.webhooks()[0]['id']}")
         for name in customers.names:
             customers.outside.pay(customers.exchange.deposit_address(name), 100_000_000)

@@ -35,7 +35,10 @@ pub fn failure(error: HotError) -> Failure {
         e @ (HotError::AlreadySent(_) | HotError::RetryUnsafe(_)) => {
             Failure::new(Exit::Refused, code, e)
         }
-        e @ (HotError::RequestMismatch | HotError::RequestFailed(_)) => {
+        e @ HotError::MaybePaid(txid) => Failure::new(Exit::Refused, code, e).hint(format!(
+            "if it has, repeat `send` with --restored, or for payouts follow docs/wallet-restore.md; if not, run `synod-wallet payout queue --dismiss {txid}`"
+        )),
+        e @ (HotError::RequestMismatch | HotError::RequestInUse(_) | HotError::RequestFailed(_)) => {
             Failure::new(Exit::Refused, code, e)
         }
     }

@@ -39,6 +39,7 @@ mod records;
 mod replay;
 mod reserves;
 mod restored;
+mod revival;
 mod siblings;
 mod stake;
 mod sync;
@@ -62,8 +63,7 @@ use self::locks::{LockedWallet, State, Turn, lock_file};
 pub(crate) use self::records::RecordOrder;
 pub use self::{
     accounts::{AccountIndex, Accounts},
-    amend::{AmendRequest, Amendment, MAX_ANCESTORS},
-    attempts::{Intent, append_fee_rate},
+    amend::{AmendRequest, MAX_ANCESTORS},
     coins::{HeldCoin, Holds},
     consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
     delivery::Deliveries,
@@ -78,6 +78,7 @@ pub use self::{
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::{FeedStatus, SyncScope, Syncer},
 };
+pub use crate::request::Amendment;
 use crate::{
     explorer::ExplorerError,
     history::Selection,
@@ -131,6 +132,16 @@ pub enum HotError {
     /// The same request id came with another payment.
     #[error("the request id was used for another payment")]
     RequestMismatch,
+    /// A request has a PSBT and came to be signed here, or has a transaction and came for a PSBT.
+    #[error(
+        "this request id already has the PSBT or transaction {0}, which pays the same recipients"
+    )]
+    RequestInUse(Txid),
+    /// A spend that no stored request explains may have paid this one.
+    #[error(
+        "transaction {0} may have paid this request: it spends the wallet's coins, and the wallet has no record of it, as after a restore"
+    )]
+    MaybePaid(Txid),
     /// The payment of this request failed before.
     #[error("the payment of this request did not succeed: {0}")]
     RequestFailed(String),
@@ -163,7 +174,8 @@ impl HotError {
             Self::Keystore(e) => e.code(),
             Self::Payout(e) => e.codes().1,
             Self::Lock(_) => "wallet-lock",
-            Self::RequestMismatch => "request-id-taken",
+            Self::RequestMismatch | Self::RequestInUse(_) => "request-id-taken",
+            Self::MaybePaid(_) => "payment-restored",
             Self::RequestFailed(_) => "payment-failed",
             Self::MaybeStored(..) => "payment-uncertain",
             Self::NotFound(_) => "not-found",

@@ -14,7 +14,7 @@
 //!
 //! # Flow of a payment
 //!
-//! 1. An [`hot::Intent`] identifies the request. If its id is paid already, the stored payment is the result.
+//! 1. A [`request::Request`] says what is wanted. If its key is paid already, the stored payment is the result.
 //! 2. An [`hot::Order`] waits for the wallet's turn and selects coins. The caller can review the [`hot::Preview`].
 //! 3. [`hot::Ready`] signs the transaction, and stores it before it is sent.
 //! 4. [`hot::Paid`] says whether the network has it. If that is unknown, every sync submits it again.
@@ -41,6 +41,7 @@ pub mod inputs;
 pub mod manage;
 pub mod records;
 pub mod recovery;
+pub mod request;
 pub mod reserves;
 pub mod responses;
 pub mod staking;

@@ -23,7 +23,8 @@ pub use self::{
 use crate::{
     explorer::Explorer,
     failure::failure,
-    hot::{HotError, HotWallet, Intent, Paid, RecordOrder},
+    hot::{HotError, HotWallet, Paid, RecordOrder},
+    request::Request,
     responses::txid_hex,
 };
 
@@ -78,12 +79,13 @@ impl<'a> Writing<'a> {
     ) -> Result<Self, Failure> {
         let (payload, edit) = (request.payload, request.edit);
         let script = ScriptBuf::from(payload.to_script().map_err(limit)?);
-        let text = RecordOrder::request(&script) + &edit.request();
+        let purpose = RecordOrder::purpose(&script, &edit.request());
         let order = RecordOrder {
             script,
             fee_rate: request.fee_rate,
             overrides: request.overrides,
-            intent: Intent::new(request.request_id, text).with_fee_rate(request.given_fee_rate),
+            request: Request::new(request.request_id, purpose)
+                .with_fee_rate(request.given_fee_rate),
             writers_read_at: None,
         };
         let wait = request.wait.unwrap_or(match payload.conditions() {
@@ -102,8 +104,8 @@ impl<'a> Writing<'a> {
     }
 
     /// Returns what identifies this request when it is repeated.
-    pub fn intent(&self) -> Intent {
-        self.order.intent.clone()
+    pub fn request(&self) -> Request {
+        self.order.request.clone()
     }
 
     /// Replaces the fee rate.
@@ -135,7 +137,7 @@ impl<'a> Writing<'a> {
                     .await;
                 if matches!(sent, Err(HotError::Build(_) | HotError::Held(..)))
                     && wallet
-                        .read(|state| self.order.is_outdated(state))
+                        .read_recent(|state| self.order.is_outdated(state))
                         .await
                         .map_err(failure)?
                 {
@@ -145,7 +147,7 @@ impl<'a> Writing<'a> {
             }
             // Correctness: the check may have failed because this very request has taken effect.
             if let Some(earlier) = wallet
-                .repeat(explorer, &self.order.intent, deadline())
+                .repeat(explorer, &self.order.request, deadline())
                 .await
                 .map_err(failure)?
             {

@@ -135,7 +135,7 @@ pub fn payment_body(paid: &Paid) -> wire::FullPaymentBody {
         fee_sat: amount(paid.fee_sat.unwrap_or(0)).unwrap_or_default(),
         vsize: count(paid.transaction.vsize()),
         state: match paid.unsent {
-            None if paid.is_confirmed => wire::TransactionState::Confirmed,
+            None if paid.is_confirmed == Some(true) => wire::TransactionState::Confirmed,
             None => wire::TransactionState::Pending,
             Some(_) => wire::TransactionState::Unsent,
         },

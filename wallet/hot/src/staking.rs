@@ -21,6 +21,7 @@ use crate::{
     explorer::Explorer,
     failure::{explorer_failure, failure},
     hot::{HotWallet, Order, Stake, StakeEntry},
+    request::Request,
 };
 
 /// The most outputs that a withdrawal selects, unless it is signed elsewhere.
@@ -76,7 +77,8 @@ impl<'a> Staking<'a> {
             .await
             .map_err(failure)?;
         let risk = self.assess(&plan.action).await?;
-        let order = Order::of_stake(plan, overrides).with_request(request.canonical());
+        let order =
+            Order::of_stake(plan, overrides).with_request(Request::new(None, request.purpose()));
         Ok((order, risk))
     }
 

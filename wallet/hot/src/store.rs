@@ -21,8 +21,9 @@ mod payments;
 mod payout_queue;
 mod payouts;
 pub(crate) mod recipient_labels;
-mod reconciliation;
+mod requests;
 mod responses;
+pub(crate) mod restore;
 mod revert;
 mod row;
 mod schema;
@@ -61,7 +62,7 @@ pub use self::{
     accounts::AccountFilter,
     contracts::StoredSpend,
     labels::MAX_LABELS,
-    payments::{MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
+    payments::{EndReason, MAX_PAYMENTS_LISTED, NewPayment, PaymentRow, PaymentState},
     payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
     responses::{Envelope, RequestKey, ResponseStore, StoredResponse},
     webhooks::{Reported, Webhook, WebhookStore},
@@ -71,7 +72,7 @@ pub(crate) use self::{
     delivery::Settlement,
     labels::OnExisting,
     payment_list::Listed,
-    payouts::{Admission, BatchRequest, PayoutRow},
+    payouts::{Admission, PayoutRow},
     status::Status,
 };
 
@@ -150,6 +151,15 @@ impl StoreError {
             Self::Wallet(e) => e.code(),
         }
     }
+}
+
+/// What a sync has found out about the wallet's own spends.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    /// Unsent payments that the network has.
+    pub(crate) arrived: Vec<Txid>,
+    /// New spends, with their heights.
+    pub(crate) spends: Vec<(Txid, Option<u32>)>,
 }
 
 /// An open wallet database.
@@ -303,21 +313,22 @@ impl Store {
     }
 
     /// Stores what a sync found, how far it got, and when it was. Returns the new revision; `None` when the sync found
-    /// nothing. `order` is that of the new transactions, where known; `arrived` are unsent payments that the network has.
+    /// nothing. `order` is that of the new transactions, where known; `findings` are what they mean for requests.
     ///
     /// Correctness: a sync restarts when another process has written meanwhile. One that found nothing must not count as a
     /// write, or concurrent syncs would restart each other forever.
     ///
     /// # Errors
     /// When SQLite fails; nothing is stored then.
-    pub async fn save_sync(
+    pub(crate) async fn save_sync(
         &self,
         changes: Option<&ChangeSet>,
         order: &[Txid],
         position: SyncPosition,
-        arrived: &[Txid],
+        findings: &Findings,
         now: u64,
     ) -> Result<Option<i64>, StoreError> {
+        let Findings { arrived, spends } = findings;
         let now = row::signed("wallet", "synced_at", now)?;
         if changes.is_none() && arrived.is_empty() && self.touch_at(position, now).await? {
             self.checked_at.store(now.unsigned_abs(), Ordering::Relaxed);
@@ -327,6 +338,7 @@ impl Store {
         let revision = self.write(async |connection| {
             let mut batch = change_set::statements(changes, order)?;
             delivery::end_deliveries(connection, &mut batch, &accepted).await?;
+            restore::record_spends(&mut batch, spends);
             batch
                 .add("UPDATE wallet SET synced_at = ")
                 .push_bind(now)
@@ -369,8 +381,7 @@ impl Store {
         let written = self.write_unversioned(async |connection| {
             let mut batch: Batch = work(connection).await?.into();
             batch.add("UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision");
-            let row = batch.run(connection).await?.pop();
-            Ok(row.ok_or(sqlx::Error::RowNotFound)?.try_get("revision")?)
+            Ok(batch.fetch_number(connection).await?)
         });
         let revision = written.await?;
         // The commit is durable, so this must not fail the operation. The next write tries again.
@@ -390,6 +401,13 @@ impl Store {
         let done = work(&mut transaction).await?;
         transaction.commit().await?;
         Ok(done)
+    }
+
+    /// Runs statements without parameters, on data that no process caches.
+    async fn execute(&self, statements: &'static str) -> Result<(), StoreError> {
+        let query = sqlx::query(statements);
+        query.execute(&mut *self.connection().await?).await?;
+        Ok(())
     }
 
     /// Closes the database; what is written stays written without it.

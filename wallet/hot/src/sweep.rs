@@ -16,6 +16,7 @@ use crate::{
     explorer::Explorer,
     failure::{explorer_failure, failure},
     hot::HotWallet,
+    request::{Purpose, Request},
     responses::{amount, count},
 };
 
@@ -156,7 +157,12 @@ impl PreparedSweep {
         deadline: impl FnOnce() -> D,
     ) -> Result<Txid, Failure> {
         let paid = wallet
-            .pay_signed(explorer, self.sign()?, deadline())
+            .pay_signed(
+                explorer,
+                Request::new(None, Purpose::Sweep(String::new())),
+                self.sign()?,
+                deadline(),
+            )
             .await
             .map_err(failure)?;
         match &paid.unsent {

@@ -203,6 +203,10 @@ pub struct PayoutQueue {
     /// Whether it was restored, and pays nothing until it is reconciled; absent if false.
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub restored: bool,
+    /// Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid
+    /// are held. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unexplained_spends: Vec<HashHex>,
     /// Why the queued payouts or a batch are delayed.
     pub error: Option<String>,
     /// Its settings.

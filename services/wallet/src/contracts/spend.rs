@@ -11,7 +11,8 @@ use synod_wallet_hot::{
     contract::{ContractParty, ContractSpender, UnsignedSpend},
     explorer::Explorer,
     failure::explorer_failure,
-    hot::{HotError, HotWallet, append_fee_rate},
+    hot::{HotError, HotWallet},
+    request::{Purpose, Request},
     store::StoredSpend,
 };
 use synod_wallet_offline::commands::psbt::approve_unattended;
@@ -70,19 +71,20 @@ impl SpendRequest {
         let explorer = state.wallets.explorer();
         let draft = self.draft(&party, (wallet, explorer)).await?;
         let is_new = draft.is_new;
-        let spent = finish(state, wallet, &party, draft, !self.secrets.is_empty()).await;
+        let spent = finish(state, wallet, &party, draft, self).await;
         if is_new && let Err(refused) = &spent {
             self.forget_refused(wallet, refused).await;
         }
         spent
     }
 
-    /// The request as text, to compare when its id comes again.
-    fn canonical(&self) -> String {
+    fn request(&self) -> Result<Request, ApiError> {
         let secrets = self.secrets.iter().map(Secret::sha256);
         let secrets: Vec<String> = secrets.map(|hash| hash.to_string()).collect();
         let (contract, to) = (self.contract.address(), self.to.to_string());
-        json!([contract.to_string(), to, self.branch, secrets]).to_string()
+        let text = json!([contract.to_string(), to, self.branch, secrets]).to_string();
+        let request = Request::new(self.id.clone(), Purpose::Contract(text));
+        Ok(request.with_fee_rate(given_fee_rate(self.fee_rate_sat_vb)?))
     }
 
     /// Returns the transaction that the request got before, or builds it; under an id it is durable before it is signed.
@@ -91,32 +93,31 @@ impl SpendRequest {
         party: &ContractParty<'c>,
         (wallet, explorer): (&OpenWallet, &Explorer),
     ) -> Result<Draft<'c>, ApiError> {
-        let Some(id) = &self.id else {
+        if self.id.is_none() {
             let (branch, unsigned) = self.build(party, (wallet, explorer)).await?;
             return Ok(Draft {
                 branch,
                 unsigned,
                 is_new: true,
             });
-        };
+        }
         let hot = wallet.hot();
-        let request = append_fee_rate(self.canonical(), given_fee_rate(self.fee_rate_sat_vb)?);
-        let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
+        let request = self.request()?;
+        let kept = hot.find_spend(&request).await.map_err(of_hot)?;
         let (mut kept, is_new) = match kept {
             Some(kept) => (kept, false),
             None => match self.build(party, (wallet, explorer)).await {
                 Ok((branch, unsigned)) => {
                     let spend = StoredSpend {
-                        request,
                         branch: branch.name().to_owned(),
                         psbt: unsigned.psbt,
                         coins_left: u32::try_from(unsigned.rest).map_err(ApiError::internal)?,
                     };
-                    hot.store_spend(id, spend).await.map_err(of_hot)?
+                    hot.store_spend(&request, spend).await.map_err(of_hot)?
                 }
                 // A concurrent copy of the request may have taken the coins. It was stored before that.
                 Err(error) => {
-                    let kept = hot.find_spend(id, &request).await.map_err(of_hot)?;
+                    let kept = hot.find_spend(&request).await.map_err(of_hot)?;
                     (kept.ok_or(error)?, false)
                 }
             },
@@ -172,7 +173,7 @@ async fn finish(
     wallet: &OpenWallet,
     party: &ContractParty<'_>,
     draft: Draft<'_>,
-    has_secrets: bool,
+    wanted: &SpendRequest,
 ) -> Result<Spent, ApiError> {
     let Draft {
         branch,
@@ -198,9 +199,15 @@ async fn finish(
             Some(transaction) => transaction,
             None => sign_alone(wallet, &spent.unsigned).map_err(of_wallets)?,
         };
-        contract::send(source, &transaction, has_secrets, broadcast_deadline(state))
-            .await
-            .map_err(|error| refusal(&error))?;
+        contract::send(
+            source,
+            wanted.request()?,
+            &transaction,
+            !wanted.secrets.is_empty(),
+            broadcast_deadline(state),
+        )
+        .await
+        .map_err(|error| refusal(&error))?;
         spent.transaction = Some(transaction);
         return Ok(spent);
     }

@@ -14,6 +14,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     hot::{Amendment, Remedy, Rescue},
+    responses::count,
     store::Work,
 };
 
@@ -24,7 +25,12 @@ use crate::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot};
 type Measure = (&'static str, &'static str, fn(&PayoutQueue) -> u32);
 
 /// Security: no label names a wallet, because metrics need no token.
-const MEASURES: [Measure; 4] = [
+const MEASURES: [Measure; 5] = [
+    (
+        "synod_wallet_unexplained_spends",
+        "Spends that no stored request explains, as after a restore of a wallet's files",
+        |queue| count(queue.unexplained_spends.len()),
+    ),
     (
         "synod_wallet_payouts_queued",
         "Payouts that wait for a batch",

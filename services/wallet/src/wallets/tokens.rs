@@ -99,6 +99,7 @@ impl StoredToken {
 
 /// What a valid token permits.
 pub(crate) struct Grant {
+    pub(crate) id: String,
     pub(crate) scope: TokenScope,
     /// Fires when the token is revoked, or the wallet gives up its name.
     pub(crate) ended: Shutdown,
@@ -192,6 +193,7 @@ impl Wallets {
         }
         let grants = registry.grants.entry(name.to_owned()).or_default();
         Ok(Some(Grant {
+            id: token.id(),
             scope: token.scope,
             ended: grants.entry(token.id()).or_default().clone(),
         }))

@@ -147,7 +147,8 @@ class Client:
         except RequestFailed as error:
             if "payout-batched" not in str(error):
                 raise
-            spend.cancellation = REFUSED
+            # It stays in force, and takes effect if the batch fails.
+            spend.cancellation = UNKNOWN
 
     def amend_batch(self, kind=None):
         """Flushes a queue, then bumps or cancels the batch."""

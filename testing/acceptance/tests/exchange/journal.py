@@ -36,7 +36,7 @@ class Spend:
     amount_sat: int = 0
     # The key of the spend that it bumps or cancels.
     amends: str | None = None
-    # The outcome of the request to cancel a payout; REFUSED also if there was none.
+    # The outcome of the request to cancel a payout; REFUSED if there was none.
     cancellation: str = REFUSED
     responses: list[Response] = dataclasses.field(default_factory=list)
 

@@ -114,7 +114,7 @@ async fn amend(
         .amendment(hot.network(), request)
         .await
         .map_err(failure)?;
-    order.request_id.clone_from(&args.request_id);
+    order.request.key.clone_from(&args.request_id);
     let submission = Submission {
         hot,
         wallet: &wallet,

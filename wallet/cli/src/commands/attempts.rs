@@ -67,9 +67,9 @@ pub(super) async fn same_payment(
     wallet: &HotWallet,
     order: &Order,
 ) -> Result<Option<Txid>, HotError> {
-    let wanted = recipients(&order.intent().request);
+    let wanted = &order.request.purpose;
     let mut rows = wallet.payments(None, MAX_PAYMENTS_LISTED).await?;
-    rows.retain(|row| wanted.is_some() && recipients(&row.request) == wanted);
+    rows.retain(|row| wanted.pays_same(&row.request.purpose));
     for row in rows {
         for attempt in of(wallet, row.txid).await? {
             if matches!(
@@ -81,13 +81,6 @@ pub(super) async fn same_payment(
         }
     }
     Ok(None)
-}
-
-/// Returns the sorted addresses and amounts of a stored request; `None` unless it is a plain payment.
-fn recipients(request: &str) -> Option<Vec<(String, u64)>> {
-    let mut recipients: Vec<_> = serde_json::from_str(request).ok()?;
-    recipients.sort_unstable();
-    Some(recipients)
 }
 
 pub(super) fn to_txid(hash: HashHex) -> Txid {

@@ -126,6 +126,9 @@ pub(crate) struct QueueArgs {
     /// Confirm that the payouts and cancellations since the backup were repeated; the queue then pays what is unpaid
     #[arg(long)]
     reconciled: bool,
+    /// Declare that an unexplained spend has paid no request, which releases those that it holds; can be repeated
+    #[arg(long, value_name = "TXID")]
+    dismiss: Vec<Txid>,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Output, Failure> {
@@ -147,10 +150,11 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
             .map(show)
             .map_err(failure),
         PayoutCommand::Cancel { id } => {
-            if let Some(explorer) = explorer
-                && wallet.payouts().may_be_paid(id).await.map_err(failure)?
-            {
-                wallet.refresh(explorer).await.map_err(failure)?;
+            if let Some(explorer) = explorer {
+                let synced = wallet.refresh(explorer).await;
+                if wallet.payouts().may_be_paid(id).await.map_err(failure)? {
+                    synced.map_err(failure)?;
+                }
                 hot.show_notices(&wallet).await;
             }
             let cancelled = wallet.payouts().cancel(id, explorer).await;
@@ -272,6 +276,9 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
         wallet.refresh(explorer).await.map_err(failure)?;
         hot.show_notices(wallet).await;
     }
+    for txid in &args.dismiss {
+        wallet.dismiss_spend(*txid).await.map_err(failure)?;
+    }
     if args.reconciled {
         if hot.network().is_none() && wallet.payouts().queue().await.map_err(failure)?.restored {
             return Err(Failure::new(
@@ -291,7 +298,13 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
         .describe_queue(hot.network())
         .await
         .map_err(failure)?;
-    Ok(Output::new(&queue, format_queue(&queue)).warn_all(queue.error))
+    let spends = queue.unexplained_spends.iter();
+    let warnings = Vec::from_iter(spends.map(|txid| {
+        format!("no stored request explains the spend {txid}; see docs/wallet-restore.md")
+    }));
+    Ok(Output::new(&queue, format_queue(&queue))
+        .warn_all(queue.error)
+        .warn_all(warnings))
 }
 
 fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {

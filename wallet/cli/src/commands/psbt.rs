@@ -31,6 +31,9 @@ pub(crate) enum PsbtCommand {
 pub(crate) struct DraftArgs {
     #[command(flatten)]
     payment: PaymentArgs,
+    /// Idempotency key: it pays these recipients once, by a PSBT or by `send`
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -59,7 +62,8 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
     };
     let wallet = hot.fresh_wallet().await?;
-    let order = args.payment.order(hot, &wallet).await?;
+    let mut order = args.payment.order(hot, &wallet).await?;
+    order.request.key.clone_from(&args.request_id);
     let repeated = args.payment.repeated_file(&wallet, &order).await?;
     let (mut preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
     preview.review.findings.extend(repeated);

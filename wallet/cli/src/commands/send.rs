@@ -12,8 +12,9 @@ use synod_wallet_core::{
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
-    hot::{HotWallet, Intent, Order, PayRequest},
+    hot::{HotWallet, Order, PayRequest},
     inputs::outpoint,
+    request::Request,
 };
 use synod_wallet_offline::{
     commands::psbt::AllowArgs,
@@ -84,6 +85,12 @@ pub(crate) struct SendArgs {
     /// Idempotency key: a request that is repeated with the same id is paid once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
+    /// Never pay this request id after a rejected or abandoned attempt
+    #[arg(long, requires = "request_id")]
+    no_retry: bool,
+    /// Repeat a request that a restore has lost: an unexplained spend with these recipients is its payment
+    #[arg(long, requires = "request_id", conflicts_with = "dry_run")]
+    restored: bool,
 }
 
 impl PaymentArgs {
@@ -132,35 +139,17 @@ impl PaymentArgs {
             .await
             .map_err(failure)?;
         let given_label = self.label.clone().filter(|text| !text.is_empty());
-        let intent = Intent::payment(
+        let stored = Request::payment(
             None,
             &request.recipients,
             &request.funding,
             given_label.as_deref(),
         )
         .with_fee_rate(self.fee_rate.is_some().then_some(fee_rate));
-        let mut order = request.order().with_intent(intent);
-        order.label = given_label.or_else(|| label(&payees));
+        let mut order = request.order().with_request(stored);
+        order.request.label = given_label.or_else(|| label(&payees));
         order.payees = payees;
         Ok(order)
-    }
-
-    /// Returns a warning if a restored wallet has an equal payment whose request id it has lost.
-    async fn paid_before_restore(
-        &self,
-        wallet: &HotWallet,
-        order: &Order,
-    ) -> Result<Option<Finding>, Failure> {
-        if !wallet.needs_reconciliation().await.map_err(failure)? {
-            return Ok(None);
-        }
-        let recipients = order.payees.iter().map(|payee| recipient(payee, self.max));
-        let (intent, recipients) = (order.intent(), recipients.collect::<Result<Vec<_>, _>>()?);
-        let lost = wallet.find_lost_payment(&intent, &recipients, self.funding.fee_from_amount);
-        Ok(Box::pin(lost)
-            .await
-            .map_err(failure)?
-            .map(Finding::SamePaymentSigned))
     }
 
     /// Returns a warning if the payee file was paid before. A request id states by itself whether a payment is a repeat.
@@ -169,7 +158,7 @@ impl PaymentArgs {
         wallet: &HotWallet,
         order: &Order,
     ) -> Result<Option<Finding>, Failure> {
-        if self.payees.is_none() || order.request_id.is_some() {
+        if self.payees.is_none() || order.request.key.is_some() {
             return Ok(None);
         }
         let earlier = attempts::same_payment(wallet, order)
@@ -215,11 +204,14 @@ fn label(payees: &[PaymentText]) -> Option<String> {
 pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
     let mut order = args.payment.order(hot, &wallet).await?;
-    order.request_id.clone_from(&args.request_id);
-    let repeated = match order.request_id {
-        Some(_) => args.payment.paid_before_restore(&wallet, &order).await?,
-        None => args.payment.repeated_file(&wallet, &order).await?,
-    };
+    order.request.key.clone_from(&args.request_id);
+    order.request.is_single = args.no_retry;
+    if args.restored {
+        let recovered =
+            wallet.recover_payment(&order.request, args.payment.funding.fee_from_amount);
+        Box::pin(recovered).await.map_err(failure)?;
+    }
+    let repeated = args.payment.repeated_file(&wallet, &order).await?;
     let submission = Submission {
         hot,
         wallet: &wallet,

@@ -92,7 +92,7 @@ async fn stamp(hot: &HotSession, args: &StampArgs) -> Result<Output, Failure> {
     if !hot.session.yes {
         eprintln!("Stamping {count}; the Merkle root is {}.", batch.root());
     }
-    order.label = Some(format!("timestamp of {count}"));
+    order.request.label = Some(format!("timestamp of {count}"));
     let submission = Submission {
         hot,
         wallet: &wallet,

@@ -10,6 +10,7 @@ use synod_wallet_hot::{
     store::PaymentState,
 };
 
+use crate::shortcuts::Shortcuts as _;
 use crate::{
     hot_program::HotProgram,
     support::{ELSEWHERE, TestWallet, foreign, keys},

@@ -89,8 +89,7 @@ async fn the_migration_repairs_a_database_that_lacks_synced_transactions() {
         .await
         .expect("opens");
     let damage = "DELETE FROM transactions; DELETE FROM anchors; DELETE FROM payment_list; \
-        DROP INDEX tracked_payments; DROP INDEX payments_by_retried_request; ALTER TABLE payments DROP options; \
-        ALTER TABLE payments DROP retried_request_id; ALTER TABLE payments DROP is_tracked";
+        DROP INDEX tracked_payments; ALTER TABLE payments DROP is_tracked";
     for statements in [
         damage,
         include_str!("../../../../migrations/wallet/0009_attempts.sql"),

@@ -11,11 +11,13 @@ use synod_wallet_core::{
     stake::{Delegate, Registration, StakeKind, StakeOwner, StakeProgram},
     wallet::{StakeAction, StakePlan},
 };
+use synod_wallet_hot::hot::Order;
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::{HotWallet, Paid, Stake},
 };
 
+use crate::shortcuts::Shortcuts as _;
 use crate::{
     mock_explorer::MockExplorer,
     support::{explorer, funded, keys, open},
@@ -65,7 +67,12 @@ impl Staker {
         let overrides = Overrides::default();
         let paid = self
             .wallet
-            .pay_stake(&keys(1), Some(&self.explorer), &plan, overrides)
+            .pay_order(
+                &keys(1),
+                Some(&self.explorer),
+                &Order::of_stake(plan, overrides),
+                std::future::pending(),
+            )
             .await;
         self.mock.mine();
         self.wallet.refresh(&self.explorer).await.expect("syncs");

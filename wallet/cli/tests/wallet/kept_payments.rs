@@ -13,6 +13,7 @@ use synod_wallet_hot::{
     store::PaymentState,
 };
 
+use crate::shortcuts::Shortcuts as _;
 use crate::support::{TestWallet, foreign, keys, open};
 
 pub(crate) fn request(address: Address, sat: Option<u64>) -> PayRequest {

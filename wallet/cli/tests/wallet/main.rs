@@ -52,6 +52,7 @@ mod service_records;
 mod service_stake;
 mod settled_history;
 mod shared_wallet;
+mod shortcuts;
 mod signers;
 mod stake_risk;
 mod stamps;

@@ -14,6 +14,7 @@ use synod_wallet_core::{
     psbt,
     wallet::Funding,
 };
+use synod_wallet_hot::request::{Purpose, Request};
 use synod_wallet_hot::store::{MAX_QUEUED_PAYOUTS, NewPayout};
 
 use crate::{
@@ -490,7 +491,8 @@ async fn a_full_queue_refuses_new_payouts_but_not_repeated_ones() {
         "payout-queue-full"
     );
     assert_eq!(add(0).await.expect("repeated").id, 1);
-    assert!(test.wallet.find_spend("0", "a sweep").await.is_err());
+    let sweep = Request::new(Some("0".to_owned()), Purpose::Sweep(String::new()));
+    assert!(test.wallet.find_spend(&sweep).await.is_err());
 }
 
 #[tokio::test(flavor = "multi_thread")]

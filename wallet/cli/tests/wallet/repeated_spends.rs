@@ -55,7 +55,7 @@ async fn a_repeated_multisig_spend_returns_the_same_psbt_as_the_chain_advances()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored() {
+async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored_before_it_is_public() {
     let running = Running::start().await;
     let client = running.client();
     let secret = [0xa7; 32];
@@ -74,6 +74,11 @@ async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored(
     running.mock.chain().silent_posts = true;
     let lost = client.spend_contract_once("receiver", &wanted, "k-1").await;
     assert_eq!(code(lost).0, 503);
+    let directory = running.directory.path().join("wallets");
+    for entry in std::fs::read_dir(directory).expect("a directory") {
+        let file = std::fs::read(entry.expect("an entry").path()).expect("readable");
+        assert!(!file.windows(32).any(|bytes| bytes == [0xa7; 32]));
+    }
     running.mock.chain().silent_posts = false;
     running.mock.mine();
     let spent = client.spend_contract_once("receiver", &wanted, "k-1").await;
@@ -82,11 +87,6 @@ async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored(
     let again = client.spend_contract_once("receiver", &wanted, "k-1").await;
     assert_eq!(again.expect("the same"), spent);
     assert_eq!(running.mock.chain().posted.len(), 1);
-    let directory = running.directory.path().join("wallets");
-    for entry in std::fs::read_dir(directory).expect("a directory") {
-        let file = std::fs::read(entry.expect("an entry").path()).expect("readable");
-        assert!(!file.windows(32).any(|bytes| bytes == [0xa7; 32]));
-    }
     running.stop().await;
 }
 

@@ -83,7 +83,10 @@ async fn stake_is_bonded_unbonded_and_withdrawn_once_per_key() {
             .unbond("faucet", &all, Some("unbond"))
             .await
             .expect("repeated"),
-        unbonded
+        PaymentBody {
+            state: TransactionState::Confirmed,
+            ..unbonded.clone()
+        }
     );
     assert_eq!(
         code(client.unbond("faucet", &all, None).await).1,

@@ -65,6 +65,11 @@ impl Branch {
         }
     }
 
+    /// Returns whether it opens after a timeout and without a secret, like the refund of a swap.
+    pub fn is_refund(&self) -> bool {
+        self.hashes.is_empty() && (self.older.is_some() || self.after.is_some())
+    }
+
     /// Returns whether two branches are spent by the same transaction, but for who signs it.
     pub fn is_spent_like(&self, other: &Self) -> bool {
         (self.older, self.after, &self.hashes) == (other.older, other.after, &other.hashes)

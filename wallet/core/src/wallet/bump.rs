@@ -191,7 +191,8 @@ impl Wallet {
         change.unwrap_or(&wallet_to_build.change).clone()
     }
 
-    pub(super) fn is_change(&self, script: &ScriptBuf) -> bool {
+    /// Returns whether a script is one of the change addresses.
+    pub fn is_change(&self, script: &ScriptBuf) -> bool {
         let place = self.graph.index.index_of_spk(script.clone());
         place.is_some_and(|(keychain, _)| *keychain == KeychainKind::Internal)
     }

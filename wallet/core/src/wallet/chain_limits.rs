@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bdk_wallet::bitcoin::{Amount, OutPoint, Txid};
+use bdk_wallet::bitcoin::{Amount, OutPoint, Transaction, Txid};
 
 use super::{
     Wallet,
-    ancestry::{Ancestry, ancestors},
+    ancestry::{Ancestry, ancestors, parents},
     selection::MAX_CHAIN,
 };
 
@@ -28,7 +28,8 @@ impl ChainSize {
         self.size_vb = self.size_vb.saturating_add(size_vb);
     }
 
-    fn admits(self, added: Self) -> bool {
+    /// Returns whether nodes accept a chain of this size with more transactions.
+    pub fn admits(self, added: Self) -> bool {
         self.count + added.count <= MAX_CHAIN
             && self.size_vb.saturating_add(added.size_vb) <= MAX_CHAIN_VB
     }
@@ -77,6 +78,47 @@ impl<'a> ChainLimits<'a> {
 }
 
 impl Wallet {
+    /// Returns the first transactions of the unconfirmed chains that one extends, each with its size; none unless confirmed
+    /// coins cover its recipients. Syncs do not see how many descendants others have added to them.
+    pub fn avoidable_chains(&self, transaction: &Transaction) -> Vec<(Txid, u64)> {
+        if !parents(transaction).any(|txid| self.is_unconfirmed(txid)) {
+            return Vec::new();
+        }
+        let paid = transaction
+            .output
+            .iter()
+            .filter(|it| !self.is_change(&it.script_pubkey));
+        let confirmed = self
+            .view()
+            .coins
+            .values()
+            .filter(|coin| coin.height.is_some() && self.is_spendable(coin));
+        if confirmed.map(|coin| coin.output.value).sum::<Amount>() < paid.map(|it| it.value).sum() {
+            return Vec::new();
+        }
+        let Ancestry(package) = self.ancestry();
+        ancestors(&package, parents(transaction))
+            .into_iter()
+            .filter(|txid| {
+                !package[txid]
+                    .parents
+                    .iter()
+                    .any(|it| package.contains_key(it))
+            })
+            .map(|txid| (txid, package[&txid].size_vb))
+            .collect()
+    }
+
+    /// Holds the unconfirmed coins, until the next [`Self::set_held`].
+    pub fn hold_unconfirmed(&mut self) {
+        let unconfirmed = self
+            .view()
+            .coins
+            .values()
+            .filter(|coin| coin.height.is_none());
+        self.hold(&Vec::from_iter(unconfirmed.map(|coin| coin.outpoint)));
+    }
+
     /// Returns the spendable coins whose unconfirmed chain has no capacity for more transactions of this size.
     pub fn crowded_coins(&self, added: ChainSize) -> BTreeMap<OutPoint, Amount> {
         let ancestry = self.ancestry();

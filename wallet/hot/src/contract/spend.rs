@@ -18,6 +18,7 @@ use crate::{
     explorer::{ContractState, Explorer, ExplorerError},
     failure::{explorer_failure, failure},
     hot::HotWallet,
+    request::Request,
 };
 
 /// An unsigned contract spend.
@@ -118,34 +119,35 @@ pub fn sign(permitted: ApprovedPsbt, keys: &AccountKeys) -> Result<Transaction, 
     Ok(psbt::finalize(signed.psbt)?.1)
 }
 
-/// Stores and sends a spend. One with secrets is not stored; a repetition spends the same coins, so none is paid twice.
+/// Stores and sends a spend.
+///
+/// Security: one with secrets is stored only once a node has it, or a later sync could be the first to reveal them.
 pub async fn send(
     (wallet, explorer): (&HotWallet, &Explorer),
+    request: Request,
     transaction: &Transaction,
     has_secrets: bool,
     deadline: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
-    let (error, remedy) = if has_secrets {
-        let error = explorer.deliver(transaction, deadline).await.err();
-        (
-            error,
-            "may have arrived; run this again: the same coins cannot be paid twice",
-        )
-    } else {
-        let paid = wallet
-            .pay_signed(explorer, transaction.clone(), deadline)
-            .await
-            .map_err(failure)?;
-        (paid.unsent, "is stored, and `synod-wallet sync` sends it")
+    let (txid, mut deadline) = (transaction.compute_txid(), std::pin::pin!(deadline));
+    let explain = |error: ExplorerError, remedy| match error {
+        ExplorerError::Rejected(_) => explorer_failure(&error),
+        _ => explorer_failure(&error).hint(format!("transaction {txid} {remedy}")),
     };
-    match error {
-        None => Ok(()),
-        Some(error @ ExplorerError::Rejected(_)) => Err(explorer_failure(&error)),
-        Some(error) => Err(explorer_failure(&error).hint(format!(
-            "transaction {} {remedy}",
-            transaction.compute_txid()
-        ))),
+    if has_secrets {
+        let sent = explorer.deliver(transaction, &mut deadline).await;
+        sent.map_err(|error| {
+            explain(
+                error,
+                "may have arrived; run this again: the same coins cannot be paid twice",
+            )
+        })?;
     }
+    let paid = wallet
+        .pay_signed(explorer, request, transaction.clone(), deadline)
+        .await;
+    let sent = paid.map_err(failure)?.delivered().map(drop);
+    sent.map_err(|error| explain(error, "is stored, and `synod-wallet sync` sends it"))
 }
 
 /// Returns the coins that a branch lets out now, the oldest first and as many as fit.

@@ -3,7 +3,10 @@
 use std::future::Future;
 
 use bdk_esplora::esplora_client::OutputStatus;
-use synod_wallet_core::bitcoin::{OutPoint, Transaction, Txid};
+use synod_wallet_core::{
+    bitcoin::{OutPoint, Transaction, Txid},
+    wallet::ChainSize,
+};
 
 use super::{Explorer, ExplorerError};
 
@@ -100,6 +103,20 @@ impl Explorer {
         }
         let status: OutputStatus = response.json()?;
         Ok(status.txid)
+    }
+
+    /// Returns the number, size and fees of an unconfirmed transaction's descendants; `None` if the explorer does not say.
+    pub(crate) async fn descendants(&self, txid: Txid) -> Option<(ChainSize, u64)> {
+        let response = self.http.get(&format!("/v1/cpfp/{txid}")).await.ok()?;
+        let body: serde_json::Value = response.json().ok()?;
+        let all = body["descendants"].as_array()?;
+        let sum = |field| {
+            all.iter().try_fold(0_u32, |sum, it| {
+                sum.checked_add(it[field].as_u64()?.try_into().ok()?)
+            })
+        };
+        let (count, size_vb) = (all.len(), sum("weight")?.div_ceil(4).into());
+        Some((ChainSize { count, size_vb }, sum("fee")?.into()))
     }
 
     /// Returns another transaction that spends one of these inputs of a transaction.

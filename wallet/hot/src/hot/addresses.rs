@@ -7,7 +7,6 @@ use synod_wallet_core::{
 };
 
 use super::{HotError, HotWallet, LockedWallet, PayoutError};
-use crate::store::accounts::AccountStore;
 
 /// How many addresses past the revealed ones are searched for labels; an import accepts as many.
 const LABEL_SEARCH: u32 = 1000;
@@ -31,7 +30,7 @@ impl HotWallet {
         &self,
         locked: &mut LockedWallet<'_>,
     ) -> Result<IndexedAddress, HotError> {
-        if AccountStore(&self.store).lacks_addresses().await? {
+        if self.store.restore().await?.lacks_addresses {
             return Err(PayoutError::AddressesRestored.into());
         }
         let elsewhere = self.store.revealed_elsewhere().await?;
@@ -53,7 +52,7 @@ impl HotWallet {
             return Err(PayoutError::AddressIndex(limit).into());
         }
         self.skip_addresses(index).await?;
-        Ok(AccountStore(&self.store).mark_addresses_known().await?)
+        Ok(self.store.mark_addresses_known().await?)
     }
 
     /// Marks the first `count` receiving addresses as handed out.

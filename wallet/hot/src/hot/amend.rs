@@ -2,34 +2,25 @@
 
 use std::{collections::BTreeSet, future::pending};
 
-use serde_json::{Value, json};
 use synod_wallet_core::{
     bitcoin::{FeeRate, Psbt, Transaction, Txid},
-    psbt::{Overrides, Review, Signer},
-    wallet::{BuildError, MAX_PACKAGE_TRANSACTIONS, Package, Replacement, Wallet},
+    psbt::{Overrides, Signer},
+    wallet::{
+        BuildError, MAX_PACKAGE_TRANSACTIONS, Package, Replacement, Wallet, check_replacement_fee,
+    },
 };
 
-use super::{HotError, HotWallet, Order, Paid, Preview, rebuild::Rebuild};
+use super::{HotError, HotWallet, Order, Paid, rebuild::Rebuild};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    store::{PaymentRow, PaymentState},
+    request::{Amendment, Purpose},
+    store::PaymentState,
 };
 
 /// Most transactions that are looked at to find what an unconfirmed one builds on; most of them are confirmed.
 pub const MAX_ANCESTORS: usize = 1000;
 /// How often a fee rate is raised to what the network requires, if none is given. Each reason applies once.
 const MAX_RAISES: usize = 4;
-
-/// What is done about an unconfirmed payment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Amendment {
-    /// Replaces it by the same one with a higher fee.
-    Bump,
-    /// Replaces it by one to the wallet itself.
-    Cancel,
-    /// Pays for it, and for all that it builds on, by a child.
-    Cpfp,
-}
 
 /// An unconfirmed payment that is to be amended.
 #[derive(Debug, Clone, Copy)]
@@ -54,23 +45,12 @@ struct AmendmentBasis {
     fee_rate: FeeRate,
     package: Package,
     rebuild: Option<Rebuild>,
+    /// The fees of all descendants, which a replacement must cover. Only read if the wallet chooses the rate.
+    evicted_fee_sat: u64,
     fee_from_amount: bool,
 }
 
 impl HotWallet {
-    /// Builds and reviews the amendment of a payment without keeping or signing anything.
-    ///
-    /// # Errors
-    /// When it cannot be built.
-    pub async fn preview_amendment(
-        &self,
-        explorer: Option<&Explorer>,
-        request: &AmendRequest,
-    ) -> Result<Preview, HotError> {
-        self.preview_order(&self.amendment(explorer, request).await?)
-            .await
-    }
-
     /// Amends an unconfirmed payment; as with a payment, the transaction is durable before it is sent.
     ///
     /// # Errors
@@ -85,20 +65,6 @@ impl HotWallet {
         self.pay_order(keys, explorer, &order, pending()).await
     }
 
-    /// Makes a PSBT of the amendment of a payment, to be signed elsewhere.
-    ///
-    /// # Errors
-    /// When it cannot be built.
-    pub async fn draft_amendment(
-        &self,
-        explorer: Option<&Explorer>,
-        request: &AmendRequest,
-    ) -> Result<(Review, PaymentRow), HotError> {
-        let order = self.amendment(explorer, request).await?;
-        let (preview, payment) = self.draft_order(&order).await?;
-        Ok((preview.review, payment))
-    }
-
     /// Returns the order that builds the amendment of a payment.
     ///
     /// # Errors
@@ -109,20 +75,20 @@ impl HotWallet {
         request: &AmendRequest,
     ) -> Result<Order, HotError> {
         let (request, basis) = (*request, self.basis(explorer, request).await?);
-        let text = canonical(&request, basis.fee_from_amount);
+        let purpose = purpose(&request, basis.fee_from_amount);
         if request.amendment == Amendment::Cancel
             && let Some(abandoned) = self.find_abandoned(request.txid).await?
         {
             let fee_rate = basis.fee_rate;
-            return Ok(Order::new(text, request.overrides, move |wallet, _| {
+            return Ok(Order::new(purpose, request.overrides, move |wallet, _| {
                 wallet.build_conflict(&abandoned, fee_rate)
             }));
         }
-        let mut order = Order::new(text, request.overrides, move |wallet, _| {
+        let mut order = Order::new(purpose, request.overrides, move |wallet, _| {
             build(wallet, &request, &basis)
         });
         if request.amendment == Amendment::Bump {
-            order.label = self.label(&request.txid.to_string()).await?;
+            order.request.label = self.label(&request.txid.to_string()).await?;
         }
         // A child replaces nothing.
         order.instead_of = (request.amendment != Amendment::Cpfp).then_some(request.txid);
@@ -153,17 +119,17 @@ impl HotWallet {
         .await
     }
 
-    /// Returns the text that is compared when the request id of an amendment is reused.
-    pub async fn amendment_text(&self, request: &AmendRequest) -> Result<String, HotError> {
-        Ok(canonical(
-            request,
-            self.takes_fee_from_amount(request).await?,
-        ))
+    /// Returns what is compared when the request id of an amendment is reused.
+    pub async fn amendment_purpose(&self, request: &AmendRequest) -> Result<Purpose, HotError> {
+        Ok(purpose(request, self.takes_fee_from_amount(request).await?))
     }
 
     async fn takes_fee_from_amount(&self, request: &AmendRequest) -> Result<bool, HotError> {
         let payments = self.store.payments_of(request.txid).await?;
-        Ok(request.fee_from_amount || payments.iter().any(|row| sends_everything(&row.request)))
+        Ok(request.fee_from_amount
+            || payments
+                .iter()
+                .any(|row| row.request.purpose.sends_everything()))
     }
 
     /// Fetches what the build needs beforehand, because no request is sent while the wallet is locked.
@@ -189,7 +155,14 @@ impl HotWallet {
             Amendment::Bump => self.find_rebuild(explorer, request.txid).await?,
             _ => None,
         };
+        let descendants = match (explorer, request.fee_rate, request.amendment) {
+            (Some(explorer), None, Amendment::Bump | Amendment::Cancel) => {
+                explorer.descendants(request.txid).await
+            }
+            _ => None,
+        };
         Ok(AmendmentBasis {
+            evicted_fee_sat: descendants.map_or(0, |(_, fee_sat)| fee_sat),
             fee_rate,
             package,
             rebuild,
@@ -258,6 +231,13 @@ fn build(
             }
             Amendment::Cpfp => wallet.build_child(request.txid, basis.fee_rate, &basis.package),
         };
+        let built = built.and_then(|psbt| match wallet.cost(request.txid) {
+            Some(mut cost) if basis.evicted_fee_sat > 0 => {
+                cost.fee_sat += basis.evicted_fee_sat;
+                check_replacement_fee(psbt, wanted.fee_rate, &cost)
+            }
+            _ => Ok(psbt),
+        });
         match built {
             Err(BuildError::FeeTooLow(sat_per_kvb))
                 if request.fee_rate.is_none() && raises < MAX_RAISES =>
@@ -286,64 +266,11 @@ fn explain_absence(wallet: &Wallet, txid: Txid) -> BuildError {
     }
 }
 
-/// The request as text, as payments have it; `max` is kept for the next replacement.
-fn canonical(request: &AmendRequest, fee_from_amount: bool) -> String {
-    let txid = request.txid;
-    let mut text = match request.amendment {
-        Amendment::Bump if fee_from_amount => json!({"bump": txid, "max": true}),
-        Amendment::Bump => json!({"bump": txid}),
-        Amendment::Cancel => json!({"cancel": txid}),
-        Amendment::Cpfp => json!({"cpfp": txid}),
-    };
-    if let Some(rate) = request.fee_rate {
-        text["sat_per_kwu"] = json!(rate.to_sat_per_kwu());
-    }
-    text.to_string()
-}
-
-/// Returns the payment that a request replaces.
-pub(super) fn replaced_by(request: &str) -> Option<Txid> {
-    let request: Value = serde_json::from_str(request).ok()?;
-    let replaced = request.get("bump").or_else(|| request.get("cancel"))?;
-    replaced.as_str()?.parse().ok()
-}
-
-/// Returns the transaction whose fee a request bumps.
-pub(super) fn bumped_by(request: &str) -> Option<Txid> {
-    let request: Value = serde_json::from_str(request).ok()?;
-    request.get("bump")?.as_str()?.parse().ok()
-}
-
-/// Returns whether a payment sent the whole balance, so that a higher fee is deducted from its amount.
-fn sends_everything(request: &str) -> bool {
-    let request: Value = serde_json::from_str(request).unwrap_or_default();
-    request["max"] == true || (request[0][0].is_string() && request[0][1].is_null())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_replaced_txid_and_send_max_flag_are_parsed_from_stored_requests() {
-        let txid = "11".repeat(32);
-        let bump = format!(r#"{{"bump":"{txid}","max":true}}"#);
-        assert_eq!(
-            replaced_by(&bump).map(|it| it.to_string()),
-            Some(txid.clone())
-        );
-        assert!(sends_everything(&bump) && sends_everything(r#"[["bcrt1",null]]"#));
-        for other in [
-            r#"[["bcrt1",1000]]"#,
-            "[]",
-            "x",
-            r#"{"stake":0,"coins":[]}"#,
-        ] {
-            assert!(
-                !sends_everything(other) && replaced_by(other).is_none(),
-                "{other}"
-            );
-        }
-        assert_eq!(replaced_by(&format!(r#"{{"cpfp":"{txid}"}}"#)), None);
+fn purpose(request: &AmendRequest, fee_from_amount: bool) -> Purpose {
+    Purpose::Amendment {
+        amendment: request.amendment,
+        txid: request.txid,
+        sat_per_kwu: request.fee_rate.map(FeeRate::to_sat_per_kwu),
+        fee_from_amount: fee_from_amount && request.amendment == Amendment::Bump,
     }
 }

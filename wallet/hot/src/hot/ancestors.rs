@@ -1,11 +1,11 @@
-//! Fetching the fees of unconfirmed ancestors that others have sent, which effective fee rates depend on.
+//! Fetching the unconfirmed relatives that others have sent, which fee rates and the limits on chains depend on.
 
 use std::collections::BTreeSet;
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::Txid,
-    wallet::{Funding, Wallet},
+    wallet::{ChainSize, Funding, Wallet},
 };
 
 use super::{HotError, HotWallet};
@@ -56,4 +56,20 @@ impl HotWallet {
             Ok(())
         })
     }
+}
+
+/// Returns whether nodes would refuse another descendant of this size for one of some transactions, each given with its own.
+pub(super) async fn has_full_chain(
+    explorer: &Explorer,
+    roots: Vec<(Txid, u64)>,
+    added_vb: u64,
+) -> bool {
+    for (txid, root_vb) in roots {
+        let (count, size_vb) = (2, root_vb + added_vb);
+        let descendants = explorer.descendants(txid).await;
+        if descendants.is_some_and(|(chain, _)| !chain.admits(ChainSize { count, size_vb })) {
+            return true;
+        }
+    }
+    false
 }

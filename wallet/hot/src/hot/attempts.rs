@@ -1,186 +1,165 @@
-//! A payment and its attempts: the transactions that were stored under its request id, and their fee bumps. All that may have
-//! reached the network conflict with each other, so at most one confirms.
+//! Loading the attempts of a request: its stored transactions, and their fee bumps. All that may have reached the network
+//! conflict with each other, so at most one confirms.
 
-use std::collections::BTreeMap;
-
-use serde_json::json;
 use synod_wallet_core::{
-    bitcoin::{FeeRate, Transaction, Txid},
-    wallet::{Obstacle, Wallet},
+    bitcoin::{Transaction, Txid},
+    wallet::{Location, Obstacle, Wallet},
 };
 
-use super::{
-    HotError, HotWallet, Paid, amend::bumped_by, delivery::is_missing_inputs,
-    payment_id::unsigned_txid,
-};
+use super::{HotError, HotWallet, Paid, payment_id::unsigned_txid};
 use crate::{
     explorer::ExplorerError,
-    store::{PaymentRow, PaymentState, RequestKey, accounts::AccountStore},
+    request::{
+        Instruction, Request,
+        state::{Facts, State, state},
+    },
+    store::{EndReason, PaymentRow, PaymentState},
 };
-
-/// What a caller requests, in the form that is compared when its request id is reused.
-#[derive(Debug, Clone, Default)]
-pub struct Intent {
-    /// The idempotency key.
-    pub id: Option<String>,
-    /// What is paid to whom.
-    pub request: String,
-    /// How it is funded and labelled. The retry of a rejected payment may change this.
-    pub options: String,
-    /// The key under which the response to a batch is stored with it.
-    pub response_key: Option<RequestKey>,
-}
-
-impl Intent {
-    /// Creates an intent without funding options.
-    pub fn new(id: Option<String>, request: String) -> Self {
-        Self {
-            id,
-            request,
-            ..Self::default()
-        }
-    }
-
-    /// Adds the caller's metadata. This precedes [`Self::with_fee_rate`].
-    #[must_use]
-    pub fn with_metadata(mut self, metadata: &BTreeMap<String, String>) -> Self {
-        if !metadata.is_empty() {
-            self.options = format!("{}{METADATA_SEPARATOR}{}", self.options, json!(metadata));
-        }
-        self
-    }
-
-    /// Adds the fee rate that the caller has given. An estimate is not compared, because it changes between retries.
-    #[must_use]
-    pub fn with_fee_rate(mut self, given: Option<FeeRate>) -> Self {
-        self.options = append_fee_rate(self.options, given);
-        self
-    }
-}
-
-/// Precedes the metadata in the options of a request.
-const METADATA_SEPARATOR: &str = "\nmetadata ";
-
-/// Returns the metadata that a payment was requested with.
-pub(super) fn metadata(row: &PaymentRow) -> Option<BTreeMap<String, String>> {
-    let (_, rest) = row.options.as_ref()?.split_once(METADATA_SEPARATOR)?;
-    serde_json::from_str(rest.lines().next()?).ok()
-}
-
-/// Precedes the fee rate in the text of a request. The JSON or hash before it has no line break.
-const FEE_RATE_SEPARATOR: &str = "\nsat/kwu ";
-
-/// Appends the fee rate that a caller has given to the text of its request.
-pub fn append_fee_rate(request: String, given: Option<FeeRate>) -> String {
-    match given {
-        Some(rate) => format!("{request}{FEE_RATE_SEPARATOR}{}", rate.to_sat_per_kwu()),
-        None => request,
-    }
-}
-
-/// Compares the texts of two requests, and their fee rates if both have one. Earlier versions stored none.
-pub(super) fn is_same_request(stored: &str, repeated: &str) -> bool {
-    stored
-        .split(FEE_RATE_SEPARATOR)
-        .zip(repeated.split(FEE_RATE_SEPARATOR))
-        .all(|(first, second)| first == second)
-}
 
 /// What became of a request id.
 pub(super) enum RequestOutcome {
     /// This attempt is in the network, or is being delivered.
     Paid(Box<Paid>),
-    /// A new attempt can be made. The earlier ones, newest first, were rejected or abandoned.
-    Unpaid(Vec<PaymentRow>),
+    /// A new attempt can be made. The earlier ones were rejected or abandoned.
+    Unpaid(Vec<Attempt>),
 }
 
-/// One transaction of a payment.
-struct Attempt {
-    txid: Txid,
-    transaction: Transaction,
-    /// `None` if it was built elsewhere.
-    row: Option<PaymentRow>,
+/// One transaction of a request.
+pub(super) struct Attempt {
+    pub(super) txid: Txid,
+    /// That of a PSBT may be unsigned.
+    pub(super) transaction: Transaction,
+    /// `None` if it was built elsewhere, or last for another request.
+    pub(super) row: Option<PaymentRow>,
+    pub(super) facts: Facts,
+}
+
+impl Attempt {
+    /// `rows` are the times that the transaction was built, newest first.
+    pub(super) fn new(wallet: &Wallet, transaction: Transaction, rows: Vec<PaymentRow>) -> Self {
+        let (txid, stored) = (
+            transaction.compute_txid(),
+            rows.first().map(|row| row.state),
+        );
+        let is_broadcast = || {
+            stored == Some(PaymentState::Broadcast)
+                && wallet.obstacle(&transaction).is_none()
+                && !wallet.is_displaced(&transaction)
+        };
+        let location = match wallet.location(txid) {
+            None if wallet.is_unsent(txid) => Some(Location::Unsent),
+            // Syncs do not follow it, or an unsent replacement hides it.
+            None | Some(Location::Gone) if wallet.is_canonical(txid) || is_broadcast() => {
+                Some(Location::Mempool)
+            }
+            location => location,
+        };
+        let is_rejected = |row: &PaymentRow| {
+            matches!(
+                row.end_reason,
+                Some(EndReason::Rejected | EndReason::Undone)
+            )
+        };
+        let facts = Facts {
+            stored,
+            location,
+            is_refused: wallet.refusal(txid).is_some(),
+            was_accepted: wallet.was_accepted(txid),
+            is_rejected: stored.is_some() && rows.iter().all(is_rejected),
+            is_excluded: false,
+        };
+        Self {
+            txid,
+            transaction,
+            row: rows.into_iter().next(),
+            facts,
+        }
+    }
+
+    /// Returns whether a node may have it and the chain admits it, so that a retry must conflict with it.
+    pub(super) fn is_exposed(&self, wallet: &Wallet) -> bool {
+        self.facts.state() != State::Cancelled
+            && !matches!(
+                wallet.obstacle(&self.transaction),
+                Some(Obstacle::Conflict(_) | Obstacle::StaleCoinbase)
+            )
+    }
+}
+
+/// Returns the attempt that gives a request its state, unless all have ended.
+pub(super) fn current(attempts: &[Attempt]) -> Option<&Attempt> {
+    let furthest = attempts.iter().max_by_key(|it| it.facts.state());
+    furthest.filter(|it| it.facts.state() > State::Suspended)
+}
+
+/// Returns the last of some attempts that was stored.
+pub(super) fn newest(attempts: &[Attempt]) -> Option<&PaymentRow> {
+    attempts
+        .iter()
+        .filter_map(|it| it.row.as_ref())
+        .max_by_key(|row| row.id)
+}
+
+/// Returns why a request whose attempts have all ended gets no other.
+fn refusal<'a>(request: &Request, attempts: &'a [Attempt]) -> Option<&'a str> {
+    let own = attempts
+        .iter()
+        .filter_map(|it| it.row.as_ref())
+        .rfind(|row| row.request.number == request.number);
+    let is_lost = |row: &PaymentRow| {
+        !row.state.is_given_up()
+            || matches!(
+                row.end_reason,
+                Some(EndReason::Conflicted | EndReason::Lost)
+            )
+    };
+    if own.is_some_and(is_lost) || attempts.iter().any(|it| it.facts.was_accepted) {
+        let error = own.and_then(|row| row.error.as_deref());
+        Some(error.unwrap_or("it was cancelled, or other payments spent its coins"))
+    } else if request.is_single {
+        Some(
+            "it was rejected or abandoned, and allows no retry; once its withdrawal is cancelled, pay with a new request id",
+        )
+    } else {
+        (request.instruction == Instruction::Cancel)
+            .then_some("its withdrawal was reported as cancelled; unless that was refunded, pay with a new request id")
+    }
 }
 
 impl HotWallet {
-    /// Returns the stored attempts of a request, newest first; fails if its id belongs to another request.
-    pub async fn stored_attempts(&self, intent: &Intent) -> Result<Vec<PaymentRow>, HotError> {
-        let Some(id) = &intent.id else {
-            return Ok(Vec::new());
-        };
-        let rows = self.store.attempts(id).await?;
-        let is_taken = match rows.first() {
-            Some(newest) => newest.request != intent.request || newest.transaction.is_none(),
-            None => self.store.find_spend(id).await?.is_some(),
-        };
-        if is_taken {
-            return Err(HotError::RequestMismatch);
-        }
-        Ok(rows)
+    /// Returns the stored request that one repeats; fails if its key belongs to another.
+    pub async fn find_request(&self, request: &Request) -> Result<Option<Request>, HotError> {
+        Ok(self.store.find_request(request).await?)
     }
 
     pub(super) async fn find_earlier(
         &self,
         wallet: &Wallet,
-        intent: &Intent,
+        request: &Request,
     ) -> Result<RequestOutcome, HotError> {
-        let mut rows = Vec::new();
-        for row in self.stored_attempts(intent).await? {
-            // After a rejection, another request can build the identical transaction, which then pays only that request.
-            let is_given_up = matches!(row.state, PaymentState::Failed | PaymentState::Released);
-            if !is_given_up
-                || self
-                    .newest_row(row.txid)
-                    .await?
-                    .is_some_and(|newest| newest.id == row.id)
-            {
-                rows.push(row);
-            }
-        }
-        let Some(newest) = rows.first() else {
-            return self.allow_attempt(intent, rows).await;
+        let Some(stored) = self.find_request(request).await? else {
+            return Ok(RequestOutcome::Unpaid(Vec::new()));
         };
-        let attempts = rows.iter().filter_map(Attempt::stored).collect();
-        let attempts = self.with_bumps(wallet, attempts).await?;
-        if let Some(paid) = self.identify_current(wallet, &attempts).await? {
-            if newest
-                .options
-                .as_ref()
-                .is_some_and(|options| !is_same_request(options, &intent.options))
-            {
-                return Err(HotError::RequestMismatch);
+        let attempts = self.attempts_of(wallet, &stored).await?;
+        match (
+            state(&stored, attempts.iter().map(|it| it.facts), false),
+            current(&attempts),
+        ) {
+            (State::Draft, Some(draft)) => Err(HotError::RequestInUse(draft.txid)),
+            (_, Some(_)) => {
+                let paid = self
+                    .paid(wallet, &attempts)
+                    .await?
+                    .filter(|_| stored.has_options_of(request));
+                Ok(RequestOutcome::Paid(Box::new(
+                    paid.ok_or(HotError::RequestMismatch)?,
+                )))
             }
-            return Ok(RequestOutcome::Paid(Box::new(paid)));
+            (_, None) => match refusal(&stored, &attempts) {
+                Some(reason) => Err(HotError::RequestFailed(reason.to_owned())),
+                None => Ok(RequestOutcome::Unpaid(attempts)),
+            },
         }
-        let is_given_up = matches!(newest.state, PaymentState::Failed | PaymentState::Released);
-        if !is_given_up
-            || newest.is_lost()
-            || attempts
-                .iter()
-                .any(|attempt| wallet.was_accepted(attempt.txid))
-        {
-            let reason = newest
-                .error
-                .as_deref()
-                .unwrap_or("it was cancelled, or other payments spent its coins");
-            return Err(HotError::RequestFailed(reason.to_owned()));
-        }
-        self.allow_attempt(intent, rows).await
-    }
-
-    /// Allows another attempt of an unpaid request, unless its withdrawal may have been refunded.
-    async fn allow_attempt(
-        &self,
-        intent: &Intent,
-        earlier: Vec<PaymentRow>,
-    ) -> Result<RequestOutcome, HotError> {
-        if let Some(id) = &intent.id
-            && AccountStore(&self.store).is_request_cancelled(id).await?
-        {
-            let reason = "its withdrawal was reported as cancelled; unless that was refunded, pay with a new request id";
-            return Err(HotError::RequestFailed(reason.to_owned()));
-        }
-        Ok(RequestOutcome::Unpaid(earlier))
     }
 
     /// Returns a transaction or its fee bump, if one is in the network or is being delivered.
@@ -190,86 +169,107 @@ impl HotWallet {
     ) -> Result<Option<Paid>, HotError> {
         let locked = self.lock().await?;
         let (wallet, txid) = (&locked.state.wallet, transaction.compute_txid());
-        let first = Attempt {
-            txid,
-            transaction: wallet
-                .transaction(txid)
-                .unwrap_or_else(|| transaction.clone()),
-            row: self.newest_row(txid).await?,
-        };
-        let attempts = self.with_bumps(wallet, vec![first]).await?;
-        self.identify_current(wallet, &attempts).await
+        let signed = wallet
+            .transaction(txid)
+            .unwrap_or_else(|| transaction.clone());
+        let first = Attempt::new(wallet, signed, self.store.payments_of(txid).await?);
+        self.paid(wallet, &self.with_bumps(wallet, vec![first]).await?)
+            .await
     }
 
-    /// Returns the current one of some stored attempts and their fee bumps, and the transactions of all.
-    pub(super) async fn resolve_attempts(
-        &self,
-        wallet: &Wallet,
-        rows: &[PaymentRow],
-    ) -> Result<(Option<Paid>, Vec<Transaction>), HotError> {
-        let stored = rows.iter().filter_map(Attempt::stored).collect();
-        let attempts = self.with_bumps(wallet, stored).await?;
-        let paid = self.identify_current(wallet, &attempts).await?;
-        Ok((
-            paid,
-            attempts
-                .into_iter()
-                .map(|attempt| attempt.transaction)
-                .collect(),
-        ))
-    }
-
-    /// Returns the current one of some attempts, with the id of its payment.
-    async fn identify_current(
+    /// Describes the attempt that the network has, or else the one that is being delivered.
+    pub(super) async fn paid(
         &self,
         wallet: &Wallet,
         attempts: &[Attempt],
     ) -> Result<Option<Paid>, HotError> {
-        let Some(mut paid) = current(wallet, attempts) else {
+        let signed = current(attempts).filter(|it| it.facts.state() != State::Draft);
+        let Some((attempt, row)) =
+            signed.and_then(|it| Some((it, it.row.as_ref().or(newest(attempts))?)))
+        else {
             return Ok(None);
         };
-        paid.payment_id = self.payment_id(wallet, paid.txid).await?;
-        Ok(Some(paid))
+        let (txid, state) = (attempt.txid, attempt.facts.state());
+        let reason = wallet.refusal(txid).or(row.error.as_deref());
+        let reason = reason.unwrap_or("no broadcast has been acknowledged");
+        Ok(Some(Paid {
+            payment: row.id,
+            payment_id: self.payment_id(wallet, txid).await?,
+            txid,
+            transaction: attempt.transaction.clone(),
+            fee_sat: wallet.progress(txid, &attempt.transaction).fee_sat,
+            is_repeat: true,
+            is_confirmed: wallet
+                .is_followed(txid)
+                .then_some(state == State::Confirmed),
+            unsent: (state == State::Unsent).then(|| ExplorerError::Deferred(reason.to_owned())),
+        }))
     }
 
-    /// Returns the request id of the payment whose fee a transaction bumps.
-    pub(super) async fn inherited_request_id(
+    /// Loads a transaction or PSBT that the wallet knows.
+    pub(super) async fn attempt(
         &self,
         wallet: &Wallet,
         txid: Txid,
-        transaction: &Transaction,
-    ) -> Result<Option<String>, HotError> {
-        let mut rows = Vec::new();
-        for conflict in wallet.conflicts(transaction) {
-            rows.extend(
-                self.newest_row(conflict)
-                    .await?
-                    .filter(|row| row.request_id.is_some()),
-            );
-        }
-        rows.sort_by_key(|row| row.id);
-        for row in rows {
-            let attempts = self
-                .with_bumps(wallet, Vec::from_iter(Attempt::stored(&row)))
-                .await?;
-            if attempts.iter().any(|attempt| attempt.txid == txid) {
-                return Ok(row.request_id);
+    ) -> Result<Option<Attempt>, HotError> {
+        let rows = self.store.payments_of(txid).await?;
+        let transaction = match wallet
+            .transaction(txid)
+            .or_else(|| rows.first()?.transaction.clone())
+        {
+            None => self.store.find_listed(txid).await?.and_then(|it| it.draft),
+            known => known,
+        };
+        Ok(transaction.map(|it| Attempt::new(wallet, it, rows)))
+    }
+
+    /// Loads the attempts of a stored request, which for a batch include those that it retries.
+    pub(super) async fn attempts_of(
+        &self,
+        wallet: &Wallet,
+        request: &Request,
+    ) -> Result<Vec<Attempt>, HotError> {
+        let (batch, rows) = (request.purpose.batch(), self.store.attempts(request).await?);
+        let mut stored = batch.map_or_else(Vec::new, |it| it.earlier.clone());
+        stored.extend(rows.iter().map(|row| (row.id, row.txid)));
+        let (mut own, mut disowned) = (Vec::new(), Vec::new());
+        for (at, &(number, txid)) in stored.iter().enumerate() {
+            let is_rebuilt = stored[at + 1..].iter().any(|(_, later)| *later == txid);
+            let Some(mut attempt) = self.attempt(wallet, txid).await?.filter(|_| !is_rebuilt)
+            else {
+                continue;
+            };
+            let is_live = batch.is_none() && !rows[at].state.is_given_up();
+            if is_live || attempt.row.as_ref().is_some_and(|row| row.id == number) {
+                own.push(attempt);
+                continue;
             }
+            // Correctness: another request has built the identical transaction, which then pays only that one. If that was
+            // abandoned too, it can still pay the recipients of this one.
+            let is_excluded =
+                attempt.facts.stored != Some(PaymentState::Released) || wallet.is_canonical(txid);
+            (attempt.row, attempt.facts) = (
+                None,
+                Facts {
+                    is_excluded,
+                    ..Facts::default()
+                },
+            );
+            disowned.push(attempt);
         }
-        Ok(None)
+        disowned.extend(self.with_bumps(wallet, own).await?);
+        Ok(disowned)
     }
 
     /// Appends the fee bumps of some attempts. Those from another copy of the wallet have no request, and are recognized by
     /// their inputs and recipients.
-    async fn with_bumps(
+    pub(super) async fn with_bumps(
         &self,
         wallet: &Wallet,
         mut attempts: Vec<Attempt>,
     ) -> Result<Vec<Attempt>, HotError> {
         // If the request is itself a fee bump, the transaction that it replaces does not fulfill it.
-        let original = attempts
-            .first()
-            .and_then(|first| bumped_by(&first.row.as_ref()?.request));
+        let original = newest(&attempts).and_then(|row| row.request.purpose.bumped());
         let mut next = 0;
         while next < attempts.len() {
             for txid in wallet.conflicts(&attempts[next].transaction) {
@@ -278,15 +278,13 @@ impl HotWallet {
                 }
                 let earlier = attempts[next].txid;
                 let is_bump = match self.requested_row(wallet, txid).await? {
-                    Some(row) => row.txid == earlier || bumped_by(&row.request) == Some(earlier),
+                    Some(row) => {
+                        row.txid == earlier || row.request.purpose.bumped() == Some(earlier)
+                    }
                     None => wallet.pays_same(&attempts[next].transaction, txid),
                 };
-                if is_bump && let Some(transaction) = wallet.transaction(txid) {
-                    attempts.push(Attempt {
-                        txid,
-                        transaction,
-                        row: self.newest_row(txid).await?,
-                    });
+                if is_bump {
+                    attempts.extend(self.attempt(wallet, txid).await?);
                 }
             }
             next += 1;
@@ -300,7 +298,7 @@ impl HotWallet {
         wallet: &Wallet,
         txid: Txid,
     ) -> Result<Option<PaymentRow>, HotError> {
-        let has_request = |row: &PaymentRow| !row.request.is_empty();
+        let has_request = |row: &PaymentRow| !row.request.purpose.is_prebuilt();
         if let Some(row) = self.newest_row(txid).await?.filter(has_request) {
             return Ok(Some(row));
         }
@@ -313,72 +311,4 @@ impl HotWallet {
     pub(super) async fn newest_row(&self, txid: Txid) -> Result<Option<PaymentRow>, HotError> {
         Ok(self.store.payments_of(txid).await?.into_iter().next())
     }
-}
-
-impl Attempt {
-    fn stored(row: &PaymentRow) -> Option<Self> {
-        Some(Self {
-            txid: row.txid,
-            transaction: row.transaction.clone()?,
-            row: Some(row.clone()),
-        })
-    }
-}
-
-/// Returns the attempt that the network has, or else the one that is being delivered.
-fn current(wallet: &Wallet, attempts: &[Attempt]) -> Option<Paid> {
-    let newest =
-        |is_wanted: &dyn Fn(&Attempt) -> bool| attempts.iter().rfind(|attempt| is_wanted(attempt));
-    let attempt =
-        newest(&|attempt| wallet.is_canonical(attempt.txid) && !wallet.is_unsent(attempt.txid))
-            .or_else(|| {
-                // Syncs do not follow it, or an unsent replacement hides it.
-                newest(&|attempt| {
-                    attempt
-                        .row
-                        .as_ref()
-                        .is_some_and(|row| row.state == PaymentState::Broadcast)
-                        && !is_excluded(wallet, &attempt.transaction)
-                })
-            })
-            .or_else(|| newest(&|attempt| wallet.is_unsent(attempt.txid)))?;
-    let row = attempt
-        .row
-        .as_ref()
-        .or_else(|| attempts.first()?.row.as_ref())?;
-    let reason = row
-        .error
-        .as_deref()
-        .unwrap_or("no broadcast has been acknowledged");
-    let progress = wallet.progress(attempt.txid, &attempt.transaction);
-    Some(Paid {
-        payment: row.id,
-        payment_id: attempt.txid,
-        txid: attempt.txid,
-        transaction: attempt.transaction.clone(),
-        fee_sat: progress.fee_sat,
-        is_repeat: true,
-        is_confirmed: progress.height.is_some(),
-        unsent: wallet
-            .is_unsent(attempt.txid)
-            .then_some(reason)
-            .or(wallet.refusal(attempt.txid))
-            .map(|reason| ExplorerError::Deferred(reason.to_owned())),
-    })
-}
-
-/// Returns the rejected or abandoned attempts that a node may have and could still confirm. A retry must conflict with each.
-pub(super) fn exposed<'r>(wallet: &Wallet, rows: &'r [PaymentRow]) -> Vec<&'r Transaction> {
-    rows.iter()
-        .filter(|row| row.error.as_deref().is_none_or(is_missing_inputs))
-        .filter_map(|row| row.transaction.as_ref())
-        .filter(|transaction| !is_excluded(wallet, transaction))
-        .collect()
-}
-
-fn is_excluded(wallet: &Wallet, transaction: &Transaction) -> bool {
-    matches!(
-        wallet.obstacle(transaction),
-        Some(Obstacle::Conflict(_) | Obstacle::StaleCoinbase)
-    )
 }

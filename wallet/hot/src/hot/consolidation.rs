@@ -19,6 +19,7 @@ use utoipa::ToSchema;
 use super::{HotError, HotWallet, Order, Paid};
 use crate::{
     explorer::Explorer,
+    request::Purpose,
     responses::txid_hex,
     store::{Envelope, RequestKey},
 };
@@ -190,11 +191,11 @@ impl<'w> ConsolidationRun<'w> {
             .front()
             .map(|merge| merge.coins.clone())
             .unwrap_or_default();
-        let (request, fee_rate) = (json!({"consolidate": coins.len()}), self.fee_rate);
-        let mut order = Order::new(request.to_string(), self.overrides, move |wallet, _| {
+        let fee_rate = self.fee_rate;
+        let mut order = Order::new(Purpose::Consolidation, self.overrides, move |wallet, _| {
             wallet.build_merge(&coins, fee_rate)
         });
-        order.label = Some("consolidation".to_owned());
+        order.request.label = Some("consolidation".to_owned());
         order.response_key = self
             .response_key
             .as_ref()

@@ -5,8 +5,8 @@ use synod_wallet_core::{
     contract::{Branch, Contract},
 };
 
-use super::{HotError, HotWallet, attempts::is_same_request, now_unix};
-use crate::store::{PayoutFilter, StoredSpend};
+use super::{HotError, HotWallet};
+use crate::{request::Request, store::StoredSpend};
 
 impl HotWallet {
     /// Marks the output of a contract spend as the wallet's own where it is, and records what a fee bump of it needs.
@@ -31,25 +31,13 @@ impl HotWallet {
     ///
     /// # Errors
     /// [`HotError::RequestMismatch`] when the id came with another request; when the database fails.
-    pub async fn find_spend(
-        &self,
-        request_id: &str,
-        request: &str,
-    ) -> Result<Option<StoredSpend>, HotError> {
-        let payouts = PayoutFilter {
-            request_id: Some(request_id.to_owned()),
-            ..PayoutFilter::default()
-        };
-        match self.store.find_spend(request_id).await? {
-            Some(kept) if !is_same_request(&kept.request, request) => {
-                Err(HotError::RequestMismatch)
+    pub async fn find_spend(&self, request: &Request) -> Result<Option<StoredSpend>, HotError> {
+        match self.find_request(request).await? {
+            Some(stored) if stored.has_options_of(request) => {
+                Ok(self.store.find_spend(&stored).await?)
             }
-            None if self.store.find_request(request_id).await?.is_some()
-                || !self.store.payouts(&payouts, 1).await?.is_empty() =>
-            {
-                Err(HotError::RequestMismatch)
-            }
-            kept => Ok(kept),
+            Some(_) => Err(HotError::RequestMismatch),
+            None => Ok(None),
         }
     }
 
@@ -60,19 +48,15 @@ impl HotWallet {
     /// As [`HotWallet::find_spend`].
     pub async fn store_spend(
         &self,
-        request_id: &str,
+        request: &Request,
         spend: StoredSpend,
     ) -> Result<(StoredSpend, bool), HotError> {
         loop {
-            if self
-                .store
-                .insert_spend(request_id, &spend, now_unix())
-                .await?
-            {
+            if self.store.insert_spend(request, &spend).await? {
                 return Ok((spend, true));
             }
             // One that was refused meanwhile is gone again.
-            if let Some(first) = self.find_spend(request_id, &spend.request).await? {
+            if let Some(first) = self.find_spend(request).await? {
                 return Ok((first, false));
             }
         }

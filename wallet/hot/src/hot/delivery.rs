@@ -53,7 +53,7 @@ enum Submission {
 }
 
 /// Returns whether a node that rejects a transaction for this reason may keep it as an orphan.
-pub(super) fn is_missing_inputs(reason: &str) -> bool {
+fn is_missing_inputs(reason: &str) -> bool {
     reason.contains("missingorspent") || reason.contains("missing-inputs")
 }
 
@@ -117,18 +117,26 @@ impl Deliveries<'_> {
         Ok(paid)
     }
 
-    /// Stores a transaction that was signed elsewhere and has just been accepted, if it spends the wallet's coins. It is then
-    /// sent again even if the mempool loses it before the next sync. An error is only logged, because the payment is made.
+    /// Stores a transaction that was signed elsewhere and has just been accepted, if the wallet built it or it spends its coins.
+    /// It is then sent again even if the mempool loses it before the next sync. An error is only logged, because the payment is made.
     pub async fn record_broadcast(self, transaction: &Transaction) {
         let txid = transaction.compute_txid();
         let stored = async {
             let mut locked = self.hot.lock_recent().await?;
             let wallet = &locked.state.wallet;
-            if wallet.transaction(txid).is_some()
-                || !wallet.spends_own_coins(transaction)
-                || wallet.obstacle(transaction).is_some()
-            {
+            if wallet.transaction(txid).is_some() || wallet.obstacle(transaction).is_some() {
                 return Ok::<(), HotError>(());
+            }
+            if !wallet.spends_own_coins(transaction) {
+                if self.hot.newest_row(txid).await?.is_none()
+                    && self.hot.find_contract(txid).await?.is_none()
+                {
+                    return Ok(());
+                }
+                self.requeue(&mut locked, transaction).await?;
+                return self
+                    .settle(&mut locked, transaction, Settlement::Accepted)
+                    .await;
             }
             locked
                 .edit()
@@ -204,6 +212,12 @@ impl Deliveries<'_> {
             let is_first = submission != Submission::Repeated;
             let delivery = match obstructed {
                 Some(delivery) => delivery,
+                None if !is_first && self.is_late_claim(explorer, transaction).await? => {
+                    let mut locked = self.hot.lock_recent().await?;
+                    self.settle(&mut locked, transaction, Settlement::Late)
+                        .await?;
+                    Delivery::Failed(String::new())
+                }
                 None => self.broadcast(explorer, transaction, is_first).await?,
             };
             let reason = match &delivery {
@@ -341,7 +355,7 @@ impl Deliveries<'_> {
             Settlement::Replaced
         } else {
             tracing::warn!(wallet = self.hot.name, txid = %transaction.compute_txid(), "payment lost");
-            Settlement::Lost
+            Settlement::Conflicted
         };
         self.settle(&mut locked, transaction, settlement).await?;
         Ok(Delivery::Failed(
@@ -364,11 +378,11 @@ impl Deliveries<'_> {
                 // No sync may have found yet that the mempool has lost them too.
                 descendants.extend(wallet.dependent_payments(txid));
             }
-            settlements.extend(
-                descendants
-                    .into_iter()
-                    .map(|child| (child, Settlement::Lost)),
-            );
+            let inherited = match settlement {
+                Settlement::Conflicted | Settlement::Replaced => Settlement::Conflicted,
+                _ => Settlement::Lost,
+            };
+            settlements.extend(descendants.into_iter().map(|child| (child, inherited)));
             for (txid, _) in &settlements {
                 wallet.mark_evicted(*txid, now_unix());
             }
@@ -406,7 +420,11 @@ impl Deliveries<'_> {
         let revision = self
             .hot
             .store
-            .requeue(transaction, changes.as_ref(), now_unix())
+            .requeue(
+                transaction,
+                changes.as_ref(),
+                !locked.state.wallet.spends_own_coins(transaction),
+            )
             .await?;
         locked.committed(Some(revision));
         Ok(())
@@ -415,6 +433,7 @@ impl Deliveries<'_> {
     /// Fails the payments whose coins a recreated network does not have.
     pub(super) async fn fail_stranded(self) -> Result<(), HotError> {
         let _turn = self.hot.turn().await?;
+        self.hot.store.forget_chain().await?;
         let mut locked = self.hot.lock().await?;
         for transaction in locked.state.wallet.undelivered() {
             let wallet = &locked.state.wallet;
@@ -429,13 +448,16 @@ impl Deliveries<'_> {
         Ok(())
     }
 
-    /// Abandons a payment that is unsent or was evicted. Without an explorer, the caller takes the risk that the network has it.
+    /// Abandons a payment that is unsent, evicted or conflicted. Without an explorer, the caller takes the risk that the network has it.
     ///
     /// # Errors
     /// [`HotError::NotFound`] when there is no such payment, [`HotError::AlreadySent`] when the network has it, or when the
     /// explorer is unreachable.
     pub async fn give_up(self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
         let _turn = self.hot.turn().await?;
+        if self.hot.store.mark_lost(txid).await? {
+            return Ok(());
+        }
         let not_found = || HotError::NotFound(format!("unsent payment {txid}"));
         let (transaction, was_unsent) = self
             .hot

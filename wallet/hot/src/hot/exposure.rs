@@ -7,8 +7,11 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, raw::is_raw};
-use crate::explorer::Explorer;
+use super::{HotError, HotWallet, attempts::Attempt};
+use crate::{
+    explorer::Explorer,
+    request::{Purpose, state::State},
+};
 
 /// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
 pub(super) const CONFLICT_CONFIRMATIONS: u32 = 6;
@@ -18,13 +21,16 @@ impl HotWallet {
     pub(super) async fn find_partial_payment(
         &self,
         scripts: &HashSet<ScriptBuf>,
-        attempts: &[Transaction],
+        attempts: &[Attempt],
     ) -> Result<Option<Txid>, HotError> {
-        let txids = Vec::from_iter(attempts.iter().map(Transaction::compute_txid));
+        let txids = Vec::from_iter(attempts.iter().map(|it| it.txid));
         let locked = self.lock_about(&txids).await?;
         let wallet = &locked.state.wallet;
-        for attempt in attempts {
-            for txid in wallet.conflicts(attempt) {
+        for attempt in attempts
+            .iter()
+            .filter(|it| it.facts.was_accepted || !it.facts.is_rejected)
+        {
+            for txid in wallet.conflicts(&attempt.transaction) {
                 let pays_recipient = wallet.transaction(txid).is_some_and(|conflict| {
                     conflict
                         .output
@@ -36,7 +42,7 @@ impl HotWallet {
                     && self
                         .requested_row(wallet, txid)
                         .await?
-                        .is_none_or(|row| is_raw(&row.request))
+                        .is_none_or(|row| matches!(row.request.purpose, Purpose::Raw(_)))
                 {
                     return Ok(Some(txid));
                 }
@@ -45,64 +51,60 @@ impl HotWallet {
         Ok(None)
     }
 
-    /// Returns the attempts that could still confirm, now or after a reorganization.
-    pub(super) async fn exposed_attempts(
+    /// Finds out which suspended attempts cannot confirm, even after a reorganization.
+    pub(super) async fn mark_excluded(
         &self,
-        attempts: Vec<Transaction>,
-        explorer: Option<&Explorer>,
-    ) -> Result<Vec<Transaction>, HotError> {
-        let final_height = self.final_height(explorer).await?;
-        self.exposed_above(final_height, attempts, explorer).await
-    }
-
-    /// As [`Self::exposed_attempts`], with a final height that the caller knows.
-    pub(super) async fn exposed_above(
-        &self,
+        attempts: &mut [Attempt],
         final_height: Option<u32>,
-        attempts: Vec<Transaction>,
         explorer: Option<&Explorer>,
-    ) -> Result<Vec<Transaction>, HotError> {
-        let deep_height = self
-            .read_recent(Wallet::height)
-            .await?
-            .checked_sub(CONFLICT_CONFIRMATIONS - 1);
-        let settled_height = deep_height.max(final_height);
-        let mut exposed = Vec::new();
+    ) -> Result<(), HotError> {
         for attempt in attempts {
-            let obstacle = self
-                .read_about(&[attempt.compute_txid()], |wallet| {
-                    wallet.obstacle(&attempt)
-                })
-                .await?;
-            let conflict_height = match (obstacle, explorer) {
-                (Some(Obstacle::StaleCoinbase), _) => continue,
-                (Some(Obstacle::Conflict(winner)), _) => {
-                    self.read_about(&[winner], |wallet| {
-                        wallet.find_history_entry(winner)?.height
-                    })
-                    .await?
-                }
-                (Some(Obstacle::MissingAncestor(deposit)), Some(explorer)) => {
-                    self.double_spend_height(&deposit, explorer).await?
-                }
-                _ => None,
-            };
-            if conflict_height.is_none() || conflict_height > settled_height {
-                exposed.push(attempt);
+            if attempt.facts.state() == State::Suspended {
+                attempt.facts.is_excluded =
+                    self.is_excluded(attempt, final_height, explorer).await?;
             }
         }
-        Ok(exposed)
+        Ok(())
     }
 
-    /// Returns the height at which the sender of a deposit has spent its inputs otherwise. Syncs do not see that.
+    pub(super) async fn is_excluded(
+        &self,
+        attempt: &Attempt,
+        final_height: Option<u32>,
+        explorer: Option<&Explorer>,
+    ) -> Result<bool, HotError> {
+        let read = |wallet: &Wallet| (wallet.obstacle(&attempt.transaction), wallet.height());
+        let (obstacle, tip) = self.read_about(&[attempt.txid], read).await?;
+        let conflict_height = match (obstacle, explorer) {
+            (Some(Obstacle::StaleCoinbase), _) => return Ok(true),
+            (Some(Obstacle::Conflict(winner)), _) => {
+                self.read_about(&[winner], |wallet| {
+                    wallet.find_history_entry(winner)?.height
+                })
+                .await?
+            }
+            (Some(Obstacle::MissingAncestor(deposit)), Some(explorer)) => {
+                self.double_spend_height(&deposit, explorer).await?
+            }
+            (None, Some(explorer)) => {
+                self.double_spend_height(&attempt.transaction, explorer)
+                    .await?
+            }
+            (_, None) => None,
+        };
+        let deep_height = tip.checked_sub(CONFLICT_CONFIRMATIONS - 1);
+        Ok(conflict_height.is_some() && conflict_height <= deep_height.max(final_height))
+    }
+
+    /// Returns the height at which the inputs of others in a transaction were spent otherwise. Syncs do not see that.
     async fn double_spend_height(
         &self,
-        deposit: &Transaction,
+        transaction: &Transaction,
         explorer: &Explorer,
     ) -> Result<Option<u32>, HotError> {
         let Some(winner) = self
             .deliveries()
-            .foreign_conflict(explorer, deposit)
+            .foreign_conflict(explorer, transaction)
             .await?
         else {
             return Ok(None);

@@ -83,6 +83,12 @@ impl LockedWallet<'_> {
         }
     }
 
+    /// Keeps unconfirmed coins from being selected while this lock is held.
+    pub(super) fn hold_unconfirmed(&mut self) {
+        self.state.wallet.hold_unconfirmed();
+        self.state.held_revision = None;
+    }
+
     /// Records that the database has all changes; `revision` is `None` if there was nothing to write.
     pub(super) fn committed(&mut self, revision: Option<i64>) {
         // A dropped operation of another process can commit after releasing the lock. The gap then causes a reload.

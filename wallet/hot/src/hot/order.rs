@@ -9,15 +9,17 @@ use synod_wallet_core::{
 };
 
 use super::{
-    Extent, HotError, HotWallet, Intent, LockedWallet, Paid, Turn,
-    attempts::{RequestOutcome, exposed},
+    Extent, HotError, HotWallet, LockedWallet, Paid, Turn,
+    ancestors::has_full_chain,
+    attempts::{Attempt, RequestOutcome, newest},
     delivery::{StoredPayment, is_unobstructed},
     now_unix,
-    payment_id::continued_by,
     replay::{batch_response, draft_response},
+    restored::check_unpaid,
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
+    request::{Purpose, Request},
     store::{NewPayment, PaymentRow, RequestKey},
 };
 
@@ -29,25 +31,23 @@ type Builder = dyn Fn(&Wallet, Option<&Transaction>) -> Result<Psbt, BuildError>
 
 /// A transaction to be built: a payment, a replacement or a stake transaction.
 pub struct Order {
-    /// The caller's id: an order that is repeated with it is paid once.
-    pub request_id: Option<String>,
+    /// What the caller has asked for.
+    pub request: Request,
+    /// Whether it is paid although an unexplained spend may have paid it.
+    pub ignores_restore: bool,
+    pub(super) fee_from_amount: bool,
     /// The key under which the response to a PSBT or a batch is stored with it.
     pub response_key: Option<RequestKey>,
     /// Sentences for the review.
     pub notes: Vec<String>,
     /// The payees in the order in which the review lists them, with their labels.
     pub payees: Vec<PaymentText>,
-    /// The label of the transaction.
-    pub label: Option<String>,
     /// The refusals that are overridden.
     pub overrides: Overrides,
     /// The transaction that it replaces.
     pub(super) instead_of: Option<Txid>,
     /// The earlier attempts that it must conflict with, if it has no request id to find them by.
     pub(super) exposed: Vec<Transaction>,
-    /// The request as text, which is compared when the id is reused.
-    pub(super) request: String,
-    options: String,
     build: Box<Builder>,
     /// The history that `build` needs.
     extent: Extent,
@@ -55,7 +55,7 @@ pub struct Order {
 
 impl Order {
     pub(super) fn new(
-        request: String,
+        purpose: Purpose,
         overrides: Overrides,
         build: impl Fn(&Wallet, Option<&Transaction>) -> Result<Psbt, BuildError>
         + Send
@@ -63,16 +63,15 @@ impl Order {
         + 'static,
     ) -> Self {
         Self {
-            request_id: None,
+            request: Request::new(None, purpose),
+            ignores_restore: false,
+            fee_from_amount: false,
             response_key: None,
             notes: Vec::new(),
             payees: Vec::new(),
-            label: None,
             overrides,
             instead_of: None,
             exposed: Vec::new(),
-            request,
-            options: String::new(),
             build: Box::new(build),
             extent: Extent::Complete,
         }
@@ -88,36 +87,17 @@ impl Order {
 
     /// Returns the history that is needed unless the request id has earlier attempts.
     fn extent(&self) -> Extent {
-        if self.exposed.is_empty() && continued_by(&self.request).is_none() {
+        if self.exposed.is_empty() && self.request.purpose.continued().is_none() {
             self.extent
         } else {
             Extent::Complete
         }
     }
 
-    /// Replaces the text that is compared when the request id is reused.
-    pub(crate) fn with_request(self, request: String) -> Self {
+    /// Replaces the request; one without a label keeps that of the order.
+    pub fn with_request(self, mut request: Request) -> Self {
+        request.label = request.label.or(self.request.label);
         Self { request, ..self }
-    }
-
-    /// Replaces the request id and all that is compared when it is reused.
-    pub fn with_intent(self, intent: Intent) -> Self {
-        Self {
-            request_id: intent.id,
-            request: intent.request,
-            options: intent.options,
-            ..self
-        }
-    }
-
-    /// Returns what identifies this request when it is repeated.
-    pub fn intent(&self) -> Intent {
-        Intent {
-            id: self.request_id.clone(),
-            request: self.request.clone(),
-            options: self.options.clone(),
-            response_key: self.response_key.clone(),
-        }
     }
 }
 
@@ -128,8 +108,8 @@ pub struct Preview {
     pub review: Review,
     /// Later payments that are cancelled with the one whose place it takes, parents before children.
     pub cancelled: Vec<Txid>,
-    intent: Intent,
-    label: Option<String>,
+    request: Request,
+    response_key: Option<RequestKey>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
     /// The id of the payment, unless this is its first attempt.
@@ -183,7 +163,12 @@ impl Ready<'_> {
         let fee_sat = preview.review.fee_sat;
         let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
         let mut stored = wallet
-            .store_signed(locked, preview.intent, preview.label, transaction)
+            .store_signed(
+                locked,
+                preview.request,
+                preview.response_key.as_ref(),
+                transaction,
+            )
             .await?;
         stored.paid.fee_sat = fee_sat;
         stored.paid.payment_id = preview.payment_id.unwrap_or(stored.paid.txid);
@@ -214,32 +199,71 @@ impl HotWallet {
         explorer: Option<&'w Explorer>,
         order: &'w Order,
     ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
+        self.prepare_as(explorer, order, false)
+    }
+
+    fn prepare_as<'w>(
+        &'w self,
+        explorer: Option<&'w Explorer>,
+        order: &'w Order,
+        is_psbt: bool,
+    ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
         Box::pin(async move {
             let turn = self.turn().await?;
-            let (extent, id) = (order.extent(), order.request_id.as_deref());
-            let mut locked = self.lock_for_request(extent, id).await?;
-            if !locked.state.wallet.undelivered().is_empty() {
+            let suspects = self.suspects(order).await?;
+            let (extent, request) = (
+                order.extent(),
+                &Request {
+                    is_psbt,
+                    ..order.request.clone()
+                },
+            );
+            let mut locked = self.lock_for_request(extent, request).await?;
+            if explorer.is_some() && !locked.state.wallet.undelivered().is_empty() {
                 drop(locked);
                 self.deliveries().deliver_earlier(&turn, explorer).await?;
-                locked = self.lock_for_request(extent, id).await?;
+                locked = self.lock_for_request(extent, request).await?;
             }
-            let earlier = match self
-                .find_earlier(&locked.state.wallet, &order.intent())
-                .await?
-            {
-                RequestOutcome::Paid(paid) => {
-                    drop((locked, turn));
-                    return Ok(Prepared::Repeat(Box::new(paid.with_fee(explorer).await)));
+            let mut unasked = explorer.filter(|_| {
+                order.instead_of.is_none() && !matches!(request.purpose, Purpose::Record(_))
+            });
+            let mut is_crowded = false;
+            loop {
+                let wallet = &locked.state.wallet;
+                let earlier = match self.find_earlier(wallet, request).await? {
+                    RequestOutcome::Paid(paid) => {
+                        drop((locked, turn));
+                        return Ok(Prepared::Repeat(Box::new(paid.look_up(explorer).await)));
+                    }
+                    RequestOutcome::Unpaid(earlier) => earlier,
+                };
+                let built = self.build(&locked, order, &earlier).await;
+                check_unpaid(&suspects, order, wallet, built.as_ref().ok())?;
+                let mut preview = built?;
+                let chains =
+                    unasked.map(|_| wallet.avoidable_chains(&preview.review.psbt().unsigned_tx));
+                if let Some((explorer, chains)) =
+                    unasked.take().zip(chains.filter(|it| !it.is_empty()))
+                {
+                    drop(locked);
+                    is_crowded = has_full_chain(explorer, chains, preview.review.size_vb).await;
+                    locked = self.lock_for_request(extent, request).await?;
+                    continue;
                 }
-                RequestOutcome::Unpaid(earlier) => earlier,
-            };
-            let preview = self.build(&locked, order, &earlier).await?;
-            Ok(Prepared::Ready(Box::new(Ready {
-                preview,
-                wallet: self,
-                locked,
-                turn,
-            })))
+                if is_crowded {
+                    locked.hold_unconfirmed();
+                    preview = self
+                        .build(&locked, order, &earlier)
+                        .await
+                        .unwrap_or(preview);
+                }
+                return Ok(Prepared::Ready(Box::new(Ready {
+                    preview,
+                    wallet: self,
+                    locked,
+                    turn,
+                })));
+            }
         })
     }
 
@@ -250,16 +274,16 @@ impl HotWallet {
     pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
         let turn = self.turn().await?;
         let locked = self
-            .lock_for_request(preview.extent, preview.intent.id.as_deref())
+            .lock_for_request(preview.extent, &preview.request)
             .await?;
         let RequestOutcome::Unpaid(earlier) = self
-            .find_earlier(&locked.state.wallet, &preview.intent)
+            .find_earlier(&locked.state.wallet, &preview.request)
             .await?
         else {
             return Ok(None);
         };
         let (wallet, unsigned) = (&locked.state.wallet, &preview.review.psbt().unsigned_tx);
-        let is_valid = earlier.first().map(|payment| payment.id) == preview.retried
+        let is_valid = newest(&earlier).map(|row| row.id) == preview.retried
             && wallet.preconditions(unsigned, preview.instead_of) == preview.preconditions;
         Ok(is_valid.then_some(Ready {
             preview,
@@ -274,9 +298,15 @@ impl HotWallet {
     /// # Errors
     /// When it cannot be built, or a safety rule refuses.
     pub async fn draft_order(&self, order: &Order) -> Result<(Preview, PaymentRow), HotError> {
-        let _turn = self.turn().await?;
-        let mut locked = self.lock_with(order.extent()).await?;
-        let preview = self.build(&locked, order, &[]).await?;
+        let Ready {
+            preview,
+            mut locked,
+            turn: _turn,
+            ..
+        } = match self.prepare_as(None, order, true).await? {
+            Prepared::Ready(ready) => *ready,
+            Prepared::Repeat(paid) => return Err(HotError::RequestInUse(paid.txid)),
+        };
         let review = &preview.review;
         let refused = review.refusals(order.overrides);
         if !refused.is_empty() {
@@ -291,11 +321,11 @@ impl HotWallet {
         let now = now_unix();
         let draft = NewPayment {
             response: draft_response(order, review),
-            request_id: order.request_id.clone(),
-            request: order.request.clone(),
-            options: order.options.clone(),
+            request: Request {
+                is_psbt: true,
+                ..order.request.clone()
+            },
             is_tracked: false,
-            label: order.label.clone(),
             txid: review.txid,
             raw: None,
             unsigned: Some(review.psbt().clone()),
@@ -314,11 +344,11 @@ impl HotWallet {
     async fn lock_for_request(
         &self,
         extent: Extent,
-        id: Option<&str>,
+        request: &Request,
     ) -> Result<LockedWallet<'_>, HotError> {
         let locked = self.lock_with(extent).await?;
-        if let (Some(id), Some(_)) = (id, locked.state.wallet.checkpoint_height())
-            && !self.store.attempts(id).await?.is_empty()
+        if locked.state.wallet.checkpoint_height().is_some()
+            && self.find_request(request).await?.is_some()
         {
             drop(locked);
             return self.lock().await;
@@ -331,15 +361,16 @@ impl HotWallet {
         &self,
         locked: &LockedWallet<'_>,
         order: &Order,
-        earlier: &[PaymentRow],
+        earlier: &[Attempt],
     ) -> Result<Psbt, HotError> {
         let wallet = &locked.state.wallet;
-        let mut exposed = exposed(wallet, earlier);
+        let exposed = earlier.iter().rev().filter(|it| it.is_exposed(wallet));
+        let mut exposed = Vec::from_iter(exposed.map(|it| &it.transaction));
         exposed.extend(&order.exposed);
         let retried = exposed
             .first()
             .copied()
-            .or_else(|| earlier.first()?.transaction.as_ref());
+            .or_else(|| newest(earlier)?.transaction.as_ref());
         let psbt = match (order.build)(wallet, retried) {
             Ok(psbt) => psbt,
             Err(error) => return Err(self.with_holds(locked, error).await?),
@@ -366,7 +397,7 @@ impl HotWallet {
         &self,
         locked: &LockedWallet<'_>,
         order: &Order,
-        earlier: &[PaymentRow],
+        earlier: &[Attempt],
     ) -> Result<Preview, HotError> {
         let (wallet, instead_of) = (&locked.state.wallet, order.instead_of);
         let mut psbt = self.build_attempt(locked, order, earlier).await?;
@@ -392,7 +423,11 @@ impl HotWallet {
             now_unix: now_unix(),
             revealed: wallet.revealed(),
         });
-        let continued = continued_by(&order.request).or(earlier.first().map(|row| row.txid));
+        let continued = order
+            .request
+            .purpose
+            .continued()
+            .or(newest(earlier).map(|row| row.txid));
         let payment_id = match continued {
             Some(txid) => Some(self.payment_id(wallet, txid).await?),
             None => None,
@@ -401,9 +436,9 @@ impl HotWallet {
             payment_id,
             review,
             cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),
-            intent: order.intent(),
-            label: order.label.clone(),
-            retried: earlier.first().map(|payment| payment.id),
+            request: order.request.clone(),
+            response_key: order.response_key.clone(),
+            retried: newest(earlier).map(|payment| payment.id),
             instead_of,
             preconditions,
             extent: order.extent(),
@@ -414,18 +449,16 @@ impl HotWallet {
     pub(super) async fn store_signed(
         &self,
         mut locked: LockedWallet<'_>,
-        intent: Intent,
-        label: Option<String>,
+        request: Request,
+        response_key: Option<&RequestKey>,
         transaction: Transaction,
     ) -> Result<StoredPayment, HotError> {
         self.unsettle(&locked, &transaction).await?;
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
         let signed = NewPayment {
-            response: batch_response(&intent, wallet, &transaction),
-            request_id: intent.id,
-            request: intent.request,
-            options: intent.options,
-            label,
+            response: response_key
+                .and_then(|key| batch_response(key, &request, wallet, &transaction)),
+            request,
             is_tracked: !wallet.spends_own_coins(&transaction),
             txid,
             raw: Some(serialize(&transaction)),
@@ -457,7 +490,7 @@ impl HotWallet {
             transaction,
             fee_sat: None,
             is_repeat: false,
-            is_confirmed: false,
+            is_confirmed: Some(false),
             unsent: Some(ExplorerError::Offline),
         };
         Ok(StoredPayment {

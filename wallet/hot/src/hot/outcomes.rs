@@ -6,14 +6,8 @@ use synod_wallet_core::{
     wallet::{Progress, Wallet},
 };
 
-use super::{
-    HotError, HotWallet,
-    amend::{bumped_by, replaced_by},
-};
-use crate::{
-    explorer::Explorer,
-    store::{PaymentRow, PaymentState},
-};
+use super::{HotError, HotWallet, attempts::Attempt};
+use crate::{explorer::Explorer, store::PaymentRow};
 
 /// What became of a payment.
 #[derive(Debug)]
@@ -36,14 +30,6 @@ pub(super) struct Outcome {
 }
 
 impl HotWallet {
-    /// Returns whether a revert has undone a payment, which then is not retried automatically.
-    pub(super) async fn is_undone(&self, txid: Txid) -> Result<bool, HotError> {
-        Ok(self
-            .newest_row(txid)
-            .await?
-            .is_some_and(|row| row.is_undone()))
-    }
-
     /// Returns what became of a payment as far as the wallet knows; `None` for an unknown one.
     pub(super) async fn outcome(
         &self,
@@ -58,16 +44,22 @@ impl HotWallet {
         let Some(transaction) = signed.or(listed.draft) else {
             return Ok(None);
         };
-        let row = self.newest_row(txid).await?;
-        let mut request_id = row.as_ref().and_then(|row| row.request_id.clone());
-        if request_id.is_none()
-            || row
-                .as_ref()
-                .is_some_and(|row| bumped_by(&row.request).is_some())
-        {
-            let inherited = self.inherited_request_id(wallet, txid, &transaction);
-            request_id = inherited.await?.or(request_id);
-        }
+        let Attempt {
+            transaction,
+            row,
+            facts,
+            ..
+        } = Attempt::new(wallet, transaction, self.store.payments_of(txid).await?);
+        let payment_id = self.payment_id(wallet, txid).await?;
+        let first = if payment_id == txid {
+            None
+        } else {
+            self.newest_row(payment_id).await?
+        };
+        let request_id = first
+            .iter()
+            .chain(&row)
+            .find_map(|it| it.request.key.clone());
         let progress = wallet.progress(txid, &transaction);
         let mut conflicts = Vec::new();
         for other in &progress.conflicts {
@@ -80,15 +72,17 @@ impl HotWallet {
         // A replaced transaction can confirm after all, and is then the replacement of the later ones.
         let reinstated = earlier.iter().find(|it| wallet.is_canonical(it.1));
         let successor = reinstated.or(later.first()).map(|it| it.1);
-        let state = state(wallet, txid, row.as_ref(), successor.is_some());
-        let requested = row.as_ref().and_then(|it| replaced_by(&it.request));
+        let counts = wallet.is_followed(txid) && wallet.is_canonical(txid);
+        let has_error = row.as_ref().is_some_and(|it| it.error.is_some());
+        let state = facts.listed_state(successor.is_some() && !counts, has_error);
+        let requested = row.as_ref().and_then(|it| it.request.purpose.replaced());
         let is_sent = wallet.was_accepted(txid);
         let error = wallet
             .refusal(txid)
             .or_else(|| row.as_ref()?.error.as_deref());
         Ok(Some(Outcome {
             txid,
-            payment_id: self.payment_id(wallet, txid).await?,
+            payment_id,
             transaction,
             is_signed,
             request_id,
@@ -115,7 +109,7 @@ impl HotWallet {
                 .is_ok_and(|it| it.state.wallet.is_canonical(*txid))
         });
         lost.map(|(txid, reason)| {
-            format!("payment {txid} is lost and its recipients were not paid: {reason}; `synod-wallet tx list` shows all payments")
+            format!("payment {txid} is lost and its recipients were not paid: {reason}; it can still confirm until a conflict is final or has 6 confirmations; `synod-wallet tx list` shows all payments")
         })
         .collect()
     }
@@ -152,23 +146,5 @@ impl Outcome {
             (self.state, self.replaced_by) = (State::Replaced, Some(winner));
         }
         Ok(())
-    }
-}
-
-/// Returns the state of a payment as far as the wallet knows it.
-fn state(wallet: &Wallet, txid: Txid, row: Option<&PaymentRow>, has_successor: bool) -> State {
-    let (is_followed, was_accepted) = (wallet.is_followed(txid), wallet.was_accepted(txid));
-    match row.map(|it| it.state) {
-        _ if wallet.is_unsent(txid) || wallet.refusal(txid).is_some() => State::Unsent,
-        _ if is_followed && wallet.is_unconfirmed(txid) => State::Pending,
-        _ if is_followed && wallet.is_canonical(txid) => State::Confirmed,
-        _ if was_accepted && has_successor => State::Replaced,
-        _ if row.is_some_and(|it| it.error.is_some()) => State::Failed,
-        Some(PaymentState::Replaced) if has_successor => State::Replaced,
-        _ if was_accepted && !is_followed => State::Pending,
-        _ if was_accepted => State::Dropped,
-        Some(PaymentState::Draft) => State::Draft,
-        Some(_) => State::Released,
-        None => State::Dropped,
     }
 }

@@ -5,19 +5,19 @@ use std::{
     pin::pin,
 };
 
-use serde_json::json;
 use synod_wallet_core::{
-    bitcoin::{Amount, FeeRate, Psbt, Transaction, Txid},
+    bitcoin::{FeeRate, Psbt, Transaction, Txid},
     psbt::{ChainState, Overrides, Review, Signer},
     wallet::{Funding, Payment, Recipient},
 };
 
 use super::{
-    HotError, HotWallet, Intent, Order, PaymentFilter, Prepared, Preview, attempts::RequestOutcome,
+    HotError, HotWallet, Order, PaymentFilter, Prepared, Preview, attempts::RequestOutcome,
     now_unix,
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
+    request::{Purpose, Request},
     store::PaymentRow,
 };
 
@@ -51,18 +51,20 @@ pub struct Paid {
     pub fee_sat: Option<u64>,
     /// Whether an earlier call with the same id made it.
     pub is_repeat: bool,
-    /// Whether the last sync found it in a block.
-    pub is_confirmed: bool,
+    /// Whether the last sync found it in a block; `None` if syncs do not follow it.
+    pub is_confirmed: Option<bool>,
     /// Why it is not known to have reached the network; then it is kept, and the next sync sends it again.
     pub unsent: Option<ExplorerError>,
 }
 
 impl Paid {
-    /// Looks up the fee of a sent transaction whose inputs the wallet does not know.
-    pub(super) async fn with_fee(mut self, explorer: Option<&Explorer>) -> Self {
-        if let (Some(explorer), None, None) = (explorer, self.fee_sat, &self.unsent) {
-            let cost = explorer.cost(self.txid).await.ok().flatten();
-            self.fee_sat = cost.map(|cost| cost.fee_sat);
+    /// Looks up what syncs do not report about a sent transaction.
+    pub(super) async fn look_up(mut self, explorer: Option<&Explorer>) -> Self {
+        if let (Some(explorer), None, None) =
+            (explorer, self.fee_sat.and(self.is_confirmed), &self.unsent)
+            && let Ok(Some(cost)) = explorer.cost(self.txid).await
+        {
+            (self.fee_sat, self.is_confirmed) = (Some(cost.fee_sat), Some(cost.is_confirmed));
         }
         self
     }
@@ -70,39 +72,6 @@ impl Paid {
     /// Returns the transaction if the network has accepted it.
     pub fn delivered(self) -> Result<Transaction, ExplorerError> {
         self.unsent.map_or(Ok(self.transaction), Err)
-    }
-}
-
-impl Intent {
-    /// Describes a payment. [`Intent::with_fee_rate`] adds the fee rate.
-    pub fn payment(
-        id: Option<String>,
-        recipients: &[Recipient],
-        funding: &Funding,
-        label: Option<&str>,
-    ) -> Self {
-        let paid = recipients
-            .iter()
-            .map(|to| json!([to.address.to_string(), to.amount.map(Amount::to_sat)]));
-        let mut from = funding.from.clone();
-        from.sort_unstable();
-        // `--max --max-inputs` names other coins each time that it runs.
-        if recipients.iter().any(|to| to.amount.is_none()) {
-            from.clear();
-        }
-        let options = json!([
-            from,
-            funding.unconfirmed,
-            funding.fee_from_amount,
-            funding.recovery_path,
-            label
-        ]);
-        Self {
-            id,
-            request: json!(Vec::from_iter(paid)).to_string(),
-            options: options.to_string(),
-            response_key: None,
-        }
     }
 }
 
@@ -115,22 +84,22 @@ impl PayRequest {
             reserved: Vec::new(),
             funding: self.funding.clone(),
         };
-        let intent = Intent::payment(
+        let request = Request::payment(
             self.request_id.clone(),
             &self.recipients,
             &self.funding,
             None,
         );
-        Order::new(
-            String::new(),
+        let mut order = Order::new(
+            Purpose::default(),
             self.overrides,
             move |wallet, rejected| match rejected {
                 Some(rejected) => wallet.build_retry(&payment, rejected),
                 None => wallet.build_payment(&payment),
             },
-        )
-        .with_intent(intent)
-        .without_history()
+        );
+        order.fee_from_amount = self.funding.fee_from_amount;
+        order.with_request(request).without_history()
     }
 }
 
@@ -141,25 +110,6 @@ impl HotWallet {
     /// When it cannot be built.
     pub async fn preview(&self, request: &PayRequest) -> Result<Preview, HotError> {
         self.preview_order(&request.order()).await
-    }
-
-    /// Pays just what a preview has shown, as [`HotWallet::pay`] does; `None` when that has become invalid.
-    ///
-    /// # Errors
-    /// When a safety rule refuses, or the network does.
-    pub async fn pay_as_shown(
-        &self,
-        keys: &impl Signer,
-        explorer: Option<&Explorer>,
-        (shown, overrides): (Preview, Overrides),
-    ) -> Result<Option<Paid>, HotError> {
-        let Some(ready) = self.resume(shown).await? else {
-            return Ok(None);
-        };
-        ready
-            .send(keys, overrides, explorer, pending())
-            .await
-            .map(Some)
     }
 
     /// Pays: the signed transaction is durable before it is sent, and after a crash the same one is sent again. Without a
@@ -203,6 +153,7 @@ impl HotWallet {
     pub async fn pay_signed(
         &self,
         explorer: &Explorer,
+        request: Request,
         transaction: Transaction,
         deadline: impl Future<Output = ()>,
     ) -> Result<Paid, HotError> {
@@ -217,7 +168,7 @@ impl HotWallet {
             return Ok(paid);
         }
         let paid = self
-            .store_signed(self.lock().await?, Intent::default(), None, transaction)
+            .store_signed(self.lock().await?, request, None, transaction)
             .await?;
         self.deliveries()
             .deliver_new(turn, Some(explorer), paid, deadline)
@@ -267,23 +218,23 @@ impl HotWallet {
     pub async fn repeat(
         &self,
         explorer: &Explorer,
-        intent: &Intent,
+        request: &Request,
         deadline: impl Future<Output = ()>,
     ) -> Result<Option<Paid>, HotError> {
-        let Some(paid) = self.find_paid(intent).await? else {
+        let Some(paid) = self.find_paid(request).await? else {
             return Ok(None);
         };
         let updated = async {
             if paid.unsent.is_none() {
-                return Ok(Some(paid.clone().with_fee(Some(explorer)).await));
+                return Ok(Some(paid.clone().look_up(Some(explorer)).await));
             }
             // Its first submission may be in flight, and may yet be rejected.
             let turn = self.begin_spend(Some(explorer)).await?;
-            let Some(paid) = self.find_paid(intent).await? else {
+            let Some(paid) = self.find_paid(request).await? else {
                 return Ok(None);
             };
             drop(turn);
-            Ok(Some(paid.with_fee(Some(explorer)).await))
+            Ok(Some(paid.look_up(Some(explorer)).await))
         };
         tokio::select! {
             updated = updated => updated,
@@ -291,14 +242,14 @@ impl HotWallet {
         }
     }
 
-    async fn find_paid(&self, intent: &Intent) -> Result<Option<Paid>, HotError> {
+    async fn find_paid(&self, request: &Request) -> Result<Option<Paid>, HotError> {
         let filter = PaymentFilter {
-            request_id: intent.id.clone(),
+            request_id: request.key.clone(),
             ..PaymentFilter::default()
         };
         let locked = self.lock_attempts(&filter).await?;
         Ok(
-            match self.find_earlier(&locked.state.wallet, intent).await? {
+            match self.find_earlier(&locked.state.wallet, request).await? {
                 RequestOutcome::Paid(paid) => Some(*paid),
                 RequestOutcome::Unpaid(_) => None,
             },

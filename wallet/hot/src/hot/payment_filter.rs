@@ -88,7 +88,7 @@ impl HotWallet {
     ) -> Result<ListPage<FullWalletPayment>, HotError> {
         let mut items = Vec::new();
         let requested = match &filter.request_id {
-            Some(id) => self.store.attempts(id).await?,
+            Some(id) => self.store.attempts_by_key(id).await?,
             None => Vec::new(),
         };
         loop {
@@ -133,7 +133,7 @@ impl HotWallet {
         })
     }
 
-    /// Locks the wallet for [`Self::related`].
+    /// Locks the wallet with the attempts that a filter names.
     pub(super) async fn lock_attempts(
         &self,
         filter: &PaymentFilter,
@@ -149,19 +149,28 @@ impl HotWallet {
     async fn named_attempts(&self, filter: &PaymentFilter) -> Result<Vec<Txid>, HotError> {
         let (mut txids, mut request_id) = (Vec::new(), filter.request_id.clone());
         if let Some(first) = filter.payment_id {
-            txids = self.store.batch_attempts(first).await?;
+            let batch = self.store.newest_batch(first).await?;
+            txids.extend(
+                batch
+                    .iter()
+                    .flat_map(PaymentRow::lineage)
+                    .map(|(_, txid)| txid),
+            );
             txids.push(first);
-            request_id = self.newest_row(first).await?.and_then(|row| row.request_id);
+            request_id = self
+                .newest_row(first)
+                .await?
+                .and_then(|row| row.request.key);
         }
         if let Some(request_id) = request_id {
-            let attempts = self.store.attempts(&request_id).await?;
+            let attempts = self.store.attempts_by_key(&request_id).await?;
             txids.extend(attempts.iter().map(|row| row.txid));
         }
         Ok(txids)
     }
 
     /// Returns the stored attempts that a filter names, and all that conflicts with them, which includes their fee bumps.
-    pub(super) async fn related(
+    async fn related(
         &self,
         wallet: &Wallet,
         filter: &PaymentFilter,

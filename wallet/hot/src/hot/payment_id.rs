@@ -7,8 +7,8 @@ use synod_wallet_core::{
     wallet::{Direction, Wallet},
 };
 
-use super::{HotError, HotWallet, Order, amend::bumped_by};
-use crate::store::{BatchRequest, PaymentRow};
+use super::{HotError, HotWallet, Order};
+use crate::store::PaymentRow;
 
 impl HotWallet {
     /// Returns the id of the payment that a transaction is an attempt of.
@@ -20,7 +20,9 @@ impl HotWallet {
         let mut visited = BTreeSet::new();
         while visited.insert(txid) {
             let earlier = match self.newest_row(txid).await? {
-                Some(row) if !row.request.is_empty() => self.earlier_by_request(&row).await?,
+                Some(row) if !row.request.purpose.is_prebuilt() => {
+                    self.earlier_by_request(&row).await?
+                }
                 _ => self.earlier_by_content(wallet, txid).await?,
             };
             txid = earlier.unwrap_or(txid);
@@ -40,10 +42,9 @@ impl HotWallet {
             return Ok(());
         }
         let is_foreign = |row: PaymentRow| {
-            (row.request_id.is_none() || row.request_id != order.request_id)
-                && BatchRequest::parse(&row.request)
-                    .and(BatchRequest::parse(&order.request))
-                    .is_none()
+            let (stored, own) = (row.request, &order.request);
+            (stored.key.is_none() || stored.key != own.key)
+                && stored.purpose.batch().and(own.purpose.batch()).is_none()
         };
         loop {
             let txid = unsigned.compute_txid();
@@ -74,19 +75,18 @@ impl HotWallet {
 
     /// Finds an earlier attempt of a transaction that this wallet has built.
     async fn earlier_by_request(&self, row: &PaymentRow) -> Result<Option<Txid>, HotError> {
-        let earlier = continued_by(&row.request);
-        let (None, Some(request_id)) = (earlier, &row.request_id) else {
+        let earlier = row.request.purpose.continued();
+        if earlier.is_some() || row.request.key.is_none() {
             return Ok(earlier);
-        };
-        let attempts = self.store.attempts(request_id).await?;
+        }
+        let attempts = self.store.attempts(&row.request).await?;
         for attempt in attempts
             .iter()
-            .rev()
             .take_while(|attempt| attempt.txid != row.txid)
         {
             // Another request may have built the identical transaction after its rejection.
             let owner = self.newest_row(attempt.txid).await?;
-            if owner.is_some_and(|owner| owner.request_id == row.request_id) {
+            if owner.is_some_and(|owner| owner.request.number == row.request.number) {
                 return Ok(Some(attempt.txid));
             }
         }
@@ -124,11 +124,6 @@ impl HotWallet {
             .min_by_key(|entry| entry.position)
             .map(|entry| entry.txid))
     }
-}
-
-/// Returns the earlier attempt that a request names.
-pub(super) fn continued_by(request: &str) -> Option<Txid> {
-    bumped_by(request).or_else(|| Some(BatchRequest::parse(request)?.earlier.first()?.1))
 }
 
 /// Returns the txid of a transaction's PSBT. Signing changes it unless all inputs are native SegWit.

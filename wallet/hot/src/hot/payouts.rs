@@ -24,6 +24,7 @@ pub use self::{
 use super::{HotError, HotWallet, exposure::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::{Explorer, ExplorerError},
+    responses::txid_hex,
     store::{MAX_QUEUED_PAYOUTS, PayoutRow},
 };
 
@@ -58,13 +59,13 @@ pub enum PayoutError {
     NotFound(i64),
     /// A payout that was to be cancelled is in a batch that has confirmed or still can.
     #[error(
-        "payout {0} is in a batch that has confirmed or still can; a failed payout can be cancelled once the transactions \
-         that conflict with its batch are final or have {CONFLICT_CONFIRMATIONS} confirmations"
+        "payout {0} is in a batch that has confirmed or still can, so do not refund it yet; it will not be retried, and becomes \
+         cancelled once the transactions that conflict with its batch are final or have {CONFLICT_CONFIRMATIONS} confirmations"
     )]
     Batched(i64),
     /// A payout that was to be retried has not failed.
     #[error(
-        "payout {0} is not in the state failed; a batch is retried through one of its failed payouts"
+        "payout {0} has not failed, or is to be cancelled; a batch is retried through one of its failed payouts"
     )]
     NotFailed(i64),
     /// This transaction from another program has replaced a batch, and pays some of its recipients.
@@ -167,7 +168,18 @@ impl Payouts<'_> {
         self,
         explorer: Option<&Explorer>,
     ) -> Result<PayoutQueue, HotError> {
+        let unexplained = self.review_holds().await?;
         let mut queue = self.queue().await?;
+        queue.unexplained_spends = unexplained.into_iter().map(txid_hex).collect();
+        if queue.error.is_none() {
+            queue.error = self
+                .hot
+                .store
+                .held_payouts(false)
+                .await?
+                .pop()
+                .and_then(|it| it.error);
+        }
         if queue.error.is_none() {
             queue.error = self.batch_refusal().await?;
         }
@@ -214,37 +226,32 @@ impl Payouts<'_> {
         Ok(self.hot.store.set_payout_error(Some(reason)).await?)
     }
 
-    /// Returns whether a payout is in a batch or a restored queue; then the wallet needs a sync before it is cancelled.
+    /// Returns whether a payout is in a batch or a restored queue; then it is not cancelled without a sync.
     pub async fn may_be_paid(self, id: i64) -> Result<bool, HotError> {
-        Ok(self.row(id).await?.attempt.is_some()
-            || self.hot.store.is_payout_queue_restored().await?)
+        Ok(self.row(id).await?.attempt.is_some() || self.hot.store.restore().await?.is_reconciling)
     }
 
-    /// Cancels a payout that is queued, or whose batch can no longer confirm. Cancelling it again succeeds too.
+    /// Cancels a payout that is queued, or whose batch can no longer confirm. Any other gets no further attempt, but this
+    /// fails until it is safe to refund.
     pub async fn cancel(self, id: i64, explorer: Option<&Explorer>) -> Result<Payout, HotError> {
         let _batching = self.shared.batching.lock().await;
-        if explorer.is_none() && self.hot.store.is_payout_queue_restored().await? {
+        if explorer.is_none() && self.hot.store.restore().await?.is_reconciling {
             return Err(ExplorerError::Offline.into());
         }
         let row = self.recovered_row(id).await?;
-        let attempt = row.attempt;
-        if let Some(attempt) = attempt {
-            let status = self.batch_status(attempt).await?;
-            if status.state != PayoutState::Failed {
-                return Err(PayoutError::Batched(id).into());
-            }
-            self.check_unpaid(&[row], &status.transactions).await?;
-            let exposed = self
-                .hot
-                .exposed_attempts(status.transactions, explorer)
-                .await?;
-            if !exposed.is_empty() {
-                return Err(PayoutError::Batched(id).into());
-            }
-        }
-        self.hot.store.cancel_payout(id, attempt).await?;
-        let payout = self.find(id, None).await?;
+        self.hot
+            .store
+            .cancel_request(&row.request, i64::MAX)
+            .await?;
+        let payout = self.find(id, explorer).await?;
         if payout.state != PayoutState::Cancelled {
+            let mut attempts = Vec::new();
+            if let (Some(attempt), PayoutState::Failed) = (row.attempt, payout.state) {
+                attempts = self.batch_status(attempt).await?.attempts;
+            }
+            if matches!(payout.state, PayoutState::Queued | PayoutState::Failed) {
+                self.check_unpaid(&[row], &attempts).await?;
+            }
             return Err(PayoutError::Batched(id).into());
         }
         if self.queue().await?.queued == 0 {
@@ -257,8 +264,9 @@ impl Payouts<'_> {
         Ok(self
             .hot
             .store
-            .find_payout(id)
+            .find_payouts(&[id])
             .await?
+            .pop()
             .ok_or(PayoutError::NotFound(id))?)
     }
 }

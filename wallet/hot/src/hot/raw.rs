@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use serde_json::json;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{OutPoint, Transaction, TxIn, Txid, absolute::LockTime},
@@ -11,19 +10,14 @@ use synod_wallet_core::{
     wallet::{BuildError, Funded, RawFunding, RawTransaction, Wallet},
 };
 
-use super::{
-    HotError, HotWallet, Intent, Order, Paid,
-    amend::{bumped_by, replaced_by},
+use super::{Amendment, HotError, HotWallet, Order, Paid};
+use crate::{
+    explorer::Explorer,
+    request::{Purpose, Request},
 };
-use crate::explorer::Explorer;
 
 /// The most addresses of a keychain that one call reveals.
 const MAX_REVEALED: u32 = 1000;
-
-/// Returns whether a stored request is that of a transaction which the caller has put together.
-pub(super) fn is_raw(request: &str) -> bool {
-    serde_json::from_str::<serde_json::Value>(request).is_ok_and(|it| it.get("raw").is_some())
-}
 
 impl Order {
     /// Returns the order that funds a raw transaction, locked to the current height. Only `funding` limits its fee.
@@ -32,8 +26,8 @@ impl Order {
             high_fee: true,
             ..Overrides::default()
         };
-        let request = json!({"raw": transaction.compute_txid()}).to_string();
-        Self::new(request, overrides, move |wallet, rejected| {
+        let purpose = Purpose::Raw(transaction.compute_txid());
+        Self::new(purpose, overrides, move |wallet, rejected| {
             let mut transaction = Transaction {
                 lock_time: LockTime::from_height(wallet.height()).unwrap_or(LockTime::ZERO),
                 ..transaction.clone()
@@ -103,15 +97,19 @@ impl HotWallet {
                     .transaction(*other)
                     .is_some_and(|original| is_bump(wallet, &original, &transaction))
         });
-        let request = bumped.map_or(json!({"raw": txid}), |original| json!({"bump": original}));
+        let purpose = bumped.map_or(Purpose::Raw(txid), |txid| Purpose::Amendment {
+            amendment: Amendment::Bump,
+            txid,
+            sat_per_kwu: None,
+            fee_from_amount: false,
+        });
         // A lock by time is above every height; only the node knows whether it has passed.
         let may_wait = transaction.is_lock_time_enabled()
             && transaction.lock_time.to_consensus_u32() > wallet.height();
-        let intent = Intent {
-            request: request.to_string(),
-            ..Intent::default()
-        };
-        let stored = self.store_signed(locked, intent, None, transaction).await?;
+        let request = Request::new(None, purpose);
+        let stored = self
+            .store_signed(locked, request, None, transaction)
+            .await?;
         if !may_wait {
             return self
                 .deliveries()
@@ -167,12 +165,12 @@ impl HotWallet {
         let mut bumps = Vec::new();
         for (conflict, _) in &known.conflicts {
             let row = self.newest_row(*conflict).await?;
-            bumps.extend(row.filter(|row| bumped_by(&row.request) == Some(known.txid)));
+            bumps.extend(row.filter(|row| row.request.purpose.bumped() == Some(known.txid)));
         }
         let replaced = self
             .newest_row(known.txid)
             .await?
-            .and_then(|row| replaced_by(&row.request));
+            .and_then(|row| row.request.purpose.replaced());
         Ok([
             replaced,
             bumps.iter().max_by_key(|row| row.id).map(|row| row.txid),

@@ -118,16 +118,16 @@ impl HotWallet {
     }
 
     /// Finds the contract and branch of a spend that this wallet has built, or that is a fee bump of one.
-    async fn find_contract(&self, mut txid: Txid) -> Result<Option<(Contract, String)>, HotError> {
+    pub(super) async fn find_contract(
+        &self,
+        mut txid: Txid,
+    ) -> Result<Option<(Contract, String)>, HotError> {
         for _ in 0..MAX_BUMPS {
             if let Some(found) = self.store.find_contract_transaction(txid).await? {
                 return Ok(Some(found));
             }
             let payments = self.store.payments_of(txid).await?;
-            match payments
-                .iter()
-                .find_map(|it| super::amend::replaced_by(&it.request))
-            {
+            match payments.iter().find_map(|it| it.request.purpose.replaced()) {
                 Some(replaced) => txid = replaced,
                 None => break,
             }

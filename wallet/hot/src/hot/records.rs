@@ -9,8 +9,11 @@ use synod_wallet_core::{
     wallet::{BuildError, Wallet},
 };
 
-use super::{HotError, HotWallet, Intent, Order, Paid};
-use crate::explorer::{Explorer, ExplorerError};
+use super::{HotError, HotWallet, Order, Paid};
+use crate::{
+    explorer::{Explorer, ExplorerError},
+    request::{Purpose, Request},
+};
 
 /// A record transaction to be built.
 #[derive(Debug, Clone)]
@@ -19,15 +22,15 @@ pub(crate) struct RecordOrder {
     pub(crate) script: ScriptBuf,
     pub(crate) fee_rate: FeeRate,
     pub(crate) overrides: Overrides,
-    pub(crate) intent: Intent,
+    pub(crate) request: Request,
     /// The store whose writers the payload is derived from, and the wallet's marker before they were read.
     pub(crate) writers_read_at: Option<(String, Option<OutPoint>)>,
 }
 
 impl RecordOrder {
-    /// Returns the text that is compared when the request id of a payload is reused.
-    pub(crate) fn request(script: &Script) -> String {
-        format!("record {}", script.wscript_hash())
+    /// Returns what is compared when the request id of a payload is reused.
+    pub(crate) fn purpose(script: &Script, edit: &str) -> Purpose {
+        Purpose::Record(format!("record {}{edit}", script.wscript_hash()))
     }
 
     /// Returns whether the payload would undo a change of writers that the wallet has made meanwhile.
@@ -39,7 +42,7 @@ impl RecordOrder {
 
     fn order(&self, spends_marker: bool) -> Order {
         let record = self.clone();
-        Order::new(String::new(), self.overrides, move |wallet, _| {
+        Order::new(Purpose::default(), self.overrides, move |wallet, _| {
             let marker = wallet.record_marker();
             if spends_marker != marker.is_some() || record.is_outdated(wallet) {
                 return Err(BuildError::Other(
@@ -48,7 +51,8 @@ impl RecordOrder {
             }
             wallet.build_record(&record.script, marker, record.fee_rate)
         })
-        .with_intent(self.intent.clone())
+        .with_request(self.request.clone())
+        .without_history()
     }
 }
 
@@ -59,7 +63,7 @@ impl HotWallet {
         explorer: &Explorer,
     ) -> Result<Option<OutPoint>, HotError> {
         let _turn = self.begin_spend(Some(explorer)).await?;
-        self.read(Wallet::record_marker).await
+        self.read_recent(Wallet::record_marker).await
     }
 
     /// Sends a record transaction; before the wallet's first one, also the transaction that creates its marker.
@@ -70,13 +74,13 @@ impl HotWallet {
         record: &RecordOrder,
         deadline: impl Fn() -> D,
     ) -> Result<Paid, HotError> {
-        if self.read(Wallet::record_marker).await?.is_none() {
+        if self.read_recent(Wallet::record_marker).await?.is_none() {
             let script: ScriptBuf = Payload::Marker
                 .to_script()
                 .expect("a marker exceeds no limit")
                 .into();
             let first = RecordOrder {
-                intent: Intent::new(None, RecordOrder::request(&script)),
+                request: Request::new(None, RecordOrder::purpose(&script, "")),
                 script,
                 ..record.clone()
             };
@@ -86,7 +90,8 @@ impl HotWallet {
             {
                 Ok(paid) => drop(paid.delivered()?),
                 // A concurrent write has created the marker.
-                Err(HotError::Build(_)) if self.read(Wallet::record_marker).await?.is_some() => {}
+                Err(HotError::Build(_))
+                    if self.read_recent(Wallet::record_marker).await?.is_some() => {}
                 Err(error) => return Err(error),
             }
         }
@@ -104,7 +109,7 @@ impl HotWallet {
                 result => return result,
             };
             // Nodes limit chains of unconfirmed transactions, so the earlier writes need a block first.
-            let marker = self.read(Wallet::record_marker).await?;
+            let marker = self.read_recent(Wallet::record_marker).await?;
             let Some(marker) = marker.filter(|_| marker != awaited) else {
                 return Err(ExplorerError::Rejected(reason).into());
             };

@@ -4,12 +4,13 @@ use serde_json::json;
 use synod_api::wallet::{AddressBody, PayoutBatch};
 use synod_wallet_core::{bitcoin::Transaction, psbt::Review, wallet::Wallet};
 
-use super::{HotError, HotWallet, Intent, Order, Paid};
+use super::{HotError, HotWallet, Order, Paid};
 use crate::{
     explorer::ExplorerError,
     recovery::gap_warning,
+    request::Request,
     responses::{address_body, payment_body, psbt_body, txid_hex},
-    store::{BatchRequest, Envelope, RequestKey, StoredResponse},
+    store::{Envelope, RequestKey, StoredResponse},
 };
 
 impl HotWallet {
@@ -68,7 +69,7 @@ pub(super) fn draft_response(order: &Order, review: &Review) -> Option<StoredRes
         fields["coins"] = review.inputs.len().into();
         return key.enveloped(&fields);
     }
-    let Some(request) = BatchRequest::parse(&order.request) else {
+    let Some(request) = order.request.purpose.batch().cloned() else {
         return Some(key.created(&draft));
     };
     let mut batch = PayoutBatch::default();
@@ -76,20 +77,20 @@ pub(super) fn draft_response(order: &Order, review: &Review) -> Option<StoredRes
     Some(key.ok(&batch))
 }
 
-/// Returns the response to the request for a signed batch or consolidation as it is before the broadcast, if that request has a key.
+/// Returns the response to the request for a signed batch or consolidation as it is before the broadcast.
 pub(super) fn batch_response(
-    intent: &Intent,
+    key: &RequestKey,
+    request: &Request,
     wallet: &Wallet,
     transaction: &Transaction,
 ) -> Option<StoredResponse> {
-    let key = intent.response_key.as_ref()?;
     let txid = transaction.compute_txid();
     let fee_sat = wallet.progress(txid, transaction).fee_sat;
     if key.envelope.is_some() {
         let coins = transaction.input.len();
         return key.enveloped(&json!({"txid": txid_hex(txid), "fee_sat": fee_sat, "coins": coins}));
     }
-    let request = BatchRequest::parse(&intent.request)?;
+    let request = request.purpose.batch()?.clone();
     let paid = Paid {
         payment: 0,
         payment_id: request.earlier.first().map_or(txid, |(_, first)| *first),
@@ -97,7 +98,7 @@ pub(super) fn batch_response(
         transaction: transaction.clone(),
         fee_sat,
         is_repeat: true,
-        is_confirmed: false,
+        is_confirmed: Some(false),
         unsent: Some(ExplorerError::Offline),
     };
     let mut batch = PayoutBatch::default();

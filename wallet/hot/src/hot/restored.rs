@@ -1,162 +1,249 @@
-//! Finding the direct payments that were made after a backup. One that has its request again pays no payout.
+//! Spends whose requests a restore has lost: detecting them, holding what they may have paid, and claiming them for payments.
+
+use std::collections::HashMap;
 
 use synod_wallet_core::{
-    bitcoin::{Amount, Transaction, Txid},
-    wallet::{Direction, Recipient, Wallet},
+    bitcoin::{Amount, Script, Transaction, Txid},
+    wallet::{ChangeSet, Wallet},
+};
+use synod_wallet_offline::home::WATCH_ONLY_ENDING;
+
+use super::{HotError, HotWallet, Order, PayoutError, Preview, attempts::RequestOutcome};
+use crate::{
+    request::{
+        Purpose, Request,
+        lost_spend::{LostSpend, Wanted, match_payment, match_payout, wanted},
+    },
+    store::PaymentState,
 };
 
-use super::{HotError, HotWallet, Intent, PayoutError, attempts::RequestOutcome};
-
+/// # Errors
+/// When the database fails.
 impl HotWallet {
-    /// Assigns an unpaid request to a spend after the backup that has no request and exactly these recipients: the oldest
-    /// of those whose amounts fit best. The caller has synced the wallet.
-    ///
-    /// # Errors
-    /// When the wallet is not being reconciled, the request id belongs to another request, or the database fails.
+    /// Assigns an unpaid request to the lost spend that has exactly its recipients, if there is one. The caller has synced the
+    /// wallet. Fails if nothing suggests a restore.
     pub async fn recover_payment(
         &self,
-        intent: &Intent,
-        recipients: &[Recipient],
+        request: &Request,
         fee_from_amount: bool,
-        label: Option<&str>,
     ) -> Result<(), HotError> {
         let _turn = self.turn().await?;
+        let (restore, wanted) = (
+            self.store.restore().await?,
+            wanted(request.purpose.payees()),
+        );
+        let script = wanted.first().map(|it| it.0.as_script());
+        let spends = self.lost_spends(script, restore.is_declared).await?;
         let mut locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
-        let RequestOutcome::Unpaid(earlier) = self.find_earlier(wallet, intent).await? else {
-            return Ok(());
-        };
-        if !self.store.needs_reconciliation().await? {
-            return Err(PayoutError::NotRestored.into());
-        }
-        let Some((id, txid)) = self
-            .find_unclaimed(wallet, recipients, fee_from_amount)
-            .await?
+        let RequestOutcome::Unpaid(earlier) =
+            self.find_earlier(&locked.state.wallet, request).await?
         else {
             return Ok(());
         };
-        if let Some(label) = label {
-            self.set_label(&id.to_string(), label).await?;
+        if !restore.is_declared && !restore.has_unexplained_spends {
+            return Err(PayoutError::NotRestored.into());
         }
-        let revision = self
+        let Some(&LostSpend {
+            txid, payment_id, ..
+        }) = match_payment(&spends, &wanted, fee_from_amount)
+        else {
+            return Ok(());
+        };
+        if let Some(label) = &request.label {
+            self.set_label(&payment_id.to_string(), label).await?;
+        }
+        let state = if payment_id == txid {
+            PaymentState::Broadcast
+        } else {
+            PaymentState::Replaced
+        };
+        let stored = self
             .store
-            .insert_recovered(intent, id, id != txid, !earlier.is_empty())
-            .await?;
-        locked.committed(Some(revision));
+            .insert_recovered(request, payment_id, state, !earlier.is_empty());
+        locked.committed(Some(stored.await?));
         Ok(())
     }
 
-    /// Returns whether the wallet was restored and has not been reconciled.
-    ///
-    /// # Errors
-    /// When the database fails.
+    /// Returns whether the wallet is known to be restored, and has not been reconciled.
     pub async fn needs_reconciliation(&self) -> Result<bool, HotError> {
-        Ok(self.store.needs_reconciliation().await?)
+        Ok(self.store.restore().await?.is_declared)
     }
 
-    /// Returns the spend that [`Self::recover_payment`] would assign to a request.
-    ///
-    /// # Errors
-    /// When the request id belongs to another request, or the database fails.
-    pub async fn find_lost_payment(
-        &self,
-        intent: &Intent,
-        recipients: &[Recipient],
-        fee_from_amount: bool,
-    ) -> Result<Option<Txid>, HotError> {
-        let locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
-        if let RequestOutcome::Paid(_) = self.find_earlier(wallet, intent).await? {
-            return Ok(None);
+    /// Declares that an unexplained spend has paid none of the wallet's requests.
+    pub async fn dismiss_spend(&self, txid: Txid) -> Result<(), HotError> {
+        if self.store.find_listed(txid).await?.is_none() {
+            return Err(HotError::NotFound(format!("transaction {txid}")));
         }
-        let found = self
-            .find_unclaimed(wallet, recipients, fee_from_amount)
-            .await?;
-        Ok(found.map(|(_, txid)| txid))
+        let mut locked = self.lock_recent().await?;
+        self.store.dismiss_spends(&[txid]).await?;
+        // A new revision has suspended withdrawals examined again.
+        locked.committed(Some(self.store.save(None).await?));
+        Ok(())
     }
 
-    /// Returns the payment id and txid of the spend without a request that fits some recipients best.
-    async fn find_unclaimed(
+    /// Returns the spends among the new transactions of a sync, with their heights. Their inputs may be found later.
+    pub(super) fn new_spends(
         &self,
         wallet: &Wallet,
-        recipients: &[Recipient],
-        fee_from_amount: bool,
-    ) -> Result<Option<(Txid, Txid)>, HotError> {
-        let Some(first) = recipients.first() else {
-            return Ok(None);
-        };
-        let script = first.address.script_pubkey();
-        let mut matches = Vec::new();
-        for txid in self.store.find_since_backup(&script).await? {
-            let deviation = wallet
-                .transaction(txid)
-                .filter(|it| !wallet.is_displaced(it))
-                .and_then(|it| deviation_sat(wallet, &it, recipients, fee_from_amount));
-            matches.extend(deviation.map(|sat| (sat, txid)));
-        }
-        // Correctness: a request that took the spend of a similar one would have that one paid again.
-        matches.sort_by_key(|(sat, _)| *sat);
-        for (_, txid) in matches {
-            if let Some(id) = self.unclaimed_id(wallet, txid).await? {
-                return Ok(Some((id, txid)));
-            }
-        }
-        Ok(None)
+        changes: Option<&ChangeSet>,
+    ) -> Vec<(Txid, Option<u32>)> {
+        let new = changes.iter().flat_map(|it| &it.tx_graph.txs);
+        new.filter(|it| {
+            wallet.spends_own_coins(it)
+                || it
+                    .output
+                    .iter()
+                    .any(|output| wallet.is_change(&output.script_pubkey))
+        })
+        .filter(|it| !it.is_coinbase() && !outputs(wallet, it).is_empty() && !self.is_watch_only())
+        .map(|it| {
+            (
+                it.compute_txid(),
+                wallet.progress(it.compute_txid(), it).height,
+            )
+        })
+        .collect()
     }
 
-    /// Returns the id of a transaction's payment, unless that has a request.
-    async fn unclaimed_id(&self, wallet: &Wallet, txid: Txid) -> Result<Option<Txid>, HotError> {
-        let id = self.payment_id(wallet, txid).await?;
-        Ok(self
-            .requested_row(wallet, id)
-            .await?
-            .is_none()
-            .then_some(id))
+    /// The keys of such a wallet are elsewhere, so spends without a request are normal.
+    fn is_watch_only(&self) -> bool {
+        let file = format!("{}{WATCH_ONLY_ENDING}", self.name);
+        self.lock_path.with_file_name(file).exists()
+    }
+
+    /// Returns the lost spends that an order is compared with before it is signed.
+    pub(super) async fn suspects(&self, order: &Order) -> Result<Vec<LostSpend>, HotError> {
+        let is_compared = match order.request.purpose {
+            Purpose::Batch(_) => true,
+            Purpose::Amendment { .. } => false,
+            _ => order.request.key.is_some() && !order.ignores_restore,
+        };
+        if !is_compared {
+            return Ok(Vec::new());
+        }
+        let (restore, script) = (
+            self.store.restore().await?,
+            wanted(order.request.purpose.payees()).pop().map(|it| it.0),
+        );
+        let since_backup = restore.is_declared && script.is_some() && !self.is_watch_only();
+        if !since_backup && !restore.has_unexplained_spends {
+            return Ok(Vec::new());
+        }
+        self.lost_spends(script.as_deref(), since_backup).await
+    }
+
+    /// Returns the lost spends that can confirm, oldest first: what is unclaimed of those that syncs have detected, or
+    /// `since_backup` all that follow the backup, whole. With a script, only those that pay it.
+    pub(super) async fn lost_spends(
+        &self,
+        script: Option<&Script>,
+        since_backup: bool,
+    ) -> Result<Vec<LostSpend>, HotError> {
+        let txids = self.store.find_candidates(script, since_backup).await?;
+        if txids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let locked = self.lock_about(&txids).await?;
+        let (wallet, mut spends, mut explained) = (&locked.state.wallet, Vec::new(), Vec::new());
+        for txid in txids {
+            let counts = |it: &Transaction| wallet.spends_own_coins(it) && !wallet.is_displaced(it);
+            let Some(transaction) = wallet.transaction(txid).filter(counts) else {
+                continue;
+            };
+            let payment_id = self.payment_id(wallet, txid).await?;
+            let own = self.requested_row(wallet, txid).await?;
+            let is_stored = own.is_some();
+            let row = match own.filter(|row| row.request.purpose.bumped().is_none()) {
+                None => self.requested_row(wallet, payment_id).await?,
+                own => own,
+            };
+            let mut spend = LostSpend {
+                payment_id,
+                ..describe(wallet, txid, transaction)
+            };
+            let is_lost = match row.map(|row| (row.id, row.request.purpose)) {
+                Some((number, Purpose::Batch(batch))) => {
+                    let is_lost = match (since_backup, batch.is_recovered) {
+                        (true, is_recovered) => is_recovered || !is_stored,
+                        (false, true) => {
+                            spend.remove_claimed(wanted(&self.store.claims(number, &batch).await?))
+                        }
+                        (false, false) => false,
+                    };
+                    spend.batch = Some((number, batch));
+                    is_lost
+                }
+                other => other.is_none(),
+            };
+            if is_lost {
+                spends.push(spend);
+            } else if !since_backup {
+                explained.push(txid);
+            }
+        }
+        if !explained.is_empty() {
+            self.store.dismiss_spends(&explained).await?;
+        }
+        Ok(spends)
     }
 }
 
-/// If the wallet pays some recipients and no others with a transaction, returns how far the amounts are from those of a
-/// payment without a fee bump.
-fn deviation_sat(
+fn describe(wallet: &Wallet, txid: Txid, transaction: Transaction) -> LostSpend {
+    let fee = Amount::from_sat(wallet.progress(txid, &transaction).fee_sat.unwrap_or(0));
+    let (mut outputs, mut incidental) = (HashMap::<_, Vec<_>>::new(), Vec::new());
+    for output in transaction.output {
+        if output.value == Amount::ZERO || wallet.is_change(&output.script_pubkey) {
+            incidental.push(output.script_pubkey.clone());
+        }
+        outputs
+            .entry(output.script_pubkey)
+            .or_default()
+            .push(output.value);
+    }
+    LostSpend {
+        txid,
+        payment_id: txid,
+        outputs,
+        incidental,
+        fee,
+        batch: None,
+    }
+}
+
+/// Fails if a lost spend may have paid an order. A payment need not have been `built`: that spend may have taken its funds.
+pub(super) fn check_unpaid(
+    spends: &[LostSpend],
+    order: &Order,
     wallet: &Wallet,
-    transaction: &Transaction,
-    recipients: &[Recipient],
-    fee_from_amount: bool,
-) -> Option<u64> {
-    let (direction, listed) = wallet.recipients(transaction, None);
-    // A recipient can have one of the wallet's change addresses.
-    let outputs = Vec::from_iter(transaction.output.iter().filter(|output| {
-        listed.iter().any(|(_, it)| it == output)
-            || recipients
-                .iter()
-                .any(|it| it.address.matches_script_pubkey(&output.script_pubkey))
-    }));
-    if direction == Direction::Incoming || outputs.len() != recipients.len() {
-        return None;
+    built: Option<&Preview>,
+) -> Result<(), HotError> {
+    if spends.is_empty() {
+        return Ok(());
     }
-    let mut paid = Vec::from_iter(outputs.iter().map(|it| (&it.script_pubkey, it.value)));
-    let mut wanted = Vec::from_iter(
-        recipients
+    let built = built.map(|it| outputs(wallet, &it.review.psbt().unsigned_tx));
+    let found = match order.request.purpose {
+        Purpose::Payment(_) => match_payment(
+            spends,
+            &wanted(order.request.purpose.payees()),
+            order.fee_from_amount,
+        ),
+        Purpose::Batch(_) => built
             .iter()
-            .map(|it| (it.address.script_pubkey(), it.amount)),
-    );
-    paid.sort();
-    wanted.sort();
-    let shortfalls = paid
-        .into_iter()
-        .zip(wanted)
-        .map(|((script, value), (to, amount))| {
-            let shortfall = amount.unwrap_or(value).checked_sub(value);
-            shortfall.filter(|_| *script == to).map(Amount::to_sat)
-        });
-    let shortfall = shortfalls.sum::<Option<u64>>()?;
-    let progress = wallet.progress(transaction.compute_txid(), transaction);
-    let rest_of_fee = progress.fee_sat.unwrap_or(0).checked_sub(shortfall)?;
-    if fee_from_amount {
-        // What is too little for change can cover the whole fee.
-        (shortfall > 0 || outputs.len() == transaction.output.len()).then_some(rest_of_fee)
-    } else {
-        // Without change, a fee bump can take its fee from the amount too.
-        (shortfall == 0 || transaction.output.len() == 1).then_some(shortfall)
-    }
+            .flatten()
+            .find_map(|it| match_payout(spends, it)),
+        _ => built
+            .filter(|it| !it.is_empty())
+            .and_then(|it| match_payment(spends, &it, false)),
+    };
+    found.map_or(Ok(()), |spend| Err(HotError::MaybePaid(spend.txid)))
+}
+
+/// Returns the outputs of a transaction, without change.
+pub(super) fn outputs(wallet: &Wallet, transaction: &Transaction) -> Vec<Wanted> {
+    let paid = transaction
+        .output
+        .iter()
+        .filter(|it| !wallet.is_change(&it.script_pubkey));
+    paid.map(|it| (it.script_pubkey.clone(), Some(it.value)))
+        .collect()
 }

@@ -13,8 +13,11 @@ use synod_wallet_core::{
 };
 
 pub use self::feed::FeedStatus;
-use super::{Extent, HotError, HotWallet, LockedWallet, amend::replaced_by, now_unix};
-use crate::{explorer::Explorer, store::PaymentState};
+use super::{Extent, HotError, HotWallet, LockedWallet, now_unix};
+use crate::{
+    explorer::Explorer,
+    store::{Findings, PaymentState},
+};
 
 /// What a sync is to look at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,6 +90,7 @@ impl<'w> Syncer<'w> {
             // Correctness: a query that waits while the network restarts gets its response from the reverted chain.
             self.follow_revert(explorer).await?;
             self.inherit_records(explorer).await?;
+            self.hot.store.watch_spends().await?;
             Ok(shown)
         })
     }
@@ -219,10 +223,12 @@ impl<'w> Syncer<'w> {
             Vec::new()
         };
         arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
+        let spends = self.hot.new_spends(&locked.state.wallet, changes.as_ref());
+        let findings = Findings { arrived, spends };
         let revision = self
             .hot
             .store
-            .save_sync(changes.as_ref(), new, position, &arrived, now_unix())
+            .save_sync(changes.as_ref(), new, position, &findings, now_unix())
             .await?;
         locked.committed(revision);
         Ok(())
@@ -233,9 +239,9 @@ impl<'w> Syncer<'w> {
         let Some(mut records) = self.hot.store.records_to_inherit().await? else {
             return Ok(());
         };
-        for (request_id, parent) in std::mem::take(&mut records.spends) {
+        for (request, parent) in std::mem::take(&mut records.spends) {
             if explorer.status(parent).await?.is_some() {
-                records.spends.push((request_id, parent));
+                records.spends.push((request, parent));
             }
         }
         let locked = self.hot.lock().await?;
@@ -273,16 +279,20 @@ impl<'w> Syncer<'w> {
             .hot
             .read_recent(|wallet| wallet.undelivered().is_empty())
             .await?
+            && self.hot.store.conflicted_payments().await?.is_empty()
         {
             return Ok(true);
         }
         let Some(turn) = self.hot.try_turn()? else {
             return Ok(false);
         };
+        self.hot.deliveries().revive(&turn, explorer).await?;
         self.hot
             .deliveries()
             .deliver_backlog(&turn, explorer)
             .await?;
+        // A conflict that the delivery has just found may have settled already.
+        self.hot.deliveries().revive(&turn, explorer).await?;
         Ok(true)
     }
 
@@ -300,7 +310,7 @@ impl<'w> Syncer<'w> {
             let is_expired = draft.expires_at.is_some_and(|end| end <= now);
             let mut held = reserved.iter().filter(|(_, payment)| *payment == draft.id);
             let is_used = held.any(|(coin, _): &(OutPoint, i64)| !wallet.has_coin(*coin));
-            let replaced = replaced_by(&draft.request);
+            let replaced = draft.request.purpose.replaced();
             let is_void = replaced.is_some_and(|txid| !wallet.is_unconfirmed(txid));
             if is_expired || is_used || is_void {
                 let revision = self

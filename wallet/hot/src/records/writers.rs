@@ -10,7 +10,8 @@ use synod_wallet_offline::exit::{Exit, Failure};
 use super::{Writing, request::limit, scripts};
 use crate::{
     failure::{explorer_failure, failure},
-    hot::{Intent, RecordOrder},
+    hot::RecordOrder,
+    request::Request,
 };
 
 /// How a change of writers relates to the current list. Without `add` and `remove`, the payload's list replaces it.
@@ -100,17 +101,17 @@ impl Writing<'_> {
         };
         self.order.script = self.payload.to_script().map_err(limit)?.into();
         // Earlier releases stored a request id with the resulting list.
-        let by_result = Intent {
-            request: RecordOrder::request(&self.order.script),
-            ..self.intent()
+        let by_result = Request {
+            purpose: RecordOrder::purpose(&self.order.script, ""),
+            ..self.request()
         };
         if self
             .wallet
-            .stored_attempts(&by_result)
+            .find_request(&by_result)
             .await
-            .is_ok_and(|attempts| !attempts.is_empty())
+            .is_ok_and(|stored| stored.is_some())
         {
-            self.order.intent = by_result;
+            self.order.request = by_result;
         }
         Ok(())
     }

@@ -8,6 +8,8 @@ use synod_wallet_core::{
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
+use crate::request::Purpose;
+
 /// What is to be done with stake, before its outputs are looked up.
 #[derive(Debug, Clone)]
 pub enum StakeRequest {
@@ -51,8 +53,8 @@ pub struct Renewal {
 }
 
 impl StakeRequest {
-    /// Returns the request as text, which is stored, and compared when its id is reused.
-    pub fn canonical(&self) -> String {
+    /// Returns what is stored, and compared when its id is reused.
+    pub fn purpose(&self) -> Purpose {
         let request = match self {
             Self::Bond(key, amount) => match key.proof_script() {
                 None => json!({"bond": [key.script(), amount.to_sat()]}),
@@ -67,7 +69,7 @@ impl StakeRequest {
                 json!({"renew": [it.registration, it.anchor, it.name, it.commission, it.proof]})
             }
         };
-        request.to_string()
+        Purpose::Stake(request.to_string())
     }
 }
 

@@ -3,14 +3,14 @@
 use std::collections::HashMap;
 
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
 use synod_api::wallet::{AccountEvent, DepositState};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 
 use super::{
     Store, StoreError,
-    row::{hash, signed, txid_list},
+    row::{hash, signed, txid_list, variant},
 };
 
 /// How long an event is kept after the next one of its object, in seconds (30 days).
@@ -117,19 +117,6 @@ impl AccountStore<'_> {
         rows.iter()
             .map(|(id, txid)| Ok((*id, hash("payments", "txid", txid)?)))
             .collect()
-    }
-
-    /// Returns whether the wallet was restored, and has not been told which addresses were issued.
-    pub(crate) async fn lacks_addresses(self) -> Result<bool, StoreError> {
-        let query = sqlx::query_scalar("SELECT lacks_addresses FROM account_progress");
-        Ok(query.fetch_one(&mut *self.0.connection().await?).await?)
-    }
-
-    pub(crate) async fn mark_addresses_known(self) -> Result<(), StoreError> {
-        sqlx::query("UPDATE account_progress SET lacks_addresses = 0 WHERE lacks_addresses")
-            .execute(&mut *self.0.connection().await?)
-            .await?;
-        Ok(())
     }
 
     /// Records that the settled transactions up to a cursor are indexed.
@@ -246,7 +233,8 @@ impl AccountStore<'_> {
     /// Returns one payout of each batch that is signed and not confirmed, oldest first.
     pub(crate) async fn unfinished_batches(self) -> Result<Vec<i64>, StoreError> {
         let query = "SELECT min(payouts.id) FROM account_entries AS entry JOIN payouts ON payouts.id = CAST(entry.id AS INTEGER) \
-             WHERE kind = 'payout' AND state IN ('unsent', 'pending', 'failed') GROUP BY attempt ORDER BY batch";
+             JOIN requests USING (request) WHERE instruction = 'pay' \
+             AND entry.kind = 'payout' AND state IN ('unsent', 'pending', 'failed') GROUP BY attempt ORDER BY batch";
         Ok(sqlx::query_scalar(query)
             .fetch_all(&mut *self.0.connection().await?)
             .await?)
@@ -267,22 +255,6 @@ impl AccountStore<'_> {
                 Ok(())
             })
             .await
-    }
-
-    /// Prevents further attempts of a request. Returns `false` if it has one after the payment with the number `newest`.
-    pub(crate) async fn cancel_request(self, id: &str, newest: i64) -> Result<bool, StoreError> {
-        let insert = "INSERT OR IGNORE INTO cancelled_requests SELECT ?1 \
-             WHERE NOT EXISTS (SELECT 1 FROM payments WHERE request_id = ?1 AND id > ?2)";
-        sqlx::query(insert)
-            .bind(id)
-            .bind(newest)
-            .execute(&mut *self.0.connection().await?)
-            .await?;
-        self.is_request_cancelled(id).await
-    }
-
-    pub(crate) async fn is_request_cancelled(self, id: &str) -> Result<bool, StoreError> {
-        is_request_cancelled(&mut *self.0.connection().await?, id).await
     }
 
     /// Returns the sequence number of an event.
@@ -350,15 +322,6 @@ async fn revise(
     Ok(())
 }
 
-/// Returns whether the withdrawal of a request was reported as cancelled.
-pub(super) async fn is_request_cancelled(
-    connection: &mut SqliteConnection,
-    id: &str,
-) -> Result<bool, StoreError> {
-    let query = sqlx::query("SELECT 1 FROM cancelled_requests WHERE request_id = ?").bind(id);
-    Ok(query.fetch_optional(connection).await?.is_some())
-}
-
 /// Ends the events of a withdrawal that was found to be a batch or the retry of another, and lets them expire.
 pub(super) async fn close_withdrawal(
     connection: &mut SqliteConnection,
@@ -376,10 +339,9 @@ pub(super) async fn close_withdrawal(
 }
 
 fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
-    let kind = serde_json::from_value(Value::String(row.try_get("kind")?));
     Ok(Entry {
         position: row.try_get("position")?,
-        kind: kind.map_err(|_| broken("account_entries", "kind"))?,
+        kind: variant("account_entries", "kind", row)?,
         id: row.try_get("id")?,
         reported: Snapshot {
             state: row.try_get("state")?,

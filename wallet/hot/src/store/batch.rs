@@ -3,7 +3,9 @@
 //! Speed: a round trip to that thread costs more than a small write. A batch runs inside a transaction of sqlx, which rolls
 //! back after an error or a dropped future.
 
-use sqlx::{QueryBuilder, Sqlite, SqliteConnection, query_builder::Separated, sqlite::SqliteRow};
+use sqlx::{
+    QueryBuilder, Row as _, Sqlite, SqliteConnection, query_builder::Separated, sqlite::SqliteRow,
+};
 
 /// The most rows of one statement.
 const ROWS_PER_STATEMENT: usize = 128;
@@ -58,6 +60,15 @@ impl Batch {
             }),
         }
         &mut self.calls.last_mut().expect("there is a call now").query
+    }
+
+    /// As [`Self::run`], and returns the number that the last statement returns.
+    pub(super) async fn fetch_number(
+        &mut self,
+        connection: &mut SqliteConnection,
+    ) -> Result<i64, sqlx::Error> {
+        let row = self.run(connection).await?.pop();
+        row.ok_or(sqlx::Error::RowNotFound)?.try_get(0)
     }
 
     /// Runs and removes the statements, and returns their rows. It stops at the first error.

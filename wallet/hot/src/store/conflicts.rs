@@ -7,9 +7,8 @@ use synod_wallet_core::{
 };
 
 use super::{
-    PaymentRow, Store, StoreError,
-    payments::{read, select},
-    row::hash,
+    Store, StoreError,
+    row::{hash, txid_list},
 };
 
 /// Why a payment is lost together with another transaction.
@@ -23,14 +22,14 @@ impl Store {
     pub async fn record_conflicts(&self, conflicts: &Conflicts) -> Result<i64, StoreError> {
         self.write(async |connection| {
             for txid in &conflicts.replaced {
-                replace(connection, *txid).await?;
+                replace(connection, *txid, &conflicts.replacing).await?;
             }
             for txid in &conflicts.orphaned {
                 record_loss(connection, *txid, ORPHANED).await?;
             }
             for txid in &conflicts.replacing {
                 let update =
-                    "UPDATE payments SET state = 'broadcast', error = NULL WHERE txid = ? AND state = 'replaced'";
+                    "UPDATE payments SET state = 'broadcast', error = NULL, end_reason = NULL WHERE txid = ? AND state = 'replaced'";
                 sqlx::query(update)
                     .bind(txid.to_byte_array().to_vec())
                     .execute(&mut *connection)
@@ -65,20 +64,6 @@ impl Store {
         })
         .await
     }
-
-    /// Returns the payments with a txid, newest first: one, or several if the same PSBT was created again.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub async fn payments_of(&self, txid: Txid) -> Result<Vec<PaymentRow>, StoreError> {
-        let query = select!("WHERE txid = ? ORDER BY id DESC LIMIT 100");
-        let rows = sqlx::query(query).bind(txid.to_byte_array().to_vec());
-        rows.fetch_all(&mut *self.connection().await?)
-            .await?
-            .iter()
-            .map(read)
-            .collect()
-    }
 }
 
 /// Records why a payment can no longer be confirmed, and that this is still to be reported.
@@ -100,16 +85,18 @@ pub(super) async fn record_loss(
 }
 
 /// Ends the payments of a transaction whose place another has taken, and frees what they hold.
-async fn replace(connection: &mut SqliteConnection, txid: Txid) -> Result<(), StoreError> {
-    let free = "DELETE FROM reservations WHERE payment IN \
-         (SELECT id FROM payments WHERE txid = ? AND state IN ('draft', 'signed'))";
-    let end = "UPDATE payments SET state = 'replaced', error = NULL \
-         WHERE txid = ? AND state IN ('draft', 'signed', 'broadcast', 'released')";
-    for statement in [free, end] {
-        sqlx::query(statement)
-            .bind(txid.to_byte_array().to_vec())
-            .execute(&mut *connection)
-            .await?;
-    }
+/// Those that a later bump or cancellation of this wallet replaces are ended on purpose.
+async fn replace(
+    connection: &mut SqliteConnection,
+    txid: Txid,
+    winners: &[Txid],
+) -> Result<(), StoreError> {
+    let end = "DELETE FROM reservations WHERE payment IN (SELECT id FROM payments WHERE txid = ?1 AND state IN ('draft', 'signed')); \
+         UPDATE payments AS loser SET state = 'replaced', error = NULL, end_reason = iif(EXISTS ( \
+         SELECT 1 FROM payments INDEXED BY payments_by_txid CROSS JOIN requests USING (request) \
+         WHERE txid IN (SELECT unhex(value) FROM json_each(?2)) AND kind = 'amendment' AND id > loser.id), NULL, 'conflicted') \
+         WHERE txid = ?1 AND state IN ('draft', 'signed', 'broadcast', 'released')";
+    let query = sqlx::query(end).bind(&txid[..]).bind(txid_list(winners));
+    query.execute(connection).await?;
     Ok(())
 }

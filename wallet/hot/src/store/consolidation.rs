@@ -5,7 +5,8 @@ use super::{Store, StoreError};
 impl Store {
     /// Releases all of them; returns their numbers and the new revision.
     pub(crate) async fn release_consolidations(&self) -> Result<(Vec<i64>, i64), StoreError> {
-        const RELEASE: &str = r#"UPDATE payments SET state = 'released' WHERE state = 'draft' AND request LIKE '{"consolidate":%' RETURNING id"#;
+        const RELEASE: &str = "UPDATE payments SET state = 'released' WHERE state = 'draft' \
+             AND (SELECT kind FROM requests WHERE request = payments.request) = 'consolidation' RETURNING id";
         let mut released: Vec<i64> = Vec::new();
         let revision = self
             .write(async |connection| {

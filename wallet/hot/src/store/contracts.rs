@@ -7,10 +7,8 @@ use synod_wallet_core::{
     psbt::{decode, encode_binary},
 };
 
-use super::{
-    Store, StoreError,
-    row::{signed, unsigned},
-};
+use super::{Batch, Store, StoreError, requests, row::unsigned};
+use crate::request::Request;
 
 const TABLE: &str = "contract_spends";
 
@@ -20,8 +18,6 @@ const MAX_CONTRACT_TRANSACTIONS: u32 = 10_000;
 /// A transaction that spends coins outside the wallet: an unsigned contract spend, or a signed sweep.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSpend {
-    /// The request as text, which is compared when the id is reused.
-    pub request: String,
     /// The name of the branch; empty for a sweep.
     pub branch: String,
     /// The transaction; secrets are not stored.
@@ -31,50 +27,43 @@ pub struct StoredSpend {
 }
 
 impl Store {
-    /// Stores a transaction under an id, unless there is one. Returns whether it was stored.
-    ///
-    /// # Errors
-    /// When SQLite fails; nothing is stored then.
-    pub async fn insert_spend(
+    /// Stores a request with its transaction, unless it has one. Returns whether it was stored.
+    pub(crate) async fn insert_spend(
         &self,
-        request_id: &str,
+        request: &Request,
         spend: &StoredSpend,
-        now: u64,
     ) -> Result<bool, StoreError> {
-        let mut psbt = spend.psbt.clone();
+        let (mut psbt, mut batch) = (spend.psbt.clone(), Batch::default());
         hide_secrets(&mut psbt);
-        let now = signed(TABLE, "created_at", now)?;
-        let insert = "INSERT INTO contract_spends (request_id, request, branch, psbt, coins_left, created_at) \
-             VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (request_id) DO NOTHING";
+        requests::put(&mut batch, None, request);
+        batch
+            .add("INSERT INTO contract_spends (request, branch, psbt, coins_left) SELECT last_insert_rowid(), ")
+            .separated(", ")
+            .push_bind(&spend.branch)
+            .push_bind(encode_binary(&psbt))
+            .push_bind(spend.coins_left);
         self.write_unversioned(async |connection| {
-            let done = sqlx::query(insert)
-                .bind(request_id)
-                .bind(&spend.request)
-                .bind(&spend.branch)
-                .bind(encode_binary(&psbt))
-                .bind(spend.coins_left)
-                .bind(now)
-                .execute(connection)
-                .await?;
-            Ok(done.rows_affected() == 1)
+            let is_new = requests::find(connection, request).await?.is_none();
+            if is_new {
+                batch.run(connection).await?;
+            }
+            Ok(is_new)
         })
         .await
     }
 
-    /// Finds a transaction by the id of its request.
-    ///
-    /// # Errors
-    /// When the row is broken or SQLite fails.
-    pub async fn find_spend(&self, request_id: &str) -> Result<Option<StoredSpend>, StoreError> {
-        let query =
-            "SELECT request, branch, psbt, coins_left FROM contract_spends WHERE request_id = ?";
-        let row = sqlx::query(query).bind(request_id);
+    /// Finds the transaction of a stored request.
+    pub(crate) async fn find_spend(
+        &self,
+        request: &Request,
+    ) -> Result<Option<StoredSpend>, StoreError> {
+        let row =
+            sqlx::query("SELECT * FROM contract_spends WHERE request = ?").bind(request.number);
         let Some(row) = row.fetch_optional(&mut *self.connection().await?).await? else {
             return Ok(None);
         };
         let psbt = decode(row.try_get("psbt")?);
         Ok(Some(StoredSpend {
-            request: row.try_get("request")?,
             branch: row.try_get("branch")?,
             psbt: psbt.map_err(|_| StoreError::Broken {
                 table: TABLE,
@@ -141,9 +130,13 @@ impl Store {
     /// # Errors
     /// When SQLite fails.
     pub async fn delete_spend(&self, request_id: &str) -> Result<(), StoreError> {
+        let delete = "DELETE FROM contract_spends WHERE request IN (SELECT request FROM requests WHERE key = ?1); \
+             UPDATE requests SET key = NULL WHERE key = ?1 AND kind IN ('contract', 'sweep')";
         self.write_unversioned(async |connection| {
-            let delete = sqlx::query("DELETE FROM contract_spends WHERE request_id = ?");
-            delete.bind(request_id).execute(connection).await?;
+            sqlx::query(delete)
+                .bind(request_id)
+                .execute(connection)
+                .await?;
             Ok(())
         })
         .await

@@ -1,20 +1,22 @@
 //! The results of delivering signed payments.
 
-use sqlx::{Row, SqliteConnection};
+use sqlx::SqliteConnection;
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::serialize, hashes::Hash},
     wallet::ChangeSet,
 };
 
 use super::{
-    Batch, PaymentRow, PaymentState, Store, StoreError, change_set,
+    Batch, EndReason, PaymentRow, PaymentState, Store, StoreError,
+    accounts::name,
+    change_set,
     conflicts::record_loss,
-    payments::{read, select},
-    row::signed,
+    payments::{adopt, select},
     save_changes,
 };
+use crate::request::Request;
 
-/// The stored error of a lost payment. [`PaymentRow::is_lost`] compares it, so it must not change.
+const LATE: &str = "it reveals a secret, and its contract is empty or can be refunded by now; to claim anyway, spend the contract again";
 const LOST: &str = "one of its coins was spent by another transaction or no longer exists";
 
 /// How the delivery of a transaction ended.
@@ -26,15 +28,14 @@ pub(crate) enum Settlement<'a> {
     /// Another attempt of the same payment took its place.
     Replaced,
     /// A conflict or a stale block excludes it or an ancestor.
+    Conflicted,
+    /// An ancestor will not be sent, or its network no longer exists.
     Lost,
+    /// A snapshot revert has undone it.
+    Undone,
+    /// Sending it again would reveal a secret too late.
+    Late,
     Abandoned,
-}
-
-impl PaymentRow {
-    /// Returns whether its delivery ended with [`Settlement::Lost`].
-    pub(crate) fn is_lost(&self) -> bool {
-        self.error.as_deref() == Some(LOST)
-    }
 }
 
 impl Store {
@@ -57,22 +58,24 @@ impl Store {
         &self,
         transaction: &Transaction,
         changes: Option<&ChangeSet>,
-        now: u64,
+        is_tracked: bool,
     ) -> Result<i64, StoreError> {
-        // A transaction that was built elsewhere has no row yet.
-        let upsert = "INSERT INTO payments (id, request, state, txid, raw, created_at) \
-             VALUES ((SELECT max(id) FROM payments WHERE txid = ?1), '', 'signed', ?1, ?2, ?3) \
-             ON CONFLICT (id) DO UPDATE SET state = 'signed', raw = ?2 RETURNING id";
+        let update = "UPDATE payments SET state = 'signed', end_reason = NULL, error = NULL, raw = ?, is_tracked = ? WHERE id = ?";
+        let txid = transaction.compute_txid();
+        let stored = self.payments_of(txid).await?.first().map(|row| row.id);
         let hold = "INSERT OR IGNORE INTO reservations (txid, vout, payment) VALUES (?, ?, ?)";
         self.write(async |connection| {
             save_changes(connection, changes).await?;
-            let row = sqlx::query(upsert)
-                .bind(transaction.compute_txid().to_byte_array().to_vec())
+            let payment = match stored {
+                Some(payment) => payment,
+                None => adopt(connection, &Request::default(), txid, PaymentState::Signed).await?,
+            };
+            sqlx::query(update)
                 .bind(serialize(transaction))
-                .bind(signed("payments", "created_at", now)?)
-                .fetch_one(&mut *connection)
+                .bind(is_tracked)
+                .bind(payment)
+                .execute(&mut *connection)
                 .await?;
-            let payment: i64 = row.try_get("id")?;
             for input in &transaction.input {
                 sqlx::query(hold)
                     .bind(input.previous_output.txid.to_byte_array().to_vec())
@@ -98,15 +101,38 @@ impl Store {
 
     /// Returns the delivered payments whose presence in the network is still checked, oldest first.
     pub(crate) async fn tracked_payments(&self) -> Result<Vec<PaymentRow>, StoreError> {
-        let query = select!(
-            "INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast' ORDER BY id"
+        let query = "SELECT * FROM payments INDEXED BY tracked_payments CROSS JOIN requests USING (request) \
+             WHERE is_tracked = 1 AND state = 'broadcast' ORDER BY id";
+        self.fetch_payments(sqlx::query(query)).await
+    }
+
+    /// Returns the payments that wait for their conflicts to settle or vanish, oldest first.
+    pub(crate) async fn conflicted_payments(&self) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = select!("WHERE end_reason = 'conflicted' ORDER BY id");
+        self.fetch_payments(sqlx::query(query)).await
+    }
+
+    pub(crate) async fn reinstate(&self, payment: i64) -> Result<(), StoreError> {
+        let query = sqlx::query(
+            "UPDATE payments SET state = 'broadcast', end_reason = NULL, error = NULL WHERE id = ?",
         );
-        sqlx::query(query)
-            .fetch_all(&mut *self.connection().await?)
-            .await?
-            .iter()
-            .map(read)
-            .collect()
+        query
+            .bind(payment)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Ends the wait of a conflicted payment; returns whether it was one.
+    pub(crate) async fn mark_lost(&self, txid: Txid) -> Result<bool, StoreError> {
+        let query = sqlx::query(
+            "UPDATE payments SET end_reason = 'lost' WHERE txid = ? AND end_reason = 'conflicted'",
+        );
+        let done = query
+            .bind(&txid[..])
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(done.rows_affected() > 0)
     }
 
     pub(crate) async fn stop_tracking(&self, payment: i64) -> Result<(), StoreError> {
@@ -125,12 +151,16 @@ pub(super) async fn end_deliveries(
     settlements: &[(Txid, Settlement<'_>)],
 ) -> Result<(), StoreError> {
     for &(txid, settlement) in settlements {
-        let (state, error) = match settlement {
-            Settlement::Accepted => (PaymentState::Broadcast, None),
-            Settlement::Rejected(reason) => (PaymentState::Failed, Some(reason)),
-            Settlement::Replaced => (PaymentState::Replaced, None),
-            Settlement::Lost => (PaymentState::Failed, Some(LOST)),
-            Settlement::Abandoned => (PaymentState::Released, None),
+        let failed = |reason, error| (PaymentState::Failed, Some(name(reason)), Some(error));
+        let (state, end_reason, error) = match settlement {
+            Settlement::Accepted => (PaymentState::Broadcast, None, None),
+            Settlement::Replaced => (PaymentState::Replaced, None, None),
+            Settlement::Abandoned => (PaymentState::Released, None, None),
+            Settlement::Rejected(reason) => failed(EndReason::Rejected, reason),
+            Settlement::Conflicted => failed(EndReason::Conflicted, LOST),
+            Settlement::Lost => failed(EndReason::Lost, LOST),
+            Settlement::Late => failed(EndReason::Lost, LATE),
+            Settlement::Undone => failed(EndReason::Undone, "undone by a snapshot revert"),
         };
         let key = txid.to_byte_array().to_vec();
         batch
@@ -139,14 +169,18 @@ pub(super) async fn end_deliveries(
             .push(" AND state = 'signed')");
         batch
             .add("UPDATE payments SET state = ")
-            .push_bind(state.as_str())
+            .push_bind(name(state))
+            .push(", end_reason = ")
+            .push_bind(end_reason)
             .push(", error = ")
             .push_bind(error)
             .push(" WHERE state IN ('signed', 'broadcast') AND txid = ")
             .push_bind(key);
-        if settlement == Settlement::Lost {
+        if let (Settlement::Conflicted | Settlement::Lost | Settlement::Late, Some(error)) =
+            (settlement, error)
+        {
             batch.run(connection).await?;
-            record_loss(connection, txid, LOST).await?;
+            record_loss(connection, txid, error).await?;
         }
     }
     Ok(())

@@ -12,26 +12,39 @@ use synod_wallet_core::{
 };
 
 use super::{
-    BatchRequest, OnExisting, PaymentRow, PaymentState, Store, StoreError,
+    OnExisting, PaymentRow, PaymentState, Store, StoreError,
     networks::Link,
     payments::{read, select},
 };
 
-/// Copies rows from the database `origin`. The parameter has the numbers and states of the payments, and the request ids
-/// of the contract spends. A payout that was queued again before the first sync joins the batch that has paid it.
+/// Copies rows from the database `origin`. The first parameter has the numbers and states of the payments, and the requests
+/// of the contract spends. If the second is set, it also copies the cancelled payouts from before migration 18, which may have
+/// been refunded. Copied requests get negative numbers, which this database never assigns. A payout that was queued again
+/// before the first sync joins the batch that has paid it.
 const COPY_SPENDS: &str = "
-    INSERT OR IGNORE INTO main.payments (id, request_id, retried_request_id, request, options, state, txid, raw, created_at)
-        SELECT old.id, request_id, retried_request_id, request, options, value ->> 1, txid, raw, created_at
-        FROM json_each(?1, '$.payments') JOIN origin.payments AS old ON old.id = value ->> 0;
+    INSERT OR IGNORE INTO main.requests
+        SELECT -request, key, kind, details, fingerprint, fee_rate, label, metadata, token, instruction, is_psbt, is_single, is_undone, requested_at
+        FROM origin.requests AS old WHERE NOT EXISTS (SELECT 1 FROM main.requests WHERE key = old.key) AND request IN (
+            SELECT request FROM origin.payments WHERE id IN (SELECT value ->> 0 FROM json_each(?1, '$.payments'))
+            UNION SELECT value FROM json_each(?1, '$.spends')
+            UNION SELECT request FROM origin.payouts WHERE attempt IN (SELECT value ->> 0 FROM json_each(?1, '$.payments'))
+                OR (?2 AND stage = 'cancelled'
+                    AND created_at < (SELECT unixepoch(installed_on) FROM origin._sqlx_migrations WHERE version = 18)));
+    INSERT OR IGNORE INTO main.payments (id, request, state, txid, raw, created_at)
+        SELECT old.id, -request, value ->> 1, txid, raw, created_at
+        FROM json_each(?1, '$.payments') JOIN origin.payments AS old ON old.id = value ->> 0
+        WHERE -request IN (SELECT request FROM main.requests);
     INSERT OR IGNORE INTO main.payment_list (txid, draft)
         SELECT txid, draft FROM origin.payment_list WHERE draft IS NOT NULL AND txid IN (SELECT txid FROM main.payments);
-    INSERT INTO main.payouts
-        SELECT * FROM origin.payouts WHERE attempt IN (SELECT id FROM main.payments JOIN origin.payments USING (id, txid))
-        ON CONFLICT (request_id) DO UPDATE SET stage = excluded.stage, batch = excluded.batch, attempt = excluded.attempt
-            WHERE stage = 'queued' AND address = excluded.address AND amount_sat = excluded.amount_sat
-        ON CONFLICT DO NOTHING;
+    INSERT OR IGNORE INTO main.payouts
+        SELECT id, -request, address, amount_sat, created_at, stage, batch, attempt, error
+        FROM origin.payouts WHERE -request IN (SELECT request FROM main.requests);
+    UPDATE main.payouts AS own SET stage = 'batched', batch = old.batch, attempt = old.attempt
+        FROM (SELECT * FROM origin.payouts JOIN origin.requests USING (request)) AS old JOIN main.requests AS again USING (key, details)
+        WHERE own.request = again.request AND own.stage = 'queued'
+        AND old.attempt IN (SELECT id FROM main.payments JOIN origin.payments USING (id, txid));
     INSERT OR IGNORE INTO main.contract_spends
-        SELECT * FROM origin.contract_spends WHERE request_id IN (SELECT value FROM json_each(?1, '$.spends'));
+        SELECT -request, branch, psbt, coins_left FROM origin.contract_spends WHERE -request IN (SELECT request FROM main.requests);
     INSERT OR IGNORE INTO main.contract_transactions (txid, contract, branch)
         SELECT txid, contract, branch FROM origin.contract_transactions;
     UPDATE main.account_progress SET payment = 0, payout = 0";
@@ -54,13 +67,9 @@ const COPY_ATTEMPTS: &str = "
         (SELECT position FROM origin.payment_list WHERE txid = own.txid),
         (SELECT coalesce(max(position), 0) FROM origin.payment_list) - own.position)";
 
-/// Copies what earlier versions applied to every network that they served. That includes the cancelled payouts from before
-/// migration 18, which may have been refunded.
+/// Copies what earlier versions applied to every network that they served.
 const COPY_SETTINGS: &str = "
-    INSERT OR IGNORE INTO main.payouts SELECT * FROM origin.payouts
-        WHERE stage = 'cancelled' AND coalesce(batch, attempt) IS NULL
-        AND created_at < (SELECT unixepoch(installed_on) FROM origin._sqlx_migrations WHERE version = 18);
-    UPDATE main.payout_queue SET is_restored = 1, backup_position = 0 WHERE (SELECT is_restored FROM origin.payout_queue);
+    UPDATE main.restore SET is_reconciling = 1, backup_position = 0 WHERE (SELECT is_reconciling FROM origin.restore);
     UPDATE main.payout_queue SET settings = (SELECT settings FROM origin.payout_queue) WHERE settings = '{}';
     INSERT OR IGNORE INTO main.webhooks SELECT * FROM origin.webhooks WHERE topics = 'payment';
     INSERT OR IGNORE INTO main.webhook_messages
@@ -72,8 +81,8 @@ const COPY_SETTINGS: &str = "
 pub(crate) struct Records {
     /// Oldest first.
     payments: Vec<PaymentRow>,
-    /// The request ids of contract spends and sweeps, each with a transaction that it spends from.
-    pub(crate) spends: Vec<(String, Txid)>,
+    /// The requests of contract spends and sweeps, each with a transaction that it spends from.
+    pub(crate) spends: Vec<(i64, Txid)>,
     labels: Vec<Label>,
     frozen: Vec<(Vec<u8>, u32)>,
 }
@@ -86,10 +95,9 @@ impl Records {
         let newest: HashMap<Txid, i64> = self.payments.iter().map(|it| (it.txid, it.id)).collect();
         for row in &mut self.payments {
             // The transaction of a request that was given up belongs to a later one that built it again.
-            let is_given_up = matches!(row.state, PaymentState::Failed | PaymentState::Released);
             if !wallet.is_canonical(row.txid) {
                 row.state = PaymentState::Replaced;
-            } else if !is_given_up || newest[&row.txid] == row.id {
+            } else if !row.state.is_given_up() || newest[&row.txid] == row.id {
                 row.state = PaymentState::Broadcast;
             }
         }
@@ -105,7 +113,7 @@ impl Records {
     fn known_payments(&self, wallet: &Wallet) -> HashSet<i64> {
         let mut known = HashSet::new();
         for row in &self.payments {
-            let batch = BatchRequest::parse(&row.request).unwrap_or_default();
+            let batch = row.request.purpose.batch().cloned().unwrap_or_default();
             let earlier = Vec::from_iter(batch.earlier.iter().map(|(id, _)| *id));
             let transaction = row.transaction.as_ref();
             if wallet.is_canonical(row.txid)
@@ -167,8 +175,8 @@ impl Store {
         let mut connection = main.connection().await?;
         let query = sqlx::query_as("SELECT txid, vout FROM frozen");
         let frozen: Vec<(Vec<u8>, u32)> = query.fetch_all(&mut *connection).await?;
-        let query = sqlx::query_as("SELECT request_id, psbt FROM contract_spends");
-        let spends: Vec<(String, Vec<u8>)> = query.fetch_all(&mut *connection).await?;
+        let query = sqlx::query_as("SELECT request, psbt FROM contract_spends");
+        let spends: Vec<(i64, Vec<u8>)> = query.fetch_all(&mut *connection).await?;
         let spends = Vec::from_iter(spends.into_iter().filter_map(|(id, psbt)| {
             let inputs = decode(&psbt).ok()?.unsigned_tx.input;
             Some((id, inputs.first()?.previous_output.txid))
@@ -224,11 +232,11 @@ async fn copy_rows(link: &Link, records: &Records) -> Result<(), sqlx::Error> {
     });
     let mut connection = link.connect_to_both().await?;
     let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
-    let copy = sqlx::query(COPY_SPENDS).bind(selection.to_string());
-    copy.execute(&mut *transaction).await?;
     let shares_history: bool = sqlx::query_scalar(SHARES_HISTORY)
         .fetch_one(&mut *transaction)
         .await?;
+    let copy = sqlx::query(COPY_SPENDS).bind(selection.to_string());
+    copy.bind(shares_history).execute(&mut *transaction).await?;
     if shares_history {
         for copy in [COPY_ATTEMPTS, COPY_SETTINGS] {
             sqlx::query(copy).execute(&mut *transaction).await?;

@@ -1,9 +1,11 @@
-//! Payments and the coins that they reserve.
+//! The attempts of requests, and the coins that they reserve.
 
-use std::str::FromStr;
-
-use serde::Serialize;
-use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
+use serde::{Deserialize, Serialize};
+use sqlx::{
+    Row, Sqlite, SqliteConnection,
+    query::Query,
+    sqlite::{SqliteArguments, SqliteRow},
+};
 use synod_wallet_core::{
     bitcoin::{OutPoint, Psbt, Transaction, Txid, consensus::deserialize, hashes::Hash},
     psbt::encode_base64,
@@ -11,16 +13,19 @@ use synod_wallet_core::{
 };
 
 use super::{
-    Batch, Store, StoreError, StoredResponse, change_set, payment_list,
-    row::{hash, signed, unsigned},
+    Batch, Store, StoreError, StoredResponse,
+    accounts::name,
+    change_set, payment_list, requests,
+    row::{hash, signed, unsigned, variant},
     save_changes,
 };
+use crate::request::{Instruction, Request};
 
 /// Most payments that one call lists, newest first.
 pub const MAX_PAYMENTS_LISTED: u32 = 1000;
 
 /// The state of a payment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PaymentState {
     /// A PSBT is out to be signed elsewhere.
@@ -38,34 +43,24 @@ pub enum PaymentState {
 }
 
 impl PaymentState {
-    const ALL: [(Self, &'static str); 6] = [
-        (Self::Draft, "draft"),
-        (Self::Signed, "signed"),
-        (Self::Broadcast, "broadcast"),
-        (Self::Failed, "failed"),
-        (Self::Released, "released"),
-        (Self::Replaced, "replaced"),
-    ];
-
-    /// Returns the name as it is stored.
-    pub fn as_str(self) -> &'static str {
-        Self::ALL
-            .iter()
-            .find(|(state, _)| *state == self)
-            .map_or("", |(_, name)| name)
+    /// Returns whether the attempt has ended without being replaced.
+    pub(crate) fn is_given_up(self) -> bool {
+        matches!(self, Self::Failed | Self::Released)
     }
 }
 
-impl FromStr for PaymentState {
-    type Err = StoreError;
-
-    fn from_str(name: &str) -> Result<Self, StoreError> {
-        let found = Self::ALL.iter().find(|(_, known)| *known == name);
-        found.map(|(state, _)| *state).ok_or(StoreError::Broken {
-            table: "payments",
-            what: "state",
-        })
-    }
+/// Why an attempt has ended, unless its owner ended it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum EndReason {
+    /// Its first submission was definitely refused.
+    Rejected,
+    /// A snapshot revert has undone it.
+    Undone,
+    /// It or an ancestor has a conflict. It is sent again if that vanishes.
+    Conflicted,
+    /// As `Conflicted`, but it is never sent again.
+    Lost,
 }
 
 /// A payment to be stored with the coins that it holds.
@@ -73,16 +68,10 @@ impl FromStr for PaymentState {
 pub struct NewPayment {
     /// The response to replay for the request that has created it.
     pub response: Option<StoredResponse>,
-    /// The caller's id; a second payment under it is refused.
-    pub request_id: Option<String>,
-    /// The request as text, which is compared when the id is reused.
-    pub request: String,
-    /// The request's options as text.
-    pub options: String,
+    /// What it is an attempt of.
+    pub request: Request,
     /// Whether it spends none of the wallet's coins, so that syncs do not notice its loss.
     pub is_tracked: bool,
-    /// The label of the transaction.
-    pub label: Option<String>,
     /// The transaction's id.
     pub txid: Txid,
     /// The signed transaction; `None` while it is a draft.
@@ -102,12 +91,10 @@ pub struct NewPayment {
 pub struct PaymentRow {
     /// Its number.
     pub id: i64,
-    /// The caller's id.
-    pub request_id: Option<String>,
-    /// The request.
-    pub request: String,
-    /// The request's options; `None` if an earlier version stored the payment.
-    pub options: Option<String>,
+    /// What it is an attempt of.
+    pub request: Request,
+    /// Why it has ended.
+    pub end_reason: Option<EndReason>,
     /// Its state.
     pub state: PaymentState,
     /// The transaction's id.
@@ -122,12 +109,23 @@ pub struct PaymentRow {
     pub expires_at: Option<u64>,
 }
 
+impl PaymentRow {
+    /// Returns the numbers and txids of the batches that it retries, and its own.
+    pub(crate) fn lineage(&self) -> Vec<(i64, Txid)> {
+        let earlier = self
+            .request
+            .purpose
+            .batch()
+            .map_or(&[][..], |it| &it.earlier);
+        [earlier, &[(self.id, self.txid)]].concat()
+    }
+}
+
 /// The column list in one place, as a literal, so that no statement is put together at run time.
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT id, coalesce(request_id, retried_request_id) AS caller_id, request, options, \
-             state, txid, raw, error, created_at, expires_at FROM payments ",
+            "SELECT * FROM payments CROSS JOIN requests USING (request) ",
             $rest
         )
     };
@@ -155,12 +153,6 @@ impl Store {
         let mut id = 0;
         let revision = self
             .write(async |connection| {
-                // Correctness: the request may have been cancelled while this retry was built.
-                if let Some(request_id) = &draft.request_id
-                    && super::accounts::is_request_cancelled(connection, request_id).await?
-                {
-                    return Err(StoreError::RequestIdTaken);
-                }
                 id = insert(connection, draft).await?;
                 super::payouts::assign(connection, id, draft).await?;
                 super::responses::save(connection, draft.response.as_ref()).await?;
@@ -173,8 +165,11 @@ impl Store {
                     let unsigned = draft.unsigned.as_ref().map(|psbt| &psbt.unsigned_tx);
                     payment_list::append(connection, draft.txid, unsigned).await?;
                 }
-                if let Some(label) = &draft.label {
+                if let Some(label) = &draft.request.label {
                     super::labels::label_payment(&mut batch, draft.txid, label);
+                }
+                if let Some(bumped) = draft.request.purpose.bumped() {
+                    super::restore::record_bump(&mut batch, bumped, draft.txid);
                 }
                 hold(&mut batch, id, &draft.coins);
                 Ok(batch)
@@ -199,7 +194,7 @@ impl Store {
             save_changes(connection, changes).await?;
             let update = "UPDATE payments SET state = ?, error = ? WHERE id = ?";
             sqlx::query(update)
-                .bind(state.as_str())
+                .bind(name(state))
                 .bind(error)
                 .bind(id)
                 .execute(&mut *connection)
@@ -231,123 +226,116 @@ impl Store {
             .collect()
     }
 
-    /// Finds a payment by the caller's id.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub async fn find_request(&self, request_id: &str) -> Result<Option<PaymentRow>, StoreError> {
-        let query = select!("WHERE request_id = ?");
-        sqlx::query(query)
-            .bind(request_id)
-            .fetch_optional(&mut *self.connection().await?)
-            .await?
-            .map(|row| read(&row))
-            .transpose()
-    }
-
-    /// Returns the attempts that were stored under a request id, newest first.
-    pub(crate) async fn attempts(&self, request_id: &str) -> Result<Vec<PaymentRow>, StoreError> {
-        let query = select!("WHERE request_id = ?1 OR retried_request_id = ?1 ORDER BY id DESC");
-        let rows = sqlx::query(query)
-            .bind(request_id)
-            .fetch_all(&mut *self.connection().await?)
-            .await?;
+    pub(super) async fn fetch_payments(
+        &self,
+        query: Query<'static, Sqlite, SqliteArguments>,
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let rows = query.fetch_all(&mut *self.connection().await?).await?;
         rows.iter().map(read).collect()
     }
 
-    /// Finds a payment by its number.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub async fn find_payment(&self, id: i64) -> Result<Option<PaymentRow>, StoreError> {
-        let query = select!("WHERE id = ?");
-        sqlx::query(query)
-            .bind(id)
-            .fetch_optional(&mut *self.connection().await?)
-            .await?
-            .map(|row| read(&row))
-            .transpose()
+    /// Returns the attempts of a stored request, oldest first.
+    pub(crate) async fn attempts(&self, request: &Request) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = sqlx::query(select!("WHERE request = ? ORDER BY id"));
+        self.fetch_payments(query.bind(request.number)).await
+    }
+
+    /// Returns the attempts of all requests with a key.
+    pub(crate) async fn attempts_by_key(&self, key: &str) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = "SELECT * FROM requests CROSS JOIN payments USING (request) WHERE key = ? AND NOT is_undone";
+        self.fetch_payments(sqlx::query(query).bind(key)).await
+    }
+
+    /// Returns the payments with a txid, newest first: one, or several if the same PSBT was created again.
+    pub(crate) async fn payments_of(&self, txid: Txid) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = sqlx::query(select!("WHERE txid = ? ORDER BY id DESC LIMIT 100"));
+        self.fetch_payments(query.bind(&txid[..])).await
+    }
+
+    pub(crate) async fn find_payment(&self, id: i64) -> Result<Option<PaymentRow>, StoreError> {
+        let query = sqlx::query(select!("WHERE id = ?")).bind(id);
+        Ok(self.fetch_payments(query).await?.pop())
     }
 
     /// Lists the payments in one state, oldest first.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub async fn payments_in(&self, state: PaymentState) -> Result<Vec<PaymentRow>, StoreError> {
-        let query = select!("WHERE state = ? ORDER BY id LIMIT ?");
-        sqlx::query(query)
-            .bind(state.as_str())
-            .bind(MAX_PAYMENTS_LISTED)
-            .fetch_all(&mut *self.connection().await?)
-            .await?
-            .iter()
-            .map(read)
-            .collect()
+    pub(crate) async fn payments_in(
+        &self,
+        state: PaymentState,
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = sqlx::query(select!("WHERE state = ? ORDER BY id LIMIT ?")).bind(name(state));
+        self.fetch_payments(query.bind(MAX_PAYMENTS_LISTED)).await
     }
 
     /// Lists payments older than `before`, newest first.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub async fn payments(
+    pub(crate) async fn payments(
         &self,
         before: Option<i64>,
         limit: u32,
     ) -> Result<Vec<PaymentRow>, StoreError> {
-        let query = select!("WHERE id < ? ORDER BY id DESC LIMIT ?");
-        let query = sqlx::query(query)
+        let query = sqlx::query(select!("WHERE id < ? ORDER BY id DESC LIMIT ?"))
             .bind(before.unwrap_or(i64::MAX))
             .bind(limit.min(MAX_PAYMENTS_LISTED));
-        query
-            .fetch_all(&mut *self.connection().await?)
-            .await?
-            .iter()
-            .map(read)
-            .collect()
+        self.fetch_payments(query).await
     }
 }
 
-async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result<i64, StoreError> {
-    let state = if draft.raw.is_some() {
-        PaymentState::Signed
-    } else {
-        PaymentState::Draft
-    };
-    // The id of a payment that was rejected or given up passes to its retry.
-    let pass = "UPDATE payments SET retried_request_id = request_id, request_id = NULL \
-         WHERE request_id = ? AND state IN ('failed', 'released')";
-    if let Some(request_id) = &draft.request_id {
-        sqlx::query(pass)
-            .bind(request_id)
-            .execute(&mut *connection)
-            .await?;
-    }
-    let insert = "INSERT INTO payments (request_id, request, state, txid, raw, created_at, expires_at, options, is_tracked) \
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) RETURNING id";
-    let expires_at = draft
-        .expires_at
-        .map(|time| signed("payments", "expires_at", time))
-        .transpose()?;
-    let row = sqlx::query(insert)
-        .bind(draft.request_id.as_deref())
-        .bind(&draft.request)
-        .bind(state.as_str())
-        .bind(draft.txid.to_byte_array().to_vec())
-        .bind(draft.raw.as_deref())
-        .bind(signed("payments", "created_at", draft.created_at)?)
-        .bind(expires_at)
-        .bind(&draft.options)
-        .bind(draft.is_tracked)
-        .fetch_one(connection)
-        .await;
-    let row = row.map_err(|e| {
-        if is_unique(&e) {
-            StoreError::RequestIdTaken
-        } else {
-            e.into()
+/// Stores a request, and begins the statement that inserts its next attempt. The caller adds the other columns.
+///
+/// Correctness: the request may have been cancelled, or have got another attempt, since this one was built.
+async fn begin_attempt<'b>(
+    connection: &mut SqliteConnection,
+    batch: &'b mut Batch,
+    request: &Request,
+) -> Result<&'b mut sqlx::QueryBuilder<Sqlite>, StoreError> {
+    let stored = requests::find(connection, request).await?;
+    if let Some(stored) = stored.as_ref().filter(|it| !it.purpose.is_prebuilt()) {
+        let query = sqlx::query("SELECT state FROM payments WHERE request = ? ORDER BY id DESC");
+        let newest = query.bind(stored.number).fetch_one(connection).await?;
+        let state: PaymentState = variant("payments", "state", &newest)?;
+        if stored.instruction != Instruction::Pay || !state.is_given_up() {
+            return Err(StoreError::RequestIdTaken);
         }
-    })?;
-    Ok(row.try_get("id")?)
+    }
+    let number = stored.and_then(|it| it.number);
+    requests::put(batch, number, request);
+    let insert = "INSERT INTO payments (request, state, txid, raw, created_at, expires_at, is_tracked) SELECT coalesce(";
+    Ok(batch
+        .add(insert)
+        .push_bind(number)
+        .push(", last_insert_rowid()), "))
+}
+
+async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result<i64, StoreError> {
+    let state = draft.raw.as_ref().map_or("draft", |_| "signed");
+    let mut batch = Batch::default();
+    begin_attempt(connection, &mut batch, &draft.request)
+        .await?
+        .separated(", ")
+        .push_bind(state)
+        .push_bind(&draft.txid[..])
+        .push_bind(draft.raw.as_deref())
+        .push_bind(signed("payments", "created_at", draft.created_at)?)
+        .push_bind(draft.expires_at.map(u64::cast_signed))
+        .push_bind(draft.is_tracked)
+        .push_unseparated(" RETURNING id");
+    Ok(batch.fetch_number(connection).await?)
+}
+
+/// Stores a transaction that the wallet has as an attempt of a request, and returns its number.
+pub(super) async fn adopt(
+    connection: &mut SqliteConnection,
+    request: &Request,
+    txid: Txid,
+    state: PaymentState,
+) -> Result<i64, StoreError> {
+    let mut batch = Batch::default();
+    begin_attempt(connection, &mut batch, request)
+        .await?
+        .push_bind(name(state))
+        .push(", txid, raw, unixepoch(), NULL, 0 FROM transactions WHERE txid = ")
+        .push_bind(&txid[..])
+        .push(" RETURNING id");
+    Ok(batch.fetch_number(connection).await?)
 }
 
 fn hold(batch: &mut Batch, payment: i64, coins: &[OutPoint]) {
@@ -384,10 +372,9 @@ pub(super) fn read(row: &SqliteRow) -> Result<PaymentRow, StoreError> {
     let expires_at: Option<i64> = row.try_get("expires_at")?;
     Ok(PaymentRow {
         id: row.try_get("id")?,
-        request_id: row.try_get("caller_id")?,
-        options: row.try_get("options")?,
-        request: row.try_get("request")?,
-        state: row.try_get::<&str, _>("state")?.parse()?,
+        request: requests::read(row)?,
+        state: variant("payments", "state", row)?,
+        end_reason: variant("payments", "end_reason", row)?,
         txid: hash("payments", "txid", row.try_get("txid")?)?,
         transaction: transaction.map_err(|_| StoreError::Broken {
             table: "payments",

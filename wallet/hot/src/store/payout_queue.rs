@@ -1,9 +1,9 @@
 //! The settings and the status of the payout queue.
 
-use std::{ops::RangeInclusive, path::Path};
+use std::ops::RangeInclusive;
 
 use serde_json::json;
-use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
+use sqlx::Row;
 use synod_api::{
     AmountSat,
     wallet::{ConfigurePayouts, PayoutQueue},
@@ -24,9 +24,13 @@ const UNECONOMICAL: &str = "the fee would exceed 10 % of its batch; it waits for
 impl Store {
     pub(crate) async fn payout_queue(&self) -> Result<PayoutQueue, StoreError> {
         // Unlike `sum`, `total` cannot overflow. It is exact up to the 21 million coins that it is limited to.
-        let query = "SELECT * FROM payout_queue, (SELECT count(*) AS queued, count(error) AS set_aside, \
-             count(*) FILTER (WHERE error IS NOT ?) AS economical, coalesce(min(created_at), 0) AS oldest, \
-             CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat FROM payouts WHERE stage = 'queued')";
+        let query = "SELECT * FROM payout_queue, (SELECT is_reconciling AS is_restored FROM restore), \
+             (SELECT count(*) AS queued, count(error) AS set_aside, \
+             count(*) FILTER (WHERE NOT is_held) AS payable, \
+             count(*) FILTER (WHERE error IS NOT ? AND NOT is_held) AS economical, coalesce(min(created_at), 0) AS oldest, \
+             CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat \
+             FROM (SELECT *, error IS NOT NULL AND (SELECT instruction != 'pay' FROM requests WHERE request = payouts.request) AS is_held \
+             FROM payouts WHERE stage = 'queued'))";
         let row = sqlx::query(query)
             .bind(UNECONOMICAL)
             .fetch_one(&mut *self.connection().await?)
@@ -50,7 +54,7 @@ impl Store {
         if row.try_get::<u32, _>("economical")? < queue.settings.batch_size {
             due_at += u64::from(queue.settings.max_age_s);
         }
-        queue.due_at = (!queue.settings.paused).then_some(due_at);
+        queue.due_at = (!queue.settings.paused && number("payable")? > 0).then_some(due_at);
         Ok(queue)
     }
 
@@ -81,7 +85,8 @@ impl Store {
         payable: RangeInclusive<Amount>,
     ) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET error = CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END \
-             WHERE stage = 'queued' AND error IS NOT CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END";
+             WHERE stage = 'queued' AND error IS NOT CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END \
+             AND (SELECT instruction FROM requests WHERE request = payouts.request) = 'pay'";
         sqlx::query(update)
             .bind(signed(TABLE, "amount_sat", payable.end().to_sat())?)
             .bind(UNFUNDED)
@@ -92,43 +97,18 @@ impl Store {
         Ok(())
     }
 
-    /// Returns whether the queue comes from a backup and has not been reconciled.
-    pub(crate) async fn is_payout_queue_restored(&self) -> Result<bool, StoreError> {
-        let query = sqlx::query("SELECT is_restored FROM payout_queue");
-        Ok(query
-            .fetch_one(&mut *self.connection().await?)
-            .await?
-            .try_get(0)?)
+    /// Holds queued payouts, each for its reason; those without one are released.
+    pub(crate) async fn hold_payouts(
+        &self,
+        reasons: &[(i64, Option<String>)],
+    ) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET error = value ->> 1 FROM json_each(?1) WHERE payouts.id = value ->> 0 AND stage = 'queued'; \
+             UPDATE requests SET instruction = iif(value ->> 1 IS NULL, 'pay', 'hold') \
+             FROM json_each(?1) CROSS JOIN payouts ON payouts.id = value ->> 0 \
+             WHERE requests.request = payouts.request AND stage = 'queued' AND instruction != 'cancel'; \
+             UPDATE payout_queue SET error = NULL";
+        let query = sqlx::query(update).bind(json!(reasons).to_string());
+        self.write_unversioned(async |connection| Ok(query.execute(connection).await.map(drop)?))
+            .await
     }
-
-    /// Correctness: a backup without payouts may be of a recovered wallet, and then has batches among its own transactions.
-    pub(crate) async fn mark_payouts_restored(&self) -> Result<(), StoreError> {
-        let update = "UPDATE account_progress SET lacks_addresses = 1; UPDATE payout_queue SET is_restored = 1, \
-             backup_position = iif(EXISTS (SELECT 1 FROM payouts), coalesce(backup_position, 0), 0)";
-        sqlx::query(update)
-            .execute(&mut *self.connection().await?)
-            .await?;
-        Ok(())
-    }
-
-    pub(crate) async fn mark_payouts_reconciled(&self) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payout_queue SET is_restored = 0, lacks_payments = 0")
-            .execute(&mut *self.connection().await?)
-            .await?;
-        Ok(())
-    }
-}
-
-/// Stops the queue in a copy of the database, which will not learn which payouts the original pays. If the wallet keeps
-/// customers' accounts, the copy also issues no addresses.
-pub(super) async fn mark_restored(path: &Path) -> Result<(), sqlx::Error> {
-    let mut connection =
-        SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
-    let update = "UPDATE payout_queue SET lacks_payments = 1, backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
-         is_restored = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
-         WHERE NOT is_restored; \
-         UPDATE account_progress SET lacks_addresses = 1 WHERE EXISTS (SELECT 1 FROM account_entries) \
-         OR EXISTS (SELECT 1 FROM webhooks WHERE topics != 'payment')";
-    sqlx::query(update).execute(&mut connection).await?;
-    connection.close().await
 }

@@ -2,15 +2,19 @@
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-use serde::{Deserialize, Serialize};
-use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
+use sqlx::{
+    QueryBuilder, Row, Sqlite, SqliteConnection,
+    query::Query,
+    sqlite::{SqliteArguments, SqliteRow},
+};
 use synod_api::wallet::PayoutState;
 use synod_wallet_core::bitcoin::{Address, Amount, Txid, address::NetworkUnchecked, hashes::Hash};
 
 use super::{
-    NewPayment, Store, StoreError,
-    row::{hash, signed, unsigned},
+    Batch, NewPayment, PaymentRow, Store, StoreError, payments, requests,
+    row::{signed, unsigned},
 };
+use crate::request::{Purpose, Request, lost_spend::Wanted};
 
 /// The most payouts that wait for a batch; further ones are refused.
 pub const MAX_QUEUED_PAYOUTS: u32 = 10_000;
@@ -22,7 +26,7 @@ macro_rules! select {
         concat!(
             "SELECT *, (SELECT count(*) FROM payouts AS other WHERE other.batch = payouts.batch AND other.attempt = payouts.attempt \
              AND other.address = payouts.address AND other.amount_sat = payouts.amount_sat \
-             AND other.id < payouts.id) AS duplicates FROM payouts ",
+             AND other.id < payouts.id) AS duplicates FROM payouts CROSS JOIN requests USING (request) ",
             $rest
         )
     };
@@ -60,8 +64,11 @@ pub struct PayoutFilter {
 #[derive(Debug, Clone)]
 pub(crate) struct PayoutRow {
     pub(crate) id: i64,
-    pub(crate) request: NewPayout,
+    pub(crate) request: Request,
+    pub(crate) address: Address,
+    pub(crate) amount: Amount,
     pub(crate) created_at: u64,
+    /// Whether it was reported as cancelled, which is final.
     pub(crate) is_cancelled: bool,
     /// Why it was set aside while it was queued.
     pub(crate) error: Option<String>,
@@ -82,21 +89,29 @@ pub(crate) enum Admission {
     QueueFull,
 }
 
-/// The request of a payment that pays a batch, stored as JSON.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct BatchRequest {
-    pub(crate) payouts: Vec<i64>,
-    /// The numbers and txids of the earlier attempts, oldest first.
-    pub(crate) earlier: Vec<(i64, Txid)>,
-    /// Set if the transaction was found after a restore. `payouts` is then empty, since they are assigned one by one.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_recovered: bool,
-}
+impl PayoutRow {
+    /// Returns the row of a payout that is yet to get its id.
+    pub(crate) fn new(payout: NewPayout, now: u64) -> Self {
+        let payee = (payout.address.to_string(), Some(payout.amount.to_sat()));
+        Self {
+            id: 0,
+            request: Request {
+                label: payout.label,
+                metadata: payout.metadata,
+                ..Request::new(payout.request_id, Purpose::Payout([payee]))
+            },
+            address: payout.address,
+            amount: payout.amount,
+            created_at: now,
+            is_cancelled: false,
+            error: None,
+            attempt: None,
+            duplicates: 0,
+        }
+    }
 
-impl BatchRequest {
-    /// Returns `None` for the request of any other spend.
-    pub(crate) fn parse(request: &str) -> Option<Self> {
-        serde_json::from_str(request).ok()
+    pub(crate) fn output(&self) -> Wanted {
+        (self.address.script_pubkey(), Some(self.amount))
     }
 }
 
@@ -104,28 +119,20 @@ impl Store {
     /// Queues payouts with one commit, and returns a result for each.
     pub(crate) async fn insert_payouts(
         &self,
-        payouts: &[NewPayout],
-        now: u64,
+        payouts: Vec<PayoutRow>,
     ) -> Result<Vec<Admission>, StoreError> {
+        let status = "SELECT (SELECT count(*) FROM payouts WHERE stage = 'queued'), is_reconciling FROM restore";
         self.write_unversioned(async |connection| {
-let status = "SELECT (SELECT count(*) FROM payouts WHERE stage = 'queued'), is_restored FROM payout_queue";
-let (mut queued, is_restored): (u32, bool) = sqlx::query_as(status).fetch_one(&mut *connection).await?;
-let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) } else { Admission::Stored(Box::new(row)) };
+            let (mut queued, is_restored): (u32, bool) =
+                sqlx::query_as(status).fetch_one(&mut *connection).await?;
             let mut admissions = Vec::new();
             for payout in payouts {
-                let is_full = queued >= MAX_QUEUED_PAYOUTS;
-                if !is_full && let Some(row) = insert(connection, payout, now).await? {
-                    queued += 1;
-                    admissions.push(stored(row));
-                    continue;
-                }
-                let earlier =
-                    sqlx::query(select!("WHERE request_id = ?")).bind(payout.request_id.as_deref());
-                let earlier = earlier.fetch_optional(&mut *connection).await?;
-                admissions.push(match earlier.as_ref().map(read).transpose()? {
-                    Some(row) if row.request == *payout => stored(row),
-                    None if is_full => Admission::QueueFull,
-                    _ => Admission::RequestIdTaken,
+                admissions.push(match admit(connection, payout, &mut queued).await {
+                    Ok(Some(row)) if is_restored => Admission::Unreconciled(row.id),
+                    Ok(Some(row)) => Admission::Stored(Box::new(row)),
+                    Ok(None) => Admission::QueueFull,
+                    Err(StoreError::RequestIdTaken) => Admission::RequestIdTaken,
+                    Err(error) => return Err(error),
                 });
             }
             Ok(admissions)
@@ -133,22 +140,31 @@ let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) }
         .await
     }
 
-    pub(crate) async fn find_payout(&self, id: i64) -> Result<Option<PayoutRow>, StoreError> {
-        let row = sqlx::query(select!("WHERE id = ?"))
-            .bind(id)
-            .fetch_optional(&mut *self.connection().await?)
-            .await?;
-        row.as_ref().map(read).transpose()
+    async fn fetch_payouts(
+        &self,
+        query: Query<'_, Sqlite, SqliteArguments>,
+    ) -> Result<Vec<PayoutRow>, StoreError> {
+        let rows = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter().map(read).collect()
     }
 
     pub(crate) async fn find_payouts(&self, ids: &[i64]) -> Result<Vec<PayoutRow>, StoreError> {
         let query = sqlx::query(select!("WHERE id IN (SELECT value FROM json_each(?))"))
             .bind(serde_json::json!(ids).to_string());
-        let rows = query.fetch_all(&mut *self.connection().await?).await?;
-        rows.iter().map(read).collect()
+        self.fetch_payouts(query).await
     }
 
-    /// Returns the oldest queued payouts after an id whose amounts are in a range.
+    /// Returns the queued payouts that are held or to be cancelled, and `with_payable` the others too.
+    pub(crate) async fn held_payouts(
+        &self,
+        with_payable: bool,
+    ) -> Result<Vec<PayoutRow>, StoreError> {
+        let query = select!("WHERE stage = 'queued' AND (? OR instruction != 'pay')");
+        self.fetch_payouts(sqlx::query(query).bind(with_payable))
+            .await
+    }
+
+    /// Returns the oldest payable payouts after an id whose amounts are in a range.
     pub(crate) async fn queued_payouts(
         &self,
         after: i64,
@@ -156,32 +172,22 @@ let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) }
         limit: u32,
     ) -> Result<Vec<PayoutRow>, StoreError> {
         let query = sqlx::query(select!(
-            "WHERE stage = 'queued' AND id > ? AND amount_sat BETWEEN ? AND ? ORDER BY id LIMIT ?"
+            "WHERE stage = 'queued' AND instruction = 'pay' AND id > ? AND amount_sat BETWEEN ? AND ? ORDER BY id LIMIT ?"
         ))
         .bind(after)
         .bind(signed(TABLE, "amount_sat", amounts.start().to_sat())?)
         .bind(signed(TABLE, "amount_sat", amounts.end().to_sat())?)
         .bind(limit);
-        query
-            .fetch_all(&mut *self.connection().await?)
-            .await?
-            .iter()
-            .map(read)
-            .collect()
+        self.fetch_payouts(query).await
     }
 
-    /// Returns all payouts of the batch that one is in, oldest first.
+    /// Returns the payouts of the batch that one is in, unless they are to be cancelled, oldest first.
     pub(crate) async fn batch_payouts(&self, payout: i64) -> Result<Vec<PayoutRow>, StoreError> {
         let query = sqlx::query(select!(
-            "WHERE (batch, attempt) = (SELECT batch, attempt FROM payouts WHERE id = ?) ORDER BY id"
+            "WHERE (batch, attempt) = (SELECT batch, attempt FROM payouts WHERE id = ?) AND instruction = 'pay' ORDER BY id"
         ))
         .bind(payout);
-        query
-            .fetch_all(&mut *self.connection().await?)
-            .await?
-            .iter()
-            .map(read)
-            .collect()
+        self.fetch_payouts(query).await
     }
 
     /// Lists payouts, newest first. The states of batches are not stored, so each of them matches all payouts in a batch.
@@ -193,16 +199,17 @@ let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) }
         let mut query = QueryBuilder::<Sqlite>::new(select!("WHERE id < "));
         query.push_bind(filter.before.unwrap_or(i64::MAX));
         if let Some(state) = filter.state {
-            query.push(" AND stage = ").push_bind(match state {
-                PayoutState::Queued => "queued",
-                PayoutState::Cancelled => "cancelled",
-                _ => "batched",
+            query.push(match state {
+                PayoutState::Queued => " AND stage = 'queued'",
+                PayoutState::Cancelled => " AND instruction = 'cancel'",
+                _ => " AND stage = 'batched'",
             });
         }
-        if let Some(request_id) = &filter.request_id {
+        if let Some(key) = &filter.request_id {
             query
-                .push(" AND request_id = ")
-                .push_bind(request_id.clone());
+                .push(" AND request IN (SELECT request FROM requests WHERE key = ")
+                .push_bind(key)
+                .push(")");
         }
         if let Some(txid) = filter.payment_id {
             query
@@ -211,25 +218,16 @@ let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) }
                 .push(")");
         }
         query.push(" ORDER BY id DESC LIMIT ").push_bind(limit);
-        let rows = query
-            .build()
-            .fetch_all(&mut *self.connection().await?)
-            .await?;
-        rows.iter().map(read).collect()
+        self.fetch_payouts(query.build()).await
     }
 
-    /// Returns the stored attempts of the batch with this first attempt.
-    pub(crate) async fn batch_attempts(&self, first: Txid) -> Result<Vec<Txid>, StoreError> {
-        let query = "SELECT txid, request FROM payments WHERE id = \
-             (SELECT max(attempt) FROM payouts WHERE batch IN (SELECT id FROM payments WHERE txid = ?))";
-        let query = sqlx::query(query).bind(first.to_byte_array().to_vec());
-        let Some(newest) = query.fetch_optional(&mut *self.connection().await?).await? else {
-            return Ok(Vec::new());
-        };
-        let request = BatchRequest::parse(newest.try_get("request")?).unwrap_or_default();
-        let mut txids = Vec::from_iter(request.earlier.into_iter().map(|(_, txid)| txid));
-        txids.push(hash("payments", "txid", newest.try_get("txid")?)?);
-        Ok(txids)
+    /// Returns the newest attempt of the batch with this first attempt.
+    pub(crate) async fn newest_batch(&self, first: Txid) -> Result<Option<PaymentRow>, StoreError> {
+        let query = payments::select!(
+            "WHERE id = (SELECT max(attempt) FROM payouts WHERE batch IN (SELECT id FROM payments WHERE txid = ?))"
+        );
+        let query = sqlx::query(query).bind(&first[..]);
+        Ok(self.fetch_payments(query).await?.pop())
     }
 
     /// Cancels a payout and takes it out of its batch, unless it has got a newer attempt than the given one.
@@ -252,27 +250,22 @@ let stored = |row: PayoutRow| if is_restored { Admission::Unreconciled(row.id) }
 /// Assigns the payouts of a new payment to it, in the transaction that stores the payment.
 ///
 /// Correctness: this fails if a payout was cancelled or got another attempt since it was selected, so the payment is never
-/// stored or sent. It also fails if the payment has the request id of a payout.
+/// stored or sent.
 pub(super) async fn assign(
     connection: &mut SqliteConnection,
     number: i64,
     payment: &NewPayment,
 ) -> Result<(), StoreError> {
-    if let Some(request_id) = &payment.request_id {
-        let taken = sqlx::query("SELECT 1 FROM payouts WHERE request_id = ?").bind(request_id);
-        if taken.fetch_optional(&mut *connection).await?.is_some() {
-            return Err(StoreError::RequestIdTaken);
-        }
-    }
-    let Some(batch) = BatchRequest::parse(&payment.request) else {
+    let Some(batch) = payment.request.purpose.batch() else {
         return Ok(());
     };
     let update = "UPDATE payouts SET stage = 'batched', batch = coalesce(batch, ?1), attempt = ?1 \
-         WHERE id IN (SELECT value FROM json_each(?2, '$.payouts')) AND stage != 'cancelled' AND attempt IS ?3";
+         WHERE id IN (SELECT value FROM json_each(?2)) AND attempt IS ?3 \
+         AND (SELECT instruction FROM requests WHERE request = payouts.request) = 'pay'";
     let previous = batch.earlier.last().map(|(number, _)| *number);
     let updated = sqlx::query(update)
         .bind(number)
-        .bind(&payment.request)
+        .bind(serde_json::json!(batch.payouts).to_string())
         .bind(previous)
         .execute(&mut *connection)
         .await?;
@@ -288,39 +281,40 @@ pub(super) async fn assign(
     Ok(())
 }
 
-/// Inserts a payout, unless its request id is in use.
+/// Returns the stored payout that one repeats, or else inserts it and counts it as `queued`; `None` if the queue is full.
 ///
 /// Correctness: a restored wallet does not know the ids that were issued after its backup, so it counts on from the time in
 /// microseconds. That stays below 2^53, which JavaScript represents exactly.
-async fn insert(
+async fn admit(
     connection: &mut SqliteConnection,
-    payout: &NewPayout,
-    now: u64,
+    mut payout: PayoutRow,
+    queued: &mut u32,
 ) -> Result<Option<PayoutRow>, StoreError> {
-    let insert = "INSERT INTO payouts (request_id, address, amount_sat, label, created_at, metadata, id) SELECT ?1, ?2, ?3, ?4, ?5, ?6, \
+    let (request, mut batch) = (&payout.request, Batch::default());
+    if let Some(stored) = requests::find(connection, request).await? {
+        if (&stored.label, &stored.metadata) != (&request.label, &request.metadata) {
+            return Err(StoreError::RequestIdTaken);
+        }
+        let query = sqlx::query(select!("WHERE request = ?")).bind(stored.number);
+        return read(&query.fetch_one(connection).await?).map(Some);
+    }
+    if *queued >= MAX_QUEUED_PAYOUTS {
+        return Ok(None);
+    }
+    let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), \
          (SELECT max(CAST(unixepoch('subsec') * 1e6 AS INTEGER), coalesce((SELECT max(id) FROM payouts), 0) + 1) \
-         FROM payout_queue WHERE backup_position IS NOT NULL) \
-         WHERE NOT EXISTS (SELECT 1 FROM payouts WHERE request_id = ?1) \
-         AND NOT EXISTS (SELECT 1 FROM payments WHERE request_id = ?1) \
-         AND NOT EXISTS (SELECT 1 FROM contract_spends WHERE request_id = ?1)";
-    let inserted = sqlx::query(insert)
-        .bind(payout.request_id.as_deref())
-        .bind(payout.address.to_string())
-        .bind(signed(TABLE, "amount_sat", payout.amount.to_sat())?)
-        .bind(payout.label.as_deref())
-        .bind(signed(TABLE, "created_at", now)?)
-        .bind(serde_json::json!(payout.metadata).to_string())
-        .execute(connection)
-        .await?;
-    Ok((inserted.rows_affected() == 1).then(|| PayoutRow {
-        id: inserted.last_insert_rowid(),
-        request: payout.clone(),
-        created_at: now,
-        is_cancelled: false,
-        error: None,
-        attempt: None,
-        duplicates: 0,
-    }))
+         FROM restore WHERE backup_position IS NOT NULL), ";
+    requests::put(&mut batch, None, request);
+    batch
+        .add(insert)
+        .separated(", ")
+        .push_bind(payout.address.to_string())
+        .push_bind(signed(TABLE, "amount_sat", payout.amount.to_sat())?)
+        .push_bind(signed(TABLE, "created_at", payout.created_at)?)
+        .push_unseparated(" RETURNING id");
+    payout.id = batch.fetch_number(connection).await?;
+    *queued += 1;
+    Ok(Some(payout))
 }
 
 fn read(row: &SqliteRow) -> Result<PayoutRow, StoreError> {
@@ -333,18 +327,9 @@ fn read(row: &SqliteRow) -> Result<PayoutRow, StoreError> {
             })?;
     Ok(PayoutRow {
         id: row.try_get("id")?,
-        request: NewPayout {
-            request_id: row.try_get("request_id")?,
-            address: address.assume_checked(),
-            amount: Amount::from_sat(unsigned(TABLE, "amount_sat", row.try_get("amount_sat")?)?),
-            label: row.try_get("label")?,
-            metadata: serde_json::from_str(row.try_get("metadata")?).map_err(|_| {
-                StoreError::Broken {
-                    table: TABLE,
-                    what: "metadata",
-                }
-            })?,
-        },
+        request: requests::read(row)?,
+        address: address.assume_checked(),
+        amount: Amount::from_sat(unsigned(TABLE, "amount_sat", row.try_get("amount_sat")?)?),
         created_at: unsigned(TABLE, "created_at", row.try_get("created_at")?)?,
         is_cancelled: row.try_get::<&str, _>("stage")? == "cancelled",
         error: row.try_get("error")?,

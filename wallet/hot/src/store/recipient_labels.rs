@@ -40,7 +40,8 @@ impl Store {
         payment_id: Txid,
     ) -> Result<Vec<RecipientLabel>, StoreError> {
         let query = "SELECT address, amount_sat, label FROM recipient_labels WHERE payment_id = ?1 UNION ALL \
-             SELECT address, amount_sat, label FROM payouts WHERE batch IN (SELECT id FROM payments WHERE txid = ?1)";
+             SELECT address, amount_sat, label FROM payouts CROSS JOIN requests USING (request) \
+             WHERE batch IN (SELECT id FROM payments WHERE txid = ?1)";
         let query = sqlx::query_as(query).bind(payment_id.to_byte_array().to_vec());
         Ok(query.fetch_all(&mut *self.connection().await?).await?)
     }

@@ -4,16 +4,8 @@ use std::collections::BTreeSet;
 
 use synod_wallet_core::{bitcoin::Txid, wallet::ChangeSet};
 
-use super::{PaymentRow, Settlement, Store, StoreError, change_set, delivery::end_deliveries, row};
-
-/// The stored error of such a payment. [`PaymentRow::is_undone`] compares it, so it must not change.
-const UNDONE: &str = "undone by a snapshot revert";
-
-impl PaymentRow {
-    pub(crate) fn is_undone(&self) -> bool {
-        self.error.as_deref() == Some(UNDONE)
-    }
-}
+use super::{Settlement, Store, StoreError, change_set, delivery::end_deliveries, requests, row};
+use crate::request::Request;
 
 impl Store {
     /// Returns the payments that are stored as sent or to be sent.
@@ -31,44 +23,42 @@ impl Store {
     pub(crate) async fn undo(
         &self,
         payments: &BTreeSet<Txid>,
-        request_ids: &BTreeSet<String>,
+        freed: &[Request],
         changes: Option<&ChangeSet>,
     ) -> Result<i64, StoreError> {
-        let settlements = Vec::from_iter(
-            payments
-                .iter()
-                .map(|txid| (*txid, Settlement::Rejected(UNDONE))),
-        );
-        let free = "REPLACE INTO undone_requests (payment, request_id) SELECT id, ?1 FROM payments WHERE request_id = ?1; \
-             UPDATE payments SET request_id = NULL, retried_request_id = NULL WHERE request_id = ?1 OR retried_request_id = ?1; \
-             DELETE FROM cancelled_requests WHERE request_id = ?1";
+        let settlements = Vec::from_iter(payments.iter().map(|txid| (*txid, Settlement::Undone)));
+        let free = "UPDATE requests SET is_undone = 1, instruction = 'pay' WHERE request = ";
         self.write(async |connection| {
             let mut batch = change_set::statements(changes, &[])?;
             end_deliveries(connection, &mut batch, &settlements).await?;
-            batch.run(connection).await?;
-            for id in request_ids {
-                sqlx::query(free).bind(id).execute(&mut *connection).await?;
+            for request in freed {
+                batch.add(free).push_bind(request.number);
             }
-            Ok(())
+            Ok(batch)
         })
         .await
     }
 
-    /// Returns the numbers of the payments whose request ids were freed, newest first.
-    pub(crate) async fn undone_requests(&self) -> Result<Vec<i64>, StoreError> {
-        let query = sqlx::query_scalar("SELECT payment FROM undone_requests ORDER BY payment DESC");
-        Ok(query.fetch_all(&mut *self.connection().await?).await?)
+    /// Forgets the conflicts and unexplained spends of a chain that no longer exists.
+    pub(crate) async fn forget_chain(&self) -> Result<(), StoreError> {
+        self.execute("UPDATE payments SET end_reason = 'lost' WHERE end_reason = 'conflicted'; DELETE FROM unexplained_spends").await
     }
 
-    /// Gives a payment its request id back, unless another has it.
-    pub(crate) async fn redo(&self, payment: i64) -> Result<(), StoreError> {
-        let restore = "UPDATE OR IGNORE payments SET request_id = (SELECT request_id FROM undone_requests WHERE payment = ?1), \
-             state = iif(error = ?2, 'broadcast', state), error = nullif(error, ?2) WHERE id = ?1 AND request_id IS NULL";
-        sqlx::query(restore)
-            .bind(payment)
-            .bind(UNDONE)
-            .execute(&mut *self.connection().await?)
-            .await?;
+    /// Returns the requests whose keys were freed, newest first.
+    pub(crate) async fn undone_requests(&self) -> Result<Vec<Request>, StoreError> {
+        let query = sqlx::query("SELECT * FROM requests WHERE is_undone ORDER BY request DESC");
+        let rows = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter().map(requests::read).collect()
+    }
+
+    /// Gives a request its key back, unless another has it.
+    pub(crate) async fn redo(&self, request: &Request) -> Result<(), StoreError> {
+        let restore = "UPDATE requests AS own SET is_undone = 0 WHERE request = ?1 \
+             AND NOT EXISTS (SELECT 1 FROM requests WHERE key = own.key AND is_psbt = own.is_psbt AND NOT is_undone); \
+             UPDATE payments SET state = 'broadcast', end_reason = NULL, error = NULL WHERE end_reason = 'undone' \
+             AND request = (SELECT request FROM requests WHERE request = ?1 AND NOT is_undone)";
+        let query = sqlx::query(restore).bind(request.number);
+        query.execute(&mut *self.connection().await?).await?;
         Ok(())
     }
 }

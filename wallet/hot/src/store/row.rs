@@ -1,5 +1,7 @@
 //! Checked conversions of column values: an invalid one is an error that names its table and column.
 
+use serde::de::DeserializeOwned;
+use sqlx::{Row as _, sqlite::SqliteRow};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash, hex::DisplayHex as _};
 
 use super::StoreError;
@@ -35,4 +37,23 @@ pub(super) fn txid_list(txids: &[Txid]) -> String {
         .iter()
         .map(|txid| txid.as_byte_array().to_lower_hex_string());
     serde_json::Value::from_iter(keys).to_string()
+}
+
+/// Parses a column with JSON.
+pub(super) fn json<T: DeserializeOwned>(
+    table: &'static str,
+    what: &'static str,
+    row: &SqliteRow,
+) -> Result<T, StoreError> {
+    serde_json::from_str(row.try_get(what)?).map_err(|_| StoreError::Broken { table, what })
+}
+
+/// Parses a column with the name of a variant.
+pub(super) fn variant<T: DeserializeOwned>(
+    table: &'static str,
+    what: &'static str,
+    row: &SqliteRow,
+) -> Result<T, StoreError> {
+    let name: Option<&str> = row.try_get(what)?;
+    serde_json::from_value(name.into()).map_err(|_| StoreError::Broken { table, what })
 }

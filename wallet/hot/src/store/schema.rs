@@ -105,5 +105,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "settled history",
             include_str!("../../../../migrations/wallet/0020_settled_history.sql"),
         ),
+        (
+            21,
+            "requests",
+            include_str!("../../../../migrations/wallet/0021_requests.sql"),
+        ),
     ],
 );

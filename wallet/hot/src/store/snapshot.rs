@@ -18,7 +18,7 @@ impl Store {
         let vacuum = sqlx::query("VACUUM INTO ?").bind(temporary.to_string_lossy().into_owned());
         let copied = async {
             vacuum.execute(&mut *self.connection().await?).await?;
-            super::payout_queue::mark_restored(temporary).await
+            super::restore::mark_backup(temporary).await
         };
         let bytes = copied.await.and_then(|()| Ok(std::fs::read(temporary)?));
         std::fs::remove_file(temporary).map_err(sqlx::Error::Io)?;

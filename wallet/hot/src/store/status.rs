@@ -8,7 +8,7 @@ pub(crate) struct Status {
     pub(crate) revision: i64,
     pub(crate) checkpoint_height: Option<u32>,
     pub(crate) has_reservations: bool,
-    /// Whether a payment is a draft, unsent or tracked.
+    /// Whether a payment is a draft, unsent, tracked or conflicted.
     pub(crate) has_open_payments: bool,
 }
 
@@ -18,6 +18,7 @@ impl Store {
              EXISTS (SELECT 1 FROM payments WHERE state = 'draft') \
              OR EXISTS (SELECT 1 FROM payments WHERE state = 'signed') \
              OR EXISTS (SELECT 1 FROM payments INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast') \
+             OR EXISTS (SELECT 1 FROM payments WHERE end_reason = 'conflicted') \
              FROM wallet WHERE id = 1";
         let (revision, checkpoint_height, has_reservations, has_open_payments) =
             sqlx::query_as(query)

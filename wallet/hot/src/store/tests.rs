@@ -12,6 +12,7 @@ use synod_wallet_core::{
 };
 
 use super::*;
+use crate::request::{Purpose, Request};
 
 fn descriptors(n: u8) -> Descriptors {
     AccountKeys::from_seed(&[n; 32], ScriptKind::Tr, 0)
@@ -173,11 +174,8 @@ async fn setting_a_label_does_not_change_the_store_revision() {
 fn draft(n: u8, coins: &[u32], request_id: Option<&str>) -> NewPayment {
     NewPayment {
         response: None,
-        request_id: request_id.map(str::to_owned),
-        request: "[]".to_owned(),
-        options: String::new(),
+        request: Request::new(request_id.map(str::to_owned), Purpose::Consolidation),
         is_tracked: false,
-        label: None,
         txid: Txid::hash(&[n]),
         raw: None,
         unsigned: None,
@@ -203,7 +201,8 @@ async fn a_coin_is_reserved_by_one_payment_and_a_conflicting_insert_is_rolled_ba
         .map_err(|e| e.code());
     assert_eq!(second, Err("coin-reserved"));
     assert_eq!(store.reserved().await.expect("readable").len(), 2);
-    assert!(store.find_request("b").await.expect("readable").is_none());
+    let found = store.find_request(&draft(2, &[], Some("b")).request).await;
+    assert!(found.expect("readable").is_none());
     let same = store
         .insert_payment(&draft(3, &[5], Some("a")), None)
         .await

@@ -9,7 +9,7 @@ use synod_api::{
     wallet::{FeeBumpKind, FullPaymentBody, MendPayment},
 };
 use synod_service::{ApiError, Json, Path};
-use synod_wallet_hot::hot::Intent;
+use synod_wallet_hot::request::Request;
 
 use crate::{
     AppState,
@@ -54,10 +54,10 @@ pub(crate) async fn amend(
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
-    let text = hot.amendment_text(&request).await.map_err(of_hot)?;
-    let intent = Intent::new(idempotency_key(&headers)?, text);
+    let purpose = hot.amendment_purpose(&request).await.map_err(of_hot)?;
+    let stored = Request::new(idempotency_key(&headers)?, purpose);
     let order = Box::pin(async { hot.amendment(explorer, &request).await.map_err(of_hot) });
     Ok(paid_body(
-        &Spend::new(&state, &wallet, intent).pay(order).await?,
+        &Spend::new(&state, &wallet, stored).pay(order).await?,
     ))
 }

@@ -10,11 +10,11 @@ use serde::Deserialize;
 use serde_json::json;
 use synod_api::wallet::{FullPaymentBody, Recipient};
 use synod_service::{ApiError, Json, Path, Query};
-use synod_wallet_hot::hot::Intent;
+use synod_wallet_hot::{explorer::Explorer, hot::PayRequest, request::Request};
 use utoipa::ToSchema;
 
 use crate::{
-    AppState,
+    AppState, OpenWallet,
     bodies::{given_fee_rate, idempotency_key, label, paid_body, pay_request, recipients},
     coins::funding,
     error::of_hot,
@@ -53,6 +53,53 @@ pub(crate) struct CreatePayment {
     /// Names and texts of the application, at most 4096 bytes of JSON. The withdrawal and its events have them.
     #[serde(default)]
     metadata: BTreeMap<String, String>,
+    /// With `false`, the key never pays after a rejected or abandoned attempt. Otherwise it does until the wallet has reported its
+    /// withdrawal as `cancelled`, which any read of deposits, withdrawals or account events can cause.
+    #[serde(default)]
+    retry: Option<bool>,
+}
+
+impl CreatePayment {
+    /// Validates the body, and returns what is stored and compared.
+    pub(crate) fn request(&self, key: Option<String>) -> Result<Request, ApiError> {
+        let label = label(self.label.clone())?;
+        if json!(self.metadata).to_string().len() > MAX_METADATA_BYTES {
+            let detail = format!("`metadata` has at most {MAX_METADATA_BYTES} bytes of JSON.");
+            return Err(PaymentProblem::BadMetadata.error(detail));
+        }
+        let funding = funding(&self.from, self.unconfirmed, self.fee_from_amount)?;
+        let request = Request::payment(
+            key,
+            &recipients(&self.recipients)?,
+            &funding,
+            label.as_deref(),
+        );
+        Ok(Request {
+            metadata: self.metadata.clone(),
+            fee_rate: given_fee_rate(self.fee_rate_sat_vb)?,
+            is_single: self.retry == Some(false),
+            ..request
+        })
+    }
+
+    /// Fetches what a synced wallet needs to build the payment.
+    pub(crate) async fn terms(
+        &self,
+        wallet: &OpenWallet,
+        explorer: &Explorer,
+    ) -> Result<PayRequest, ApiError> {
+        let funding = funding(&self.from, self.unconfirmed, self.fee_from_amount)?;
+        let ancestors = wallet
+            .hot()
+            .fetch_funding_ancestors(Some(explorer), &funding);
+        ancestors.await.map_err(of_hot)?;
+        pay_request(
+            (recipients(&self.recipients)?, funding),
+            self.fee_rate_sat_vb,
+            explorer,
+        )
+        .await
+    }
 }
 
 /// Options of a payment.
@@ -60,7 +107,7 @@ pub(crate) struct CreatePayment {
 #[into_params(parameter_in = Query)]
 pub(crate) struct PaymentQuery {
     /// Repeats a request that a restored wallet may have lost. If a spend after the backup has exactly these recipients and no
-    /// request, that is the payment. Needs an `Idempotency-Key`, and a payout queue that is `restored` (else `not-restored`).
+    /// request, that is the payment. Needs an `Idempotency-Key`, and a restored backup or an unexplained spend (else `not-restored`).
     /// `false` pays despite such a spend.
     restored: Option<bool>,
 }
@@ -101,51 +148,24 @@ pub(crate) async fn create(
 ) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
-    let label = label(body.label)?;
-    if json!(body.metadata).to_string().len() > MAX_METADATA_BYTES {
-        let detail = format!("`metadata` has at most {MAX_METADATA_BYTES} bytes of JSON.");
-        return Err(PaymentProblem::BadMetadata.error(detail));
-    }
-    let key = idempotency_key(&headers)?;
-    let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
-    let recipients = recipients(&body.recipients)?;
-    let intent = Intent::payment(key, &recipients, &funding, label.as_deref())
-        .with_metadata(&body.metadata)
-        .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
-    let hot = wallet.hot();
+    let request = body.request(idempotency_key(&headers)?)?;
     if query.restored == Some(true) {
-        if intent.id.is_none() {
+        if request.key.is_none() {
             return Err(ApiError::bad_request(
                 "`restored` needs an Idempotency-Key.",
             ));
         }
         wallet.refresh(explorer).await?;
-        let recovered =
-            hot.recover_payment(&intent, &recipients, body.fee_from_amount, label.as_deref());
+        let recovered = wallet.hot().recover_payment(&request, body.fee_from_amount);
         Box::pin(recovered).await.map_err(of_hot)?;
-    } else if query.restored.is_none()
-        && intent.id.is_some()
-        && hot.needs_reconciliation().await.map_err(of_hot)?
-    {
-        wallet.refresh(explorer).await?;
-        let lost = hot.find_lost_payment(&intent, &recipients, body.fee_from_amount);
-        if let Some(txid) = Box::pin(lost).await.map_err(of_hot)? {
-            return Err(RestoredPaymentProblem::MaybePaid
-                .error(format!("The wallet was restored, and transaction {txid} may have paid this request."))
-                .with_hint("Add `?restored=true` if the request is a repeated one, or `?restored=false` to pay again."));
-        }
     }
     let order = Box::pin(async {
-        let request = pay_request((recipients, funding), body.fee_rate_sat_vb, explorer).await?;
-        hot.fetch_funding_ancestors(Some(explorer), &request.funding)
-            .await
-            .map_err(of_hot)?;
-        let mut order = wallet.payment(request);
-        order.label = label;
+        let mut order = wallet.payment(body.terms(&wallet, explorer).await?);
+        order.ignores_restore = query.restored == Some(false);
         Ok(order)
     });
     Ok(paid_body(
-        &Spend::new(&state, &wallet, intent)
+        &Spend::new(&state, &wallet, request)
             .with_explorer(explorer)
             .pay(order)
             .await?,

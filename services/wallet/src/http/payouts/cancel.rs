@@ -3,14 +3,15 @@
 use axum::extract::State;
 use synod_api::wallet::Payout;
 use synod_service::{ApiError, Json};
+use tokio::time::timeout_at;
 
 use super::path::PayoutPath;
-use crate::{AppState, error::of_hot, problems::WalletProblem};
+use crate::{AppState, bodies::broadcast_deadline, error::of_hot, problems::WalletProblem};
 
 /// Cancel a payout
 ///
-/// One that is in a signed transaction or a PSBT is refused (409 `payout-batched`) until that batch can no longer confirm.
-/// So is one of a restored queue that was paid after the backup.
+/// The payout joins no further batch. The status is 409 until it is safe to refund: `payout-batched` while its batch can confirm,
+/// and `payment-restored` while an unexplained spend may have paid it. It then becomes `cancelled` without another request.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/payouts/{payout}",
@@ -40,6 +41,13 @@ pub(crate) async fn cancel(
         .map_err(of_hot)?
     {
         wallet.refresh(explorer).await?;
+    } else {
+        // A restored copy finds its lost batch only by a sync, but a queued payout can be cancelled while the explorer is down.
+        let _ = timeout_at(
+            broadcast_deadline(&state).deadline(),
+            wallet.refresh(explorer),
+        )
+        .await;
     }
     wallet
         .hot()

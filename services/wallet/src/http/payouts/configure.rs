@@ -2,8 +2,12 @@
 
 use axum::extract::State;
 use serde::Deserialize;
-use synod_api::wallet::{ConfigurePayouts, PayoutQueue};
+use synod_api::{
+    HashHex,
+    wallet::{ConfigurePayouts, PayoutQueue},
+};
 use synod_service::{ApiError, Json, Path, Query};
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 use utoipa::IntoParams;
 
 use crate::{AppState, error::of_hot, payouts::describe_queue, problems::WalletProblem};
@@ -16,6 +20,8 @@ pub(crate) struct ConfigureQuery {
     restored: Option<bool>,
     /// Confirms that the payouts and cancellations since the backup were repeated. The queue then pays what is unpaid.
     reconciled: Option<bool>,
+    /// Declares that this one of the `unexplained_spends` has paid no request, which releases those that it holds.
+    dismiss: Option<HashHex>,
 }
 
 /// Configure the payout queue
@@ -46,6 +52,10 @@ pub(crate) async fn configure(
     let wallet = state.wallets.find(&name).await?;
     let hot = wallet.hot();
     hot.payouts().configure(settings).await.map_err(of_hot)?;
+    if let Some(txid) = query.dismiss {
+        let txid = Txid::from_byte_array(txid.to_internal());
+        hot.dismiss_spend(txid).await.map_err(of_hot)?;
+    }
     if query.restored == Some(true) {
         hot.payouts().begin_reconciliation().await.map_err(of_hot)?;
         wallet.refresh(state.wallets.explorer()).await?;

@@ -1,21 +1,26 @@
 //! `POST /v1/wallets/{name}/psbts`.
 
 use axum::{extract::State, http::StatusCode};
-use synod_api::wallet::{CreatePsbt, PsbtBody};
+use synod_api::wallet::PsbtBody;
 use synod_service::{ApiError, Json, Path};
 
 use crate::{
     AppState,
-    bodies::{draft_body, pay_request, recipients},
-    coins::funding,
+    bodies::draft_body,
     error::of_hot,
+    http::payments::CreatePayment,
     idempotency::Key,
-    problems::{PaymentProblem, WalletProblem},
+    problems::{LabelProblem, PaymentProblem, RestoredPaymentProblem, WalletProblem},
 };
+
+/// Requests an unsigned payment: `POST /v1/wallets/{name}/psbts`.
+#[derive(Debug, serde::Deserialize, utoipa::ToSchema)]
+pub(crate) struct CreatePsbt(#[schema(inline)] CreatePayment);
 
 /// Create an unsigned PSBT
 ///
-/// Sign it elsewhere, for example with the cold wallet. Its coins are reserved for a day.
+/// Sign it elsewhere, for example with the cold wallet. Its coins are reserved for a day. It is a withdrawal like any other: its
+/// key pays these recipients once, by whichever route.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/psbts",
@@ -28,25 +33,24 @@ use crate::{
         (status = 201, description = "The PSBT.", body = PsbtBody),
         WalletProblem,
         PaymentProblem,
+        RestoredPaymentProblem,
+        LabelProblem,
     ),
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
     key: Key,
     Path(name): Path<String>,
-    Json(body): Json<CreatePsbt>,
+    Json(CreatePsbt(body)): Json<CreatePsbt>,
 ) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
-    let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
-    let payment = (recipients(&body.recipients)?, funding);
-    let request = pay_request(payment, body.fee_rate_sat_vb, explorer).await?;
+    let request = body.request(key.as_ref().map(|key| key.id.clone()))?;
     wallet.refresh(explorer).await?;
-    wallet
-        .hot()
-        .fetch_funding_ancestors(Some(explorer), &request.funding)
-        .await
-        .map_err(of_hot)?;
-    let mut order = request.order();
+    let mut order = body
+        .terms(&wallet, explorer)
+        .await?
+        .order()
+        .with_request(request);
     order.response_key = key.map(|key| key.0);
     let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
     draft_body(&preview.review)

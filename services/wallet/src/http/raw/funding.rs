@@ -22,7 +22,8 @@ use synod_wallet_core::{
     wallet::RawFunding,
 };
 use synod_wallet_hot::{
-    hot::{HotError, HotWallet, Intent, Order},
+    hot::{HotError, HotWallet, Order},
+    request::Request,
     responses::amount,
 };
 
@@ -66,7 +67,7 @@ pub(super) async fn send(
     let wallet = state.wallets.find(&name).await?;
     wallet.test_keys()?;
     let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
-    order.label = label(body.label)?;
+    order.request.label = label(body.label)?;
     let fund = &body.fund;
     let options = serde_json::json!([
         fund.fee_from_outputs,
@@ -76,20 +77,20 @@ pub(super) async fn send(
         fund.min_confirmations,
         fund.change_script,
         fund.change_position,
-        order.label
+        order.request.label
     ]);
-    let intent = Intent {
-        id: idempotency_key(&headers)?,
-        options: options.to_string(),
-        ..order.intent()
+    let request = Request {
+        key: idempotency_key(&headers)?,
+        fingerprint: Some(options.to_string()),
+        fee_rate: Some(fee_rate(fund.fee_rate_sat_vb)?),
+        ..order.request.clone()
     };
-    let intent = intent.with_fee_rate(Some(fee_rate(fund.fee_rate_sat_vb)?));
     let order = Box::pin(async {
         fetch_ancestors(&state, wallet.hot(), fund).await?;
         Ok(order)
     });
     Ok(paid_body(
-        &Spend::new(&state, &wallet, intent).pay(order).await?,
+        &Spend::new(&state, &wallet, request).pay(order).await?,
     ))
 }
 

@@ -15,7 +15,10 @@ use synod_wallet_core::{
     stamp::{Batch, Locator},
     text::counted,
 };
-use synod_wallet_hot::hot::{Intent, Order};
+use synod_wallet_hot::{
+    hot::Order,
+    request::{Purpose, Request},
+};
 
 use super::parse_digest;
 use crate::{
@@ -60,15 +63,15 @@ pub(crate) async fn create(
         None => Batch::new(&digests),
     }
     .map_err(ApiError::internal)?;
-    let intent = Intent::new(key, format!("stamp {}", batch.root()))
+    let request = Request::new(key, Purpose::Stamp(format!("stamp {}", batch.root())))
         .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
-    let spend = Spend::new(&state, &wallet, intent);
+    let spend = Spend::new(&state, &wallet, request);
     // Nothing is awaited after the payment, where a timeout would lose the receipts.
     let chain_id = explorer.chain_id().await;
     let order = Box::pin(async {
         let fee_rate = fee_rate_or_estimate(body.fee_rate_sat_vb, explorer).await?;
         let mut order = Order::of_data(batch.root()[..].to_vec(), fee_rate, Overrides::default());
-        order.label = Some(format!("timestamp of {}", counted(digests.len(), "file")));
+        order.request.label = Some(format!("timestamp of {}", counted(digests.len(), "file")));
         Ok(order)
     });
     let paid = spend.pay(order).await?;

@@ -7,6 +7,7 @@ use synod_wallet_core::{
     contract::{Branch, Secret},
     psbt::{self, Review, encode_base64},
 };
+use synod_wallet_hot::request::{Purpose, Request};
 use synod_wallet_hot::{
     contract,
     contract::{ContractParty, ContractSpender, UnsignedSpend, read_address},
@@ -158,6 +159,7 @@ async fn send(
     let (wallet, has_secrets) = (hot.wallet().await?, !args.secrets.is_empty());
     contract::send(
         (&wallet, &hot.explorer),
+        Request::new(None, Purpose::Contract(String::new())),
         &transaction,
         has_secrets,
         interrupt::defer(),

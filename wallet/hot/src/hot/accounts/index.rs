@@ -191,7 +191,10 @@ impl Update<'_> {
                 .filter(|entry| entry.kind == Kind::Payout)
                 .map(Entry::parse_id)
                 .collect::<Result<_, _>>()?;
-            let mut payouts = hot.payouts().describe_all(&ids, final_height).await?;
+            let mut payouts = hot
+                .payouts()
+                .describe_all(&ids, final_height, Some(self.accounts.explorer))
+                .await?;
             self.accounts.prefetch(&entries).await?;
             let txids = entries.iter().filter_map(Entry::txid).collect();
             self.load_marks(txids).await?;

@@ -1,37 +1,23 @@
 //! The state of a withdrawal, which follows from its attempts.
 
-use std::collections::HashSet;
-
 use futures_util::future::BoxFuture;
-use synod_api::wallet::{WalletPayment, WalletPaymentState, Withdrawal, WithdrawalState as State};
-use synod_wallet_core::{
-    bitcoin::{ScriptBuf, Transaction, Txid},
-    wallet::{Location, Wallet},
-};
+use synod_api::wallet::{WalletPayment, WalletPaymentState, Withdrawal, WithdrawalState};
+use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
 
 use super::Accounts;
 use crate::{
-    hot::{HotError, PaymentFilter, attempts::metadata, delivery::is_missing_inputs},
+    hot::{
+        HotError, PaymentFilter,
+        attempts::{Attempt, current, newest},
+        restored::outputs,
+    },
+    request::{
+        Instruction, Request,
+        lost_spend::wanted,
+        state::{State, state},
+    },
     responses::txid_hex,
-    store::{PaymentRow, PaymentState},
 };
-
-/// A withdrawal has the first of these states that one of its attempts has.
-const ACTIVE: [State; 4] = [
-    State::Confirmed,
-    State::Pending,
-    State::Unsent,
-    State::Draft,
-];
-
-/// One transaction of a withdrawal.
-struct Attempt {
-    txid: Txid,
-    transaction: Transaction,
-    row: Option<PaymentRow>,
-    /// The state that it has by itself, before its conflicts are considered.
-    state: State,
-}
 
 impl<'a> Accounts<'a> {
     /// Returns the withdrawal that a transaction is an attempt of.
@@ -45,25 +31,12 @@ impl<'a> Accounts<'a> {
                 return Ok(None);
             };
             drop(locked);
-            let attempts = self.attempts(id).await?;
-            let current = ACTIVE
-                .iter()
-                .find_map(|state| attempts.iter().rfind(|attempt| attempt.state == *state));
+            let (request, mut attempts) = self.attempts(id).await?;
             let mut withdrawal = Withdrawal::default();
             withdrawal.id = id.to_string();
-            withdrawal.txid = current.map(|attempt| txid_hex(attempt.txid));
-            withdrawal.state = match current {
-                Some(attempt) => attempt.state,
-                None if self.may_be_paid(&attempts).await? => State::Suspended,
-                None if self.may_have_lost_retry(&attempts).await? => State::Suspended,
-                None if self.prevent_retries(&attempts).await? => State::Cancelled,
-                None => State::Suspended,
-            };
-            withdrawal.metadata = attempts
-                .iter()
-                .rev()
-                .find_map(|attempt| metadata(attempt.row.as_ref()?))
-                .unwrap_or_default();
+            withdrawal.txid = current(&attempts).map(|it| txid_hex(it.txid));
+            (withdrawal.state, _) = self.report(&request, &mut attempts).await?.names();
+            withdrawal.metadata = request.metadata;
             let txids = Vec::from_iter(attempts.iter().map(|attempt| attempt.txid));
             for txid in &txids {
                 // Unlike that of a payment, it never comes from a recipient's address, which may be another customer's.
@@ -104,133 +77,99 @@ impl<'a> Accounts<'a> {
         Ok((!self.hot.payouts().is_batch(id).await?).then_some(id))
     }
 
-    /// Returns the attempts of a withdrawal, oldest first.
-    async fn attempts(self, id: Txid) -> Result<Vec<Attempt>, HotError> {
+    /// Returns the request of a withdrawal, and its attempts, oldest first.
+    async fn attempts(self, id: Txid) -> Result<(Request, Vec<Attempt>), HotError> {
         let filter = PaymentFilter {
             payment_id: Some(id),
             ..PaymentFilter::default()
         };
-        let locked = self.hot.lock_attempts(&filter).await?;
+        let (hot, locked) = (self.hot, self.hot.lock_attempts(&filter).await?);
         let wallet = &locked.state.wallet;
-        let mut related = self.hot.related(wallet, &filter).await?;
-        related.sort_by_key(|listed| listed.position);
+        let first = Vec::from_iter(hot.attempt(wallet, id).await?);
+        let request = newest(&first)
+            .map(|row| row.request.clone())
+            .unwrap_or_default();
+        let related = match request.key {
+            Some(_) => hot.attempts_of(wallet, &request).await?,
+            None => hot.with_bumps(wallet, first).await?,
+        };
         let mut attempts = Vec::new();
-        for listed in related {
-            let txid = listed.txid;
-            if let Some(transaction) = wallet.transaction(txid).or(listed.draft)
-                && self.hot.payment_id(wallet, txid).await? == id
-            {
-                let rows = self.hot.store.payments_of(txid).await?;
-                let state = attempt_state(wallet, txid, &rows);
-                let row = rows.into_iter().next();
-                attempts.push(Attempt {
-                    txid,
-                    transaction,
-                    row,
-                    state,
-                });
+        for attempt in related {
+            if attempt.txid == id || hot.payment_id(wallet, attempt.txid).await? == id {
+                attempts.push(attempt);
             }
         }
-        Ok(attempts)
-    }
-
-    /// Keeps a repeated request from paying a withdrawal after its refund. Returns `false` if a retry has just been stored.
-    async fn prevent_retries(self, attempts: &[Attempt]) -> Result<bool, HotError> {
-        let rows = attempts.iter().filter_map(|attempt| attempt.row.as_ref());
-        let newest = rows.map(|row| row.id).max().unwrap_or_default();
-        let first = attempts.first().and_then(|attempt| attempt.row.as_ref());
-        match first.and_then(|row| row.request_id.as_deref()) {
-            Some(id) => Ok(self.store().cancel_request(id, newest).await?),
-            None => Ok(true),
-        }
-    }
-
-    /// Returns whether a request from a restored backup may have been repeated since, and paid with other coins.
-    async fn may_have_lost_retry(self, attempts: &[Attempt]) -> Result<bool, HotError> {
-        let Some(first) = attempts.first() else {
-            return Ok(false);
-        };
-        let Some(id) = first.row.as_ref().and_then(|row| row.request_id.as_deref()) else {
-            return Ok(false);
-        };
-        if self.store().is_request_cancelled(id).await? {
-            return Ok(false);
-        }
-        let paid = self
-            .hot
-            .read_about(&[first.txid], |wallet| {
-                wallet.recipients(&first.transaction, None).1
-            })
+        let positions = hot
+            .positions(&Vec::from_iter(attempts.iter().map(|it| it.txid)))
             .await?;
-        let store = &self.hot.store;
-        for (_, output) in paid {
-            let spends = self.hot.payouts().lost_spends(output).await?;
-            for spend in spends {
-                if spend.batch.is_none() && store.is_listed_before(first.txid, spend.txid).await? {
+        attempts.sort_by_key(|it| positions.get(&it.txid));
+        Ok((request, attempts))
+    }
+
+    /// Returns the state of a withdrawal. One that is cancelled may be refunded, so its request gets no further attempt.
+    async fn report(self, request: &Request, attempts: &mut [Attempt]) -> Result<State, HotError> {
+        let mut may_be_paid = false;
+        if current(attempts).is_none() {
+            may_be_paid = self.may_be_paid(request, attempts).await?;
+            self.hot
+                .mark_excluded(attempts, self.final_height, Some(self.explorer))
+                .await?;
+        }
+        match (
+            state(request, attempts.iter().map(|it| it.facts), may_be_paid),
+            request.number.and(newest(attempts)),
+        ) {
+            // A retry has just been stored.
+            (State::Cancelled, Some(row))
+                if !self.hot.store.cancel_request(request, row.id).await? =>
+            {
+                Ok(State::Suspended)
+            }
+            (state, _) => Ok(state),
+        }
+    }
+
+    /// Returns whether another program's replacement pays one of the recipients, or a retry that a restore has lost.
+    async fn may_be_paid(self, request: &Request, attempts: &[Attempt]) -> Result<bool, HotError> {
+        let (hot, txids) = (self.hot, Vec::from_iter(attempts.iter().map(|it| it.txid)));
+        let read = |wallet: &Wallet| {
+            Vec::from_iter(
+                attempts
+                    .iter()
+                    .flat_map(|it| outputs(wallet, &it.transaction)),
+            )
+        };
+        let mut paid = hot.read_about(&txids, read).await?;
+        let scripts = paid.iter().map(|it| it.0.clone()).collect();
+        if hot
+            .find_partial_payment(&scripts, attempts)
+            .await?
+            .is_some()
+        {
+            return Ok(true);
+        }
+        let (Some(first), Some(_), Instruction::Pay) =
+            (txids.first(), &request.key, request.instruction)
+        else {
+            return Ok(false);
+        };
+        paid.dedup();
+        for output in paid {
+            for spend in hot.lost_spends(Some(&output.0), true).await? {
+                let fits = spend.count(&output).is_some()
+                    || spend
+                        .deviation(&wanted(request.purpose.payees()), true)
+                        .is_some();
+                if fits
+                    && spend.recovered_batch().is_none()
+                    && hot.store.is_listed_before(*first, spend.txid).await?
+                {
                     return Ok(true);
                 }
             }
         }
         Ok(false)
     }
-
-    /// Returns whether an attempt can still confirm, or another program's replacement pays one of the recipients.
-    async fn may_be_paid(self, attempts: &[Attempt]) -> Result<bool, HotError> {
-        let suspended: Vec<Transaction> = attempts
-            .iter()
-            .filter(|attempt| attempt.state == State::Suspended)
-            .map(|attempt| attempt.transaction.clone())
-            .collect();
-        if suspended.is_empty() {
-            return Ok(false);
-        }
-        let txids = Vec::from_iter(attempts.iter().map(|attempt| attempt.txid));
-        let scripts = self
-            .hot
-            .read_about(&txids, |wallet| recipients(wallet, &suspended))
-            .await?;
-        if self
-            .hot
-            .find_partial_payment(&scripts, &suspended)
-            .await?
-            .is_some()
-        {
-            return Ok(true);
-        }
-        let exposed = self
-            .hot
-            .exposed_above(self.final_height, suspended, Some(self.explorer));
-        Ok(!exposed.await?.is_empty())
-    }
-}
-
-/// `rows` are the times that the transaction was built, newest first. A node may have it unless each was rejected.
-fn attempt_state(wallet: &Wallet, txid: Txid, rows: &[PaymentRow]) -> State {
-    let newest = rows.first().map(|row| row.state);
-    let is_rejected = |row: &PaymentRow| {
-        row.state == PaymentState::Failed
-            && !row.is_lost()
-            && !row.error.as_deref().is_none_or(is_missing_inputs)
-    };
-    match wallet.location(txid) {
-        Some(Location::Block(_)) => State::Confirmed,
-        Some(Location::Mempool) if wallet.refusal(txid).is_none() => State::Pending,
-        Some(Location::Mempool | Location::Unsent) => State::Unsent,
-        _ if newest == Some(PaymentState::Draft) => State::Draft,
-        Some(Location::Discarded) if newest.is_some() && rows.iter().all(is_rejected) => {
-            State::Cancelled
-        }
-        _ => State::Suspended,
-    }
-}
-
-fn recipients(wallet: &Wallet, attempts: &[Transaction]) -> HashSet<ScriptBuf> {
-    let outputs = attempts
-        .iter()
-        .flat_map(|attempt| wallet.recipients(attempt, None).1);
-    outputs
-        .map(|(_, output)| output.script_pubkey.clone())
-        .collect()
 }
 
 /// Adds the attempts to a withdrawal, with the details that it takes from them.
@@ -241,7 +180,9 @@ fn add_attempts(withdrawal: &mut Withdrawal, attempts: Vec<WalletPayment>) {
     if let Some(shown) = current.or(attempts.last()) {
         withdrawal.amount_sat = shown.amount_sat;
         withdrawal.recipients.clone_from(&shown.recipients);
-        if (withdrawal.state, shown.state) == (State::Confirmed, WalletPaymentState::Confirmed) {
+        if (withdrawal.state, shown.state)
+            == (WithdrawalState::Confirmed, WalletPaymentState::Confirmed)
+        {
             (withdrawal.confirmations, withdrawal.is_final) = (shown.confirmations, shown.is_final);
         }
     }

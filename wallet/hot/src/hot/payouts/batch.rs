@@ -3,8 +3,7 @@
 use std::collections::HashSet;
 
 use futures_util::future::BoxFuture;
-use serde_json::json;
-use synod_api::wallet::{PayoutSettings, PayoutState};
+use synod_api::wallet::PayoutSettings;
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Transaction, Txid},
     psbt::Overrides,
@@ -15,8 +14,12 @@ use tokio::sync::MutexGuard;
 use super::{PayoutError, configured_fee_rate, rescue::Rescue, selection::Selector};
 use crate::{
     explorer::Explorer,
-    hot::{HotError, Order, Payouts},
-    store::{BatchRequest, PayoutRow},
+    hot::{
+        HotError, Order, Payouts,
+        attempts::{Attempt, current},
+    },
+    request::{BatchRequest, Purpose, lost_spend::match_payout, state::State},
+    store::PayoutRow,
 };
 
 /// Payouts that one transaction is to pay. Storing that transaction, signed or as a PSBT, assigns them to it.
@@ -41,12 +44,18 @@ impl<'w> Payouts<'w> {
     ) -> BoxFuture<'w, Result<Option<Batch<'w>>, HotError>> {
         Box::pin(async move {
             let batching = self.shared.batching.lock().await;
+            self.review_holds().await?;
             let oldest = self
                 .hot
                 .store
                 .queued_payouts(0, Amount::ZERO..=Amount::MAX_MONEY, 1)
                 .await?;
             if oldest.is_empty() {
+                let held = self.hot.store.held_payouts(false).await?;
+                if !held.is_empty() {
+                    self.check_reconciled().await?;
+                    self.check_unpaid(&held, &[]).await?;
+                }
                 return Ok(None);
             }
             let settings = self.queue().await?.settings;
@@ -90,39 +99,49 @@ impl<'w> Payouts<'w> {
                 terms.fee_rate = terms.fee_rate.max(raised);
             }
             let payouts = self.hot.store.batch_payouts(payout).await?;
-            let status = self.batch_status(attempt).await?;
-            // There are no payouts if another process has just cancelled this one.
-            if payouts.is_empty() || status.state != PayoutState::Failed {
+            let mut status = self.batch_status(attempt).await?;
+            if !payouts.iter().any(|it| it.id == payout) || current(&status.attempts).is_some() {
                 return Err(PayoutError::NotFailed(payout).into());
             }
-            self.check_unpaid(&payouts, &status.transactions).await?;
-            let exposed = self
-                .hot
-                .exposed_attempts(status.transactions, explorer)
+            self.check_unpaid(&payouts, &status.attempts).await?;
+            let final_height = self.hot.final_height(explorer).await?;
+            self.hot
+                .mark_excluded(&mut status.attempts, final_height, explorer)
                 .await?;
+            let exposed = status
+                .attempts
+                .into_iter()
+                .filter(|it| it.facts.state() != State::Cancelled);
+            let exposed = exposed.map(|it| it.transaction).collect();
             Ok(Batch::new(
                 batching,
                 &terms,
                 &payouts,
-                status.attempts,
+                status.newest.lineage(),
                 exposed,
             ))
         })
     }
 
-    /// Fails if another program has replaced an attempt with a transaction that pays one of the recipients.
+    /// Fails if a lost spend, or another program's replacement of an attempt, may have paid one of some payouts.
     pub(super) async fn check_unpaid(
         self,
         payouts: &[PayoutRow],
-        attempts: &[Transaction],
+        attempts: &[Attempt],
     ) -> Result<(), HotError> {
         let scripts: HashSet<_> = payouts
             .iter()
-            .map(|payout| payout.request.address.script_pubkey())
+            .map(|payout| payout.address.script_pubkey())
             .collect();
         match self.hot.find_partial_payment(&scripts, attempts).await? {
             Some(txid) => Err(PayoutError::PartlyPaid(txid).into()),
-            None => Ok(()),
+            None => {
+                let spends = self.hot.lost_spends(None, false).await?;
+                let found = payouts
+                    .iter()
+                    .find_map(|it| match_payout(&spends, &it.output()));
+                found.map_or(Ok(()), |spend| Err(HotError::MaybePaid(spend.txid)))
+            }
         }
     }
 
@@ -132,7 +151,14 @@ impl<'w> Payouts<'w> {
             .hot
             .newest_row(txid)
             .await?
-            .is_some_and(|row| BatchRequest::parse(&row.request).is_some()))
+            .is_some_and(|row| row.request.purpose.batch().is_some()))
+    }
+
+    async fn check_reconciled(self) -> Result<(), HotError> {
+        if self.hot.store.restore().await?.is_reconciling {
+            return Err(PayoutError::Restored.into());
+        }
+        Ok(())
     }
 
     /// Returns the payment of a batch without its recipients; fails if the queue may not pay.
@@ -142,9 +168,7 @@ impl<'w> Payouts<'w> {
         settings: PayoutSettings,
         funding: Funding,
     ) -> Result<Payment, HotError> {
-        if self.hot.store.is_payout_queue_restored().await? {
-            return Err(PayoutError::Restored.into());
-        }
+        self.check_reconciled().await?;
         let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
         let fee_rate = match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
             (Some(rate), _) => rate.min(cap),
@@ -179,7 +203,7 @@ impl<'w> Batch<'w> {
             with_shared_inputs(&exposed),
         );
         let mut order = Order::new(
-            json!(request).to_string(),
+            Purpose::Batch(request.clone()),
             Overrides::default(),
             move |wallet, _| match &shared {
                 Some(earlier) => wallet.build_retry(&payment, earlier),
@@ -198,8 +222,8 @@ impl<'w> Batch<'w> {
 
 pub(super) fn with_recipients(terms: &Payment, payouts: &[PayoutRow]) -> Payment {
     let recipients = payouts.iter().map(|payout| Recipient {
-        address: payout.request.address.clone(),
-        amount: Some(payout.request.amount),
+        address: payout.address.clone(),
+        amount: Some(payout.amount),
     });
     Payment {
         recipients: recipients.collect(),

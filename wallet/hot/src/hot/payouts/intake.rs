@@ -7,13 +7,13 @@ use tokio::sync::{Mutex, oneshot};
 use super::{MAX_METADATA_BYTES, PayoutError};
 use crate::{
     hot::{HotError, Payouts, now_unix},
-    store::{Admission, NewPayout},
+    store::{Admission, NewPayout, PayoutRow},
 };
 
 #[derive(Debug, Default)]
 pub(super) struct Intake {
     /// One entry for each caller that waits for the next commit.
-    waiting: Mutex<Vec<(NewPayout, oneshot::Sender<Admission>)>>,
+    waiting: Mutex<Vec<(PayoutRow, oneshot::Sender<Admission>)>>,
     /// Held by the caller that commits for all.
     writer: Mutex<()>,
 }
@@ -25,6 +25,7 @@ impl Payouts<'_> {
     /// When the payout is invalid, the queue is full, the request id belongs to another request, or the database fails.
     pub async fn enqueue(self, payout: NewPayout) -> Result<Payout, HotError> {
         check_payout(&payout)?;
+        let payout = PayoutRow::new(payout, now_unix());
         let intake = &self.shared.intake;
         let (sender, mut receiver) = oneshot::channel();
         intake.waiting.lock().await.push((payout, sender));
@@ -50,7 +51,7 @@ impl Payouts<'_> {
     async fn store_waiting_payouts(self) -> Result<(), HotError> {
         let waiting = std::mem::take(&mut *self.shared.intake.waiting.lock().await);
         let (payouts, senders): (Vec<_>, Vec<_>) = waiting.into_iter().unzip();
-        let admissions = self.hot.store.insert_payouts(&payouts, now_unix()).await?;
+        let admissions = self.hot.store.insert_payouts(payouts).await?;
         for (sender, admission) in senders.into_iter().zip(admissions) {
             // A caller that has timed out learns the result from its retry.
             let _ = sender.send(admission);

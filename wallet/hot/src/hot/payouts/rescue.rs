@@ -2,7 +2,7 @@
 //!
 //! A child is preferred to a replacement: it changes no txid, and evicts nothing that recipients have built on the batch.
 
-use synod_api::wallet::{PayoutSettings, PayoutState};
+use synod_api::wallet::PayoutSettings;
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Txid},
     psbt::Overrides,
@@ -12,8 +12,9 @@ use synod_wallet_core::{
 use super::{Payouts, configured_fee_rate};
 use crate::{
     explorer::Explorer,
-    hot::{AmendRequest, Amendment, HotError, HotWallet},
-    store::accounts::AccountStore,
+    hot::{AmendRequest, Amendment, HotError, HotWallet, attempts::current},
+    request::state::State,
+    store::{EndReason, accounts::AccountStore},
 };
 
 /// A batch that pays this share of the wanted fee rate is left as it is, in percent.
@@ -65,7 +66,7 @@ impl<'w> Rescue<'w> {
 
     /// Returns one payout of each unconfirmed batch, as of the last update of the account index; none of a restored queue.
     pub async fn batches(self) -> Result<Vec<i64>, HotError> {
-        if self.hot.store.is_payout_queue_restored().await? {
+        if self.hot.store.restore().await?.is_reconciling {
             return Ok(Vec::new());
         }
         Ok(AccountStore(&self.hot.store).unfinished_batches().await?)
@@ -77,14 +78,13 @@ impl<'w> Rescue<'w> {
             return Ok(Vec::new());
         };
         let status = self.hot.payouts().batch_status(attempt).await?;
-        match (status.state, self.fee_rate) {
-            (PayoutState::Failed, _)
-                if self.retries && !self.hot.is_undone(status.txid).await? =>
+        let is_undone = status.newest.end_reason == Some(EndReason::Undone);
+        match (current(&status.attempts), self.fee_rate) {
+            (None, _) if self.retries && !is_undone => Ok(vec![Remedy::Retry]),
+            (Some(it), Some(rate))
+                if matches!(it.facts.state(), State::Pending | State::Unsent) =>
             {
-                Ok(vec![Remedy::Retry])
-            }
-            (PayoutState::Pending | PayoutState::Unsent, Some(rate)) => {
-                self.raise(status.txid, rate).await
+                self.raise(it.txid, rate).await
             }
             _ => Ok(Vec::new()),
         }

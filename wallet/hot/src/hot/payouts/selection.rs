@@ -67,7 +67,7 @@ impl<'w> Selector<'w> {
         let mut found = None;
         for _ in 0..MAX_REDUCTIONS {
             let selected = self.take().await?;
-            let Some(smallest) = selected.iter().map(|payout| payout.request.amount).min() else {
+            let Some(smallest) = selected.iter().map(|payout| payout.amount).min() else {
                 break;
             };
             let payment = with_recipients(&self.terms, &selected);
@@ -103,7 +103,7 @@ impl<'w> Selector<'w> {
     async fn keep_headroom(&mut self, payouts: &[PayoutRow]) -> Result<(), HotError> {
         let outputs_vb: u64 = payouts
             .iter()
-            .map(|payout| payout.request.address.script_pubkey().len() as u64 + OUTPUT_OVERHEAD_VB)
+            .map(|payout| payout.address.script_pubkey().len() as u64 + OUTPUT_OVERHEAD_VB)
             .sum();
         let added = ChainSize {
             count: HEADROOM.count + 1,
@@ -132,7 +132,7 @@ impl<'w> Selector<'w> {
             let Some(last) = candidates.last() else { break };
             after = last.id;
             for payout in candidates {
-                if let Some(rest) = budget.checked_sub(payout.request.amount) {
+                if let Some(rest) = budget.checked_sub(payout.amount) {
                     budget = rest;
                     missing -= 1;
                     selected.push(payout);

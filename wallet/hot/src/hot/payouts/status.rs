@@ -3,17 +3,25 @@
 use std::collections::{HashMap, hash_map::Entry};
 
 use futures_util::future::BoxFuture;
-use synod_api::wallet::{Payout, PayoutPage, PayoutState};
+use synod_api::wallet::{Payout, PayoutPage};
 use synod_wallet_core::{
-    bitcoin::{Transaction, TxOut, Txid},
-    wallet::Wallet,
+    bitcoin::{TxOut, Txid},
+    wallet::Location,
 };
 
+use super::PayoutError;
 use crate::{
     explorer::Explorer,
-    hot::{HotError, Payouts},
+    hot::{
+        HotError, Paid, Payouts,
+        attempts::{Attempt, current},
+    },
+    request::{
+        Instruction,
+        state::{State, state},
+    },
     responses::{amount, count, txid_hex},
-    store::{BatchRequest, PaymentRow, PaymentState, PayoutFilter, PayoutRow, StoreError},
+    store::{PaymentRow, PaymentState, PayoutFilter, PayoutRow, StoreError},
 };
 
 /// The most payouts that are examined for one page; then it ends early, with a cursor.
@@ -21,16 +29,11 @@ const MAX_EXAMINED: usize = 20_000;
 
 /// What became of a batch.
 pub(super) struct BatchStatus {
-    pub(super) state: PayoutState,
-    /// The numbers and txids of its stored attempts, oldest first.
-    pub(super) attempts: Vec<(i64, Txid)>,
-    /// Its attempts and their fee bumps.
-    pub(super) transactions: Vec<Transaction>,
-    pub(super) txid: Txid,
-    outputs: Vec<TxOut>,
-    height: Option<u32>,
+    /// The last stored attempt that includes the payouts.
+    pub(super) newest: PaymentRow,
+    pub(super) attempts: Vec<Attempt>,
+    paid: Option<Paid>,
     tip: u32,
-    error: Option<String>,
 }
 
 impl<'w> Payouts<'w> {
@@ -71,11 +74,9 @@ impl<'w> Payouts<'w> {
                 examined += 1;
                 filter.before = Some(row.id);
                 let batch = self.cached_status(&row, &mut batches).await?;
-                if batch
-                    .zip(filter.state)
-                    .is_none_or(|(batch, state)| batch.state == state)
-                {
-                    page.items.push(payout_body(row, batch, final_height)?);
+                let payout = self.report(row, batch, final_height, explorer).await?;
+                if filter.state.is_none_or(|state| state == payout.state) {
+                    page.items.push(payout);
                 }
             }
         }
@@ -86,11 +87,15 @@ impl<'w> Payouts<'w> {
         self,
         ids: &[i64],
         final_height: Option<u32>,
+        explorer: Option<&Explorer>,
     ) -> Result<HashMap<i64, Payout>, HotError> {
         let (mut payouts, mut batches) = (HashMap::new(), HashMap::new());
         for row in self.hot.store.find_payouts(ids).await? {
             let batch = self.cached_status(&row, &mut batches).await?;
-            payouts.insert(row.id, payout_body(row, batch, final_height)?);
+            payouts.insert(
+                row.id,
+                self.report(row, batch, final_height, explorer).await?,
+            );
         }
         Ok(payouts)
     }
@@ -100,14 +105,14 @@ impl<'w> Payouts<'w> {
         self,
         payout: &PayoutRow,
         cache: &'c mut HashMap<i64, BatchStatus>,
-    ) -> Result<Option<&'c BatchStatus>, HotError> {
+    ) -> Result<Option<&'c mut BatchStatus>, HotError> {
         let Some(attempt) = payout.attempt else {
             return Ok(None);
         };
         if let Entry::Vacant(entry) = cache.entry(attempt) {
             entry.insert(self.batch_status(attempt).await?);
         }
-        Ok(cache.get(&attempt))
+        Ok(cache.get_mut(&attempt))
     }
 
     pub(super) async fn describe(
@@ -116,98 +121,86 @@ impl<'w> Payouts<'w> {
         explorer: Option<&Explorer>,
     ) -> Result<Payout, HotError> {
         let Some(attempt) = row.attempt else {
-            return Ok(payout_body(row, None, None)?);
+            return self.report(row, None, None, None).await;
         };
         let final_height = self.hot.final_height(explorer).await?;
-        let batch = self.batch_status(attempt).await?;
-        Ok(payout_body(row, Some(&batch), final_height)?)
+        let mut batch = self.batch_status(attempt).await?;
+        self.report(row, Some(&mut batch), final_height, explorer)
+            .await
+    }
+
+    /// Describes a payout, and records when it has become cancelled.
+    async fn report(
+        self,
+        row: PayoutRow,
+        mut batch: Option<&mut BatchStatus>,
+        final_height: Option<u32>,
+        explorer: Option<&Explorer>,
+    ) -> Result<Payout, HotError> {
+        let attempts = batch.as_mut().map_or(&mut [][..], |it| &mut it.attempts);
+        let is_ending = row.request.instruction == Instruction::Cancel
+            && !row.is_cancelled
+            && current(attempts).is_none();
+        let mut may_be_paid = false;
+        if is_ending {
+            self.hot
+                .mark_excluded(attempts, final_height, explorer)
+                .await?;
+            may_be_paid = match self
+                .check_unpaid(std::slice::from_ref(&row), attempts)
+                .await
+            {
+                Err(HotError::MaybePaid(_) | HotError::Payout(PayoutError::PartlyPaid(_))) => true,
+                result => result.map(|()| false)?,
+            };
+        }
+        let state = state(
+            &row.request,
+            attempts.iter().map(|it| it.facts),
+            may_be_paid,
+        );
+        if is_ending && state == State::Cancelled {
+            self.hot.store.cancel_payout(row.id, row.attempt).await?;
+            batch = None;
+        }
+        Ok(payout_body(row, state, batch.as_deref(), final_height)?)
+    }
+
+    /// Returns the current attempt of the batch with this payment id.
+    ///
+    /// # Errors
+    /// [`HotError::RequestFailed`] if it has none; when the database fails.
+    pub async fn current_batch(self, id: Txid) -> Result<Paid, HotError> {
+        let Some(newest) = self.hot.store.newest_batch(id).await? else {
+            return Err(HotError::RequestFailed(
+                "its payouts were cancelled".to_owned(),
+            ));
+        };
+        let paid = self.batch_status(newest.id).await?.paid;
+        paid.ok_or_else(|| HotError::RequestFailed(failure_reason(&newest).to_owned()))
     }
 
     /// Returns the status of the batch whose newest stored attempt has this number.
     pub(super) fn batch_status(self, attempt: i64) -> BoxFuture<'w, Result<BatchStatus, HotError>> {
         Box::pin(async move {
-            let attempts = self.attempts_up_to(attempt).await?;
-            let txids = Vec::from_iter(attempts.iter().map(|(_, txid)| *txid));
-            let locked = self.hot.lock_about(&txids).await?;
-            let wallet = &locked.state.wallet;
-            let newest = self.load_attempt(wallet, attempt).await?;
-            let (mut rows, mut abandoned) = (Vec::new(), Vec::new());
-            for &(number, txid) in &attempts {
-                // After an attempt was abandoned, another request can build the identical transaction, and then owns it.
-                let Some(owner) = self.hot.newest_row(txid).await? else {
-                    continue;
-                };
-                if owner.id == number {
-                    rows.push(self.load_attempt(wallet, number).await?);
-                } else if owner.state == PaymentState::Released && !wallet.is_canonical(txid) {
-                    // Correctness: that request was abandoned too, and the transaction can still pay this batch's recipients.
-                    abandoned.extend(self.load_attempt(wallet, number).await?.transaction);
-                }
-            }
-            let (paid, mut transactions) = self.hot.resolve_attempts(wallet, &rows).await?;
-            transactions.extend(abandoned);
-            let height = paid
-                .as_ref()
-                .and_then(|paid| wallet.progress(paid.txid, &paid.transaction).height);
-            let (state, error) = match paid.as_ref().map(|paid| &paid.unsent) {
-                Some(Some(reason)) => (PayoutState::Unsent, Some(reason.to_string())),
-                Some(None) if height.is_some() => (PayoutState::Confirmed, None),
-                Some(None) => (PayoutState::Pending, None),
-                None if newest.state == PaymentState::Draft => (PayoutState::Draft, None),
-                None => (
-                    PayoutState::Failed,
-                    Some(failure_reason(&newest).to_owned()),
-                ),
-            };
-            let (txid, transaction) = match paid {
-                Some(paid) => (paid.txid, paid.transaction),
-                None => (
-                    newest.txid,
-                    newest.transaction.ok_or_else(|| broken("attempt"))?,
-                ),
-            };
-            Ok(BatchStatus {
-                state,
-                attempts,
-                transactions,
-                txid,
-                outputs: transaction.output,
-                height,
-                tip: wallet.height(),
-                error,
-            })
-        })
-    }
-
-    /// Returns the numbers and txids of a stored attempt and of those before it, oldest first.
-    async fn attempts_up_to(self, attempt: i64) -> Result<Vec<(i64, Txid)>, StoreError> {
-        let row = self.hot.store.find_payment(attempt).await?;
-        let attempts = row.and_then(|row| {
-            let mut attempts = BatchRequest::parse(&row.request)?.earlier;
-            attempts.push((row.id, row.txid));
-            Some(attempts)
-        });
-        attempts.ok_or_else(|| broken("attempt"))
-    }
-
-    /// Loads a payment; that of a PSBT gets the unsigned transaction, since it may have been signed elsewhere.
-    async fn load_attempt(self, wallet: &Wallet, number: i64) -> Result<PaymentRow, StoreError> {
-        let mut row = self
-            .hot
-            .store
-            .find_payment(number)
-            .await?
-            .ok_or_else(|| broken("attempt"))?;
-        if row.transaction.is_none() {
-            row.transaction = self
+            let newest = self
                 .hot
                 .store
-                .find_listed(row.txid)
+                .find_payment(attempt)
                 .await?
-                .and_then(|listed| listed.draft)
-                .or_else(|| wallet.transaction(row.txid));
-        }
-        Ok(row)
+                .ok_or_else(|| broken("attempt"))?;
+            let txids = Vec::from_iter(newest.lineage().into_iter().map(|(_, txid)| txid));
+            let locked = self.hot.lock_about(&txids).await?;
+            let wallet = &locked.state.wallet;
+            let attempts = self.hot.attempts_of(wallet, &newest.request).await?;
+            let (paid, tip) = (self.hot.paid(wallet, &attempts).await?, wallet.height());
+            Ok(BatchStatus {
+                newest,
+                attempts,
+                paid,
+                tip,
+            })
+        })
     }
 }
 
@@ -221,30 +214,47 @@ fn failure_reason(attempt: &PaymentRow) -> &str {
 
 fn payout_body(
     row: PayoutRow,
+    state: State,
     batch: Option<&BatchStatus>,
     final_height: Option<u32>,
 ) -> Result<Payout, StoreError> {
     let mut payout = Payout::default();
     if let Some(batch) = batch {
-        payout.state = batch.state;
-        payout.payment_id = batch.attempts.first().map(|(_, txid)| txid_hex(*txid));
-        payout.txid = Some(txid_hex(batch.txid));
-        payout.vout = find_output(&row, &batch.outputs);
-        payout.confirmations = batch
-            .height
-            .map_or(0, |height| batch.tip.saturating_sub(height) + 1);
-        payout.is_final = batch.height.is_some() && batch.height <= final_height;
-        payout.error.clone_from(&batch.error);
-    } else {
-        if row.is_cancelled {
-            payout.state = PayoutState::Cancelled;
+        let last = || {
+            batch
+                .attempts
+                .iter()
+                .find(|it| it.txid == batch.newest.txid)
+        };
+        let shown = current(&batch.attempts)
+            .or_else(last)
+            .ok_or_else(|| broken("attempt"))?;
+        payout.payment_id = Some(txid_hex(batch.newest.lineage()[0].1));
+        payout.txid = Some(txid_hex(shown.txid));
+        payout.vout = find_output(&row, &shown.transaction.output);
+        if let Some(Location::Block(height)) = shown.facts.location {
+            payout.confirmations = batch.tip.saturating_sub(height) + 1;
+            payout.is_final = Some(height) <= final_height;
         }
+        let reason = failure_reason(&batch.newest);
+        payout.error = match (state, row.request.instruction) {
+            (State::Suspended, Instruction::Cancel) => Some(format!(
+                "{reason}; it becomes cancelled once that batch cannot confirm"
+            )),
+            (State::Suspended, _) => Some(reason.to_owned()),
+            _ => batch
+                .paid
+                .as_ref()
+                .and_then(|it| Some(it.unsent.as_ref()?.to_string())),
+        };
+    } else if state == State::Queued {
         payout.error = row.error;
     }
+    (_, payout.state) = state.names();
     payout.id = row.id;
-    payout.request_id = row.request.request_id;
-    payout.address = row.request.address.to_string();
-    payout.amount_sat = amount(row.request.amount.to_sat()).map_err(|_| broken("amount_sat"))?;
+    payout.request_id = row.request.key;
+    payout.address = row.address.to_string();
+    payout.amount_sat = amount(row.amount.to_sat()).map_err(|_| broken("amount_sat"))?;
     payout.label = row.request.label;
     payout.metadata = row.request.metadata;
     payout.created_at = row.created_at;
@@ -253,13 +263,13 @@ fn payout_body(
 
 /// Returns the index of a payout's output. Equal payouts get one output each.
 fn find_output(payout: &PayoutRow, outputs: &[TxOut]) -> Option<u32> {
-    let script = payout.request.address.script_pubkey();
+    let script = payout.address.script_pubkey();
     let mut paid = (0..)
         .zip(outputs)
         .filter(|(_, output)| output.script_pubkey == script);
     let exact = paid
         .clone()
-        .filter(|(_, output)| output.value == payout.request.amount)
+        .filter(|(_, output)| output.value == payout.amount)
         .nth(payout.duplicates);
     // A fee bump can be told to take its fee from the amount.
     exact

@@ -7,7 +7,8 @@ use synod_wallet_core::{bitcoin::Txid, text::counted, wallet::WalletError};
 use super::{SyncScope, Syncer};
 use crate::{
     explorer::Explorer,
-    hot::{HotError, STOP_GAP, now_unix},
+    hot::{HotError, STOP_GAP, attempts::current, now_unix},
+    request::Request,
     store::networks::NetworkRow,
 };
 
@@ -36,6 +37,7 @@ impl Syncer<'_> {
                 undone.insert(txid);
             }
         }
+        self.hot.store.forget_chain().await?;
         self.undo(explorer, &undone).await?;
         self.restore_request_ids().await?;
         Ok(self.hot.store.put_network(&network).await?)
@@ -65,10 +67,10 @@ impl Syncer<'_> {
         if undone.is_empty() {
             return Ok(());
         }
-        let mut freed = BTreeSet::new();
-        for id in self.request_ids_of(undone).await? {
-            if !self.is_request_paid(explorer, &id).await? {
-                freed.insert(id);
+        let mut freed = Vec::new();
+        for request in self.keyed_requests(undone).await? {
+            if !self.is_request_paid(explorer, &request).await? {
+                freed.push(request);
             }
         }
         let mut locked = self.hot.lock().await?;
@@ -90,8 +92,8 @@ impl Syncer<'_> {
         Ok(())
     }
 
-    /// Returns the request ids of some transactions, and of the payments that they bumped or cancelled.
-    async fn request_ids_of(self, txids: &BTreeSet<Txid>) -> Result<BTreeSet<String>, HotError> {
+    /// Returns the requests with keys of some transactions, and of the payments that they bumped or cancelled.
+    async fn keyed_requests(self, txids: &BTreeSet<Txid>) -> Result<Vec<Request>, HotError> {
         let mut related = txids.clone();
         self.hot
             .read(|wallet| {
@@ -99,28 +101,24 @@ impl Syncer<'_> {
                 related.extend(transactions.flat_map(|it| wallet.conflicts(&it)));
             })
             .await?;
-        let mut ids = BTreeSet::new();
+        let mut requests = Vec::new();
         for txid in related {
-            ids.extend(
-                self.hot
-                    .newest_row(txid)
-                    .await?
-                    .and_then(|row| row.request_id),
-            );
+            requests.extend(self.hot.newest_row(txid).await?.map(|row| row.request));
         }
-        Ok(ids)
+        requests.retain(|it| it.key.is_some());
+        Ok(requests)
     }
 
-    async fn is_request_paid(self, explorer: &Explorer, id: &str) -> Result<bool, HotError> {
-        let rows = self.hot.store.attempts(id).await?;
+    async fn is_request_paid(
+        self,
+        explorer: &Explorer,
+        request: &Request,
+    ) -> Result<bool, HotError> {
         let locked = self.hot.lock().await?;
-        let (_, attempts) = self
-            .hot
-            .resolve_attempts(&locked.state.wallet, &rows)
-            .await?;
+        let attempts = self.hot.attempts_of(&locked.state.wallet, request).await?;
         drop(locked);
         for attempt in attempts {
-            if explorer.status(attempt.compute_txid()).await?.is_some() {
+            if explorer.status(attempt.txid).await?.is_some() {
                 return Ok(true);
             }
         }
@@ -130,14 +128,10 @@ impl Syncer<'_> {
     /// Restores the request ids of the undone payments that the network has again.
     async fn restore_request_ids(self) -> Result<(), HotError> {
         let locked = self.hot.lock().await?;
-        for payment in self.hot.store.undone_requests().await? {
-            let rows = Vec::from_iter(self.hot.store.find_payment(payment).await?);
-            let (current, _) = self
-                .hot
-                .resolve_attempts(&locked.state.wallet, &rows)
-                .await?;
-            if current.is_some() {
-                self.hot.store.redo(payment).await?;
+        for request in self.hot.store.undone_requests().await? {
+            let attempts = self.hot.attempts_of(&locked.state.wallet, &request).await?;
+            if current(&attempts).is_some() {
+                self.hot.store.redo(&request).await?;
             }
         }
         Ok(())

@@ -1,0 +1,233 @@
+"""A key pays once, by whichever route, also after a cancellation, a conflict that vanishes, or a restore of the wallet's files."""
+
+import contextlib
+import hashlib
+import random
+import shutil
+import sqlite3
+
+import pytest
+from embit.networks import NETWORKS
+from embit.script import Script
+from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
+from synod_client.service import Service
+
+from exchange.deployment import Service as Program
+from network import get, wait_for
+
+
+class Shop:
+    """A funded wallet in a service of its own, and a payee that only it pays."""
+
+    def __init__(self, network, folder):
+        self.network, self.folder, self.files = network, folder, folder / "wallets"
+        (folder / "password").touch(0o600)
+        (folder / "password").write_text(WALLET_PASSPHRASE)
+        variables = {"SYNOD_WALLET_DIR": str(self.files), "SYNOD_EXPLORER": network.endpoints["explorer"]["api"]}
+        self.program = Program(folder, variables, "synod-wallet", "serve")
+        self.payee = Script(b"\x00\x14" + random.Random(folder.name).randbytes(20)).address(NETWORKS["regtest"])
+
+    def create(self):
+        self.program.start()
+        token = (self.program.data / "wallet.token").read_text().strip()
+        self.service, self.wallet = Service(self.program.url, token), Wallet(self.program.url, token, "shop")
+        self.words = self.service.call("POST", "/v1/wallets", {"name": "shop", "passphrase": WALLET_PASSPHRASE})["seed_words"]
+        self.wallet.configure_payouts(paused=True)
+        self.deposit = self.network.wallet("faucet").pay(self.wallet.new_address(), 5_000_000)
+        self.network.mine()
+
+    def copy(self, source, target):
+        self.program.kill()
+        shutil.rmtree(target, ignore_errors=True)
+        shutil.copytree(source, target)
+        self.program.start("--unlock", f"shop={self.folder / 'password'}")
+
+    @contextlib.contextmanager
+    def forgotten(self):
+        self.copy(self.files, self.folder / "copy")
+        yield
+        self.network.mine()
+        self.copy(self.folder / "copy", self.files)
+
+    def post(self, route, key, amount_sat=50_000, **fields):
+        recipient = {"address": self.payee, "amount_sat": amount_sat}
+        return self.wallet.call("POST", route, (recipient if route == "/payouts" else {"recipients": [recipient]}) | fields, key)
+
+    def broadcast(self, draft):
+        signed = self.wallet.call("POST", "/psbts/sign", {"psbt": draft["psbt"]})
+        self.service.call("POST", "/v1/psbts/finalize", {"psbt": signed["psbt"], "broadcast": True})
+
+    def paid(self):
+        return sorted(coin["value"] for coin in get(f"{self.network.endpoints['explorer']['api']}/address/{self.payee}/utxo").json)
+
+
+@pytest.fixture(scope="module")
+def network(tmp_path_factory):
+    with Network.up(tmp_path_factory.mktemp("net"), "--test", "--nodes", "1") as network:
+        yield network
+
+
+@pytest.fixture
+def shop(network, tmp_path):
+    shop = Shop(network, tmp_path)
+    try:
+        shop.create()
+        yield shop
+    finally:
+        shop.program.kill()
+
+
+def refusal(call, *arguments, **fields):
+    with pytest.raises(ControlError) as raised:
+        call(*arguments, **fields)
+    return raised.value.code
+
+
+def test_the_key_of_a_psbt_pays_once_by_any_route(shop):
+    details = {"label": "rent", "metadata": {"customer": "alice"}}
+    draft = shop.post("/psbts", "order", **details)
+    assert [refusal(shop.post, route, "order", **details) for route in ("/payments", "/payouts")] == ["request-id-taken"] * 2
+    shop.broadcast(draft)
+    assert shop.post("/payments", "order", **details)["txid"] == draft["txid"]
+    [withdrawal] = shop.wallet.withdrawals(request_id="order")
+    assert details.items() <= withdrawal.items()
+    shop.post("/payments", "direct", 60_000)
+    assert refusal(shop.post, "/psbts", "direct", 60_000) == "request-id-taken"
+    shop.post("/psbts", "direct", 70_000)
+    assert shop.paid() == [50_000, 60_000]
+
+
+def test_the_payment_that_follows_an_abandoned_psbt_conflicts_with_it(shop, network):
+    draft = shop.post("/psbts", "order")
+    shop.wallet.call("DELETE", f"/psbts/{shop.wallet.payment(draft['txid'])['payment']}")
+    # A first attempt would select this coin.
+    network.faucet(shop.wallet.new_address(), 200_000)
+    network.mine()
+    assert shop.post("/payments", "order", fee_rate_sat_vb=9)["payment_id"] == draft["txid"]
+    assert refusal(shop.broadcast, draft) == "tx-rejected"
+
+
+def test_without_retries_a_read_does_not_change_what_a_key_does(shop):
+    for key, read in ("unread", list), ("read", shop.wallet.deposits):
+        assert refusal(shop.post, "/payments", key, fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+        read()
+        assert refusal(shop.post, "/payments", key) == "payment-failed"
+
+
+def test_a_request_records_its_token(shop):
+    token = shop.wallet.call("POST", "/tokens", {"scope": "spend"})
+    application = Wallet(shop.program.url, token["token"], "shop")
+    application.pay(shop.payee, 50_000)
+    application.create_payout(shop.payee, 60_000)
+    shop.post("/payments", "operator")
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
+        assert [row[0] for row in database.execute("SELECT token FROM requests ORDER BY request")] == [token["id"], token["id"], None]
+
+
+def test_a_cancellation_is_remembered_and_no_retry_includes_the_payout(shop, network):
+    mistake, wanted = (shop.post("/payouts", str(amount), amount)["id"] for amount in (50_000, 60_000))
+    shop.wallet.cancel(shop.wallet.flush_payouts()["payment"]["txid"])
+    assert refusal(shop.wallet.cancel_payout, mistake) == "payout-batched"
+    network.mine(5)
+    assert shop.wallet.payout(mistake)["state"] == "failed"
+    network.mine()
+    assert shop.wallet.retry_payout(wanted)["payouts"] == [wanted]
+    assert [event["payout"]["id"] for event in shop.wallet.account_events() if event["type"] == "payout.cancelled"] == [mistake]
+    assert shop.paid() == [60_000]
+
+
+def test_a_repeated_flush_shows_the_current_state(shop, network):
+    shop.post("/payouts", "order")
+    first = shop.wallet.call("POST", "/payout-queue/flush", None, "flush")
+    network.mine()
+    assert shop.wallet.call("POST", "/payout-queue/flush", None, "flush") == first | {"payment": first["payment"] | {"state": "confirmed"}}
+
+
+@pytest.mark.parametrize("meanwhile,expected", [("nothing", [50_000]), ("settled", []), ("abandoned", [])])
+def test_a_payment_is_sent_again_after_its_conflict_has_vanished(shop, network, meanwhile, expected):
+    txid = shop.post("/payments", "order")["txid"]
+    fork = network.double_spend_with_report(shop.deposit).reorg
+    if meanwhile == "settled":
+        network.mine(6)
+    assert shop.wallet.payment(txid)["state"] == "failed"
+    if meanwhile == "abandoned":
+        shop.wallet.call("DELETE", f"/payments/{txid}")
+    node = Service(network.endpoints["nodes"][0]["url"], network.endpoints["control"]["token"])
+    node.call("POST", "/dev/v1/chain/invalidate", {"hash": fork.blocks[0]})
+    network.mine(10)
+    assert shop.wallet.payment(shop.deposit)["state"] == "confirmed"
+    assert shop.paid() == expected
+
+
+@pytest.mark.parametrize("blocks,expected", [(1, 1), (20, 0)], ids=["in time", "after the timeout"])
+def test_an_evicted_swap_claim_is_sent_again_only_before_the_refund_opens(shop, network, blocks, expected):
+    keys = {"receiver": shop.wallet.contract_key(), "sender": network.create_wallet(f"sender-{blocks}").contract_key()}
+    contract = shop.wallet.compile_contract(keys, template="swap", hash=hashlib.sha256(b"7" * 32).hexdigest(), delay="20")
+    network.faucet(contract["address"], 1_000_000)
+    network.mine()
+    claim = shop.wallet.spend_contract(contract, shop.payee, secrets=["37" * 32])
+    shop.program.kill()
+    network.drop(claim["txid"])
+    network.mine(blocks)
+    shop.program.start()
+    assert shop.wallet.payment(claim["txid"])["state"] == ("pending" if expected else "failed")
+    assert len(shop.paid()) == expected
+
+
+def test_recipients_who_fill_a_chain_block_neither_a_payment_nor_a_bump(shop, network):
+    def spread(wallet, address, count, amount_sat):
+        body = {"recipients": [{"address": address, "amount_sat": amount_sat}] * count, "fee_rate_sat_vb": 1}
+        return wallet.call("POST", "/payments", body)["txid"]
+
+    customer = network.create_wallet("customer")
+    spread(network.wallet("faucet"), shop.wallet.new_address(), 20, 40_000)
+    network.mine()
+    txid = spread(shop.wallet, customer.new_address(), 25, 100_000)
+    for coin in customer.coins():
+        recipients = [{"address": coin["address"], "amount_sat": 50_000}]
+        customer.call("POST", "/payments", {"recipients": recipients, "from": [coin["outpoint"]], "fee_rate_sat_vb": 1})
+    shop.post("/payments", "order", 600_000, fee_rate_sat_vb=1)
+    shop.wallet.bump(txid)
+    assert shop.paid() == [600_000]
+
+
+def test_restored_files_hold_the_payouts_that_a_forgotten_batch_may_have_paid(shop):
+    queued = shop.post("/payouts", "queued")["id"]
+    with shop.forgotten():
+        shop.post("/payouts", "later", 60_000)
+        batch = shop.wallet.flush_payouts()["payment"]["txid"]
+    assert refusal(shop.wallet.cancel_payout, queued) == "payment-restored"
+    other = shop.post("/payouts", "other", 70_000)["id"]
+    assert shop.wallet.flush_payouts()["payouts"] == [other]
+    assert shop.wallet.call("PUT", "/payout-queue?reconciled=true")["unexplained_spends"] == [batch]
+    assert batch in shop.wallet.payout(queued)["error"]
+    wait_for("the alert", lambda: "synod_wallet_unexplained_spends 1" in get(f"{shop.program.url}/metrics").text)
+    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    # Another application repeats its request only now.
+    later = shop.post("/payouts", "later", 60_000)["id"]
+    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
+    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert [shop.wallet.payout(it)["txid"] for it in (queued, later)] == [batch, batch]
+    assert shop.paid() == [50_000, 60_000, 70_000]
+
+
+def test_restored_files_hold_a_payment_until_its_spend_is_claimed_or_dismissed(shop):
+    with shop.forgotten():
+        large, salary = shop.post("/payments", "large", 4_000_000)["txid"], shop.post("/payments", "may")["txid"]
+    assert [refusal(shop.post, route, "large", 4_000_000) for route in ("/payments", "/psbts")] == ["payment-restored"] * 2
+    assert shop.post("/payments?restored=true", "large", 4_000_000)["txid"] == large
+    june = shop.post("/payouts", "june")["id"]
+    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
+    shop.wallet.call("PUT", f"/payout-queue?dismiss={salary}")
+    assert shop.wallet.flush_payouts()["payouts"] == [june]
+    assert shop.paid() == [50_000, 50_000, 4_000_000]
+
+
+def test_spends_before_an_import_and_those_of_watch_only_wallets_hold_nothing(shop):
+    public = {key: value for key, value in shop.wallet.call("GET", "").items() if key.endswith("_descriptor")}
+    shop.service.call("POST", "/v1/wallets", {"name": "watched", **public})
+    shop.service.call("GET", "/v1/wallets/watched/balance")
+    shop.post("/payments", "order")
+    shop.service.call("POST", "/v1/wallets", {"name": "imported", "passphrase": WALLET_PASSPHRASE, "seed_words": shop.words, "account": 0})
+    for name in "watched", "imported":
+        assert shop.service.call("POST", f"/v1/wallets/{name}/psbts", {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}, "new")

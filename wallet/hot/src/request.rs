@@ -1,0 +1,276 @@
+//! What a caller has asked for, and the rules on keys and states (ADR 31). Nothing here reads the database or the network.
+
+pub(crate) mod lost_spend;
+pub(crate) mod state;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use synod_wallet_core::{
+    bitcoin::{Amount, FeeRate, Txid},
+    wallet::{Funding, Recipient},
+};
+
+tokio::task_local! {
+    /// The id of the wallet token on whose behalf the current task makes requests.
+    pub static TOKEN: String;
+}
+
+/// An address and its amount in satoshis; `None` is everything.
+pub type Payee = (String, Option<u64>);
+
+/// The kind of a request, and what it pays. A text is only compared, when a key is reused.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", content = "details", rename_all = "lowercase")]
+pub enum Purpose {
+    /// A direct payment or its PSBT.
+    Payment(Vec<Payee>),
+    /// A payment in a batch.
+    Payout([Payee; 1]),
+    /// The transaction that pays some payouts.
+    Batch(BatchRequest),
+    /// A fee bump or a cancellation.
+    Amendment {
+        /// What is done.
+        amendment: Amendment,
+        /// The unconfirmed transaction.
+        txid: Txid,
+        /// The fee rate, if it was given.
+        sat_per_kwu: Option<u64>,
+        /// Whether the recipient of a bump may get less.
+        fee_from_amount: bool,
+    },
+    /// A transaction that the caller has put together.
+    Raw(Txid),
+    /// One transaction of a consolidation.
+    Consolidation,
+    /// A stake operation.
+    Stake(String),
+    /// A write of records.
+    Record(String),
+    /// A timestamp.
+    Stamp(String),
+    /// A contract spend.
+    Contract(String),
+    /// A sweep of other keys.
+    Sweep(String),
+    /// A transaction from elsewhere that the wallet keeps sending.
+    #[default]
+    External,
+}
+
+/// What is done about an unconfirmed payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Amendment {
+    /// Replaces it by the same one with a higher fee.
+    Bump,
+    /// Replaces it by one to the wallet itself.
+    Cancel,
+    /// Pays for it, and for all that it builds on, by a child.
+    Cpfp,
+}
+
+/// One attempt to pay some payouts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchRequest {
+    pub(crate) payouts: Vec<i64>,
+    /// The numbers and txids of the earlier attempts, oldest first.
+    pub(crate) earlier: Vec<(i64, Txid)>,
+    /// Set if the transaction was found after a restore. `payouts` is then empty, since they are assigned one by one.
+    #[serde(default)]
+    pub(crate) is_recovered: bool,
+}
+
+/// Whether a request may get another attempt.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Instruction {
+    /// It may.
+    #[default]
+    Pay,
+    /// Not until its owner decides.
+    Hold,
+    /// Never: it may have been refunded.
+    Cancel,
+}
+
+/// A request to spend.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Request {
+    /// Its row; `None` until it is read from the database.
+    pub number: Option<i64>,
+    /// The idempotency key.
+    pub key: Option<String>,
+    /// What is paid to whom.
+    pub purpose: Purpose,
+    /// The options that a repetition must have; `None` if an earlier version stored none. A retry may change them.
+    pub fingerprint: Option<String>,
+    /// The fee rate that the caller has given. An estimate is not compared, because it changes between repetitions.
+    pub fee_rate: Option<FeeRate>,
+    /// Its label.
+    pub label: Option<String>,
+    /// The caller's metadata.
+    pub metadata: BTreeMap<String, String>,
+    /// See [`TOKEN`].
+    pub token: Option<String>,
+    /// What its owner wants.
+    pub instruction: Instruction,
+    /// Whether all its attempts are PSBTs.
+    pub is_psbt: bool,
+    /// Whether it gets no second attempt.
+    pub is_single: bool,
+}
+
+/// A key belongs to another request.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct KeyTaken;
+
+impl Request {
+    /// Creates a request without options.
+    pub fn new(key: Option<String>, purpose: Purpose) -> Self {
+        Self {
+            key,
+            purpose,
+            fingerprint: Some(String::new()),
+            token: TOKEN.try_with(String::clone).ok(),
+            ..Self::default()
+        }
+    }
+
+    /// Describes a payment.
+    pub fn payment(
+        key: Option<String>,
+        recipients: &[Recipient],
+        funding: &Funding,
+        label: Option<&str>,
+    ) -> Self {
+        let payees = recipients
+            .iter()
+            .map(|to| (to.address.to_string(), to.amount.map(Amount::to_sat)));
+        let purpose = Purpose::Payment(payees.collect());
+        let mut from = funding.from.clone();
+        from.sort_unstable();
+        // `--max --max-inputs` names other coins each time that it runs.
+        if purpose.sends_everything() {
+            from.clear();
+        }
+        let options = json!([
+            from,
+            funding.unconfirmed,
+            funding.fee_from_amount,
+            funding.recovery_path,
+            label
+        ]);
+        Self {
+            fingerprint: Some(options.to_string()),
+            label: label.map(str::to_owned),
+            ..Self::new(key, purpose)
+        }
+    }
+
+    /// Adds the fee rate that the caller has given.
+    #[must_use]
+    pub fn with_fee_rate(self, fee_rate: Option<FeeRate>) -> Self {
+        Self { fee_rate, ..self }
+    }
+
+    /// Finds this request among the stored ones with its key.
+    ///
+    /// The requests that the wallet signs share one scope of keys. A PSBT can reuse a key, but not for the same recipients.
+    pub(crate) fn find_among(&self, stored: Vec<Self>) -> Result<Option<Self>, KeyTaken> {
+        let (mut same, others): (Vec<_>, Vec<_>) = stored
+            .into_iter()
+            .partition(|it| it.purpose == self.purpose);
+        same.sort_by_key(|it| it.is_psbt == self.is_psbt);
+        let is_repeated = same.last().is_some_and(|it| it.is_psbt == self.is_psbt);
+        let collides = |other: &Self| {
+            !(self.is_psbt || other.is_psbt) || self.purpose.pays_same(&other.purpose)
+        };
+        if !is_repeated && others.iter().any(collides) {
+            return Err(KeyTaken);
+        }
+        Ok(same.pop())
+    }
+
+    /// Returns whether a repetition has the options of this stored request. An omitted fee rate or metadata matches any.
+    pub(crate) fn has_options_of(&self, repeated: &Self) -> bool {
+        self.fingerprint.is_none()
+            || (self.fingerprint == repeated.fingerprint
+                && (repeated.metadata.is_empty() || self.metadata == repeated.metadata)
+                && self
+                    .fee_rate
+                    .zip(repeated.fee_rate)
+                    .is_none_or(|(first, second)| first == second))
+    }
+}
+
+impl Purpose {
+    /// Returns the recipients of a payment or payout.
+    pub fn payees(&self) -> &[Payee] {
+        match self {
+            Self::Payment(payees) => payees,
+            Self::Payout(payee) => payee,
+            _ => &[],
+        }
+    }
+
+    /// Returns whether two payments or payouts have the same recipients and amounts, in any order.
+    pub fn pays_same(&self, other: &Self) -> bool {
+        let [mut own, mut other] = [self, other].map(|it| Vec::from_iter(it.payees()));
+        own.sort_unstable();
+        other.sort_unstable();
+        !own.is_empty() && own == other
+    }
+
+    /// Returns whether it sends the whole balance, so that a higher fee is deducted from its amount.
+    pub fn sends_everything(&self) -> bool {
+        match self {
+            Self::Amendment {
+                fee_from_amount, ..
+            } => *fee_from_amount,
+            _ => self.payees().iter().any(|(_, amount)| amount.is_none()),
+        }
+    }
+
+    /// Returns whether its transactions are built without an order, so that only their contents relate them.
+    pub(crate) fn is_prebuilt(&self) -> bool {
+        matches!(self, Self::Contract(_) | Self::Sweep(_) | Self::External)
+    }
+
+    pub(crate) fn batch(&self) -> Option<&BatchRequest> {
+        match self {
+            Self::Batch(batch) => Some(batch),
+            _ => None,
+        }
+    }
+
+    /// Returns the transaction that it amends in one way.
+    pub(crate) fn amended(&self, way: Amendment) -> Option<Txid> {
+        match self {
+            Self::Amendment {
+                amendment, txid, ..
+            } if *amendment == way => Some(*txid),
+            _ => None,
+        }
+    }
+
+    /// Returns the transaction whose fee it bumps.
+    pub(crate) fn bumped(&self) -> Option<Txid> {
+        self.amended(Amendment::Bump)
+    }
+
+    /// Returns the transaction that it bumps or cancels.
+    pub(crate) fn replaced(&self) -> Option<Txid> {
+        self.bumped().or(self.amended(Amendment::Cancel))
+    }
+
+    /// Returns the earlier attempt of the same payment that it names.
+    pub(crate) fn continued(&self) -> Option<Txid> {
+        self.bumped()
+            .or_else(|| Some(self.batch()?.earlier.first()?.1))
+    }
+}

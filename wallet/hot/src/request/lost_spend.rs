@@ -1,0 +1,124 @@
+//! Which requests a spend can have paid whose own request was lost in a restore.
+
+use std::collections::HashMap;
+
+use synod_wallet_core::bitcoin::{Address, Amount, ScriptBuf, Txid};
+
+use super::{BatchRequest, Payee};
+
+/// An output that a request wants; without an amount it is everything.
+pub(crate) type Wanted = (ScriptBuf, Option<Amount>);
+
+/// A spend of the wallet's coins that no attempt from before the restore has made.
+#[derive(Debug)]
+pub(crate) struct LostSpend {
+    pub(crate) txid: Txid,
+    pub(crate) payment_id: Txid,
+    /// The amounts that each script gets.
+    pub(crate) outputs: HashMap<ScriptBuf, Vec<Amount>>,
+    /// The scripts that need not be a recipient's: change and data.
+    pub(crate) incidental: Vec<ScriptBuf>,
+    pub(crate) fee: Amount,
+    /// The batch that it counts as, with its number: because it looks like a fee bump of it, or payouts have claimed it.
+    pub(crate) batch: Option<(i64, BatchRequest)>,
+}
+
+impl LostSpend {
+    /// Returns its number once a payout has claimed it.
+    pub(crate) fn recovered_batch(&self) -> Option<i64> {
+        let (number, batch) = self.batch.as_ref()?;
+        batch.is_recovered.then_some(*number)
+    }
+
+    /// Removes the outputs that payouts have claimed, and returns whether a recipient's is left.
+    pub(crate) fn remove_claimed(&mut self, claims: Vec<Wanted>) -> bool {
+        for claim in claims {
+            let is_reduced = self.count(&claim) == Some(0);
+            if let Some(amounts) = self.outputs.get_mut(&claim.0)
+                && let Some(at) = amounts
+                    .iter()
+                    .position(|it| is_reduced || Some(*it) == claim.1)
+            {
+                amounts.swap_remove(at);
+            }
+        }
+        let mut left = self
+            .outputs
+            .iter()
+            .filter(|(_, amounts)| !amounts.is_empty());
+        left.any(|(script, _)| !self.incidental.contains(script))
+    }
+
+    /// If it can have paid a payout, returns how often it has that output; 0 if a fee bump has reduced it.
+    pub(crate) fn count(&self, wanted: &Wanted) -> Option<usize> {
+        let amounts = self.outputs.get(&wanted.0)?;
+        let count = amounts.iter().filter(|it| Some(**it) == wanted.1).count();
+        (count > 0
+            || self
+                .deviation(std::slice::from_ref(wanted), false)
+                .is_some())
+        .then_some(count)
+    }
+
+    /// If it pays these recipients and no others, returns how far the amounts are from those without a fee bump.
+    pub(crate) fn deviation(&self, wanted: &[Wanted], fee_from_amount: bool) -> Option<Amount> {
+        let all = self
+            .outputs
+            .iter()
+            .flat_map(|(script, amounts)| amounts.iter().map(move |it| (script, *it)));
+        // A recipient can have one of the wallet's change addresses.
+        let (mut paid, rest): (Vec<_>, Vec<_>) = all.partition(|(script, _)| {
+            !self.incidental.contains(script) || wanted.iter().any(|(to, _)| to == *script)
+        });
+        if paid.len() != wanted.len() {
+            return None;
+        }
+        let mut wanted = Vec::from_iter(wanted);
+        paid.sort();
+        wanted.sort();
+        let shortfalls = paid
+            .iter()
+            .zip(wanted)
+            .map(|((script, value), (to, amount))| {
+                amount
+                    .unwrap_or(*value)
+                    .checked_sub(*value)
+                    .filter(|_| *script == to)
+            });
+        let shortfall = shortfalls.sum::<Option<Amount>>()?;
+        let rest_of_fee = self.fee.checked_sub(shortfall)?;
+        if fee_from_amount {
+            // What is too little for change can cover the whole fee.
+            (shortfall > Amount::ZERO || rest.is_empty()).then_some(rest_of_fee)
+        } else {
+            // Without change, a fee bump can take its fee from the amount too.
+            (shortfall == Amount::ZERO || paid.len() + rest.len() == 1).then_some(shortfall)
+        }
+    }
+}
+
+/// Returns the oldest of the unclaimed spends that fit a direct payment best.
+///
+/// Correctness: a request that took the spend of a similar one would have that one paid again.
+pub(crate) fn match_payment<'s>(
+    spends: &'s [LostSpend],
+    wanted: &[Wanted],
+    fee_from_amount: bool,
+) -> Option<&'s LostSpend> {
+    let unclaimed = spends.iter().filter(|it| it.batch.is_none());
+    let fitting = unclaimed.filter_map(|it| Some((it.deviation(wanted, fee_from_amount)?, it)));
+    Some(fitting.min_by_key(|(deviation, _)| *deviation)?.1)
+}
+
+/// Returns the oldest spend that can have paid a payout.
+pub(crate) fn match_payout<'s>(spends: &'s [LostSpend], wanted: &Wanted) -> Option<&'s LostSpend> {
+    spends.iter().find(|it| it.count(wanted).is_some())
+}
+
+/// Returns the outputs that some payees want.
+pub(crate) fn wanted(payees: &[Payee]) -> Vec<Wanted> {
+    Vec::from_iter(payees.iter().filter_map(|(address, sat)| {
+        let address = address.parse::<Address<_>>().ok()?.assume_checked();
+        Some((address.script_pubkey(), sat.map(Amount::from_sat)))
+    }))
+}

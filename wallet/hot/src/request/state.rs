@@ -1,0 +1,98 @@
+//! The state of a request, and the names that each list has for it.
+
+use synod_api::wallet::{PayoutState, WalletPaymentState, WithdrawalState};
+use synod_wallet_core::wallet::Location;
+
+use super::{Instruction, Purpose, Request};
+use crate::store::PaymentState;
+
+/// The state of a request or of one attempt. A request has the greatest among its attempts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum State {
+    Queued,
+    /// It cannot confirm.
+    Cancelled,
+    /// It is not being sent, but can still confirm.
+    Suspended,
+    Draft,
+    Unsent,
+    Pending,
+    Confirmed,
+}
+
+/// What the database and the chain say about one attempt.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Facts {
+    /// `None` if it was built elsewhere.
+    pub(crate) stored: Option<PaymentState>,
+    /// `None` if it is unsigned, or has ended without touching the wallet's addresses.
+    pub(crate) location: Option<Location>,
+    /// Whether the mempool has lost it and refuses it now.
+    pub(crate) is_refused: bool,
+    pub(crate) was_accepted: bool,
+    /// Whether it was rejected at once each time that it was built, so that no node has it.
+    pub(crate) is_rejected: bool,
+    /// Whether it was found to have a conflict that is final or deep.
+    pub(crate) is_excluded: bool,
+}
+
+impl Facts {
+    pub(crate) fn state(self) -> State {
+        match self.location {
+            Some(Location::Block(_)) => State::Confirmed,
+            Some(Location::Mempool) if !self.is_refused => State::Pending,
+            Some(Location::Mempool | Location::Unsent) => State::Unsent,
+            _ if self.stored == Some(PaymentState::Draft) => State::Draft,
+            _ if self.is_excluded || (self.is_rejected && !self.was_accepted) => State::Cancelled,
+            _ => State::Suspended,
+        }
+    }
+
+    /// Returns its state in the list of payments, which says how an attempt has ended.
+    pub(crate) fn listed_state(self, has_successor: bool, has_error: bool) -> WalletPaymentState {
+        use WalletPaymentState as Listed;
+        match (self.state(), self.stored) {
+            (State::Confirmed, _) => Listed::Confirmed,
+            (State::Unsent, _) => Listed::Unsent,
+            _ if self.was_accepted && has_successor => Listed::Replaced,
+            (State::Pending, _) => Listed::Pending,
+            _ if has_error => Listed::Failed,
+            (_, Some(PaymentState::Replaced)) if has_successor => Listed::Replaced,
+            _ if self.was_accepted || self.stored.is_none() => Listed::Dropped,
+            (State::Draft, _) => Listed::Draft,
+            _ => Listed::Released,
+        }
+    }
+}
+
+/// Returns the state of a request; it `may_be_paid` if a transaction other than its attempts may have paid a recipient.
+pub(crate) fn state(
+    request: &Request,
+    attempts: impl IntoIterator<Item = Facts>,
+    may_be_paid: bool,
+) -> State {
+    let is_cancelled = request.instruction == Instruction::Cancel;
+    // The wallet owes a payout until its owner cancels it.
+    let is_owed = matches!(request.purpose, Purpose::Payout(_)) && !is_cancelled;
+    match attempts.into_iter().map(Facts::state).max() {
+        None if is_cancelled && !may_be_paid => State::Cancelled,
+        None => State::Queued,
+        Some(State::Cancelled) if is_owed || may_be_paid => State::Suspended,
+        Some(state) => state,
+    }
+}
+
+impl State {
+    /// Returns what withdrawals and payouts call it. No withdrawal is queued.
+    pub(crate) fn names(self) -> (WithdrawalState, PayoutState) {
+        match self {
+            Self::Queued => (WithdrawalState::Suspended, PayoutState::Queued),
+            Self::Cancelled => (WithdrawalState::Cancelled, PayoutState::Cancelled),
+            Self::Suspended => (WithdrawalState::Suspended, PayoutState::Failed),
+            Self::Draft => (WithdrawalState::Draft, PayoutState::Draft),
+            Self::Unsent => (WithdrawalState::Unsent, PayoutState::Unsent),
+            Self::Pending => (WithdrawalState::Pending, PayoutState::Pending),
+            Self::Confirmed => (WithdrawalState::Confirmed, PayoutState::Confirmed),
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! What a wallet knows about being a restored copy, and the assignment of requests to the spends that it has forgotten.
+
+use std::path::Path;
+
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use synod_wallet_core::bitcoin::{Script, Txid, hashes::Hash as _};
+
+use super::{
+    Batch, PaymentState, PayoutRow, Store, StoreError,
+    accounts::close_withdrawal,
+    payments::adopt,
+    row::{hash, txid_list},
+};
+use crate::request::{BatchRequest, Payee, Purpose, Request};
+
+/// The record of a restore.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Restore {
+    /// Whether the wallet comes from a backup, or was told so, and has not been reconciled.
+    pub(crate) is_declared: bool,
+    /// Whether the queue is stopped, and payouts claim the spends that have paid them.
+    pub(crate) is_reconciling: bool,
+    /// Whether it has not been told which addresses were issued.
+    pub(crate) lacks_addresses: bool,
+    pub(crate) has_unexplained_spends: bool,
+}
+
+impl Store {
+    pub(crate) async fn restore(&self) -> Result<Restore, StoreError> {
+        let query = "SELECT is_backup OR is_reconciling, is_reconciling, lacks_addresses, EXISTS (SELECT 1 FROM unexplained_spends) FROM restore";
+        let (is_declared, is_reconciling, lacks_addresses, has_unexplained_spends) =
+            sqlx::query_as(query)
+                .fetch_one(&mut *self.connection().await?)
+                .await?;
+        Ok(Restore {
+            is_declared,
+            is_reconciling,
+            lacks_addresses,
+            has_unexplained_spends,
+        })
+    }
+
+    /// Correctness: a backup without payouts may be of a recovered wallet, and then has batches among its own transactions.
+    pub(crate) async fn begin_reconciliation(&self) -> Result<(), StoreError> {
+        let update = "UPDATE restore SET is_reconciling = 1, lacks_addresses = 1, \
+             backup_position = iif(EXISTS (SELECT 1 FROM payouts), coalesce(backup_position, 0), 0)";
+        self.execute(update).await
+    }
+
+    /// For a backup, this also dismisses the unclaimed spends, unless payouts had no chance to claim them.
+    pub(crate) async fn end_reconciliation(&self) -> Result<(), StoreError> {
+        let update = "DELETE FROM unexplained_spends WHERE (SELECT is_backup \
+             AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore); \
+             UPDATE restore SET is_backup = 0, is_reconciling = 0";
+        self.execute(update).await
+    }
+
+    pub(crate) async fn mark_addresses_known(&self) -> Result<(), StoreError> {
+        self.execute("UPDATE restore SET lacks_addresses = 0 WHERE lacks_addresses")
+            .await
+    }
+
+    /// Records that a sync has ended, so that later spends are new. A reverted chain lowers the height.
+    pub(crate) async fn watch_spends(&self) -> Result<(), StoreError> {
+        let update = "UPDATE restore SET watched_from = tip FROM (SELECT max(height) AS tip FROM blocks) \
+             WHERE watched_from IS NULL OR watched_from > tip";
+        self.execute(update).await
+    }
+
+    pub(crate) async fn dismiss_spends(&self, txids: &[Txid]) -> Result<(), StoreError> {
+        let query = sqlx::query(
+            "DELETE FROM unexplained_spends WHERE txid IN (SELECT unhex(value) FROM json_each(?))",
+        );
+        query
+            .bind(txid_list(txids))
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the unexplained spends, and `since_backup` all transactions after the backup, oldest first. With a script, only
+    /// those that contain its bytes.
+    pub(crate) async fn find_candidates(
+        &self,
+        script: Option<&Script>,
+        since_backup: bool,
+    ) -> Result<Vec<Txid>, StoreError> {
+        let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) \
+             UNION SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2)) \
+             CROSS JOIN transactions USING (txid) WHERE ?1 IS NULL OR instr(raw, ?1) ORDER BY position";
+        let query = sqlx::query_scalar(query)
+            .bind(script.map(Script::to_bytes))
+            .bind(since_backup);
+        let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter()
+            .map(|txid| hash("payment_list", "txid", txid))
+            .collect()
+    }
+
+    /// Returns the addresses and amounts of the payouts that have claimed a recovered batch.
+    pub(crate) async fn claims(
+        &self,
+        number: i64,
+        batch: &BatchRequest,
+    ) -> Result<Vec<Payee>, StoreError> {
+        let query = sqlx::query_as(
+            "SELECT address, amount_sat FROM payouts WHERE batch = ? AND attempt >= ?",
+        );
+        let query = query
+            .bind(batch.earlier.first().map_or(number, |it| it.0))
+            .bind(number);
+        Ok(query.fetch_all(&mut *self.connection().await?).await?)
+    }
+
+    /// Returns the newest attempt of each other batched payout with the same address and amount.
+    pub(crate) async fn attempts_of_equal_payouts(&self, id: i64) -> Result<Vec<i64>, StoreError> {
+        let query = "SELECT attempt FROM payouts WHERE batch IS NOT NULL AND id != ?1 \
+             AND (address, amount_sat) = (SELECT address, amount_sat FROM payouts WHERE id = ?1)";
+        Ok(sqlx::query_scalar(query)
+            .bind(id)
+            .fetch_all(&mut *self.connection().await?)
+            .await?)
+    }
+
+    /// Returns whether the wallet has learned of one transaction before another.
+    pub(crate) async fn is_listed_before(
+        &self,
+        first: Txid,
+        second: Txid,
+    ) -> Result<bool, StoreError> {
+        let query = "SELECT 1 FROM payment_list WHERE txid = ? AND position < (SELECT position FROM payment_list WHERE txid = ?)";
+        let row = sqlx::query(query)
+            .bind(first.to_byte_array().to_vec())
+            .bind(second.to_byte_array().to_vec())
+            .fetch_optional(&mut *self.connection().await?)
+            .await?;
+        Ok(row.is_some())
+    }
+
+    /// Stores a transaction as an attempt of a request, which `is_retry` if it has earlier ones. Returns the new revision.
+    pub(crate) async fn insert_recovered(
+        &self,
+        request: &Request,
+        txid: Txid,
+        state: PaymentState,
+        is_retry: bool,
+    ) -> Result<i64, StoreError> {
+        self.write(async |connection| {
+            adopt(connection, request, txid, state).await?;
+            if is_retry {
+                close_withdrawal(connection, txid).await?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Assigns a payout to a transaction that has paid it. Unless that has the number of a recovered batch, it is stored as
+    /// one, which continues the `earlier` attempts. Returns the new revision.
+    pub(crate) async fn assign_recovered(
+        &self,
+        payout: &PayoutRow,
+        txid: Txid,
+        number: Option<i64>,
+        earlier: Vec<(i64, Txid)>,
+    ) -> Result<i64, StoreError> {
+        const ASSIGN: &str = "UPDATE payouts SET stage = 'batched', error = NULL, attempt = ?1, \
+             batch = (SELECT coalesce(details ->> '$.earlier[0][0]', id) FROM payments JOIN requests USING (request) WHERE id = ?1) \
+             WHERE id = ?2 AND attempt IS ?3 AND stage != 'cancelled'";
+        let batch = BatchRequest {
+            payouts: Vec::new(),
+            earlier,
+            is_recovered: true,
+        };
+        let request = Request::new(None, Purpose::Batch(batch));
+        self.write(async |connection| {
+            let number = match number {
+                Some(number) => number,
+                None => adopt(connection, &request, txid, PaymentState::Broadcast).await?,
+            };
+            let assign = sqlx::query(ASSIGN).bind(number).bind(payout.id).bind(payout.attempt);
+            if assign.execute(&mut *connection).await?.rows_affected() != 1 {
+                return Err(StoreError::PayoutsChanged);
+            }
+            close_withdrawal(connection, txid).await?;
+            let mut batch = Batch::default();
+            batch.add("UPDATE requests SET instruction = 'pay' WHERE instruction = 'hold' AND request = ").push_bind(payout.request.number);
+            Ok(batch)
+        })
+        .await
+    }
+}
+
+/// Adds the statements that record those of a sync's spends that are new, and have no attempt.
+pub(super) fn record_spends(batch: &mut Batch, spends: &[(Txid, Option<u32>)]) {
+    let statement = (
+        "INSERT OR IGNORE INTO unexplained_spends SELECT column1 FROM restore, (",
+        ") WHERE coalesce(column2, 1 << 32) > watched_from AND NOT EXISTS (SELECT 1 FROM payments WHERE txid = column1)",
+    );
+    batch.add_rows(statement, spends, |row, (txid, height)| {
+        row.push_bind(&txid[..]).push_bind(*height);
+    });
+}
+
+/// Adds the statement that keeps a spend unexplained when this wallet bumps its fee.
+pub(super) fn record_bump(batch: &mut Batch, bumped: Txid, bump: Txid) {
+    batch
+        .add("INSERT OR IGNORE INTO unexplained_spends SELECT ")
+        .push_bind(&bump[..])
+        .push(" FROM unexplained_spends WHERE txid = ")
+        .push_bind(&bumped[..]);
+}
+
+/// Stops the queue in a copy of the database, which will not learn which payouts the original pays. If the wallet keeps
+/// customers' accounts, the copy also issues no addresses.
+pub(super) async fn mark_backup(path: &Path) -> Result<(), sqlx::Error> {
+    let mut connection =
+        SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
+    let update = "UPDATE restore SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
+         is_backup = 1, is_reconciling = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
+         FROM payout_queue WHERE NOT is_reconciling; \
+         UPDATE restore SET lacks_addresses = 1 WHERE EXISTS (SELECT 1 FROM account_entries) \
+         OR EXISTS (SELECT 1 FROM webhooks WHERE topics != 'payment')";
+    sqlx::query(update).execute(&mut connection).await?;
+    connection.close().await
+}
