@@ -5,17 +5,20 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 
+as_root=(env DEBIAN_FRONTEND=noninteractive)
+[ "$(id -u)" -eq 0 ] || as_root=(sudo "${as_root[@]}")
+# The packages whose services may still be enabled. An interrupted run leaves it for the next.
+unfinished=${CARGO_TARGET_DIR:-target}/new-packages
+
 lacks() { ! command -v "$@" >/dev/null; }
 lacks_browser() { lacks chromium-headless-shell chromium; }
 
-installed_packages() { dpkg-query --show --showformat '${db:Status-Status} ${binary:Package}\n' | sed -nE '/^(not-installed|config-files) /!s/.* //p' | sort; }
-
 # Debian enables and starts the services of a new package. The tests start servers of their own.
-disable_services_of() {
-    [ $# -gt 0 ] || return 0
+disable_new_services() {
+    [ -s "$unfinished" ] || return 0
     local file name now=()
     [ ! -d /run/systemd/system ] || now=(--now)
-    for file in $(dpkg-query --listfiles "$@" | grep -E '^(/etc/init\.d/[^/]+|(/usr)?/lib/systemd/system/[^/@]+\.(service|socket|timer))$'); do
+    for file in $(dpkg-query --listfiles $(sort -u "$unfinished") 2>/dev/null | grep -E '^(/etc/init\.d/[^/]+|(/usr)?/lib/systemd/system/[^/@]+\.(service|socket|timer))$'); do
         name=${file##*/}
         if [[ $file == /etc/init.d/* ]]; then
             "${as_root[@]}" invoke-rc.d --quiet "$name" stop
@@ -26,27 +29,32 @@ disable_services_of() {
             "${as_root[@]}" systemctl --quiet disable "${now[@]}" "$name"
         fi || echo "could not disable the service $name"
     done
+    # A package that is only unpacked enables its services when it is configured.
+    [ -n "$(dpkg --audit 2>/dev/null)" ] || rm "$unfinished"
 }
+trap disable_new_services EXIT
 
 install_packages() {
     [ $# -eq 0 ] && return
-    local names reply before status as_root=(env DEBIAN_FRONTEND=noninteractive)
+    local names reply status install=(apt-get install -y --no-install-recommends "$@")
     names=$(sed 's/?exact-name(\([^)]*\))/\1/g' <<<"$*")
-    [ "$(id -u)" -eq 0 ] || as_root=(sudo "${as_root[@]}")
     if lacks apt-get || lacks "${as_root[0]}" || [ -n "${SYNOD_NO_PACKAGES:-}" ]; then
         echo "Missing, by their Debian names: $names. Install them, or the tests that need them fail or are skipped."
         return 1
     fi
     echo "The tests need these system packages and their dependencies: $names"
-    echo "apt-get installs them as root, and their services are then disabled. SYNOD_NO_PACKAGES=1 prevents this."
+    echo "apt-get installs them as root, and their services are then disabled. SYNOD_NO_PACKAGES=1 skips the installation."
     if [ -t 0 ]; then
         read -r -p "Install them? [y/N] " reply
         [[ $reply == [yY]* ]] || { echo "Not installed; the tests that need them fail or are skipped." && return 1; }
     fi
-    before=$(installed_packages)
-    "${as_root[@]}" apt-get update && "${as_root[@]}" apt-get install -y --no-install-recommends "$@"
+    mkdir -p "${unfinished%/*}"
+    # In the simulation, an upgrade has its old version in brackets.
+    "${as_root[@]}" apt-get update &&
+        "${install[@]}" --simulate | sed -nE 's/^Inst ([^ ]+) \(.*/\1/p' >>"$unfinished" &&
+        "${as_root[@]}" "${install[@]}"
     status=$?
-    disable_services_of $(comm -13 <(echo "$before") <(installed_packages))
+    disable_new_services
     [ $status -eq 0 ] || echo "could not install $names; continuing without"
     return $status
 }

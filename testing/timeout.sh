@@ -3,6 +3,8 @@
 # Each step has a directory, which its processes inherit as SYNOD_STEP. That also identifies those that have detached
 # themselves. It takes Linux's /proc; elsewhere a timeout is only reported.
 
+[[ ${SYNOD_STEP_TIMEOUT:-1} =~ ^[1-9][0-9]*$ ]] || { echo "SYNOD_STEP_TIMEOUT must be a positive number of seconds" >&2 && exit 2; }
+
 # Prints the seconds that a step may take from now: SYNOD_STEP_TIMEOUT, and no later than the Unix time SYNOD_DEADLINE.
 time_limit() {
     local limit=${SYNOD_STEP_TIMEOUT:-3600} left
@@ -11,7 +13,13 @@ time_limit() {
     echo $((limit > 0 ? limit : 1))
 }
 
-processes_of() { grep -lszxF "SYNOD_STEP=$1" /proc/[0-9]*/environ | cut -d / -f 3; }
+# Children are included, since a test may have cleared their environment.
+processes_of() {
+    for process in $(grep -lszxF "SYNOD_STEP=$1" /proc/[0-9]*/environ | cut -d / -f 3); do
+        echo "$process"
+        grep -lsx "PPid:.$process" /proc/[0-9]*/status | cut -d / -f 3
+    done | sort -nu
+}
 
 # running_in STEP LOG
 running_in() {

@@ -187,6 +187,12 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn only_this_process_gets_a_response() {
+        // The other process is this test, started again with the name of the socket.
+        const SOCKET: &str = "SYNOD_TEST_SOCKET";
+        if let Ok(name) = std::env::var(SOCKET) {
+            let mut other = UnixStream::connect(format!("\0{name}")).await.unwrap();
+            return println!("read {} bytes", other.read(&mut [0]).await.unwrap());
+        }
         let empty = tempfile::tempdir().unwrap();
         let address = format!("host='{}' port=1", empty.path().display());
         let mut address: ConnectionString = address.parse().unwrap();
@@ -195,12 +201,12 @@ mod tests {
         let mut own = UnixStream::connect(&path).await.unwrap();
         assert_eq!(own.read_u8().await.unwrap(), b'E');
 
-        let script = "import socket, sys; s = socket.socket(socket.AF_UNIX); \
-                      s.connect(chr(0) + sys.argv[1]); print(len(s.recv(1)))";
         let name = path.to_str().unwrap().trim_start_matches('\0');
-        let other = std::process::Command::new("python3")
-            .args(["-c", script, name])
+        let other = std::process::Command::new(std::env::current_exe().unwrap())
+            .args(["only_this_process_gets_a_response", "--nocapture"])
+            .env(SOCKET, name)
             .output();
-        assert_eq!(other.expect("python3").stdout, b"0\n");
+        let output = String::from_utf8(other.unwrap().stdout).unwrap();
+        assert!(output.contains("read 0 bytes"), "{output}");
     }
 }
