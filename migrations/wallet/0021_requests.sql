@@ -194,5 +194,10 @@ ALTER TABLE payout_queue DROP lacks_payments;
 ALTER TABLE payout_queue DROP backup_position;
 ALTER TABLE account_progress DROP lacks_addresses;
 
--- Spends of the wallet's coins that had no attempt when a sync found them, until they are claimed or dismissed.
-CREATE TABLE unexplained_spends (txid BLOB PRIMARY KEY CHECK (length(txid) = 32)) STRICT, WITHOUT ROWID;
+-- Spends of the wallet's coins that had no attempt when a sync found them.
+CREATE TABLE unexplained_spends (
+    txid   BLOB PRIMARY KEY CHECK (length(txid) = 32),
+    -- Only an open one holds requests. A later reconciliation can claim any but a dismissed one.
+    status TEXT NOT NULL CHECK (status IN ('open', 'explained', 'reconciled', 'dismissed'))
+) STRICT, WITHOUT ROWID;
+CREATE INDEX unexplained_spends_by_status ON unexplained_spends (status);

@@ -104,7 +104,7 @@ async fn run_once(
 /// Returns the refusal of a key that belongs to another request.
 pub(crate) fn key_taken() -> ApiError {
     let detail = "This Idempotency-Key was used for a different request.";
-    ApiError::conflict("request-id-taken", detail).with_hint("Use a new key for each new request.")
+    ApiError::conflict("request-id-taken", detail).with_hint("Use a new key for each new request. To repeat one, use its first route: a new key would pay again.")
 }
 
 fn replay(stored: StoredResponse) -> Result<Response, ApiError> {

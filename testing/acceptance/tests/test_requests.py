@@ -43,10 +43,11 @@ class Shop:
         self.program.start("--unlock", f"shop={self.folder / 'password'}")
 
     @contextlib.contextmanager
-    def forgotten(self):
+    def forgotten(self, is_mined=True):
         self.copy(self.files, self.folder / "copy")
         yield
-        self.network.mine()
+        if is_mined:
+            self.network.mine()
         self.copy(self.folder / "copy", self.files)
 
     def post(self, route, key, amount_sat=50_000, **fields):
@@ -219,8 +220,51 @@ def test_restored_files_hold_a_payment_until_its_spend_is_claimed_or_dismissed(s
     june = shop.post("/payouts", "june")["id"]
     assert refusal(shop.wallet.flush_payouts) == "payment-restored"
     shop.wallet.call("PUT", f"/payout-queue?dismiss={salary}")
+    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
     assert shop.wallet.flush_payouts()["payouts"] == [june]
     assert shop.paid() == [50_000, 50_000, 4_000_000]
+
+
+def test_a_forgotten_batch_from_a_forgotten_address_is_detected(shop, network):
+    shop.post("/payouts", "queued", 6_000_000)
+    with shop.forgotten():
+        network.faucet(shop.wallet.call("POST", "/addresses", {"min_index": 300})["address"], 20_000_000)
+        network.mine()
+        shop.wallet.flush_payouts()
+    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
+
+
+def test_a_forgotten_payment_is_not_taken_for_a_rejected_one_with_another_key(shop):
+    assert refusal(shop.post, "/payments", "first", fee_rate_sat_vb=0.01) == "tx-rejected"
+    with shop.forgotten():
+        txid = shop.post("/payments", "second")["txid"]
+    assert shop.post("/payments?restored=true", "second")["txid"] == txid
+    for amount in 60_000, 70_000:
+        shop.post("/payments?restored=true", str(amount), amount)
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="first")] == ["cancelled"]
+    assert shop.paid() == [50_000, 60_000, 70_000]
+
+
+def test_a_cancelled_spend_holds_until_it_cannot_confirm(shop, network):
+    shop.post("/payouts", "queued")
+    with shop.forgotten(is_mined=False):
+        batch = shop.wallet.flush_payouts()["payment"]["txid"]
+    shop.wallet.cancel(batch)
+    network.mine(5)
+    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
+    network.mine()
+    shop.wallet.flush_payouts()
+    assert shop.paid() == [50_000]
+
+
+def test_a_spend_that_a_payout_has_claimed_in_part_still_holds_a_payment(shop):
+    both = [{"address": shop.payee, "amount_sat": amount} for amount in (50_000, 60_000)]
+    shop.post("/payouts", "queued")
+    with shop.forgotten():
+        shop.post("/payments", "both", recipients=both)
+    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    for route in "/payments", "/payments?restored=true":
+        assert refusal(shop.post, route, "both", recipients=both) == "payment-restored"
 
 
 def test_spends_before_an_import_and_those_of_watch_only_wallets_hold_nothing(shop):

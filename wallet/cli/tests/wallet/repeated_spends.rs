@@ -55,7 +55,8 @@ async fn a_repeated_multisig_spend_returns_the_same_psbt_as_the_chain_advances()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored_before_it_is_public() {
+async fn a_single_signer_spend_is_broadcast_once_and_its_preimage_is_not_stored_before_it_is_public()
+ {
     let running = Running::start().await;
     let client = running.client();
     let secret = [0xa7; 32];

@@ -281,7 +281,10 @@ impl HotWallet {
                     Some(row) => {
                         row.txid == earlier || row.request.purpose.bumped() == Some(earlier)
                     }
-                    None => wallet.pays_same(&attempts[next].transaction, txid),
+                    None => {
+                        wallet.pays_same(&attempts[next].transaction, txid)
+                            && self.may_continue(txid, &attempts[next]).await?
+                    }
                 };
                 if is_bump {
                     attempts.extend(self.attempt(wallet, txid).await?);
@@ -290,6 +293,19 @@ impl HotWallet {
             next += 1;
         }
         Ok(attempts)
+    }
+
+    /// Returns whether a transaction from elsewhere can be the fee bump of an attempt. After one that was rejected or cancelled,
+    /// it may as well be a new request, so it must be claimed.
+    pub(super) async fn may_continue(
+        &self,
+        txid: Txid,
+        attempt: &Attempt,
+    ) -> Result<bool, HotError> {
+        let instruction = attempt.row.as_ref().map(|row| row.request.instruction);
+        let has_ended =
+            attempt.facts.state() == State::Cancelled || instruction == Some(Instruction::Cancel);
+        Ok(!has_ended || !self.store.was_unexplained(txid).await?)
     }
 
     /// Returns the payment for which this wallet has built a transaction or its PSBT; `None` if it was built elsewhere.

@@ -117,7 +117,11 @@ impl HotWallet {
         }
         let mut listed = Vec::new();
         for attempt in attempts.into_iter().chain([txid]) {
-            listed.extend(self.store.find_listed(attempt).await?);
+            if let Some(attempt) = self.attempt(wallet, attempt).await?
+                && self.may_continue(txid, &attempt).await?
+            {
+                listed.extend(self.store.find_listed(attempt.txid).await?);
+            }
         }
         Ok(listed
             .iter()

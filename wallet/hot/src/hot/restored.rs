@@ -8,11 +8,14 @@ use synod_wallet_core::{
 };
 use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 
-use super::{HotError, HotWallet, Order, PayoutError, Preview, attempts::RequestOutcome};
+use super::{
+    HotError, HotWallet, Order, PayoutError, Preview,
+    attempts::{Attempt, RequestOutcome},
+};
 use crate::{
     request::{
         Purpose, Request,
-        lost_spend::{LostSpend, Wanted, match_payment, match_payout, wanted},
+        lost_spend::{LostSpend, Wanted, match_payment, match_payout, suspect, wanted},
     },
     store::PaymentState,
 };
@@ -32,22 +35,27 @@ impl HotWallet {
             self.store.restore().await?,
             wanted(request.purpose.payees()),
         );
-        let script = wanted.first().map(|it| it.0.as_script());
-        let spends = self.lost_spends(script, restore.is_declared).await?;
+        let spends = self
+            .lost_spends(
+                common_script(&wanted, restore.is_declared),
+                restore.is_declared,
+            )
+            .await?;
         let mut locked = self.lock().await?;
         let RequestOutcome::Unpaid(earlier) =
             self.find_earlier(&locked.state.wallet, request).await?
         else {
             return Ok(());
         };
-        if !restore.is_declared && !restore.has_unexplained_spends {
+        if !restore.is_declared && !restore.is_detected {
             return Err(PayoutError::NotRestored.into());
         }
         let Some(&LostSpend {
             txid, payment_id, ..
-        }) = match_payment(&spends, &wanted, fee_from_amount)
+        }) = match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
-            return Ok(());
+            return suspect(&spends, &wanted, fee_from_amount)
+                .map_or(Ok(()), |it| Err(HotError::MaybePaid(it.txid)));
         };
         if let Some(label) = &request.label {
             self.set_label(&payment_id.to_string(), label).await?;
@@ -75,34 +83,28 @@ impl HotWallet {
             return Err(HotError::NotFound(format!("transaction {txid}")));
         }
         let mut locked = self.lock_recent().await?;
-        self.store.dismiss_spends(&[txid]).await?;
+        self.store.dismiss_spend(txid).await?;
         // A new revision has suspended withdrawals examined again.
         locked.committed(Some(self.store.save(None).await?));
         Ok(())
     }
 
-    /// Returns the spends among the new transactions of a sync, with their heights. Their inputs may be found later.
+    /// Returns the spends among the new transactions of a sync, with their heights.
     pub(super) fn new_spends(
         &self,
         wallet: &Wallet,
         changes: Option<&ChangeSet>,
     ) -> Vec<(Txid, Option<u32>)> {
         let new = changes.iter().flat_map(|it| &it.tx_graph.txs);
-        new.filter(|it| {
-            wallet.spends_own_coins(it)
-                || it
-                    .output
-                    .iter()
-                    .any(|output| wallet.is_change(&output.script_pubkey))
-        })
-        .filter(|it| !it.is_coinbase() && !outputs(wallet, it).is_empty() && !self.is_watch_only())
-        .map(|it| {
-            (
-                it.compute_txid(),
-                wallet.progress(it.compute_txid(), it).height,
-            )
-        })
-        .collect()
+        new.filter(|it| is_spend(wallet, it))
+            .filter(|it| !outputs(wallet, it).is_empty() && !self.is_watch_only())
+            .map(|it| {
+                (
+                    it.compute_txid(),
+                    wallet.progress(it.compute_txid(), it).height,
+                )
+            })
+            .collect()
     }
 
     /// The keys of such a wallet are elsewhere, so spends without a request are normal.
@@ -121,15 +123,14 @@ impl HotWallet {
         if !is_compared {
             return Ok(Vec::new());
         }
-        let (restore, script) = (
-            self.store.restore().await?,
-            wanted(order.request.purpose.payees()).pop().map(|it| it.0),
-        );
-        let since_backup = restore.is_declared && script.is_some() && !self.is_watch_only();
-        if !since_backup && !restore.has_unexplained_spends {
+        let restore = self.store.restore().await?;
+        let wanted = wanted(order.request.purpose.payees());
+        let since_backup = restore.is_declared && !wanted.is_empty() && !self.is_watch_only();
+        if !since_backup && !restore.is_detected {
             return Ok(Vec::new());
         }
-        self.lost_spends(script.as_deref(), since_backup).await
+        self.lost_spends(common_script(&wanted, since_backup), since_backup)
+            .await
     }
 
     /// Returns the lost spends that can confirm, oldest first: what is unclaimed of those that syncs have detected, or
@@ -145,8 +146,9 @@ impl HotWallet {
         }
         let locked = self.lock_about(&txids).await?;
         let (wallet, mut spends, mut explained) = (&locked.state.wallet, Vec::new(), Vec::new());
+        let mut displaced = Vec::new();
         for txid in txids {
-            let counts = |it: &Transaction| wallet.spends_own_coins(it) && !wallet.is_displaced(it);
+            let counts = |it: &Transaction| is_spend(wallet, it) && !is_bumped(wallet, it);
             let Some(transaction) = wallet.transaction(txid).filter(counts) else {
                 continue;
             };
@@ -159,7 +161,8 @@ impl HotWallet {
             };
             let mut spend = LostSpend {
                 payment_id,
-                ..describe(wallet, txid, transaction)
+                is_remainder: !since_backup,
+                ..describe(wallet, txid, transaction.clone())
             };
             let is_lost = match row.map(|row| (row.id, row.request.purpose)) {
                 Some((number, Purpose::Batch(batch))) => {
@@ -175,21 +178,52 @@ impl HotWallet {
                 }
                 other => other.is_none(),
             };
-            if is_lost {
-                spends.push(spend);
-            } else if !since_backup {
-                explained.push(txid);
+            match (is_lost, spend.is_displaced) {
+                (true, true) => {
+                    displaced.push((spend, Attempt::new(wallet, transaction, Vec::new())));
+                }
+                (true, false) => spends.push(spend),
+                (false, _) => explained.push(txid),
             }
         }
-        if !explained.is_empty() {
-            self.store.dismiss_spends(&explained).await?;
+        drop(locked);
+        for (spend, attempt) in displaced {
+            let final_height = self.final_height(None).await?;
+            if self.is_excluded(&attempt, final_height, None).await? {
+                explained.push(spend.txid);
+            } else {
+                spends.push(spend);
+            }
+        }
+        if !explained.is_empty() && !since_backup {
+            self.store.mark_explained(&explained).await?;
         }
         Ok(spends)
     }
 }
 
+/// Change gives a spend away whose coins came to addresses that this copy has not issued.
+fn is_spend(wallet: &Wallet, transaction: &Transaction) -> bool {
+    let mut scripts = transaction.output.iter().map(|it| &it.script_pubkey);
+    wallet.spends_own_coins(transaction)
+        || (!transaction.is_coinbase() && scripts.any(|it| wallet.is_change(it)))
+}
+
+fn is_bumped(wallet: &Wallet, transaction: &Transaction) -> bool {
+    let mut conflicts = wallet.conflicts(transaction).into_iter();
+    wallet.is_displaced(transaction)
+        && conflicts.any(|it| wallet.is_canonical(it) && wallet.pays_same(transaction, it))
+}
+
+/// Returns a script that every spend has which can match some recipients, as a whole or else one by one.
+fn common_script(wanted: &[Wanted], as_whole: bool) -> Option<&Script> {
+    let first = wanted.first().filter(|_| as_whole || wanted.len() == 1);
+    first.map(|it| it.0.as_script())
+}
+
 fn describe(wallet: &Wallet, txid: Txid, transaction: Transaction) -> LostSpend {
     let fee = Amount::from_sat(wallet.progress(txid, &transaction).fee_sat.unwrap_or(0));
+    let is_displaced = wallet.is_displaced(&transaction);
     let (mut outputs, mut incidental) = (HashMap::<_, Vec<_>>::new(), Vec::new());
     for output in transaction.output {
         if output.value == Amount::ZERO || wallet.is_change(&output.script_pubkey) {
@@ -206,6 +240,8 @@ fn describe(wallet: &Wallet, txid: Txid, transaction: Transaction) -> LostSpend 
         outputs,
         incidental,
         fee,
+        is_displaced,
+        is_remainder: false,
         batch: None,
     }
 }
@@ -222,7 +258,7 @@ pub(super) fn check_unpaid(
     }
     let built = built.map(|it| outputs(wallet, &it.review.psbt().unsigned_tx));
     let found = match order.request.purpose {
-        Purpose::Payment(_) => match_payment(
+        Purpose::Payment(_) => suspect(
             spends,
             &wanted(order.request.purpose.payees()),
             order.fee_from_amount,

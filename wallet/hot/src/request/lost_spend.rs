@@ -19,6 +19,10 @@ pub(crate) struct LostSpend {
     /// The scripts that need not be a recipient's: change and data.
     pub(crate) incidental: Vec<ScriptBuf>,
     pub(crate) fee: Amount,
+    /// Whether it has a conflict that can still vanish. It then holds requests, but cannot be claimed.
+    pub(crate) is_displaced: bool,
+    /// Whether `outputs` has only those that no payout has claimed.
+    pub(crate) is_remainder: bool,
     /// The batch that it counts as, with its number: because it looks like a fee bump of it, or payouts have claimed it.
     pub(crate) batch: Option<(i64, BatchRequest)>,
 }
@@ -107,7 +111,22 @@ pub(crate) fn match_payment<'s>(
 ) -> Option<&'s LostSpend> {
     let unclaimed = spends.iter().filter(|it| it.batch.is_none());
     let fitting = unclaimed.filter_map(|it| Some((it.deviation(wanted, fee_from_amount)?, it)));
-    Some(fitting.min_by_key(|(deviation, _)| *deviation)?.1)
+    Some(
+        fitting
+            .min_by_key(|(deviation, it)| (it.is_displaced, *deviation))?
+            .1,
+    )
+}
+
+/// Returns a spend that may have paid a direct payment, or one of its recipients.
+pub(crate) fn suspect<'s>(
+    spends: &'s [LostSpend],
+    wanted: &[Wanted],
+    fee_from_amount: bool,
+) -> Option<&'s LostSpend> {
+    let pays_one =
+        |it: &&LostSpend| it.is_remainder && wanted.iter().any(|to| it.count(to) > Some(0));
+    match_payment(spends, wanted, fee_from_amount).or_else(|| spends.iter().find(pays_one))
 }
 
 /// Returns the oldest spend that can have paid a payout.

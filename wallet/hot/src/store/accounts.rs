@@ -233,7 +233,7 @@ impl AccountStore<'_> {
     /// Returns one payout of each batch that is signed and not confirmed, oldest first.
     pub(crate) async fn unfinished_batches(self) -> Result<Vec<i64>, StoreError> {
         let query = "SELECT min(payouts.id) FROM account_entries AS entry JOIN payouts ON payouts.id = CAST(entry.id AS INTEGER) \
-             JOIN requests USING (request) WHERE instruction = 'pay' \
+             JOIN requests USING (request) WHERE (instruction = 'pay' OR state != 'failed') \
              AND entry.kind = 'payout' AND state IN ('unsent', 'pending', 'failed') GROUP BY attempt ORDER BY batch";
         Ok(sqlx::query_scalar(query)
             .fetch_all(&mut *self.0.connection().await?)

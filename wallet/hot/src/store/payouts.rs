@@ -303,7 +303,7 @@ async fn admit(
     }
     let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), \
          (SELECT max(CAST(unixepoch('subsec') * 1e6 AS INTEGER), coalesce((SELECT max(id) FROM payouts), 0) + 1) \
-         FROM restore WHERE backup_position IS NOT NULL), ";
+         FROM restore WHERE backup_position IS NOT NULL OR EXISTS (SELECT 1 FROM unexplained_spends WHERE status = 'open')), ";
     requests::put(&mut batch, None, request);
     batch
         .add(insert)

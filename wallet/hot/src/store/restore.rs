@@ -22,21 +22,22 @@ pub(crate) struct Restore {
     pub(crate) is_reconciling: bool,
     /// Whether it has not been told which addresses were issued.
     pub(crate) lacks_addresses: bool,
-    pub(crate) has_unexplained_spends: bool,
+    /// Whether unexplained spends were found since the last reconciliation, and not dismissed.
+    pub(crate) is_detected: bool,
 }
 
 impl Store {
     pub(crate) async fn restore(&self) -> Result<Restore, StoreError> {
-        let query = "SELECT is_backup OR is_reconciling, is_reconciling, lacks_addresses, EXISTS (SELECT 1 FROM unexplained_spends) FROM restore";
-        let (is_declared, is_reconciling, lacks_addresses, has_unexplained_spends) =
-            sqlx::query_as(query)
-                .fetch_one(&mut *self.connection().await?)
-                .await?;
+        let query = "SELECT is_backup OR is_reconciling, is_reconciling, lacks_addresses, \
+             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained')) FROM restore";
+        let (is_declared, is_reconciling, lacks_addresses, is_detected) = sqlx::query_as(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
         Ok(Restore {
             is_declared,
             is_reconciling,
             lacks_addresses,
-            has_unexplained_spends,
+            is_detected,
         })
     }
 
@@ -47,9 +48,9 @@ impl Store {
         self.execute(update).await
     }
 
-    /// For a backup, this also dismisses the unclaimed spends, unless payouts had no chance to claim them.
+    /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
     pub(crate) async fn end_reconciliation(&self) -> Result<(), StoreError> {
-        let update = "DELETE FROM unexplained_spends WHERE (SELECT is_backup \
+        let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
              AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore); \
              UPDATE restore SET is_backup = 0, is_reconciling = 0";
         self.execute(update).await
@@ -67,9 +68,25 @@ impl Store {
         self.execute(update).await
     }
 
-    pub(crate) async fn dismiss_spends(&self, txids: &[Txid]) -> Result<(), StoreError> {
+    pub(crate) async fn dismiss_spend(&self, txid: Txid) -> Result<(), StoreError> {
+        let query = sqlx::query("REPLACE INTO unexplained_spends VALUES (?, 'dismissed')");
+        query
+            .bind(&txid[..])
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns whether a spend had no attempt when a sync found it.
+    pub(crate) async fn was_unexplained(&self, txid: Txid) -> Result<bool, StoreError> {
+        let query = sqlx::query("SELECT 1 FROM unexplained_spends WHERE txid = ?").bind(&txid[..]);
+        let row = query.fetch_optional(&mut *self.connection().await?).await?;
+        Ok(row.is_some())
+    }
+
+    pub(crate) async fn mark_explained(&self, txids: &[Txid]) -> Result<(), StoreError> {
         let query = sqlx::query(
-            "DELETE FROM unexplained_spends WHERE txid IN (SELECT unhex(value) FROM json_each(?))",
+            "UPDATE unexplained_spends SET status = 'explained' WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(?))",
         );
         query
             .bind(txid_list(txids))
@@ -85,8 +102,9 @@ impl Store {
         script: Option<&Script>,
         since_backup: bool,
     ) -> Result<Vec<Txid>, StoreError> {
-        let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) \
-             UNION SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2)) \
+        let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) WHERE status = 'open' \
+             UNION SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2) \
+             AND txid NOT IN (SELECT txid FROM unexplained_spends WHERE status = 'dismissed')) \
              CROSS JOIN transactions USING (txid) WHERE ?1 IS NULL OR instr(raw, ?1) ORDER BY position";
         let query = sqlx::query_scalar(query)
             .bind(script.map(Script::to_bytes))
@@ -194,7 +212,7 @@ impl Store {
 /// Adds the statements that record those of a sync's spends that are new, and have no attempt.
 pub(super) fn record_spends(batch: &mut Batch, spends: &[(Txid, Option<u32>)]) {
     let statement = (
-        "INSERT OR IGNORE INTO unexplained_spends SELECT column1 FROM restore, (",
+        "INSERT OR IGNORE INTO unexplained_spends SELECT column1, 'open' FROM restore, (",
         ") WHERE coalesce(column2, 1 << 32) > watched_from AND NOT EXISTS (SELECT 1 FROM payments WHERE txid = column1)",
     );
     batch.add_rows(statement, spends, |row, (txid, height)| {
@@ -207,7 +225,7 @@ pub(super) fn record_bump(batch: &mut Batch, bumped: Txid, bump: Txid) {
     batch
         .add("INSERT OR IGNORE INTO unexplained_spends SELECT ")
         .push_bind(&bump[..])
-        .push(" FROM unexplained_spends WHERE txid = ")
+        .push(", status FROM unexplained_spends WHERE txid = ")
         .push_bind(&bumped[..]);
 }
 

@@ -41,7 +41,10 @@ const QUERIES: &[(Work, &str)] = &[
          AND ((SELECT max(id) FROM payouts) > (SELECT payout FROM account_progress) \
          OR EXISTS (SELECT 1 FROM account_entries WHERE is_open AND kind = 'payout'))",
     ),
-    (Work::Payouts, "SELECT 1 FROM unexplained_spends LIMIT 1"),
+    (
+        Work::Payouts,
+        "SELECT 1 FROM unexplained_spends WHERE status = 'open' LIMIT 1",
+    ),
     (
         Work::Sync,
         "SELECT 1 FROM payments JOIN requests USING (request) WHERE end_reason = 'conflicted' LIMIT 1",

@@ -34,6 +34,8 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
+        // This records which spends are explained by now.
+        self.hot.lost_spends(None, false).await?;
         self.hot.store.end_reconciliation().await?;
         self.review_holds().await.map(drop)
     }
@@ -108,6 +110,7 @@ impl Payouts<'_> {
             let lost = self.hot.lost_spends(Some(&output.0), true).await?;
             let spends = Vec::from_iter(
                 lost.iter()
+                    .filter(|it| !it.is_displaced)
                     .filter_map(|it| Some((it.txid, it.count(&output)?, it.recovered_batch()))),
             );
             if spends.is_empty() {
@@ -157,7 +160,7 @@ impl Payouts<'_> {
                 status
                     .attempts
                     .iter()
-                    .filter(|it| !it.facts.is_excluded)
+                    .filter(|it| it.facts.state() != State::Cancelled)
                     .map(|it| &it.transaction)
                     .all(|it| wallet.is_displaced(it) || wallet.obstacle(it).is_some())
             })
