@@ -30,7 +30,7 @@ class Exchange:
         if row := self.database.execute("SELECT address FROM addresses WHERE customer = ?", [customer]).fetchone():
             return str(row[0])
         with self.database:
-            issued = self._new_address()
+            issued = self._new_address(customer)
             self.database.execute("INSERT INTO addresses VALUES (?, ?, ?)", [issued["address"], customer, issued["index"]])
         return str(issued["address"])
 
@@ -58,9 +58,9 @@ class Exchange:
             with self.database:
                 self.database.execute("UPDATE withdrawals SET state = ? WHERE id = ?", [self._queue(*row), row[0]])
 
-    def _new_address(self) -> dict[str, Any]:
+    def _new_address(self, label: str = "") -> dict[str, Any]:
         [index] = self.database.execute("SELECT coalesce(max(number) + 1, 0) FROM addresses").fetchone()
-        return dict(self.wallet.call("POST", "/addresses", {"min_index": index}))
+        return dict(self.wallet.call("POST", "/addresses", {"label": label, "min_index": index}))
 
     def _queue(self, request_id: str, address: str, amount_sat: int) -> str:
         try:

@@ -457,6 +457,7 @@ def test_the_example_refunds_an_invalid_withdrawal_and_serves_the_next(network):
     with contextlib.closing(sqlite3.connect(":memory:")) as database:
         exchange = Exchange(wallet, database)
         network.faucet(exchange.deposit_address("alice"), 1_000_000)
+        network.faucet(wallet.call("GET", "")["first_address"], 7_000)
         network.mine(6)
         exchange.sync()
         for request_id, address in ("x" * 200, SOMEBODY), ("mistyped", "bcrt1"), ("valid", SOMEBODY):
