@@ -13,7 +13,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     manage::{data_lost_with, hold},
-    recovery::{FoundAccount, scan, search},
+    recovery::{FoundAccount, search},
 };
 use synod_wallet_offline::{
     commands::manage::lost_files,
@@ -95,7 +95,7 @@ impl Wallets {
         let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;
         let opening = WalletAccess::of(&keystore)?;
         let wallet = self.open_new(&name, opening).await?;
-        if !is_new && let Err(error) = scan(&self.explorer, wallet.hot()).await {
+        if !is_new && let Err(error) = wallet.scan_recovered(&self.explorer).await {
             // With a given type or account the wallet is made without the explorer too.
             if found.is_some() {
                 return Err(error.into());

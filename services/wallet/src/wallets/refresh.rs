@@ -83,10 +83,24 @@ impl OpenWallet {
         Ok(())
     }
 
-    /// Reads the history of all addresses again, until `gap` in a row are unused.
-    pub(crate) async fn rescan(&self, explorer: &Explorer, gap: u32) -> Result<(), WalletsError> {
+    /// Makes refreshes wait until the guard is dropped.
+    ///
+    /// Correctness: a sync that joined a full scan would start at the genesis block, and drop the blocks found so far.
+    pub(super) async fn begin_scan(&self) -> tokio::sync::MutexGuard<'_, SyncState> {
         let mut state = self.synced.lock().await;
         *state = SyncState::default();
+        state
+    }
+
+    /// Scans a wallet that was recovered from its seed words.
+    pub(super) async fn scan_recovered(&self, explorer: &Explorer) -> Result<(), HotError> {
+        let _scanning = self.begin_scan().await;
+        synod_wallet_hot::recovery::scan(explorer, &self.hot).await
+    }
+
+    /// Reads the history of all addresses again, until `gap` in a row are unused.
+    pub(crate) async fn rescan(&self, explorer: &Explorer, gap: u32) -> Result<(), WalletsError> {
+        let state = self.begin_scan().await;
         self.hot
             .syncer()
             .sync_scripts(explorer, SyncScope::Everything(gap))

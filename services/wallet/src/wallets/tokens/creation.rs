@@ -4,7 +4,7 @@
 use serde_json::json;
 use synod_api::wallet::CreateWallet;
 use synod_service::ApiError;
-use synod_wallet_hot::recovery::{scan, search};
+use synod_wallet_hot::recovery::search;
 use tokio::sync::OwnedMutexGuard;
 use zeroize::Zeroizing;
 
@@ -132,7 +132,7 @@ impl Wallets {
         if new.kind.is_none() && new.account.is_none() {
             created.found = search(&self.explorer, &words).await?.found;
         }
-        scan(&self.explorer, created.wallet.hot()).await?;
+        created.wallet.scan_recovered(&self.explorer).await?;
         Ok(Some(created))
     }
 }
