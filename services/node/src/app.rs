@@ -70,7 +70,9 @@ async fn run_until_stopped(
     node.mempool_store.save(&state.chain).await;
     chain_ended?;
     finished.snapshot?;
-    let maintenance = finished.maintenance.context("the WAL checkpoint failed")?;
+    let maintenance = finished
+        .maintenance
+        .context("syncing the database failed")?;
     close_database(maintenance, &state.reader).await;
     served
 }

@@ -2,7 +2,7 @@
 //!
 //! | task | what it does |
 //! |---|---|
-//! | [`maintenance`] | WAL checkpoints, pruning, expiry of the mempool, saving peer addresses |
+//! | [`maintenance`] | syncing deferred commits, pruning, expiry of the mempool, saving peer addresses |
 //! | [`save_mempool`] | saves the mempool at intervals |
 //! | [`publish_events`] | passes events of the chain on to `/v1/events` and to peers |
 //! | [`engine_timers`] | wakes the chain thread for the timers of the consensus engine |

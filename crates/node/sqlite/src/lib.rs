@@ -5,7 +5,7 @@
 //!
 //! - [`SqliteStorage`] implements the node core's storage trait.
 //! - One [`Writer`] commits a [`Batch`](synod_storage::Batch) per transaction. [`Reader`]s and the
-//!   synchronous [`CoinReader`] never wait for it; [`Maintenance`] runs checkpoints, checks and
+//!   synchronous [`CoinReader`] never wait for it; [`Maintenance`] runs checks and
 //!   backups concurrently.
 //! - Every row has a checksum over its key and columns. Missing rows are detected too: by
 //!   contiguous ids and heights, by a block's status, and by tallies of coin and transaction keys.
@@ -30,6 +30,7 @@ mod header_row;
 mod headers;
 mod identity;
 mod keyed;
+mod log_limit;
 mod maintenance;
 mod mark;
 mod meta;

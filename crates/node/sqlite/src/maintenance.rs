@@ -30,7 +30,7 @@ pub struct CheckpointReport {
 /// The disk usage of the database, in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SizeReport {
-    /// The database file.
+    /// The database, with the pages that are still in the log.
     pub database_bytes: u64,
     /// The part of it that is free for new rows.
     pub free_bytes: u64,
@@ -67,8 +67,7 @@ impl Maintenance {
     ///
     /// Readers and the writer continue meanwhile. A log above its size limit is reset, which
     /// briefly blocks the writer; a long read transaction can prevent the reset, and the report
-    /// shows that. Nothing else runs checkpoints, so the owner must call this every few commits and
-    /// when idle.
+    /// shows that. The writer bounds the log by itself; this completes the database file before it is closed.
     ///
     /// # Errors
     /// The database failed. [`StoreError::DiskFull`] leaves the log as it is.
@@ -85,14 +84,11 @@ impl Maintenance {
         Ok(report)
     }
 
-    /// Runs a checkpoint if the log has at least `min_bytes`; otherwise only syncs the log and the mark, as a checkpoint would.
+    /// Syncs deferred commits and the commit mark.
     ///
     /// # Errors
-    /// As [`Maintenance::checkpoint`].
-    pub async fn checkpoint_above(&mut self, min_bytes: u64) -> Result<(), StoreError> {
-        if length(&self.log_path())? >= min_bytes {
-            return self.checkpoint().await.map(drop);
-        }
+    /// The disk failed.
+    pub async fn sync(&self) -> Result<(), StoreError> {
         self.write_back().await?;
         self.sync_mark().await
     }
@@ -179,12 +175,13 @@ impl Maintenance {
     /// The database or its files could not be read.
     pub async fn size(&mut self) -> Result<SizeReport, StoreError> {
         let row = sqlx::query(
-            "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size",
+            "SELECT freelist_count * page_size, page_count * page_size \
+             FROM pragma_freelist_count, pragma_page_count, pragma_page_size",
         )
         .fetch_one(&mut self.connection)
         .await?;
         Ok(SizeReport {
-            database_bytes: length(&self.directory.path().join(DATABASE_FILE))?,
+            database_bytes: Columns::new(&row, "database").unsigned(1)?,
             free_bytes: Columns::new(&row, "database").unsigned(0)?,
             log_bytes: length(&self.log_path())?,
         })
@@ -236,7 +233,7 @@ pub(crate) async fn copy(
 }
 
 /// Returns the length of a file, 0 when it is not there.
-fn length(path: &Path) -> Result<u64, StoreError> {
+pub(crate) fn length(path: &Path) -> Result<u64, StoreError> {
     match std::fs::metadata(path) {
         Ok(metadata) => Ok(metadata.len()),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(0),

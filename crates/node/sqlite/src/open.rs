@@ -82,7 +82,13 @@ impl Store {
             .test_before_acquire(false)
             .connect_lazy_with(reader_options(&base, options));
         Ok(Self {
-            writer: Writer::new(connection, writing, mark, Arc::clone(&directory)),
+            writer: Writer::new(
+                connection,
+                writing,
+                mark,
+                options.log_limit,
+                Arc::clone(&directory),
+            ),
             reader: Reader::new(pool, directory, options.clone()),
             maintenance,
         })

@@ -11,7 +11,7 @@ pub struct Options {
     pub reader_cache: u64,
     /// How much of the file is mapped into memory.
     pub mapped: u64,
-    /// The size of the write-ahead log above which a checkpoint resets it.
+    /// The size of the write-ahead log above which the writer runs a checkpoint; it does so earlier in a small database.
     pub log_limit: u64,
     /// The size that the database file never exceeds: commits that need more fail with
     /// `StoreError::DiskFull` until something is pruned.
@@ -30,7 +30,7 @@ impl Default for Options {
             writer_cache: 16 << 20,
             reader_cache: 4 << 20,
             mapped: 2 << 30,
-            log_limit: 64 << 20,
+            log_limit: 32 << 20,
             size_limit: u64::MAX,
             page_size: 16 << 10,
             accept_older: false,

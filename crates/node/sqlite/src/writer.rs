@@ -13,6 +13,7 @@ use crate::changes::StoreChanges;
 use crate::directory::DataDirectory;
 use crate::error::StoreError;
 use crate::keyed::{COINS, TRANSACTIONS};
+use crate::log_limit::LogLimit;
 use crate::mark::MarkFile;
 use crate::state::ChainState;
 use crate::tally::Tallies;
@@ -52,6 +53,7 @@ pub struct Writer {
     /// next call uses a new connection.
     has_failed: bool,
     mark: MarkFile,
+    log_limit: LogLimit,
     /// The setting of `PRAGMA synchronous`, once it is known.
     durability: Option<Durability>,
     /// Whether a commit was made that may not be on the disk yet.
@@ -69,6 +71,7 @@ impl Writer {
         connection: SqliteConnection,
         options: SqliteConnectOptions,
         mark: MarkFile,
+        log_limit: u64,
         directory: Arc<DataDirectory>,
     ) -> Self {
         Self {
@@ -76,6 +79,7 @@ impl Writer {
             options,
             has_failed: false,
             mark,
+            log_limit: LogLimit::new(directory.path(), log_limit),
             durability: None,
             has_deferred: false,
             cached: None,
@@ -116,6 +120,7 @@ impl Writer {
     async fn try_commit(&mut self, batch: &Batch, own: &StoreChanges) -> Result<(), StoreError> {
         let mut cached = self.take_cached().await?;
         self.set_durability(batch.durability).await?;
+        self.log_limit.enforce(&mut self.connection).await?;
         let mut transaction = self.connection.begin_with("BEGIN IMMEDIATE").await?;
         write(&mut transaction, &mut cached, batch, own).await?;
         transaction.commit().await?;
@@ -145,6 +150,7 @@ impl Writer {
             return Ok(from);
         }
         self.set_durability(Durability::Deferred).await?;
+        self.log_limit.enforce(&mut self.connection).await?;
         let mut transaction = self.connection.begin_with("BEGIN IMMEDIATE").await?;
         for id in headers::ids_between(&mut transaction, from, reached).await? {
             blocks::delete(&mut transaction, id).await?;

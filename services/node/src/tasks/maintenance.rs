@@ -13,11 +13,8 @@ use crate::state::AppState;
 
 /// The time between two rounds.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// A smaller write-ahead log waits for [`ROUNDS_PER_CHECKPOINT`]: small blocks change the same pages again and again.
-const SMALL_LOG_BYTES: u64 = 4 << 20;
-const ROUNDS_PER_CHECKPOINT: u64 = 10;
 
-/// Checkpoints the write-ahead log, prunes, expires old transactions and saves peer addresses.
+/// Syncs deferred commits, prunes, expires old transactions and saves peer addresses.
 pub(super) struct MaintenanceTask {
     state: AppState,
     maintenance: Maintenance,
@@ -25,7 +22,6 @@ pub(super) struct MaintenanceTask {
     saved_addresses: Option<SavedAddressBook>,
     /// `None` where all blocks are kept.
     pruning: Option<Pruning>,
-    rounds: u64,
 }
 
 impl MaintenanceTask {
@@ -41,7 +37,6 @@ impl MaintenanceTask {
             address_file,
             saved_addresses: None,
             pruning,
-            rounds: 0,
         }
     }
 
@@ -69,7 +64,9 @@ impl MaintenanceTask {
             self.prune().await;
             self.expire_mempool().await;
             self.save_addresses();
-            if let Err(error) = self.checkpoint().await {
+            if let Err(error) = self.maintenance.sync().await
+                && !error.is_transient()
+            {
                 tracing::error!(%error, "storage failed; the node stops");
                 shutdown.begin();
                 return Err(error);
@@ -100,21 +97,6 @@ impl MaintenanceTask {
         if self.saved_addresses.as_ref() != Some(&addresses) {
             self.address_file.save(&addresses);
             self.saved_addresses = Some(addresses);
-        }
-    }
-
-    /// Moves the write-ahead log into the database; a busy database is left for the next round.
-    async fn checkpoint(&mut self) -> Result<(), StoreError> {
-        let is_due = self.pruning.is_some() || self.rounds.is_multiple_of(ROUNDS_PER_CHECKPOINT);
-        self.rounds += 1;
-        let min_bytes = if is_due { 0 } else { SMALL_LOG_BYTES };
-        match self.maintenance.checkpoint_above(min_bytes).await {
-            Ok(()) => Ok(()),
-            Err(error) if error.is_transient() => {
-                tracing::warn!(%error, "WAL checkpoint failed; it is tried again later");
-                Ok(())
-            }
-            Err(error) => Err(error),
         }
     }
 }

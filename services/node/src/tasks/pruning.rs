@@ -76,7 +76,6 @@ impl Pruning {
             if !pruned.await? {
                 return Ok(());
             }
-            maintenance.checkpoint().await?;
         }
     }
 }

@@ -26,8 +26,6 @@ use history::HistoryChain;
 
 /// The directory of the second chain, inside the data directory.
 const DIRECTORY: &str = "background";
-/// Requests to peers between two WAL checkpoints of the second chain.
-const REQUESTS_PER_CHECKPOINT: u64 = 16;
 /// The delay before a retry when none had the next blocks.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
@@ -138,9 +136,6 @@ async fn validate(
                 () = shutdown.stopping() => {}
                 () = tokio::time::sleep(RETRY_DELAY) => {}
             }
-        }
-        if requests.is_multiple_of(REQUESTS_PER_CHECKPOINT) {
-            history.checkpoint().await?;
         }
     };
     if is_done {

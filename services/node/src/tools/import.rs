@@ -18,7 +18,7 @@ use synod_node_core::Node;
 use synod_primitives::Block;
 use synod_sqlite::Maintenance;
 use tokio::task::{JoinError, JoinHandle};
-use tokio::time::{Interval, MissedTickBehavior};
+use tokio::time::{MissedTickBehavior, interval};
 
 use crate::app::open_node;
 use crate::chain::block_preparer::BlockPreparer;
@@ -30,8 +30,6 @@ use importer::{BlockImporter, Counts, header_of};
 const FIRST_BLOCKS: usize = 16;
 /// The bytes of blocks per coin that they leave, roughly.
 const BYTES_PER_COIN: u64 = 200;
-/// The time between two WAL checkpoints.
-const CHECKPOINT_EVERY: Duration = Duration::from_secs(10);
 /// How often the write-ahead log is flushed to disk meanwhile, so that the sync at the end has
 /// little left to write.
 const WRITE_BACK_EVERY: Duration = Duration::from_millis(100);
@@ -53,12 +51,12 @@ pub async fn run(config: NodeConfig, file: &Path) -> Result<Imported> {
     let spec = config.spec()?;
     let files = BlockFiles::find(file)?;
     check_beginning(&files, &spec)?;
-    let (mut node, reader, mut maintenance) = open_node(&config, &spec).await?;
+    let (mut node, reader, maintenance) = open_node(&config, &spec).await?;
     // An operator who imports a file trusts its chain.
     node.chain_mut().trust_stored_chain();
     node.notify_engine(Millis(clock::now_ms()), Input::TrustBlocks)?;
     let work = tokio::task::spawn_blocking(move || import(node, &files));
-    let (imported, node) = checkpoint_while(&mut maintenance, work)
+    let (imported, node) = write_back_while(&maintenance, work)
         .await
         .context("importing")??;
     drop(node);
@@ -103,23 +101,16 @@ fn chain_id_of(block: &Block) -> Option<[u8; 32]> {
     ids.find_map(|id| id.try_into().ok())
 }
 
-/// Waits for the import; meanwhile checkpoints the write-ahead log, which would otherwise grow
-/// without limit.
-async fn checkpoint_while<T>(
-    maintenance: &mut Maintenance,
+/// Waits for the import; meanwhile flushes the write-ahead log to disk.
+async fn write_back_while<T>(
+    maintenance: &Maintenance,
     mut work: JoinHandle<T>,
 ) -> Result<T, JoinError> {
-    let mut checkpoints = ticks(CHECKPOINT_EVERY);
-    let mut write_backs = ticks(WRITE_BACK_EVERY);
-    checkpoints.tick().await;
+    let mut write_backs = interval(WRITE_BACK_EVERY);
+    write_backs.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             done = &mut work => return done,
-            _ = checkpoints.tick() => {
-                if let Err(error) = maintenance.checkpoint().await {
-                    tracing::warn!(%error, "WAL checkpoint failed");
-                }
-            }
             _ = write_backs.tick() => {
                 if let Err(error) = maintenance.write_back().await {
                     tracing::warn!(%error, "flushing the WAL failed");
@@ -127,12 +118,6 @@ async fn checkpoint_while<T>(
             }
         }
     }
-}
-
-fn ticks(every: Duration) -> Interval {
-    let mut ticks = tokio::time::interval(every);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticks
 }
 
 /// Imports all files; returns the node as well.

@@ -28,8 +28,8 @@ use crate::stake::EVIDENCE_RECORD;
 
 /// Blocks that are read and submitted together.
 const BATCH_BLOCKS: u32 = 128;
-/// The batches between two WAL checkpoints and progress messages.
-const BATCHES_PER_CHECKPOINT: u64 = 16;
+/// The batches between two progress messages.
+const BATCHES_PER_MESSAGE: u64 = 16;
 
 /// The result of a rebuild.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -240,8 +240,7 @@ impl Rebuild {
                 }
             }
             self.submit_with_ancestors(&raws)?;
-            if batch % BATCHES_PER_CHECKPOINT == 0 {
-                self.runtime.block_on(self.maintenance.checkpoint())?;
+            if batch % BATCHES_PER_MESSAGE == 0 {
                 tracing::info!(height = self.node.view().height.0, "rebuilding");
             }
         }

@@ -98,11 +98,6 @@ impl HistoryChain {
         Ok(self.height() > before)
     }
 
-    pub(super) async fn checkpoint(&mut self) -> Result<()> {
-        self.maintenance.checkpoint().await?;
-        Ok(())
-    }
-
     /// Writes everything and closes the chain, to continue after the next start.
     pub(super) async fn close(mut self) -> Result<()> {
         self.flush(None).await?;

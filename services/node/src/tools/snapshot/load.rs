@@ -29,8 +29,6 @@ use crate::tools::network::stored_text;
 const HEADERS_PER_STEP: usize = 2000;
 /// Bytes of coins per transaction.
 const COIN_BYTES_PER_BATCH: usize = 8 << 20;
-/// Batches between two WAL checkpoints.
-const BATCHES_PER_CHECKPOINT: u64 = 8;
 
 /// Loads a snapshot that the chain spec trusts into a data directory without a database.
 ///
@@ -233,7 +231,7 @@ async fn load_coins(store: &mut Store, reader: &mut Reader) -> Result<[u8; 32]> 
     let mut muhash = MuHash::new();
     let mut inserts: Vec<(OutPoint, Coin)> = Vec::new();
     let mut bytes = 0;
-    for batch in 1u64.. {
+    loop {
         let mut is_end = true;
         while let Some((outpoint, raw)) = reader.coin()? {
             let coin = Coin::decode(&raw)
@@ -259,9 +257,6 @@ async fn load_coins(store: &mut Store, reader: &mut Reader) -> Result<[u8; 32]> 
             ..Batch::default()
         };
         store.writer.commit(&batch_of_coins).await?;
-        if batch % BATCHES_PER_CHECKPOINT == 0 {
-            store.maintenance.checkpoint().await?;
-        }
         if is_end {
             break;
         }
